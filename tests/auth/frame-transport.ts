@@ -7,8 +7,8 @@ import type { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 
 /**
- * A direct connection as a transport of Connect, so that one test serves for all ways in. It shows
- * its token first, and does not wait for the answer.
+ * Wraps a direct connection as a Connect transport, so that one test covers all protocols. It sends
+ * the token first, without waiting for the response.
  */
 export function frameTransport(
   cleanup: Cleanup,

@@ -50,13 +50,13 @@ grants:
   - { to: writer, path: /, allow: [write] }
 ${APP_GRANT}`;
 
-/** Streams with a deadline are served by other code than those without one. */
+/** The protocols to test. gRPC appears twice, because other code serves streams with a deadline. */
 export const WAYS = ['frames', 'gRPC', 'gRPC with a deadline', 'Connect with JSON and GET', 'gRPC-Web'] as const;
 export type Way = (typeof WAYS)[number];
-/** Those that can stream requests. */
+/** The protocols that support client streaming. */
 export const STREAM_WAYS = WAYS.slice(0, 3);
 
-/** A connection of its own, with a token or without one. */
+/** Opens a new connection with the given protocol, with or without a bearer token. */
 export function transportOf(cleanup: Cleanup, port: number, way: Way, token?: string): Transport {
   if (way === 'frames') return frameTransport(cleanup, port, token);
   const bearer: Interceptor = (next) => (request) => {
@@ -73,14 +73,14 @@ export function transportOf(cleanup: Cleanup, port: number, way: Way, token?: st
   return createGrpcTransport({ ...options, sessionManager, ...(way !== 'gRPC' && { defaultTimeoutMs: 120_000 }) });
 }
 
-/** Writes a file that goes with the test. */
+/** Writes a temporary file that is removed when the test ends. */
 export async function fileWith(cleanup: Cleanup, content: string | Uint8Array): Promise<string> {
   const file = join(await temporaryDirectory(cleanup), 'file');
   await writeFile(file, content);
   return file;
 }
 
-/** A server with a policy and a few nodes. */
+/** Starts a server with an access policy, and creates a few znodes. */
 export async function startGuarded(cleanup: Cleanup, options: TestServerOptions = {}, policy = POLICY) {
   const policyFile = await fileWith(cleanup, policy);
   const logger = new ServerLog();
@@ -110,7 +110,7 @@ export async function untilRisen(ops: Transport): Promise<void> {
 
 export type Guarded = Awaited<ReturnType<typeof startGuarded>>;
 
-/** `OK`, or the code that a call fails with. */
+/** Resolves with `OK`, or with the error code of the failed call. */
 export function codeOf(call: Promise<unknown>): Promise<string> {
   return call.then(
     () => 'OK',
@@ -120,7 +120,7 @@ export function codeOf(call: Promise<unknown>): Promise<string> {
 
 export type Operation = StreamOperation | { readonly command: Command; readonly tags?: CommandTags };
 
-/** Sends operations in one exchange. */
+/** Sends operations in one Exchange request, and returns their replies. */
 export async function exchange(transport: Transport, operations: readonly Operation[]): Promise<Reply[]> {
   const writer = new ByteWriter();
   for (const one of operations) {
@@ -134,7 +134,10 @@ export async function exchange(transport: Transport, operations: readonly Operat
   return replies;
 }
 
-/** A watch of WatchService that stands: the paths that it was told of, and the code of its end. */
+/**
+ * Establishes a watch through WatchService. Returns the paths of its events, and its final error
+ * code.
+ */
 export async function watchOf(transport: Transport, path: string): Promise<{ paths: string[]; end: Promise<string> }> {
   const paths: string[] = [];
   let stands = false;

@@ -9,31 +9,31 @@ import { chromium, type Browser, type BrowserContext, type Page } from 'playwrig
 import type { Cleanup } from '../support/cleanup.js';
 import type * as entry from './page-entry.js';
 
-/** What a page of these tests has: the entry for browsers, as a bundler makes it, and a client. */
+/** The globals of the test page: the SDK's bundled browser entry point, and a client. */
 declare global {
   var zkl: typeof entry;
   var client: Client;
 }
 
-/** Finds a program by any of its names, also where only the administrator looks. */
+/** Finds a program by any of its names, on the PATH or in /usr/sbin. */
 export function findProgram(...names: string[]): string | undefined {
   const folders = [...(process.env['PATH'] ?? '').split(delimiter), '/usr/sbin'];
   return names.flatMap((name) => folders.map((folder) => join(folder, name))).find((path) => existsSync(path));
 }
 
-/** Undefined on a machine without one. */
+/** The path of Chromium or Chrome, or undefined if neither is installed. */
 export const chromiumPath = findProgram('chromium', 'chromium-browser', 'google-chrome', 'google-chrome-stable');
 
-/** Starts a Chromium that reaches nothing but this machine. */
+/** Starts a Chromium that can resolve only loopback addresses. */
 export function launchChromium(): Promise<Browser> {
   if (chromiumPath === undefined) throw new Error('This needs Chromium or Chrome on the PATH.');
   const args = ['--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1, EXCLUDE localhost'];
-  // As root, which is what many build machines are, there is no sandbox.
+  // Chromium's sandbox does not work as root, which many CI machines use.
   if (process.getuid?.() === 0) args.push('--no-sandbox');
   return chromium.launch({ executablePath: chromiumPath, args });
 }
 
-/** A browser, and an address that serves an empty page with the client in it. */
+/** A browser, and a web server for an empty page that loads the SDK. */
 export class TestBrowser {
   readonly url: string;
   readonly #context: BrowserContext;
@@ -73,9 +73,9 @@ export class TestBrowser {
   /**
    * Opens a tab with a client.
    *
-   * @param endpoints - Where it finds the cluster.
-   * @param options - `url`: of the page. `isHidden`: whether another tab lies over it; without a
-   *   window the browser takes none for hidden.
+   * @param endpoints - The addresses of the cluster.
+   * @param options - `url` is the page to load. `isHidden` makes the page report itself as a
+   *   background tab, which a headless browser never does.
    */
   async open(endpoints: readonly string[], { isHidden = false, url = this.url } = {}): Promise<Page> {
     const page = await this.#context.newPage();

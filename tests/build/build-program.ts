@@ -6,7 +6,7 @@ import { makeBuildDirectory } from './reaper.js';
 
 /** A program bundled from the current sources. */
 export interface ProgramBuild {
-  /** The JavaScript file. */
+  /** The path of the bundled JavaScript file. */
   readonly program: string;
   remove(): Promise<void>;
 }

@@ -10,7 +10,7 @@ export async function setup(): Promise<void> {
     freshProgram('packages/server/src/bin/zkl-server.ts'),
     freshProgram('packages/cli/src/bin/zkl.ts'),
   ]);
-  // The workers that run the tests inherit these.
+  // Vitest's workers inherit these environment variables.
   process.env['ZKL_SERVER_PROGRAM'] = fileURLToPath(server);
   process.env['CLI_PROGRAM_UNDER_TEST'] = fileURLToPath(cli);
 }

@@ -20,7 +20,7 @@ let reaperInput: Socket | undefined;
  * the directories of {@link makeBuildDirectory}.
  */
 export function startReaper(): void {
-  // Detached, so that Ctrl-C does not reach it.
+  // Start the reaper detached, so that Ctrl-C does not kill it too.
   const reaper = spawn(process.execPath, [REAPER_PROGRAM], { detached: true, stdio: ['pipe', 'ignore', 'inherit'] });
   reaper.unref();
   reaperInput = (reaper.stdin as Socket).unref();

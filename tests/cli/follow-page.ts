@@ -19,7 +19,7 @@ import { startZkl } from './run-zkl.js';
 
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 
-/** @param path - Relative to the repository's root. */
+/** Reads a page of the manual, given its path relative to the repository's root. */
 export const readPage = (path: string): Promise<string> => readFile(join(ROOT, path), 'utf8');
 
 export function blocksOf(page: string): { readonly language: string; readonly text: string }[] {
@@ -34,7 +34,7 @@ export function pasteTokens(text: string, printed: string): string {
   );
 }
 
-/** The programs under test stand in for installed ones. */
+/** Shell scripts that run the programs under test in place of installed ones. */
 const PROGRAMS = {
   npx: 'PATH="${0%/*}:$PWD/node_modules/.bin:$PATH" exec "$@"',
   zkl: 'exec "$NODE" "$CLI_PROGRAM_UNDER_TEST" "$@"',
@@ -48,20 +48,23 @@ const CAPTURE = /^(\w+)=\$\((.*)\)$/;
 
 /** A running shell command. */
 export interface Command {
-  /** Its stdout and stderr so far. */
+  /** Returns the command's stdout and stderr so far. */
   readonly output: () => string;
   /** Waits until the output contains `text`. Rejects if the command exits first. */
   printed(text: string): Promise<void>;
-  /** Sends a signal to all its processes. */
+  /** Sends a signal to the command's process group. */
   kill(signal: NodeJS.Signals): void;
-  /** Its exit code, or null if a signal ended it. */
+  /** The command's exit code, or null if a signal ended it. */
   readonly exited: Promise<number | null>;
 }
 
 export interface FollowOptions {
   /** Changes a block before it is used. `printed` is the output of the page's commands so far. */
   readonly edit?: (text: string, printed: string) => string;
-  /** Returns a promise to take the place of a line, such as one that would need the internet. */
+  /**
+   * Returns a promise that runs instead of a command line, such as one that would need the
+   * internet.
+   */
   readonly replaceLine?: (line: string) => Promise<unknown> | undefined;
 }
 
@@ -79,7 +82,7 @@ export class Project {
     this.#bin = bin;
   }
 
-  /** @param subdirectory - The project's place in a new temporary directory. */
+  /** @param subdirectory - The project's path within a new temporary directory. */
   static async create(cleanup: Cleanup, subdirectory = 'app'): Promise<Project> {
     const parent = await temporaryDirectory(cleanup);
     const project = new Project(cleanup, join(parent, subdirectory), join(parent, 'bin'));

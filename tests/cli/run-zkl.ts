@@ -10,21 +10,24 @@ import { freshProgram } from '../../tools/fresh-program.mjs';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const fromSource = ['--import', 'tsx', '--conditions', '@zkl/source'];
-/** Made before the tests (tests/build). */
+/** The paths of the bundled programs, which the global setup in tests/build creates. */
 const { CLI_PROGRAM_UNDER_TEST, ZKL_SERVER_PROGRAM = '' } = process.env;
 
-/** Without the settings of whoever runs the tests; with the server that was built for them. */
+/**
+ * Returns the environment for a child process: without the user's ZKL_ variables, and with the test
+ * server.
+ */
 function environment(): Record<string, string | undefined> {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('ZKL_') && name !== 'NO_COLOR');
   return { ...Object.fromEntries(inherited), ZKL_SERVER_PROGRAM };
 }
 
-/** What a program wrote, and how it ended. */
+/** The output and the exit code of a finished program. */
 export interface Run {
   readonly code: number | null;
   readonly stdout: string;
   readonly stderr: string;
-  /** The lines of stdout as JSON objects. @throws when one is none. */
+  /** Parses the lines of stdout as JSON objects. Throws if a line is not JSON. */
   readonly json: () => Record<string, unknown>[];
 }
 
@@ -34,12 +37,14 @@ export interface RunOptions {
   readonly timeoutMs?: number;
 }
 
-/** Runs `zkl` as a process, to its end. */
+/** Runs `zkl` as a child process, and waits for it to exit. */
 export function zkl(words: readonly string[], options: RunOptions = {}): Promise<Run> {
   return runNode([CLI_PROGRAM_UNDER_TEST!, ...words], options);
 }
 
-/** Runs one of our programs from its source to its end; one that does not end in time is killed, and its code is null. */
+/**
+ * Runs a program from its TypeScript source. On a timeout it is killed, and its exit code is null.
+ */
 export function run(program: string, words: readonly string[], options: RunOptions = {}): Promise<Run> {
   return runNode([...fromSource, program, ...words], options);
 }
@@ -67,20 +72,22 @@ function runNode(args: readonly string[], options: RunOptions): Promise<Run> {
   });
 }
 
-/** A `zkl` that goes on until it is stopped. */
+/** A long-running `zkl` process. */
 export interface RunningZkl extends AsyncDisposable {
-  /** The first line of its output that fits, of those that came and those to come. @throws when it ends before. */
+  /**
+   * Waits for the first matching output line, past or future. Rejects if the process exits first.
+   */
   line(fits: (line: Record<string, unknown>) => boolean): Promise<Record<string, unknown>>;
   readonly stderr: () => string;
-  /** Sends it SIGINT, as Ctrl-C does. @returns Its exit code. */
+  /** Sends SIGINT, as Ctrl-C does, and resolves with the exit code. */
   stop(): Promise<number | null>;
-  /** Sends it a signal. */
+  /** Sends a signal to the process. */
   kill(signal: NodeJS.Signals): void;
-  /** Its exit code, once it has ended. */
+  /** Resolves with the exit code when the process exits. */
   readonly ended: Promise<number | null>;
 }
 
-/** Starts `zkl --json` as a process that is killed at the end of the test at the latest. */
+/** Starts `zkl --json` as a child process, which is killed when it is disposed. */
 export function startZkl(words: readonly string[]): RunningZkl {
   const { command, args, options } = startZkl.commandLine(words);
   const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'pipe'] });
@@ -115,14 +122,14 @@ export function startZkl(words: readonly string[]): RunningZkl {
   };
 }
 
-/** How `zkl` is started. */
+/** Returns the command, arguments and spawn options that start `zkl`. */
 startZkl.commandLine = (words: readonly string[]) => ({
   command: process.execPath,
   args: [CLI_PROGRAM_UNDER_TEST!, ...words],
   options: { cwd: root, env: environment() },
 });
 
-/** A folder that is removed with whatever runs in it. */
+/** Returns a temporary cluster directory. Disposing it also stops any cluster that runs in it. */
 export async function temporaryFolder(): Promise<{ readonly path: string } & AsyncDisposable> {
   const parent = await mkdtemp(join(tmpdir(), 'zkl-cli-'));
   const path = join(parent, 'cluster');

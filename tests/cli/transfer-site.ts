@@ -11,7 +11,7 @@ import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer, type TestServerOptions } from '../support/cluster.js';
 import { PATIENCE_MS } from '../support/until.js';
 
-/** Lets a test act at an exact moment of a command. All count from 1. */
+/** Hooks that let a test act at an exact moment of a command. Their counts start at 1. */
 export interface Hooks {
   readonly beforeCommit?: (count: number, interrupt: () => void) => unknown;
   /** Called while the transaction is in flight. */
@@ -20,7 +20,9 @@ export interface Hooks {
   readonly tokenFile?: string;
 }
 
-/** Runs a command in this process, against real servers, whose endpoints commas separate. */
+/**
+ * Runs a `zkl` command in this process, against real servers given as comma-separated endpoints.
+ */
 export async function runInProcess(endpoints: string, words: readonly string[], hooks: Hooks = {}) {
   const texts = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof texts): Writable =>
@@ -75,7 +77,7 @@ export async function startSite(cleanup: Cleanup, options?: TestServerOptions) {
   return siteAt(cleanup, `127.0.0.1:${server.address.port}`);
 }
 
-/** As `startSite`, for servers that are running. */
+/** Like `startSite`, but for servers that are already running. */
 export async function siteAt(cleanup: Cleanup, endpoint: string) {
   const client = cleanup.use(createClient({ endpoints: endpoint.split(','), timeoutMs: PATIENCE_MS }));
   const directory = await temporaryDirectory(cleanup);
@@ -93,7 +95,7 @@ export async function siteAt(cleanup: Cleanup, endpoint: string) {
   return {
     ...{ endpoint, client, directory, dump },
     run: (words: readonly string[], hooks?: Hooks) => runInProcess(endpoint, words, hooks),
-    /** A path that does not exist yet. */
+    /** Returns a znode path that does not exist yet. */
     newPath: (): string => `/t${++names}`,
     /** Creates a new subtree, and returns its path. Parents must come first. */
     async tree(contents: Contents): Promise<string> {

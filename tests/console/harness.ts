@@ -12,7 +12,7 @@ import { PATIENCE_MS } from '../support/until.js';
 export const hasChromium = chromiumPath !== undefined;
 
 const DESKTOP = { width: 1440, height: 860 };
-/** What a window of 1280 by 800 pixels has room for at 200 % zoom. */
+/** The viewport of a 1280 by 800 pixel window at 200% zoom. */
 const ZOOMED = { width: 640, height: 400 };
 const PHONE = { width: 360, height: 740 };
 

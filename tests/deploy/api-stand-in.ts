@@ -12,9 +12,9 @@ import { find, type Manifest } from './manifests.js';
 export interface ApiStandIn {
   /** Undefined if it listens on a Unix socket. */
   readonly port: number | undefined;
-  /** The status of each response so far. */
+  /** The HTTP status of each response so far. */
   readonly statuses: number[];
-  /** While this is set, it is the response to every request. */
+  /** While this is set, the fake API server sends it in response to every request. */
   fault: readonly [status: number, body: string] | undefined;
   /** Writes the files that Kubernetes mounts for a service account, and returns their directory. */
   credentialsOf(account: string): string;
@@ -22,7 +22,7 @@ export interface ApiStandIn {
 
 export interface ApiStandInOptions {
   readonly namespace: string;
-  /** Read at each request. */
+  /** The Kubernetes objects to serve. The array is read on each request, so tests may change it. */
   readonly objects: readonly Manifest[];
   /** A Unix socket, which other network namespaces can reach. Default: a free port on loopback. */
   readonly path?: string;
@@ -58,7 +58,7 @@ export async function startApiStandIn(cleanup: Cleanup, options: ApiStandInOptio
   return api;
 }
 
-/** A token is the name of its service account. */
+/** Authorizes and answers a request. A bearer token is simply the name of its service account. */
 function respond({ url = '', headers }: IncomingMessage, { namespace, objects }: ApiStandInOptions): [number, string] {
   const account = /^Bearer (.+)/.exec(headers.authorization ?? '')?.[1] ?? '';
   if (find(objects, 'ServiceAccount', account) === undefined) return [401, '{}'];

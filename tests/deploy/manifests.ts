@@ -28,7 +28,7 @@ export type Manifest =
   | IServiceAccount
   | IStatefulSet;
 
-/** Kubernetes reads YAML 1.1, in which `on` and `no` are no strings. */
+/** Parses manifests as YAML 1.1, like Kubernetes, so `on` and `no` are booleans and not strings. */
 export function parseManifests(text: string): Manifest[] {
   return parseAllDocuments(text, { version: '1.1' }).map((document) => {
     if (document.errors[0] !== undefined) throw document.errors[0];
@@ -36,7 +36,7 @@ export function parseManifests(text: string): Manifest[] {
   });
 }
 
-/** What `kubectl apply -k` would send. */
+/** Returns the objects that `kubectl apply -k` would send for a directory. */
 export async function kustomize(folder: string): Promise<Manifest[]> {
   const env = { ...process.env, KUBECONFIG: join(ROOT, 'tests/deploy/no-cluster.kubeconfig') };
   return parseManifests(await run(['kubectl', 'kustomize', folder], { env }));

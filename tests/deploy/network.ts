@@ -4,23 +4,26 @@ import { run, start } from './support.js';
 
 export interface Host {
   readonly address: string;
-  /** The words before a command that is to run there. */
+  /** The command prefix that runs a program in this host's network namespace. */
   readonly enter: readonly string[];
 }
 
-/** Hosts on one bridge, in network namespaces. Nothing leads out of them. */
+/** An isolated network: hosts in network namespaces that are connected by one bridge. */
 export interface Network {
-  /** The words before a command that is to run at the bridge. */
+  /** The command prefix that runs a program in the bridge's network namespace. */
   readonly enter: readonly string[];
   addHost(): Promise<Host>;
 }
 
-/** Those who are not root become it in a user namespace. */
+/** A non-root user creates the namespaces inside a user namespace, in which it is root. */
 const isRoot = process.getuid?.() === 0;
 export const UNSHARE = ['unshare', '--net', ...(isRoot ? [] : ['--map-root-user'])];
 
 export async function createNetwork(cleanup: Cleanup): Promise<Network> {
-  /** A namespace lives as long as its `cat`, which ends with this process at the latest. */
+  /**
+   * Creates a network namespace, kept alive by a `cat` process that exits with this process at the
+   * latest.
+   */
   async function hold(unshare: readonly string[], script: string) {
     const holder = start([...unshare, 'sh', '-ec', `ip link set lo up; ${script}; echo ready; exec cat`]);
     cleanup.add(() => holder.child.kill());

@@ -19,24 +19,24 @@ export const canRunPods = (): boolean =>
 
 type Data = Readonly<Record<string, string>>;
 
-/** What pods refer to by name. */
+/** The objects of a Kubernetes namespace that pods refer to by name. */
 export interface Namespace {
   readonly name: string;
   secret(name: string): Data | undefined;
   configMap(name: string): Data | undefined;
-  /** An id of the volume that the claim has now. */
+  /** Returns the id of the volume that is currently bound to a PersistentVolumeClaim. */
   claim(name: string): string | undefined;
 }
 
 export interface Pod extends Started {
   exec(...words: string[]): Promise<string>;
-  /** The status of the answer, or 0 for none. */
+  /** Runs a probe, and returns its HTTP status, or 0 if there is no response. */
   probe(kind: 'readinessProbe' | 'livenessProbe'): Promise<number>;
-  /** Brings its Secrets up to date. */
+  /** Updates the pod's mounted Secrets, as the kubelet would. */
   refresh(): void;
   /** Runs the preStop hook, and returns its output. */
   preStop(): Promise<string>;
-  /** Sends SIGTERM. @returns The exit code. */
+  /** Sends SIGTERM, and resolves with the exit code. */
   stop(): Promise<number | null>;
 }
 
@@ -45,13 +45,15 @@ export interface PodsOptions {
   readonly folder: string;
   readonly network: Network;
   readonly namespace: Namespace;
-  /** What stands at /opt/zkl. */
+  /** The directory to mount at /opt/zkl. */
   readonly programs: string;
-  /** Without it, pods have no address of an API server. `path` is its Unix socket. */
+  /** The fake API server and its Unix socket. Without it, pods get no API server address. */
   readonly api?: { readonly standIn: ApiStandIn; readonly path: string };
 }
 
-/** The one variable that is added: by default a restore waits two minutes. */
+/**
+ * The only variable added to the manifests. By default, a restore waits two minutes for sessions.
+ */
 const SHORT_SESSIONS = { ZKL_TIMING_MAX_SESSION_TIMEOUT_MS: '1000' };
 
 const API_VARIABLES = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: '6443' };
@@ -61,7 +63,10 @@ const FORWARDER = `net.createServer((socket) => stream.pipeline(socket, net.conn
 
 export class Pods {
   readonly #options: PodsOptions;
-  /** By address. A name is known only while its pod runs, and each pod has a new address. */
+  /**
+   * The DNS names by address. A name resolves only while its pod runs, and each pod gets a new
+   * address.
+   */
   readonly #names = new Map([['127.0.0.1', 'localhost']]);
 
   constructor(options: PodsOptions) {

@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url';
 
 export const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/** For `expect.poll`, where each look starts a process. */
+/** Options for an `expect.poll` whose every check starts a process. */
 export const PATIENTLY = { timeout: 120_000, interval: 200 };
 
 export const readSource = (path: string): string => readFileSync(join(ROOT, path), 'utf8');
@@ -17,7 +17,7 @@ export const report = (text: string): void => void process.stderr.write(`${text}
 export interface Started {
   readonly child: ChildProcess;
   readonly stdout: () => string;
-  /** All that it has written, on both streams. */
+  /** Returns the process's stdout and stderr so far. */
   readonly log: () => string;
   readonly ended: Promise<number | null>;
 }
@@ -36,13 +36,16 @@ export function kill({ child, ended }: Started, signal: NodeJS.Signals = 'SIGKIL
   return ended;
 }
 
-/** The id of the process that a sandbox has started: bubblewrap hands no signal on. */
+/** Returns the PID of the process inside a sandbox, because bubblewrap does not forward signals. */
 export function childOf({ child: { pid, exitCode, signalCode } }: Started): number | undefined {
   if ((exitCode ?? signalCode) !== null) return undefined;
   return Number(readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8')) || undefined;
 }
 
-/** Waits for the end of a program. @throws with all that it wrote, unless its exit code is 0. */
+/**
+ * Waits for a program to exit, and returns its stdout. Throws with its output unless it exits with
+ * 0.
+ */
 export async function outputOf({ child, stdout, log, ended }: Started): Promise<string> {
   const code = await ended;
   if (code !== 0) throw new Error(`exit code ${code} of ${child.spawnargs.slice(-6).join(' ')}\n${log()}`);
@@ -52,7 +55,7 @@ export async function outputOf({ child, stdout, log, ended }: Started): Promise<
 export const run = (words: readonly string[], options?: SpawnOptions): Promise<string> =>
   outputOf(start(words, options));
 
-/** The blocks of code in a page of docs/operating, from a heading to the next one. */
+/** Returns the code blocks under one heading of a page in docs/operating. */
 export function blocksOf(page: string, heading: string, language = 'sh'): string[] {
   const sections = readSource(`docs/operating/${page}.md`).split(/^##+ /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
@@ -61,7 +64,7 @@ export function blocksOf(page: string, heading: string, language = 'sh'): string
   return blocks.map((block) => block[2]!);
 }
 
-/** What the Dockerfile tells a container engine. */
+/** Returns the environment, entry point and user that the Dockerfile declares. */
 export function imageSettings(): { env: Record<string, string>; entrypoint: string[]; user: string } {
   const text = readSource('deploy/image/Dockerfile');
   const variables = [...text.matchAll(/^ENV (\w+)="?(.*?)"?$/gm)];

@@ -20,7 +20,7 @@ import { wireTargets } from './targets/wire.js';
 import { zookeeperTargets } from './targets/zookeeper.js';
 import { zookeeperFileTargets } from './targets/zookeeper-files.js';
 
-/** Every target there is. */
+/** All fuzz targets. */
 export const allTargets: readonly FuzzTarget[] = [
   ...wireTargets,
   ...peerTargets,

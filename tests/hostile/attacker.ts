@@ -1,8 +1,11 @@
-/** The process that attacks: its work must not slow down the clocks of the one that measures. */
+/**
+ * The attacker runs as a separate process, so that its load does not delay the measuring process's
+ * timers.
+ */
 import { setTimeout as delay } from 'node:timers/promises';
 import { attacks } from './attacks.js';
 
-/** What it is told, and what it answers with when the time is over. */
+/** The message that starts an attack. When the attack ends, the process replies with its count. */
 export interface AttackOrder {
   readonly name: string;
   readonly port: number;
@@ -15,7 +18,7 @@ let onServed = (): void => undefined;
 process.on('message', (order: AttackOrder | 'served') => {
   if (order === 'served') return onServed();
   const end = new AbortController();
-  // The attack lasts until the other client has been served, and at least for its time.
+  // The attack lasts for at least `order.ms`, and until the legitimate client has been served.
   void Promise.all([delay(order.ms), new Promise<void>((resolve) => (onServed = resolve))]).then(() => end.abort());
   void attacks[order.name]?.(order.port, end.signal, order.scale).then((count) => process.send?.({ count }));
 });

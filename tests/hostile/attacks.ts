@@ -5,7 +5,7 @@ import { gzipSync } from 'node:zlib';
 import { PEER_MAGIC } from '../../packages/server/src/peer/peer-magic.js';
 import * as h2 from './http2-frames.js';
 
-/** An attack on a port, until the signal. Resolves with how often it did what it does. */
+/** Attacks a port on loopback until the signal aborts. Resolves with the number of repetitions. */
 export type Attack = (port: number, signal: AbortSignal, scale: number) => Promise<number>;
 
 function open(port: number): Promise<Socket> {
@@ -16,7 +16,10 @@ function open(port: number): Promise<Socket> {
   });
 }
 
-/** Writes pieces as fast as they are taken; dials again when the connection is ended. */
+/**
+ * Writes data as fast as the server accepts it, and reconnects whenever the server closes the
+ * connection.
+ */
 async function flood(
   port: number,
   signal: AbortSignal,
@@ -61,7 +64,7 @@ const floodOf = (opening: Buffer, piece: (count: number) => Buffer): Attack =>
 
 const UNFINISHED = Buffer.concat([h2.OPENING, h2.frame(h2.HEADERS, h2.END_HEADERS, 1, READ)]);
 
-/** Connections that say a bit, and then nothing. */
+/** An attack that opens many connections, sends a partial request on each, and then goes silent. */
 const slow =
   (pieces: readonly Buffer[]): Attack =>
   async (port, signal, scale) => {
@@ -111,7 +114,7 @@ function requestOn(
   });
 }
 
-/** Bodies of the largest size, all of them but their end: on each connection as many as it may have. */
+/** An attack that opens many streams, each with a maximum-size request body that never ends. */
 const unendedBodies: Attack = async (port, signal, scale) => {
   let count = 0;
   const piece = Buffer.concat([
@@ -144,7 +147,7 @@ const unendedBodies: Attack = async (port, signal, scale) => {
 const BOMB = gzipSync(Buffer.alloc(64 * 1024 * 1024));
 const LARGE = Buffer.alloc(4 * 1024 * 1024);
 
-/** Requests in a row, each with that body. */
+/** An attack that repeats one request with the given body on four connections. */
 const requests = (path: string, body: Buffer, headers: Record<string, string> = {}): Attack =>
   connections(4, async (port, signal) => {
     let count = 0;
@@ -171,9 +174,9 @@ const SYNCS = Buffer.concat([
   Buffer.alloc(5_400_000, '\x01\x04'),
 ]);
 
-/** Watches and streams that are opened and never read. */
+/** An attack that opens many watches and never reads their events. */
 const slowReaders: Attack = async (port, signal, scale) => {
-  // WatchRequest: path "/zkl" (1), scope subtree (2), with data: the register's own node, which the bystander writes.
+  // A WatchRequest for the subtree at "/" with data, which includes the legitimate client's writes.
   const request = h2.message(Buffer.from([0x0a, 1, 0x2f, 0x10, 3, 0x20, 1]));
   const headers = h2.grpcHeaders('/zkl.v1.WatchService/Watch');
   const sockets: Socket[] = [];
@@ -213,7 +216,7 @@ const idle: Attack = async (port, signal, scale) => {
   return count;
 };
 
-/** Far more writes at once than are taken. */
+/** An attack that sends far more concurrent writes than the server accepts. */
 const overload: Attack = connections(4, async (port, signal) => {
   const made = session(port);
   let count = 0;
@@ -228,7 +231,7 @@ const overload: Attack = connections(4, async (port, signal) => {
   return count;
 });
 
-/** All of them, by name. */
+/** All attacks, by name. */
 export const attacks: Readonly<Record<string, Attack>> = {
   'rapid reset': floodOf(h2.OPENING, (count) =>
     Buffer.concat([

@@ -1,4 +1,4 @@
-/** HTTP/2 by hand: what no well-meaning library would send. */
+/** Helpers that build raw HTTP/2 frames, including ones that no client library would send. */
 export const PREFACE: Buffer = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n');
 
 export const DATA = 0;
@@ -24,10 +24,10 @@ export function frame(type: number, flags: number, stream: number, payload: Uint
 
 export const OPENING: Buffer = Buffer.concat([PREFACE, frame(SETTINGS, 0, 0)]);
 
-/** One header, without Huffman coding. */
+/** Encodes one HPACK literal header, without Huffman coding. */
 export function literal(name: string | number, value: string): Buffer {
   const text = (words: string): Buffer => Buffer.concat([Buffer.from([words.length]), Buffer.from(words)]);
-  // Names of the static table up to 14 take one byte, content-type (31) two.
+  // A name from HPACK's static table takes one byte up to index 14, and two for content-type (31).
   const head =
     typeof name === 'string'
       ? Buffer.concat([Buffer.from([0]), text(name)])
@@ -48,14 +48,14 @@ export function grpcHeaders(path: string, contentType = 'application/grpc', toke
   ]);
 }
 
-/** A header block that is small and becomes large: one entry of the dynamic table, again and again. */
+/** Builds an HPACK bomb: a small header block that repeats one large entry of the dynamic table. */
 export function headerBomb(times: number): Buffer {
   const value = Buffer.alloc(120, 0x61);
   const entry = Buffer.concat([Buffer.from([0x40, 1, 0x78, value.length]), value]);
   return Buffer.concat([grpcHeaders('/zkl.v1.RegisterService/Read'), entry, Buffer.alloc(times, 0x80 | 62)]);
 }
 
-/** A gRPC message. */
+/** Adds gRPC's five-byte length prefix to a message. */
 export function message(payload: Uint8Array, flags = 0): Buffer {
   const head = Buffer.alloc(5);
   head[0] = flags;

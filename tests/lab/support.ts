@@ -14,7 +14,7 @@ const TYPES: Readonly<Record<string, string>> = {
 };
 const FOLDER = '/some/folder/';
 
-/** A plain web server: files by their exact names, in a subfolder, and 404 for all else. */
+/** Starts a static web server that serves files under a subdirectory, and 404 for anything else. */
 export async function serveFiles(
   read: (path: string) => string | Uint8Array | undefined,
 ): Promise<{ url: string } & Disposable> {
@@ -33,7 +33,9 @@ export async function serveFiles(
   };
 }
 
-/** The trace hashes of seeds from 1, as the script of the open lab finds them in a worker. */
+/**
+ * Runs the lab page's script in a worker, and returns the trace hashes of the first `seeds` seeds.
+ */
 export function hashesInPage(page: Page, seeds: number): Promise<string[]> {
   return page.evaluate(`new Promise((resolve, reject) => {
     const worker = new Worker(URL.createObjectURL(new Blob([document.scripts[0].textContent])));

@@ -10,7 +10,7 @@ import { until } from '../support/until.js';
 
 export const PEER_SECRET = 'the secret of all servers';
 
-/** A promotion waits for a comparison of digests, which the pings drive. */
+/** Short ping intervals, because a promotion waits for a digest comparison, which pings trigger. */
 const QUICK_PEERS = { bounds: { peers: { pingIntervalMs: 100, redialMaxMs: 200 } } };
 
 /** Adds joining servers to a `Cluster`, whose `members` then has the address of every server. */
@@ -52,12 +52,15 @@ export class ChangingCluster {
     });
   }
 
-  /** ClusterService of one server. */
+  /** Returns a ClusterService client for one server. */
   rpc(id: number) {
     return createClient(ClusterService, connectTo(this.#cleanup, this.cluster.url(id)));
   }
 
-  /** Waits until all of these members that run serve, and report these roles as final. */
+  /**
+   * Waits until all of these members that are running serve, and report exactly these voters and
+   * observers.
+   */
   async untilMembers(voters: readonly number[], observers: readonly number[] = []): Promise<void> {
     const wanted = JSON.stringify([voters, observers]);
     for (const id of [...voters, ...observers].filter((member) => this.cluster.servers.has(member))) {

@@ -13,7 +13,9 @@ export async function leadersList({ cluster }: Client): Promise<ClusterMembers |
   }
 }
 
-/** Waits until the cluster has this many voters and observers, and all of them count. */
+/**
+ * Waits until the cluster has this many voters and observers, and none of them is still recovering.
+ */
 export async function untilMembers(client: Client, voters: number, observers = 0): Promise<ClusterMembers> {
   let last: ClusterMembers | undefined;
   const look = async (): Promise<ClusterMembers | false> => {

@@ -6,7 +6,7 @@ class AskedReader extends MetricReader {
   protected async onForceFlush(): Promise<void> {}
 }
 
-/** The real SDK of OpenTelemetry, which keeps what it gets. */
+/** Creates a real OpenTelemetry tracer and meter that record into memory. */
 export function recordedTelemetry() {
   const exporter = new InMemorySpanExporter();
   const tracer = new NodeTracerProvider({ spanProcessors: [new SimpleSpanProcessor(exporter)] }).getTracer('zkl');
@@ -22,14 +22,17 @@ export function recordedTelemetry() {
     telemetry: { tracer, meter },
     metrics,
     spans,
-    /** The sum of the points that have these attributes; of a histogram, its count. */
+    /**
+     * Returns the sum of a metric's points with these attributes. For a histogram, it sums the
+     * counts.
+     */
     total: async (name: string, wanted: Record<string, string> = {}): Promise<number> =>
       (await metrics())
         .filter(({ descriptor }) => descriptor.name === name)
         .flatMap(({ dataPoints }) => dataPoints as DataPoint<number | Histogram>[])
         .filter(({ attributes }) => Object.entries(wanted).every(([key, value]) => attributes[key] === value))
         .reduce((sum, { value }) => sum + (typeof value === 'number' ? value : value.count), 0),
-    /** All that would leave the process. */
+    /** Returns all recorded spans and metrics as JSON, to check what an exporter would send. */
     text: async () =>
       JSON.stringify([spans().map((span) => [span.name, span.attributes, span.status, span.events]), await metrics()]),
   };
@@ -38,7 +41,7 @@ export function recordedTelemetry() {
 /** The methods of OpenTelemetry that both client and server call. */
 export const METHODS = ['startSpan', 'isRecording', 'setAttributes', 'end', 'createHistogram', 'record'];
 
-/** A tracer and a meter that throw from one method, also of their spans and instruments. */
+/** Returns a tracer and a meter whose objects all throw from the method with this name. */
 export function throwingAt(method: string) {
   let thrown = 0;
   const anything = new Proxy(
@@ -58,7 +61,7 @@ export async function scrape(url: string): Promise<string> {
   return (await fetch(`${url}/metrics`)).text();
 }
 
-/** The sum of the samples of a metric whose labels hold a text. */
+/** Returns the sum of a Prometheus metric's samples whose labels contain the given text. */
 export function sumOf(text: string, name: string, labels = ''): number {
   const lines = text.split('\n').filter((line) => line.startsWith(`${name}{`) && line.includes(labels));
   return lines.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0);

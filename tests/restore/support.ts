@@ -11,7 +11,7 @@ import { PATIENCE_MS, until } from '../support/until.js';
 
 /** A cluster that a test backs up, loses and restores. */
 export class Site extends Cluster {
-  /** Starts no server. */
+  /** Creates the cluster's configuration, without starting any server. */
   static async of(cleanup: Cleanup, size: number, options: TestServerOptions = {}): Promise<Site> {
     const limits = { logSegmentBytes: 1024 * 1024, ...options.limits };
     return new Site(cleanup, await temporaryDirectory(cleanup), await membersOf(size), { ...options, limits });
@@ -23,7 +23,9 @@ export class Site extends Cluster {
     await this.untilConverged(ids);
   }
 
-  /** Without the wait, unless `more` asks for it. */
+  /**
+   * Restores a backup for one server. It skips the wait for old sessions unless `more` enables it.
+   */
   restore(id: number, from: string, more: Partial<RestoreServerOptions> = {}): Promise<RestoreReport> {
     const { dependencies: _, ...options } = this.optionsOf(id);
     return restoreServer({ ...options, from, wait: false, ...more });
@@ -33,7 +35,7 @@ export class Site extends Cluster {
     return super.client({ timeoutMs: PATIENCE_MS, ...options });
   }
 
-  /** Creates a znode, and answers with its zxid. */
+  /** Creates a znode, and returns its zxid. */
   async create(path: string): Promise<bigint> {
     await using client = this.client();
     return (await client.create(path)).stat.czxid;
@@ -53,13 +55,13 @@ export class Site extends Cluster {
     return this.path(name);
   }
 
-  /** Waits for a line of a server's log. */
+  /** Waits until a server logs a matching message. */
   logged(message: RegExp): Promise<unknown> {
     return until(String(message), () => this.log.lines.some((line) => message.test(String(line['message']))));
   }
 }
 
-/** The names in a folder, and a hash of each file. */
+/** Returns the names in a directory, with a hash of each file's contents. */
 export async function contentsOf(folder: string): Promise<Record<string, string>> {
   const contents: Record<string, string> = {};
   for (const entry of await readdir(folder, { withFileTypes: true })) {

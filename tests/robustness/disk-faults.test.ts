@@ -46,9 +46,9 @@ describe('the disk of one of three servers', () => {
     // The same server may have lost the end of its log before.
     const damagesBefore = await countEvents(logFile, 'log_damaged');
     await servers.cluster.kill(id);
-    const [place] = await findInLog(dataFolder, marker);
-    if (place === undefined) throw new Error('the log does not hold what was written');
-    await flipBit(place);
+    const [zxidNumber] = await findInLog(dataFolder, marker);
+    if (zxidNumber === undefined) throw new Error('the log does not hold what was written');
+    await flipBit(zxidNumber);
 
     await servers.cluster.spawn([id]);
     await servers.cluster.serving([id]);

@@ -1,19 +1,19 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
 /**
- * A TCP proxy in front of a server that can lose replies: while `cutting`, it lets a connection's requests through, holds the
- * server's answers back, and then cuts the connection. So the server has acted, and the client cannot know.
+ * A TCP proxy in front of a server that can lose responses: it forwards a request, drops the
+ * response and closes the connection. The server has then acted, but the client cannot know that.
  */
 export class CutProxy implements AsyncDisposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** Of connections that died without a word. */
+  /** The sockets of connections that silently drop all data. */
   readonly #silent = new Set<Socket>();
-  /** Connections that are still to be cut, of those that carry a request meanwhile. */
+  /** The number of connections that are still to be closed at their next response. */
   cuts = 0;
-  /** Connections that were cut. */
+  /** The number of connections that were closed at a response. */
   done = 0;
-  /** While true no answer gets to a client, and requests go through as ever; until `cut`. */
+  /** While true, requests are forwarded but all responses are dropped. `cut` resets it. */
   muted = false;
   /** A request that contains this text sets `muted`, so its own response is the first one lost. */
   muteAfter: string | undefined;
@@ -33,13 +33,18 @@ export class CutProxy implements AsyncDisposable {
     return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
   }
 
-  /** Cuts all connections, with the answers that were kept back. New ones are carried. */
+  /**
+   * Closes all current connections, and stops dropping responses. New connections work normally.
+   */
   cut(): void {
     this.muted = false;
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  /** Forgets all connections, as a gateway does: both ends take them for open, and nothing arrives any more. New ones are carried. */
+  /**
+   * Silently drops all data of the current connections, like a NAT gateway that has forgotten them.
+   * Both ends still consider them open. New connections work normally.
+   */
   fallSilent(): void {
     for (const socket of this.#sockets) this.#silent.add(socket);
   }
@@ -63,7 +68,7 @@ export class CutProxy implements AsyncDisposable {
     });
     server.on('data', (chunk) => {
       if (this.#silent.has(server)) return;
-      // The first answer is the server's HTTP/2 settings.
+      // Let the first data through, because it is the server's HTTP/2 settings and not a response.
       if (established && this.cuts > 0) {
         this.cuts -= 1;
         this.done += 1;

@@ -13,7 +13,7 @@ export type ChannelName = (typeof CHANNELS)[number];
 
 export const TOKENS = { ops: 'the-token-of-ops', app: 'the-token-of-app' };
 
-/** What the caller `app` shows, and where it may read and write. */
+/** The token of the caller `app`, and the paths that it may read and write. */
 interface AppRights {
   readonly token?: string;
   readonly paths?: readonly string[];
@@ -35,7 +35,7 @@ export async function startGuardedCluster(cleanup: Cleanup) {
     timing: { electionTimeoutMs: 3000 },
   });
   const endpoints = Object.values(cluster.members);
-  // Before a follower: its clients hear of a leader that they cannot use.
+  // The HTTP/2 proxy leads to a follower, so its clients learn of a leader that they cannot reach.
   const follower = cluster.servers.get(((await cluster.leader()).status().serverId % 3) + 1)!;
   const http2 = await http2Only(cleanup, follower.address.port);
   const client = (channel: ChannelName, options: Partial<ClientOptions> = {}): Client => {
@@ -57,12 +57,12 @@ export async function startGuardedCluster(cleanup: Cleanup) {
   return {
     ...{ folder, endpoints, log: cluster.log, client, ops },
     leader: () => cluster.leader(),
-    /** Resolves when all servers have it. */
+    /** Changes the rights of `app`, and resolves once all servers have reloaded the policy. */
     setRights: async (rights: AppRights): Promise<void> => {
       await writePolicy(policyFile, rights);
       await Promise.all([...cluster.servers.values()].map((server) => server.reload()));
     },
-    /** A signed token of `app`. */
+    /** Returns a JWT for the caller `app`. */
     signed: (expiresInMs: number): string => {
       const claims = {
         iss: 'issuer',
@@ -93,7 +93,7 @@ async function writePolicy(file: string, { token = TOKENS.app, paths = ['/team/a
   await rename(`${file}.new`, file);
 }
 
-/** A proxy that hangs up on frames, so that the client falls back to HTTP/2. */
+/** Starts a proxy that rejects direct connections, so that the client falls back to HTTP/2. */
 async function http2Only(cleanup: Cleanup, port: number): Promise<string> {
   const proxy = createServer({ noDelay: true }, (socket) => {
     socket.on('error', () => undefined);

@@ -5,17 +5,17 @@ import { once } from 'node:events';
 const HEAD_BYTES = 12;
 const TYPE_A = 1;
 const TYPE_SRV = 33;
-/** Flags of an answer: of one that is there, and of a name that nobody knows. */
+/** The DNS header flags of a successful response, and of NXDOMAIN. */
 const [ANSWERED, UNKNOWN_NAME] = [0x8180, 0x8183];
 
-/** A DNS server on loopback that knows SRV records and IPv4 addresses. */
+/** A DNS server on loopback that serves SRV and A records. */
 export class NameServer implements AsyncDisposable {
-  /** The ports on this machine that each name stands for. */
+  /** The SRV records: for each name, the ports on localhost. */
   readonly records = new Map<string, readonly number[]>();
   readonly addresses = new Map<string, string>();
-  /** True: it takes questions, and answers none. */
+  /** While true, the server receives queries but does not respond. */
   isSilent = false;
-  /** The names that were asked for, in order. */
+  /** The names that were queried, in order. */
   readonly asked: string[] = [];
   readonly #socket: Socket;
   readonly #before = dns.getServers();
@@ -35,7 +35,7 @@ export class NameServer implements AsyncDisposable {
     return `127.0.0.1:${this.#socket.address().port}`;
   }
 
-  /** From here on this process asks nobody else, until the server ends. */
+  /** Makes this server the process's only DNS resolver, until it is disposed. */
   serveThisProcess(): void {
     dns.setServers([this.address]);
   }
@@ -63,13 +63,14 @@ export class NameServer implements AsyncDisposable {
   #recordsOf(name: string, type: number): Buffer[] | undefined {
     if (type === TYPE_SRV) return this.records.get(name)?.map(srvRecord);
     const bytes = this.addresses.get(name)?.split('.').map(Number);
-    // The name of the question, the type, the class, no time to live, and the length.
+    // An A record's header: a pointer to the queried name, the type, the class, a TTL of 0, and the
+    // length.
     const head = [0xc0, HEAD_BYTES, 0, TYPE_A, 0, 1, 0, 0, 0, 0, 0, 4];
     return bytes && (type === TYPE_A ? [Buffer.from([...head, ...bytes])] : []);
   }
 }
 
-/** The name that a question is about, and where it ends. */
+/** Returns the name in a DNS query, and the offset after it. */
 function readName(question: Buffer): { readonly name: string; readonly end: number } {
   const labels: string[] = [];
   let at = HEAD_BYTES;
@@ -80,7 +81,7 @@ function readName(question: Buffer): { readonly name: string; readonly end: numb
   return { name: labels.join('.').toLowerCase(), end: at + 1 };
 }
 
-/** `localhost` with a port, under the name that was asked for. */
+/** Encodes an SRV record for the queried name that points to `localhost` and a port. */
 function srvRecord(port: number): Buffer {
   const target = Buffer.from('\x09localhost\0', 'latin1');
   const record = Buffer.alloc(18);

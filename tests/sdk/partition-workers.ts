@@ -8,7 +8,7 @@ type Partition = number | string;
 export type Owned = OwnedPartition<Partition>;
 
 export interface WorkerOptions extends PartitionsOptions<Partition> {
-  /** Default: waits until the signal is aborted. */
+  /** The partition handler. The default waits until its signal is aborted. */
   readonly handler?: (owned: Owned) => unknown;
 }
 
@@ -26,7 +26,7 @@ export async function untilRevoked({ signal }: Owned): Promise<void> {
 /** Workers at one path. Disposal stops them, and fails if a partition ever had two owners. */
 export class TestWorkers implements AsyncDisposable {
   readonly path: string;
-  /** The arguments of all calls of handlers, in order. */
+  /** The argument of every handler call so far, in order. */
   readonly calls: Owned[] = [];
   readonly #workers: TestWorker[] = [];
   readonly #violations: string[] = [];
@@ -59,7 +59,7 @@ export class TestWorkers implements AsyncDisposable {
     return this.#workers.at(-1)!;
   }
 
-  /** Waits until the workers, in the order of their start, own so many partitions. */
+  /** Waits until each worker, in the order of their start, owns the given number of partitions. */
   async untilCounts(...counts: number[]): Promise<void> {
     const isReached = (): boolean => this.#workers.every(({ owned }, at) => owned.size === counts[at]);
     await until(`the partition counts ${counts.join(', ')}`, isReached, 3 * PATIENCE_MS);

@@ -3,16 +3,18 @@ import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 
-/** A line of a program's output: a JSON object that says in `event` what it is. */
+/** One line of a program's output: a JSON object whose field `event` gives its kind. */
 export type Line = Readonly<Record<string, unknown>>;
 
-/** A program that runs as a process of its own, and is killed at the end of the test at the latest. */
+/** A child process that is killed when it is disposed. */
 export interface RunningProgram extends AsyncDisposable {
-  /** The lines so far. */
+  /** The program's output lines so far. */
   readonly lines: readonly Line[];
-  /** The first line of this kind, of those that came and those to come. @throws when the program ends before. */
+  /**
+   * Waits for the first line with this event, past or future. Rejects if the program exits first.
+   */
   line(event: string): Promise<Line>;
-  /** Writes a line to its input. */
+  /** Writes a line to the program's stdin. */
   say(text: string): void;
   signal(name: NodeJS.Signals): void;
 }

@@ -3,14 +3,14 @@ import { createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-no
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol';
 import type { Cleanup } from '../support/cleanup.js';
 
-/** A gRPC transport on a connection of its own, closed with the test. */
+/** Returns a gRPC transport with its own connection, which is closed when the test ends. */
 export function connectTo(cleanup: Cleanup, url: string): Transport {
   const sessionManager = new Http2SessionManager(url);
   cleanup.add(() => sessionManager.abort());
   return createGrpcTransport({ baseUrl: url, sessionManager });
 }
 
-/** The typed detail of the error that a call ends with. */
+/** Returns the ErrorDetail of a failed call. Throws if the call succeeds or has no detail. */
 export async function detailOf(call: Promise<unknown>): Promise<ErrorDetail> {
   const error = await call.then(
     () => undefined,

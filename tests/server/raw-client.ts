@@ -30,7 +30,9 @@ export function messageFrame(message: Uint8Array): Uint8Array {
   return frame;
 }
 
-/** A client that speaks frames, byte by byte if need be. */
+/**
+ * A low-level client of the direct protocol, with which a test can send arbitrary frames or bytes.
+ */
 export class RawClient {
   readonly socket: Socket;
   readonly messages: { readonly id: number; readonly bytes: Uint8Array }[] = [];

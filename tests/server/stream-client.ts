@@ -24,7 +24,9 @@ import {
 } from '@zkl/wire';
 import { until } from '../support/until.js';
 
-/** What came on a stream, in the order of its steps: of one step the events before the replies. */
+/**
+ * An event batch or a reply received on a stream. Within one message, events come before replies.
+ */
 export type Arrival =
   { readonly kind: 'events'; readonly batch: WatchBatch } | { readonly kind: 'reply'; readonly reply: Reply };
 
@@ -39,12 +41,15 @@ const PLAIN_HELLO = {
   clientName: '',
 };
 
-/** A session stream, by hand: says what the test says, and keeps what comes. */
+/**
+ * A low-level client of a session stream, which sends what the test specifies and records all
+ * responses.
+ */
 export class StreamClient {
   readonly arrivals: Arrival[] = [];
   readonly replies: Reply[] = [];
   readonly batches: WatchBatch[] = [];
-  /** Every time that the server told of another leader, or another epoch. */
+  /** The server's notifications of a new leader or epoch, in order. */
   readonly leaders: AttachLeader[] = [];
   pong = 0n;
   welcome: AttachResponse['welcome'];
@@ -54,7 +59,7 @@ export class StreamClient {
   #wake: () => void = () => undefined;
   #ended = false;
   #ping = 0n;
-  /** While true nothing is read of what comes. */
+  /** While true, the client reads no responses from the stream. */
   paused = false;
   #resume: () => void = () => undefined;
   readonly #abort = new AbortController();
@@ -67,7 +72,7 @@ export class StreamClient {
     void this.#read(client);
   }
 
-  /** A stream that has been welcomed. */
+  /** Opens a stream, and waits for the server's welcome message. */
   static async open(transport: Transport, hello: Partial<AttachHello> = {}): Promise<StreamClient> {
     const stream = new StreamClient(transport, hello);
     await until('a welcome', () => stream.welcome !== undefined || stream.closed);
@@ -119,7 +124,7 @@ export class StreamClient {
     this.#wake();
   }
 
-  /** As a client that is killed. */
+  /** Aborts the stream without closing it properly, like a client that is killed. */
   kill(): void {
     this.resume();
     this.#abort.abort();
@@ -136,7 +141,7 @@ export class StreamClient {
         }
       }
     } catch {
-      // Whoever waits finds it closed.
+      // Ignore the error: waiting tests see that the stream is closed.
     }
     this.closed = true;
   }
@@ -186,7 +191,7 @@ export async function openSession(client: Client<typeof SessionService>, timeout
   return { id: opened.sessionId, ref, timeoutMs: opened.timeoutMs };
 }
 
-/** Pings the stream every so often until it is closed; answers with what stops it. */
+/** Pings the stream periodically until it is closed. Returns a function that stops the pings. */
 export function keepPinging(stream: StreamClient, everyMs: number): () => void {
   const timer = setInterval(() => {
     if (!stream.closed) stream.ping();

@@ -8,7 +8,9 @@ import { NameServer } from '../sdk/name-server.js';
 import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { ServerProcess } from '../support/server-process.js';
 
-/** Without ARP, what is sent to an address that nobody has gets no answer at all. */
+/**
+ * Sets up the namespace. ARP is disabled, so packets to an unused address get no response at all.
+ */
 const SET_UP = `set -e
 ip link set lo up
 ip link add eth0 type veth peer name nowhere
@@ -24,24 +26,30 @@ if [ -d /run/nscd ]; then mount -t tmpfs none /run/nscd; fi
 exec "$@"`;
 const UNSHARE = ['--map-root-user', '--net', '--mount', 'sh', '-c', SET_UP, 'sh'];
 
-/** Hands the port of DNS to its parent, and keeps the namespaces for as long as that lives. */
+/**
+ * A script that passes a socket on the DNS port to its parent, and keeps the namespaces alive until
+ * the parent exits.
+ */
 const HOLDER = `const socket = require('dgram').createSocket('udp4');
 socket.bind(53, '127.0.0.1', () => process.send('', socket, () => socket.close()));
 process.on('disconnect', () => process.exit());`;
 
-/** Why this machine cannot make an `OwnNetwork`; undefined when it can. */
+/** Returns why this machine cannot create an `OwnNetwork`, or undefined if it can. */
 export function whyNoNetwork(): string | undefined {
   const { status, error, stderr } = spawnSync('unshare', [...UNSHARE, 'nsenter', '--version'], { encoding: 'utf8' });
   return status === 0 ? undefined : `network and mount namespaces cannot be made: ${error?.message ?? stderr}`;
 }
 
 /**
- * A network that nothing leaves, with its own DNS, for a cluster of three. Server n runs on a
- * machine called `zkl-n`, with the port 700n and the admin port 707n.
+ * An isolated network namespace with its own DNS, for a cluster of three. Server n has the host
+ * name `zkl-n`, the port 700n and the admin port 707n.
  */
 export class OwnNetwork {
   readonly dns: NameServer;
-  /** `RES_OPTIONS` of the servers that start from now on; at first as in unit and image. */
+  /**
+   * The `RES_OPTIONS` for servers started from now on. The default matches the systemd unit and the
+   * image.
+   */
   resolverOptions = 'timeout:1 attempts:2';
   readonly #cleanup: Cleanup;
   readonly #enter: readonly string[];
@@ -57,7 +65,7 @@ export class OwnNetwork {
     this.#program = parts.program;
   }
 
-  /** @param program - The file of `zkl-server`. */
+  /** @param program - The path of the bundled `zkl-server`. */
   static async make(cleanup: Cleanup, program: string): Promise<OwnNetwork> {
     const folder = await temporaryDirectory(cleanup);
     await writeFile(join(folder, 'secret'), 'only for this network\n');
@@ -69,17 +77,17 @@ export class OwnNetwork {
     return new OwnNetwork(cleanup, { pid: holder.pid!, socket, folder, program });
   }
 
-  /** What a command within the network prints. Rejects when it fails. */
+  /** Runs a command inside the network, and returns its stdout. Rejects if it fails. */
   async run(...command: string[]): Promise<string> {
     return (await promisify(execFile)('nsenter', [...this.#enter, ...command])).stdout;
   }
 
-  /** Gives the interface the address 10.77.0.`host`, or takes it away. */
+  /** Adds the address 10.77.0.`host` to the network interface, or removes it. */
   async address(change: 'add' | 'delete', host: number): Promise<void> {
     await this.run('ip', 'address', change, `10.77.0.${host}/24`, 'dev', 'eth0');
   }
 
-  /** Lets the name of a server lead to 10.77.0.`host`. */
+  /** Makes a server's DNS name resolve to 10.77.0.`host`. */
   name(id: number, host: number): void {
     this.dns.addresses.set(`zkl-${id}.zkl.test`, `10.77.0.${host}`);
   }
@@ -98,7 +106,7 @@ export class OwnNetwork {
   }
 }
 
-/** Stops a server in good order. Resolves with its exit code. */
+/** Stops a server gracefully with SIGTERM, and resolves with its exit code. */
 export function stop(server: ServerProcess): Promise<number | null> {
   server.child.kill('SIGTERM');
   return server.ended;

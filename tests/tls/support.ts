@@ -20,7 +20,10 @@ export interface Authority {
   client(name?: string, days?: number): Promise<Files>;
 }
 
-/** Each certificate that it makes has files of its own, also a copy of `caFile`. */
+/**
+ * Creates a test CA. Each certificate that it issues gets its own files, including a copy of
+ * `caFile`.
+ */
 export async function newAuthority(cleanup: Cleanup): Promise<Authority> {
   const folder = await temporaryDirectory(cleanup);
   const authority = await writeAuthority({ folder });
@@ -38,12 +41,12 @@ export async function newAuthority(cleanup: Cleanup): Promise<Authority> {
   };
 }
 
-/** From now on the owner of the files trusts these, and no others. */
+/** Overwrites a `caFile`, so that its owner trusts exactly these CAs. */
 export function trust({ caFile }: Files, ...authorities: Authority[]): Promise<void> {
   return writeFile(caFile, Buffer.concat(authorities.map((authority) => readFileSync(authority.caFile))));
 }
 
-/** Puts another certificate and its key in the place of the present ones. */
+/** Overwrites a certificate and its key with new ones. */
 export async function renew(files: Files, next: Files): Promise<void> {
   await copyFile(next.certFile, files.certFile);
   await copyFile(next.keyFile, files.keyFile);
@@ -54,7 +57,7 @@ export function pemsOf({ caFile, certFile, keyFile }: Partial<Files>) {
   return { ca: read(caFile), cert: read(certFile), key: read(keyFile) };
 }
 
-/** A connection whose handshake is done. */
+/** Opens a TLS connection, and waits for the handshake. */
 export async function handshake(port: number, files: Partial<Files>, more: ConnectionOptions = {}): Promise<TLSSocket> {
   const socket = connect({ host: '127.0.0.1', port, ...pemsOf(files), ...more }).on('error', () => socket.destroy());
   await once(socket, 'secureConnect');
@@ -63,7 +66,7 @@ export async function handshake(port: number, files: Partial<Files>, more: Conne
 
 export const GET_METRICS = 'GET /metrics HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n';
 
-/** All that the server says to these bytes, until it closes. */
+/** Sends bytes, and returns everything that the server sends until it closes the connection. */
 export async function answerTo(socket: TLSSocket, bytes: string | Buffer): Promise<string> {
   let answer = '';
   socket.on('data', (piece: Buffer) => (answer += piece.toString())).write(bytes);
@@ -71,7 +74,7 @@ export async function answerTo(socket: TLSSocket, bytes: string | Buffer): Promi
   return answer;
 }
 
-/** `served`, or the code and the words of the error. */
+/** Resolves with `served` if the call succeeds, and otherwise with the error's message. */
 export function outcomeOf(promise: Promise<unknown>): Promise<string> {
   return promise.then(
     () => 'served',

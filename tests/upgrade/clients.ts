@@ -2,41 +2,47 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type * as sdk from '@zkl/client-sdk';
 import type * as locks from '@zkl/client-sdk/recipes/lock';
 
-/** The SDK of some release. */
+/** The SDK's functions that the upgrade tests use, from any release. */
 export type Sdk = Pick<typeof sdk, 'createClient'> & Pick<typeof locks, 'Lock'>;
 
-const PATHS_A_CLIENT = 4;
+const PATHS_PER_CLIENT = 4;
 const TICK_MS = 5;
-/** Longer than any change takes, also where many programs share the machine. */
+/** Longer than any server restart takes, even on a busy machine. */
 const SESSION_TIMEOUT_MS = 30_000;
 
-/** What the clients have to show in the end. */
+/** The clients' results at the end of an upgrade trial. */
 export interface ClientsReport {
   readonly writes: number;
-  /** What went wrong: a call that failed, a write that was lost or done twice, a change that a watch left out. */
+  /**
+   * The problems found: failed calls, lost or repeated writes, and changes that the watch missed.
+   */
   readonly faults: readonly string[];
-  /** How often the watch started over from the current state, after its first event. */
+  /** The number of times that the watch was reset to the current state after its first event. */
   readonly resets: number;
 }
 
 /**
- * Clients as an application has them: they write at a steady rate, each write on condition that the one
- * before it was done exactly once; one of them holds a lock, another waits for it, and a third watches.
+ * The load for an upgrade trial. Clients write at a steady rate, with version checks that detect
+ * lost and repeated writes. One client also holds a lock, another waits for it, and a third
+ * watches.
  */
 export class Clients {
-  /** Those that write. */
+  /** The clients that write. */
   readonly #clients: readonly sdk.Client[];
   /**
-   * It does not write: a server of release 0.1 forgets a stream for which it has 256 KiB of events
-   * at a time, as after a moment in which a busy machine did not run it.
+   * The watching client does not write, because a server of release 0.1 drops a stream once 256 KiB
+   * of events are queued for it, which can happen on a busy machine.
    */
   readonly #watcher: sdk.Client;
   readonly #faults: string[] = [];
-  /** By path: the version after the last write that was sent, and after the last that was acknowledged. */
+  /**
+   * By path: the version after the last write that was sent, and after the last that was
+   * acknowledged.
+   */
   readonly #sent = new Map<string, number>();
   readonly #acknowledged = new Map<string, number>();
-  readonly #told = new Map<string, number>();
-  readonly #underWay = new Set<Promise<void>>();
+  readonly #watchedVersions = new Map<string, number>();
+  readonly #inFlight = new Set<Promise<void>>();
   readonly #waiting = new AbortController();
   #lastMs = performance.now();
   #longestMs = 0;
@@ -53,7 +59,7 @@ export class Clients {
     this.#watcher = watcher;
   }
 
-  /** @param rate - Writes a second, of all clients together. */
+  /** @param rate - The total writes per second of all clients. */
   static async start(
     { createClient, Lock }: Sdk,
     endpoints: readonly string[],
@@ -70,18 +76,18 @@ export class Clients {
     return all;
   }
 
-  /** The longest time without an acknowledgement since this was last asked. */
+  /** Returns the longest time without an acknowledged write since the last call. */
   takeLongestGapMs(): number {
     const longestMs = Math.max(this.#longestMs, performance.now() - this.#lastMs);
     this.#longestMs = 0;
     return longestMs;
   }
 
-  /** Ends the writes, and looks at what they have left. */
+  /** Stops the writes, and checks the final state of the znodes, the lock and the watch. */
   async finish(): Promise<ClientsReport> {
     this.#isStopped = true;
     await this.#running;
-    await Promise.all(this.#underWay);
+    await Promise.all(this.#inFlight);
     const [client] = this.#clients as [sdk.Client];
     for (const [, path] of this.#paths()) {
       const found = await client.get(path);
@@ -102,14 +108,14 @@ export class Clients {
     await this.#watching;
   }
 
-  /** Paths with the client that alone writes them. */
+  /** Returns each path with the one client that writes to it. */
   #paths(): [sdk.Client, string][] {
     return this.#clients.flatMap((client, at) =>
-      Array.from({ length: PATHS_A_CLIENT }, (_, n): [sdk.Client, string] => [client, `/load/${at}-${n}`]),
+      Array.from({ length: PATHS_PER_CLIENT }, (_, n): [sdk.Client, string] => [client, `/load/${at}-${n}`]),
     );
   }
 
-  /** At a steady rate, whatever waits for its answer: as many programs do that do not know of each other. */
+  /** Sends writes at a fixed rate without waiting for responses, like many independent clients. */
   async #write(rate: number): Promise<void> {
     const paths = this.#paths();
     const startedMs = performance.now();
@@ -127,8 +133,8 @@ export class Clients {
       ({ stat }) => this.#onAcknowledged(path, stat.version),
       (error: unknown) => void this.#faults.push(`${path}, write ${version + 1}: ${String(error)}`),
     );
-    this.#underWay.add(call);
-    void call.then(() => this.#underWay.delete(call));
+    this.#inFlight.add(call);
+    void call.then(() => this.#inFlight.delete(call));
   }
 
   #onAcknowledged(path: string, version: number): void {
@@ -156,7 +162,7 @@ export class Clients {
     this.#watching = (async () => {
       for await (const event of watch) this.#onEvent(event);
     })().catch((error: unknown) => {
-      // Clients of release 0.1 end a watch so when they are closed.
+      // Ignore the error after `close`, with which clients of release 0.1 end their watches.
       if (!this.#waiting.signal.aborted) this.#faults.push(`the watch: ${String(error)}`);
     });
   }
@@ -165,16 +171,17 @@ export class Clients {
     if (event.type === 'reset' && this.#hasEvents) this.#resets++;
     this.#hasEvents = true;
     if (event.type === 'reset') {
-      for (const { path, stat } of event.nodes) this.#told.set(path, stat.version);
+      for (const { path, stat } of event.nodes) this.#watchedVersions.set(path, stat.version);
       return;
     }
-    const [before, now] = [this.#told.get(event.path) ?? 0, event.stat?.version ?? -1];
+    const [before, now] = [this.#watchedVersions.get(event.path) ?? 0, event.stat?.version ?? -1];
     if (now !== before + 1) this.#faults.push(`the watch tells of version ${now} of ${event.path} after ${before}`);
-    this.#told.set(event.path, now);
+    this.#watchedVersions.set(event.path, now);
   }
 
   async #comeToEndOfWatch(): Promise<void> {
-    const isBehind = (): boolean => [...this.#acknowledged].some(([path, version]) => this.#told.get(path) !== version);
+    const isBehind = (): boolean =>
+      [...this.#acknowledged].some(([path, version]) => this.#watchedVersions.get(path) !== version);
     for (let tries = 0; isBehind() && tries < 2_000; tries++) await delay(5);
     if (isBehind()) this.#faults.push('the watch does not tell of the last writes');
   }

@@ -7,7 +7,9 @@ import { buildFile } from '../build/build-program.js';
 import { until } from '../support/until.js';
 import type { MixedCluster, ServerProgram } from './mixed-cluster.js';
 
-/** Somebody knew to hold the lock from `beginMs` to `endMs`. */
+/**
+ * An interval, from `beginMs` to `endMs`, during which a process was certain that it held the lock.
+ */
 export interface Held {
   readonly token: bigint;
   readonly pid: number;
@@ -15,7 +17,7 @@ export interface Held {
   readonly endMs: number;
 }
 
-/** Two that held the lock at a time, or a token that did not grow. */
+/** Returns the violations: overlapping holders, and fencing tokens that did not increase. */
 export function faultsOf(all: readonly Held[]): readonly string[] {
   const faults: string[] = [];
   const inOrder = [...all].sort((a, b) => a.beginMs - b.beginMs);
@@ -29,7 +31,7 @@ export function faultsOf(all: readonly Held[]): readonly string[] {
   return faults;
 }
 
-/** What is known of a log whose programs may have been killed at any moment. */
+/** Parses the lock intervals from a log whose writers may have been killed at any moment. */
 export function heldOf(log: string): readonly Held[] {
   const all = new Map<string, Held>();
   for (const line of log.split('\n')) {
@@ -45,7 +47,7 @@ export function heldOf(log: string): readonly Held[] {
 /** The programs that use locks, built from the sources. */
 export class LockPrograms implements AsyncDisposable {
   readonly worker: string;
-  /** The SDK of this release, as a module. */
+  /** The path of this release's SDK, bundled as a module. */
   readonly sdk: string;
   readonly folder: string;
 
@@ -57,7 +59,7 @@ export class LockPrograms implements AsyncDisposable {
 
   static async build(): Promise<LockPrograms> {
     const here = dirname(fileURLToPath(import.meta.url));
-    // Below the package whose dependencies they need.
+    // Build inside the SDK's package, so that the bundles find its dependencies.
     const cache = join(here, '../../packages/client-sdk/node_modules/.cache');
     await mkdir(cache, { recursive: true });
     const programs = new LockPrograms(await mkdtemp(join(cache, 'locks-')));
@@ -70,18 +72,18 @@ export class LockPrograms implements AsyncDisposable {
   }
 }
 
-/** What a trial is told. */
+/** The options of a lock trial. */
 export interface LockTrialOptions {
   readonly cluster: MixedCluster;
-  /** What a server that was killed goes on as. */
+  /** The program with which a killed server is restarted. */
   readonly server: ServerProgram;
   readonly programs: LockPrograms;
-  /** One process for each of these modules. */
+  /** The paths of the SDK bundles. One contending process is started for each. */
   readonly sdks: readonly string[];
   readonly isFaulty?: boolean;
-  /** It goes on until somebody held the lock so many times after the last kill. */
+  /** The number of lock acquisitions to wait for before and after each kill. */
   readonly holdingsAfter: number;
-  /** Pairs of a killed leader and a killed holder. */
+  /** The number of rounds, each of which kills the leader and then the lock holder. */
   readonly kills: number;
 }
 
@@ -101,7 +103,7 @@ export async function contend(options: LockTrialOptions): Promise<readonly Held[
     worker.kill('SIGKILL');
     await gone;
   };
-  /** Until the lock changed hands so many times more, among all programs. */
+  /** Waits until the lock has been acquired `more` further times, by any process. */
   const untilHeld = async (more: number): Promise<void> => {
     const before = (await held()).length;
     await until(`the lock to change hands ${more} times`, async () => (await held()).length >= before + more);

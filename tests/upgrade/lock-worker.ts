@@ -1,7 +1,7 @@
 /**
- * A program that takes one lock again and again, with the SDK of some release: `sdk` (a module),
- * `endpoints`, `path`, `log`, `callers`, and `faulty` for the planted fault. It writes down from
- * when to when it knows to hold the lock, at once, so that a kill loses nothing.
+ * A program that acquires one lock repeatedly, with the SDK of any release. Its arguments are `sdk`
+ * (a module), `endpoints`, `path`, `log`, `callers`, and optionally `faulty` to inject a bug. It
+ * logs each interval in which it held the lock synchronously, so that a kill loses nothing.
  */
 import { appendFileSync } from 'node:fs';
 import { setTimeout as delay } from 'node:timers/promises';
@@ -12,14 +12,14 @@ import type { Sdk } from './clients.js';
 /** A clock that all processes of a machine share. */
 const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** Longer than the machine lets a process wait for its turn. */
+/** Longer than a busy machine is expected to stall a process. */
 const SESSION_TIMEOUT_MS = 2_000;
 
 const [sdk = '', endpoints = '', path = '', log = '', callers = '', faulty] = process.argv.slice(2);
 const { createClient, Lock } = (await import(sdk)) as Sdk;
 const client = createClient({ endpoints: endpoints.split(',') });
 
-/** The planted fault: every place that is gone says that nobody was before it. */
+/** Injects a bug: every deleted queue entry appears to have had no predecessor. */
 function misled(session: Session): Session {
   const mislead = (event: WatchEvent): WatchEvent =>
     event.type === 'reset' || event.stat === undefined
@@ -46,7 +46,8 @@ function bound(target: object, name: string | symbol): unknown {
 
 async function hold(held: Holding): Promise<void> {
   const untilMs = monotonicMs() + Math.random() * 3;
-  // What the signal says is true when it is read; a process may stand still at any time after that.
+  // Read the time before the signal, because the process may be paused at any moment after the
+  // check.
   let knownMs = monotonicMs();
   if (held.signal.aborted) return;
   appendFileSync(log, `begin ${process.pid} ${held.token} ${knownMs}\n`);
@@ -63,7 +64,7 @@ async function call(from: Client): Promise<void> {
   const session = await from.session({ timeoutMs: SESSION_TIMEOUT_MS });
   const lock = new Lock(faulty === 'faulty' ? misled(session) : session, path);
   while (!session.signal.aborted) {
-    // Some give up waiting, at any moment.
+    // Some callers use a short random timeout, so that they give up at any point while they wait.
     const patience = Math.random() < 0.3 ? { timeoutMs: 1 + Math.floor(Math.random() * 30) } : {};
     const held = await lock.acquire(patience).catch((error: Error) => {
       if (error.name !== 'TimeoutError') throw error;
@@ -76,7 +77,7 @@ async function call(from: Client): Promise<void> {
 
 await Promise.all(
   Array.from({ length: Number(callers) }, async () => {
-    // Whatever an outage ends is begun anew.
+    // Start over with a new session whenever an outage causes an error.
     for (;;) await call(client).catch(() => delay(20));
   }),
 );

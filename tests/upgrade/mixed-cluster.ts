@@ -11,10 +11,10 @@ import { until } from '../support/until.js';
 
 const SERVING_WITHIN_MS = 120_000;
 
-/** A server's program of some release: the file that Node.js runs. */
+/** The bundled server program of one release. */
 export interface ServerProgram {
   readonly release: string;
-  /** Whether its servers give the history of their data an id, once none of the last release is left. */
+  /** Whether this release assigns a cluster UUID, once no server of release 0.1 is left. */
   readonly namesHistory: boolean;
   readonly file: string;
 }
@@ -24,7 +24,7 @@ interface Running {
   readonly program: ServerProgram;
 }
 
-/** Server processes of one cluster, each of which can go on as the program of another release. */
+/** A cluster of server processes, each of which can be restarted as another release. */
 export class MixedCluster implements AsyncDisposable {
   readonly endpoints: readonly string[];
   readonly #members: Readonly<Record<string, string>>;
@@ -32,7 +32,7 @@ export class MixedCluster implements AsyncDisposable {
   readonly #args: readonly string[];
   readonly #client: Client;
   readonly #running = new Map<number, Running>();
-  /** A test that is given up leaves no servers behind. */
+  /** Kills the servers when this process exits, so that an aborted test leaves none behind. */
   readonly #onExit = (): void => {
     for (const { child } of this.#running.values()) child.kill('SIGKILL');
   };
@@ -46,13 +46,13 @@ export class MixedCluster implements AsyncDisposable {
     this.#client = createClient({ endpoints: this.endpoints, discover: false });
   }
 
-  /** Three servers, serving. They get `args` at every start. */
+  /** Starts three servers, and waits until they serve. They get `args` on every start. */
   static async start(program: ServerProgram, args: readonly string[] = []): Promise<MixedCluster> {
     const cluster = new MixedCluster(await membersOf(3), await mkdtemp(join(tmpdir(), 'zkl-upgrade-')), args);
     try {
       await Promise.all(cluster.ids.map((id) => cluster.spawn(id, program)));
       for (const id of cluster.ids) await cluster.counts(id);
-      // The last release has no feature level to wait for.
+      // Release 0.1 has no feature level to wait for.
       if (program.namesHistory) await untilEndpointsUp(cluster.endpoints);
       return cluster;
     } catch (error) {
@@ -82,19 +82,19 @@ export class MixedCluster implements AsyncDisposable {
     await log.close();
   }
 
-  /** In good order, as a process manager does it. Its exit code. */
+  /** Stops a server with SIGTERM, as a process manager does, and returns its exit code. */
   async stop(id: number): Promise<number | null> {
     this.#child(id).kill('SIGTERM');
     return this.ended(id);
   }
 
-  /** At once, without a word to anybody. */
+  /** Kills a server with SIGKILL. */
   async kill(id: number): Promise<void> {
     this.#child(id).kill('SIGKILL');
     await this.ended(id);
   }
 
-  /** The exit code of a server that ends by itself. */
+  /** Waits for a server to exit, and returns its exit code. */
   async ended(id: number): Promise<number | null> {
     const child = this.#child(id);
     if (child.exitCode === null && child.signalCode === null) await once(child, 'exit');
@@ -102,7 +102,10 @@ export class MixedCluster implements AsyncDisposable {
     return child.exitCode;
   }
 
-  /** Waits until the next server may be stopped: this one serves, and the leader counts it. */
+  /**
+   * Waits until a server serves and is in sync with the leader, so that the next one may be
+   * stopped.
+   */
   async counts(id: number): Promise<void> {
     const what = `server ${id} to serve, and to count for the leader`;
     try {
@@ -122,7 +125,7 @@ export class MixedCluster implements AsyncDisposable {
     return leader === own || leader.peers.some(({ serverId, synced }) => serverId === id && synced);
   }
 
-  /** Those that answer. */
+  /** Returns the statuses of the servers that respond. */
   async statuses(): Promise<readonly ServerStatus[]> {
     const asked = this.endpoints.map((endpoint) => this.#client.cluster.status({ endpoint, timeoutMs: 1_000 }));
     const answers = await Promise.allSettled(asked);
@@ -136,7 +139,7 @@ export class MixedCluster implements AsyncDisposable {
     });
   }
 
-  /** The id of the history, once all servers have it. */
+  /** Waits until all servers report the same cluster UUID, and returns it. */
   async history(): Promise<string> {
     return until(
       'one id of the history on all servers',
@@ -151,7 +154,10 @@ export class MixedCluster implements AsyncDisposable {
     );
   }
 
-  /** Waits until all servers have applied the same, and says whether their states are equal. */
+  /**
+   * Waits until all servers have applied the same zxid, and returns whether their digests are
+   * equal.
+   */
   async equalStates(): Promise<boolean> {
     return until('digests of one zxid', async () => {
       const all = await this.statuses();

@@ -7,7 +7,7 @@ import { RELEASE_0_1, ReleaseSource, type Release } from './release-source.js';
 export class BuiltRelease {
   readonly server: ServerProgram;
   readonly sdk: Sdk;
-  /** The same as a file, for programs of their own. */
+  /** The path of that release's bundled SDK, for use in child processes. */
   readonly sdkModule: string;
   readonly #source: ReleaseSource;
 
@@ -37,7 +37,7 @@ export class BuiltRelease {
   }
 }
 
-/** The server of this release, in a file that was built from the sources. */
+/** Describes this release's server, given the path of its bundle. */
 export function thisRelease(file: string): ServerProgram {
   return { release: VERSION, namesHistory: true, file };
 }

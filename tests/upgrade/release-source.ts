@@ -8,7 +8,7 @@ import { makeBuildDirectory } from '../build/reaper.js';
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
-/** A release of the past. */
+/** An earlier release of zkl. */
 export interface Release {
   readonly name: string;
   readonly commit: string;
@@ -21,7 +21,7 @@ export const RELEASE_0_3: Release = { name: '0.3', commit: 'aa637197' };
 /** The release from which operators upgrade. The rolling upgrade that gates a merge starts here. */
 export const PREVIOUS_RELEASE = RELEASE_0_3;
 
-/** Whether git has a commit: a shallow clone does not have those of the past. */
+/** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {
   try {
     execFileSync('git', ['cat-file', '-e', `${commit}^{commit}`], { cwd: root, stdio: 'ignore' });
@@ -31,7 +31,7 @@ export function isInHistory(commit: string): boolean {
   }
 }
 
-/** The source of a commit in a folder of its own, from which its programs are built. */
+/** The source of one commit in its own directory, from which that release's programs are built. */
 export class ReleaseSource {
   readonly folder: string;
   readonly #built: string[] = [];
@@ -40,7 +40,9 @@ export class ReleaseSource {
     this.folder = folder;
   }
 
-  /** Takes it out of git. It lies where it finds what the repository has installed. */
+  /**
+   * Extracts a commit from git, into a directory from which the repository's dependencies resolve.
+   */
   static async of(commit: string): Promise<ReleaseSource> {
     const folder = await makeBuildDirectory(root, 'release-');
     const archive = execFileSync('git', ['archive', commit, 'package.json', 'packages'], {
@@ -52,16 +54,16 @@ export class ReleaseSource {
   }
 
   /**
-   * Makes one file of a program of that release.
+   * Bundles one of the release's programs into a single file.
    *
-   * @param packageFolder - A folder in `packages`, by whose dependencies the program runs.
-   * @param entry - The program's file, from the root of the release.
+   * @param packageFolder - The directory in `packages` whose dependencies the program uses.
+   * @param entry - The program's source file, relative to the root of the release.
    */
   program(packageFolder: string, entry: string): Promise<string> {
     return this.#build(packageFolder, { entryPoints: [join(this.folder, entry)] });
   }
 
-  /** Makes one module that exports all that these entries of packages do. */
+  /** Bundles a module that re-exports everything from these package entry points. */
   module(packageFolder: string, entries: readonly string[]): Promise<string> {
     const contents = entries.map((entry) => `export * from '${entry}';`).join('\n');
     return this.#build(packageFolder, { stdin: { contents, resolveDir: this.folder } });
@@ -85,7 +87,9 @@ export class ReleaseSource {
     return outfile;
   }
 
-  /** Puts the program that records a release into it, with what it needs of today's code. */
+  /**
+   * Copies today's recorder and its helpers into the release's source, and returns its entry file.
+   */
   async addRecorder(): Promise<string> {
     const recorder = 'tests/upgrade/record';
     for (const path of [recorder, 'packages/server/src/peer/test-frame-meaning.ts']) {
@@ -99,7 +103,7 @@ export class ReleaseSource {
   }
 }
 
-/** Finds the packages of zkl in the release's source; without this they would be those of today. */
+/** An esbuild plugin that resolves `@zkl/*` to the release's source instead of today's. */
 function ownPackages(folder: string): Plugin {
   return {
     name: 'packages of a release',
@@ -114,7 +118,7 @@ function ownPackages(folder: string): Plugin {
   };
 }
 
-/** The source file behind an entry of a package. */
+/** Returns the source file of a package's entry point. */
 async function sourceOf(packageFolder: string, subpath: string): Promise<string> {
   const manifest = JSON.parse(await readFile(join(packageFolder, 'package.json'), 'utf8')) as {
     readonly exports: Readonly<Record<string, string | { readonly '@zkl/source'?: string }>>;

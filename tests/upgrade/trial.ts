@@ -1,38 +1,41 @@
 import { Clients, type ClientsReport, type Sdk } from './clients.js';
 import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
 
-/** A server that was stopped and went on as another release. */
+/** The measurements of one server's restart as another release. */
 export interface Change {
   readonly serverId: number;
   readonly to: string;
   readonly wasLeader: boolean;
   readonly exitCode: number | null;
-  /** The longest time without an acknowledgement from its stop until it counted again. */
+  /**
+   * The longest time without an acknowledged write, from the server's stop until it was in sync
+   * again.
+   */
   readonly gapMs: number;
-  /** How long it took to stop, and then to serve and count again. */
+  /** How long the server took to stop, and then to serve and be in sync again. */
   readonly stopMs: number;
   readonly startMs: number;
 }
 
-/** What came of a trial. */
+/** The result of an upgrade trial. */
 export interface TrialReport extends ClientsReport {
   readonly changes: readonly Change[];
   readonly equalStates: boolean;
-  /** The ids that the history had, each time that all servers knew one: always the same. */
+  /** The cluster UUID after each step at which all servers had one. It must never change. */
   readonly histories: readonly string[];
 }
 
-/** What a trial is told. */
+/** The options of an upgrade trial. */
 export interface TrialOptions {
-  /** The cluster begins with the first, and goes on to each of the others. */
+  /** The releases to run in order. The cluster starts with the first. */
   readonly releases: readonly ServerProgram[];
   readonly sdk: Sdk;
-  /** Writes a second. */
+  /** The total writes per second of all clients. */
   readonly rate: number;
   readonly onChange?: (change: Change) => void;
 }
 
-/** Changes all servers of a cluster from release to release while clients use it: one by one, the leader last. */
+/** Moves a cluster from release to release under load, one server at a time and the leader last. */
 export async function changeReleases({ releases, sdk, rate, onChange }: TrialOptions): Promise<TrialReport> {
   const [first, ...others] = releases as [ServerProgram, ...ServerProgram[]];
   await using cluster = await MixedCluster.start(first);
@@ -56,7 +59,7 @@ export async function changeReleases({ releases, sdk, rate, onChange }: TrialOpt
   }
 }
 
-/** Stops one server, and waits until it counts again with the program of another release. */
+/** Restarts one server as another release, and waits until it is in sync again. */
 export async function changeServer(
   cluster: MixedCluster,
   clients: Clients,

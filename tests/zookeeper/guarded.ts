@@ -49,8 +49,8 @@ export async function startWithPolicy(cleanup: Cleanup, options: TestServerOptio
 }
 
 /**
- * Options for a server that takes itself for reachable from other machines, and its clients for
- * being at `clientAddress`. It really listens on loopback.
+ * Returns options for a server that believes that it is reachable from other machines, and that its
+ * clients connect from `clientAddress`. It really listens on loopback.
  */
 export function beyondLoopback(clientAddress = '127.0.0.1'): TestServerOptions {
   const listen: NonNullable<TestServerOptions['dependencies']>['listen'] = async (onConnection) => {

@@ -10,7 +10,7 @@ import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 
-/** Its manifest names the libraries that it needs. */
+/** The path of ZooKeeper's JAR file, whose manifest lists the libraries that it needs. */
 export const ZOOKEEPER_JAR = '/usr/share/java/zookeeper.jar';
 export const hasZooKeeper = existsSync(ZOOKEEPER_JAR) && spawnSync('which', ['java']).status === 0;
 
@@ -53,7 +53,7 @@ export async function startZooKeeper(cleanup: Cleanup, options: RealZooKeeperOpt
       syncLimit: 30,
       maxClientCnxns: 0,
       forceSync: 'no',
-      // In KiB. The default makes each log file 64 MiB long.
+      // The preallocated size of a log file, in KiB. The default is 64 MiB.
       preAllocSize: 64,
       extendedTypesEnabled: true,
       '4lw.commands.whitelist': '*',

@@ -1,4 +1,4 @@
-/** Takes the pictures of the console in `docs`, from a real cluster with made-up clients. */
+/** Takes the screenshots of the console for the docs, from a real cluster with example clients. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import { Lock } from '@zkl/client-sdk/recipes/lock';

@@ -26,7 +26,7 @@ it('the image builds without a network, and serves as its user on a read-only ro
   const { enter } = await createNetwork(cleanup);
   const storage = ['--storage-driver=vfs', `--root=${folder}/storage`, `--runroot=${folder}/run`];
   const buildah = (...words: string[]) => run([...enter, 'buildah', ...storage, ...words]);
-  // It stands in for node:22-slim, which is Debian with Node.js in /usr/local.
+  // Build a substitute for the base image node:22-slim: Debian with Node.js in /usr/local.
   await unpackDebian(join(folder, 'base'));
   const base = await buildah('from', 'scratch');
   await buildah('add', base, join(folder, 'base'), '/');
@@ -36,7 +36,7 @@ it('the image builds without a network, and serves as its user on a read-only ro
   type Inspected = { OCIv1: { config: { Env: string[]; Entrypoint: string[]; User: string } } };
   const { Env, Entrypoint, User } = (JSON.parse(await buildah('inspect', '--type=image', 'zkl')) as Inspected).OCIv1
     .config;
-  // The quick tests read the Dockerfile by themselves.
+  // The fast tests parse the Dockerfile themselves, so check that they get the real settings.
   const env = Object.fromEntries(Env.map((line) => line.split('=') as [string, string]));
   expect({ env, entrypoint: Entrypoint, user: User }).toEqual(imageSettings());
 

@@ -1,4 +1,4 @@
-/** The commands of the pages, against a real API server and its controllers. */
+/** Runs the manual's Kubernetes commands against a real API server and its controllers. */
 import { cpSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -15,7 +15,10 @@ let shell: Shell;
 let runner: PodRunner;
 let stopRunner: (() => Promise<void>) | undefined;
 
-/** Runs each line, and returns all that they print. `kubectl exec` would need a kubelet. */
+/**
+ * Runs each command line, and returns all output. `kubectl exec` is emulated, since there is no
+ * kubelet.
+ */
 async function type(...blocks: string[]): Promise<string> {
   const printed: string[] = [];
   for (const line of blocks.join('\n').split('\n')) {
@@ -52,16 +55,16 @@ afterAll(async () => {
   await stopRunner?.();
 });
 
-it('start the cluster', async () => {
+it("the manual's commands start a cluster of three on Kubernetes", async () => {
   expect(await type(...blocksOf('deploy', 'Start the cluster'))).toContain('3 of 3 serve');
   await shell(`kubectl wait pdb/zkl --for=jsonpath='{.status.disruptionsAllowed}'=1`);
 });
 
-it('the restricted standard is in force', async () => {
+it('the test namespace enforces the restricted pod security standard', async () => {
   await expect(shell('kubectl run plain --image=zkl')).rejects.toThrow('violates PodSecurity');
 });
 
-it('let an application in', async () => {
+it("the manual's commands give an application access to the cluster", async () => {
   const heading = 'Add an application';
   const [makeToken = '', handOut = ''] = blocksOf('deploy', heading);
   const caller = /^ +billing: .*/m.exec(await type(makeToken))![0];
@@ -72,7 +75,7 @@ it('let an application in', async () => {
   await type('kubectl create namespace shop', handOut);
   await allHaveReloaded('policy');
 
-  // The program runs beside a server, with the files of its own Secret.
+  // Run the application in a server's pod, with the files from the application's own Secret.
   const program = `const { createClient } = require('/opt/zkl');
     const files = ${await shell(`kubectl get secret zkl-client -n shop -o jsonpath='{.data}'`)};
     for (const name in files) fs.writeFileSync('/dev/shm/' + name, atob(files[name]));
@@ -82,7 +85,7 @@ it('let an application in', async () => {
   expect(await inPod(1, 'zkl ls /billing')).toBe('invoice');
 });
 
-it('renew the certificate, then restart one pod after the other', async () => {
+it('a renewed certificate is reloaded, and a rolling restart stops each pod cleanly', async () => {
   await type(...blocksOf('deploy', 'Renew the certificate'));
   await allHaveReloaded('tls');
   const before = [...runner.running.values()];
@@ -91,7 +94,7 @@ it('renew the certificate, then restart one pod after the other', async () => {
   expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
 });
 
-it('a wrong option stops one pod only, and can be taken back', async () => {
+it('an invalid option stops only one pod, and can be reverted', async () => {
   await shell('kubectl set env statefulset/zkl ZKL_TLS_MODE=wrong');
   await expect.poll(() => runner.running.get('zkl-2')?.child.exitCode, PATIENTLY).toBe(2);
   expect(await inPod(0, 'zkl ls /billing')).toBe('invoice');
@@ -100,23 +103,23 @@ it('a wrong option stops one pod only, and can be taken back', async () => {
   expect(await inPod(2, 'zkl status')).toContain('3 of 3 serve');
 });
 
-it('a volume is lost', async () => {
+it("the manual's commands replace a lost volume, and the server gets its data back", async () => {
   await inPod(1, 'touch /data/old-volume');
   await type(...blocksOf('troubleshoot', 'A volume is lost'));
   expect(await inPod(1, 'ls /data')).not.toContain('old-volume');
   expect(await inPod(1, 'zkl ls /billing --server 2')).toBe('invoice');
 });
 
-it('save a backup, and restore it', async () => {
+it("the manual's commands save a backup and restore it", async () => {
   expect(await type(...blocksOf('deploy', 'Access the backups'))).toContain('.zklb');
   await inPod(0, 'zkl create /billing/not-saved');
   const steps = blocksOf('restore', 'On Kubernetes');
-  // As at a second try, the servers are stopped already.
+  // Run the first commands twice, like an operator who retries after the servers have stopped.
   await type(...steps[0]!.split('\n').slice(0, 2), ...steps);
   expect(await inPod(2, 'zkl ls /billing')).toBe('invoice');
 });
 
-it('two of three are lost', async () => {
+it('the cluster is restored from the surviving volume after two of three are lost', async () => {
   await inPod(0, 'zkl create /billing/survived');
   await type('kubectl delete pvc data-zkl-1 data-zkl-2 --wait=false', 'kubectl delete pod zkl-1 zkl-2');
   for (const name of ['zkl-1', 'zkl-2'])

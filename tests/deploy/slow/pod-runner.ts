@@ -6,11 +6,11 @@ import { report } from '../support.js';
 import type { Shell } from './control-plane.js';
 
 /**
- * Stands in for scheduler and kubelet: it runs the pods that the controllers make in one namespace,
- * and reports their probes and their ends. It starts no container a second time.
+ * A substitute for the scheduler and the kubelet. It runs the pods that the controllers create in
+ * one namespace, and reports their probes and exits. It never restarts a container.
  */
 export class PodRunner {
-  /** By name. */
+  /** The running pods, by name. */
   readonly running = new Map<string, Pod>();
   readonly #pods: Pods;
   readonly #kubectl: Shell;
@@ -33,7 +33,7 @@ export class PodRunner {
     });
   }
 
-  /** @returns What stops it. */
+  /** Starts the control loop, and returns a function that stops it. */
   run(): () => Promise<void> {
     const ended = this.#loop();
     return () => {
@@ -84,7 +84,10 @@ export class PodRunner {
   }
 }
 
-/** A pod may be gone or replaced since the list was made: the next round sees that. */
+/**
+ * Ignore errors for a pod that was deleted or replaced since it was listed. The next round handles
+ * it.
+ */
 function warnUnlessGone(error: unknown): void {
   if (!/\((?:NotFound|Conflict)\)/.test(String(error))) report(String(error));
 }

@@ -3,10 +3,10 @@ import { copyFile, mkdir, rename } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ROOT, run, succeeds } from '../support.js';
 
-/** What deploy/pack.sh makes. */
+/** The directory that deploy/pack.sh creates. */
 export const PACKED = join(ROOT, 'deploy/image/dist/zkl');
 
-/** For commands of the pages, which have the packed programs on their path. */
+/** The PATH for the manual's commands, which starts with the packed programs. */
 export const PATH = `${PACKED}/bin:${process.env['PATH']}`;
 
 export async function setup(): Promise<void> {
@@ -19,7 +19,9 @@ export function need(...programs: string[]): void {
   if (missing.length > 0) throw new Error(`Install ${missing.join(', ')}: see docs/internals/testing.md.`);
 }
 
-/** Fills a new folder with a small Debian, and this Node.js. The download is kept for next time. */
+/**
+ * Unpacks a minimal Debian and this Node.js binary into a new directory. The download is cached.
+ */
 export async function unpackDebian(folder: string): Promise<void> {
   const archive = join(ROOT, 'node_modules/.cache/bookworm.tar');
   if (!existsSync(archive)) {

@@ -1,6 +1,6 @@
 /**
- * A machine with a real systemd, set up by the commands of the page. The two other members run from
- * its files without one: several would share a control group.
+ * Sets up a container with a real systemd, using the manual's commands. The two other members run
+ * from the same files without systemd, because several instances would share a control group.
  */
 import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -67,7 +67,7 @@ beforeAll(async () => {
 beforeEach(({ onTestFailed }) => onTestFailed(async () => report(await db1('journalctl -o cat -n 30'))));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it('three machines serve, with the same files', async () => {
+it('three machines that are installed from the same files form a cluster', async () => {
   await db1(`umask 077\n${install}`);
   startOtherMembers();
   expect(await db1('systemd-analyze verify zkl.service zkl-backup.service zkl-backup.timer 2>&1')).toBe('');
@@ -77,7 +77,7 @@ it('three machines serve, with the same files', async () => {
   await db1('echo "initialClusterState: existing" >>/etc/zkl/zkl.yaml');
 });
 
-it('a reload keeps the process, which takes a renewed certificate', async () => {
+it('systemctl reload loads a renewed certificate without restarting the process', async () => {
   const pid = await show('MainPID');
   await run(['zkl', 'cert', 'cluster', '--renew'], { cwd: folder, env: { PATH } });
   await db1('install -m 640 -g zkl secrets/server.* /etc/zkl; systemctl reload zkl');
@@ -86,7 +86,7 @@ it('a reload keeps the process, which takes a renewed certificate', async () => 
 });
 
 it.each(['systemctl kill --signal=KILL zkl', 'systemctl restart zkl; systemctl reload zkl || true'])(
-  'the server is back after: %s',
+  'systemd restarts the server after: %s',
   async (script) => {
     const pid = await show('MainPID');
     await db1(script);
@@ -95,7 +95,7 @@ it.each(['systemctl kill --signal=KILL zkl', 'systemctl restart zkl; systemctl r
   },
 );
 
-it('the timer is set, and eight backups leave seven', async () => {
+it('the backup timer is scheduled, and only the newest seven backups are kept', async () => {
   expect(await db1('systemctl show zkl-backup.timer -p NextElapseUSecRealtime')).toMatch(/ 0[23]:\d\d:\d\d/);
   const seen = new Set<string>();
   for (let night = 1; night <= 8; night++) {
@@ -106,7 +106,7 @@ it('the timer is set, and eight backups leave seven', async () => {
   }
 });
 
-it('the unit that follows copies each write, and stops in good order', async () => {
+it('the zkl-follow unit copies each write, and stops cleanly', async () => {
   await db1('systemctl start zkl-follow');
   await expect.poll(() => db1('ls /var/lib/zkl-follow'), PATIENTLY).toMatch(/\.zklb$/m);
   await db1(`${asOps}; zkl create /followed`);
@@ -115,7 +115,7 @@ it('the unit that follows copies each write, and stops in good order', async () 
   expect(await db1('systemctl stop zkl-follow; systemctl is-failed zkl-follow || true')).toBe('inactive');
 });
 
-it('the cluster comes back from one of three', async () => {
+it("the manual's commands restore the cluster from one surviving server of three", async () => {
   await db1(`${asOps}; zkl create /survived`);
   await otherMembers[Symbol.asyncDispose]();
   await db1(blocksOf('restore', 'Under systemd')[0]!);
@@ -124,7 +124,7 @@ it('the cluster comes back from one of three', async () => {
   expect(await db1(`${asOps}; zkl ls / --server 2`)).toContain('survived');
 });
 
-it('a stop ends with 0, and a wrong option is not tried again', async () => {
+it('systemctl stop exits with 0, and systemd does not restart a server with an invalid option', async () => {
   await db1('systemctl stop zkl');
   expect([await show('Result'), await show('ExecMainStatus')]).toEqual(['success', '0']);
   await db1('echo "misspelt: 1" >>/etc/zkl/zkl.yaml; systemctl start zkl');

@@ -5,19 +5,22 @@ import { Coverage } from '../engine/coverage.js';
 import { fuzz } from '../engine/fuzz.js';
 import { hashOf } from '../engine/random.js';
 
-/** What a process is given, as JSON. */
+/** The arguments of a fuzzing child process, passed as JSON. */
 export interface ProcessData {
   readonly name: string;
   readonly seed: number;
   readonly seconds: number;
-  /** Where the inputs are that were worth keeping. */
+  /** The corpus directory, which holds the inputs that reached new code. */
   readonly folder: string;
-  /** Where it notes what it tries: a count and a length, as uint32, and the input. A hang, or a crash, leaves it there. */
+  /**
+   * The file in which the process records its current input, so that the input survives a hang or a
+   * crash: a uint32 count, a uint32 length, and the bytes.
+   */
   readonly now: string;
 }
 
-/** What a process tells. */
-export type Told =
+/** A message from a fuzzing child process to its parent. */
+export type ChildMessage =
   | { readonly kind: 'found'; readonly input: Uint8Array; readonly what: string }
   | { readonly kind: 'ended'; readonly line: string };
 
@@ -26,7 +29,7 @@ function corpusIn(folder: string): Uint8Array[] {
   return kept.map((name) => new Uint8Array(readFileSync(join(folder, name))));
 }
 
-function noteIn(file: string): (input: Uint8Array) => void {
+function progressWriter(file: string): (input: Uint8Array) => void {
   const descriptor = openSync(file, 'w');
   const head = Buffer.alloc(8);
   let count = 0;
@@ -40,14 +43,15 @@ function noteIn(file: string): (input: Uint8Array) => void {
 async function main({ name, seed, seconds, folder, now }: ProcessData): Promise<void> {
   const target = allTargets.find((one) => one.name === name);
   if (target === undefined) throw new RangeError(`there is no target ${name}`);
-  const tell = (told: Told): Promise<void> => new Promise((resolve) => process.send?.(told, () => resolve()));
+  const send = (message: ChildMessage): Promise<void> =>
+    new Promise((resolve) => process.send?.(message, () => resolve()));
   const coverage = new Coverage();
   await coverage.start();
   const startedMs = performance.now();
   const report = await fuzz(target, {
     ...{ seed, coverage, runs: Number.POSITIVE_INFINITY, untilMs: startedMs + seconds * 1_000 },
     corpus: corpusIn(folder),
-    onInput: noteIn(now),
+    onInput: progressWriter(now),
     onKept: (input) => {
       const hash = hashOf(Buffer.from(input).toString('latin1')).toString(16);
       writeFileSync(join(folder, `kept-${hash}`), input);
@@ -57,11 +61,11 @@ async function main({ name, seed, seconds, folder, now }: ProcessData): Promise<
   await target.close?.();
   if (finding !== undefined) {
     const { input, error } = finding;
-    await tell({ kind: 'found', input, what: error instanceof Error ? (error.stack ?? error.message) : String(error) });
+    await send({ kind: 'found', input, what: error instanceof Error ? (error.stack ?? error.message) : String(error) });
   }
   const perSecond = Math.round((runs / (performance.now() - startedMs)) * 1_000);
   const line = `${runs} inputs (${perSecond}/s), ${outcomes.size} outcomes, ${corpus} kept, ${coverage.blocks} blocks`;
-  await tell({ kind: 'ended', line });
+  await send({ kind: 'ended', line });
   process.exit();
 }
 

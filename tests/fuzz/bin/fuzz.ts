@@ -1,4 +1,7 @@
-/** `npm run fuzz`: coverage-guided fuzzing of every decoder, for as long as one likes. Each target runs in a process that is watched. */
+/**
+ * `npm run fuzz`: coverage-guided fuzzing of every decoder, for any length of time. Each target
+ * runs in a child process with a watchdog.
+ */
 import { fork } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -8,7 +11,7 @@ import { allTargets } from '../all-targets.js';
 import { judge } from '../engine/fuzz.js';
 import { hashOf } from '../engine/random.js';
 import type { FuzzTarget } from '../engine/target.js';
-import type { ProcessData, Told } from './fuzz-process.js';
+import type { ProcessData, ChildMessage } from './fuzz-process.js';
 
 const USAGE = `usage:
   npm run fuzz                                   every target, a minute in all
@@ -20,7 +23,7 @@ options:
   --seed <n>       default: from the clock
   --corpus <dir>   what was worth keeping, read and added to; default reports/fuzz`;
 
-/** An input that takes so long is a hang. */
+/** An input that runs for this long is reported as a hang. */
 const HANG_MS = 20_000;
 
 interface Run {
@@ -29,13 +32,15 @@ interface Run {
   readonly folder: string;
 }
 
-/** The count of inputs, and the input that is tried now, as the process notes them. */
-function noted(file: string): { readonly count: number; readonly input: Uint8Array } {
+/**
+ * Reads the number of inputs so far, and the current input, from a child process's progress file.
+ */
+function readProgress(file: string): { readonly count: number; readonly input: Uint8Array } {
   const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(8);
   return { count: bytes.readUInt32LE(0), input: new Uint8Array(bytes.subarray(8, 8 + bytes.readUInt32LE(4))) };
 }
 
-/** Runs a target in a process of its own: false when something was found. */
+/** Fuzzes one target in a child process. Resolves with false if it finds a bug. */
 function runTarget(target: FuzzTarget, { seed, seconds, folder }: Run): Promise<boolean> {
   mkdirSync(folder, { recursive: true });
   const now = join(folder, 'now');
@@ -53,21 +58,21 @@ function runTarget(target: FuzzTarget, { seed, seconds, folder }: Run): Promise<
     let isOver = false;
     let seen = -1;
     const watchdog = setInterval(() => {
-      const { count, input } = noted(now);
+      const { count, input } = readProgress(now);
       if (count !== seen) seen = count;
       else {
         resolve(finding(input, `an input took more than ${HANG_MS} ms`));
         child.kill('SIGKILL');
       }
     }, HANG_MS);
-    child.on('message', (told: Told) => {
+    child.on('message', (message: ChildMessage) => {
       isOver = true;
-      if (told.kind === 'found') resolve(finding(told.input, told.what));
-      else console.log(`${target.name.padEnd(26)} ${told.line}`);
+      if (message.kind === 'found') resolve(finding(message.input, message.what));
+      else console.log(`${target.name.padEnd(26)} ${message.line}`);
     });
     child.on('exit', (code, signal) => {
       clearInterval(watchdog);
-      resolve(isOver || finding(noted(now).input, `the process ended with ${code ?? signal}`));
+      resolve(isOver || finding(readProgress(now).input, `the process ended with ${code ?? signal}`));
     });
   });
 }

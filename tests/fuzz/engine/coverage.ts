@@ -7,20 +7,24 @@ interface Range {
 }
 
 /**
- * What V8 has run of our sources, by block: what makes fuzzing coverage-guided without any instrumentation. One at a time in a process.
+ * Measures block coverage of zkl's sources through V8's inspector, so that fuzzing is
+ * coverage-guided without instrumentation. A process can have only one instance.
  */
 export class Coverage {
   readonly #session = new Session();
   readonly #seen = new Set<string>();
 
-  /** Begins to count. */
+  /** Starts collecting coverage. */
   async start(): Promise<void> {
     this.#session.connect();
     await this.#session.post('Profiler.enable');
     await this.#session.post('Profiler.startPreciseCoverage', { callCount: true, detailed: true });
   }
 
-  /** Whether a block was run since the last call that never was before, or ten times as often. */
+  /**
+   * Whether any block has run since the last call for the first time, or ten times as often as
+   * before.
+   */
   async hasFresh(): Promise<boolean> {
     const before = this.#seen.size;
     const { result } = await this.#session.post('Profiler.takePreciseCoverage');
@@ -36,7 +40,7 @@ export class Coverage {
     return this.#seen.size > before;
   }
 
-  /** Blocks that ever ran. */
+  /** The number of distinct coverage features seen so far. */
   get blocks(): number {
     return this.#seen.size;
   }

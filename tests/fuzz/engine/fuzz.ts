@@ -5,46 +5,48 @@ import { mutate, shorten } from './mutate.js';
 import { hashOf, Random } from './random.js';
 import { FuzzFinding, type FuzzTarget } from './target.js';
 
-/** How long, and from which seed. */
+/** The seed, the duration and the hooks of a fuzzing run. */
 export interface FuzzOptions {
   readonly seed: number;
-  /** Ends after so many inputs, or at `untilMs` on the clock of `performance.now()`. */
+  /** The run ends after this many inputs, or when `performance.now()` reaches `untilMs`. */
   readonly runs: number;
   readonly untilMs?: number | undefined;
-  /** Keeps inputs that reach new code. Without it those are kept that have a new outcome. */
+  /** If set, inputs that reach new code are kept. Otherwise inputs with a new outcome are kept. */
   readonly coverage?: Coverage | undefined;
-  /** Inputs to begin with, beside the well-formed ones. */
+  /** Initial inputs, in addition to the target's generated valid ones. */
   readonly corpus?: readonly Uint8Array[] | undefined;
-  /** Told of each input before it is tried: for a watchdog. */
+  /** Called before each input is run, so that a watchdog can detect hangs. */
   readonly onInput?: ((input: Uint8Array) => void) | undefined;
-  /** Told of each input that is kept. */
+  /** Called for each input that is added to the corpus. */
   readonly onKept?: ((input: Uint8Array) => void) | undefined;
 }
 
-/** What was seen. */
+/** The result of a fuzzing run. */
 export interface FuzzReport {
   readonly runs: number;
-  /** How often each outcome came. */
+  /** The number of inputs with each outcome. */
   readonly outcomes: ReadonlyMap<string, number>;
   readonly corpus: number;
   readonly finding: { readonly input: Uint8Array; readonly error: unknown } | undefined;
 }
 
-/** Well-formed inputs to begin with, and how much of a short run they may be: the rest is to be hostile. */
+/** The number of valid inputs to start from, and their maximum share of a short run. */
 const SEEDS = 48;
 const VALID_SHARE = 0.25;
 const CORPUS_MAX = 2_000;
-/** Inputs between two looks at the coverage. */
+/** The number of inputs between two coverage checks. */
 const BATCH = 200;
-/** Of those, kept when they ran something new. */
-const KEPT_A_BATCH = 4;
+/** The maximum number of inputs that are kept from a batch that reached new code. */
+const KEPT_PER_BATCH = 4;
 const SHORTEN_MS = 10_000;
 const TIME_US_PER_BYTE = 2;
-/** What decoding may make of a byte: objects with names for each of a few bytes. */
+/**
+ * The memory that a decoder may allocate per input byte, since a few bytes can become an object.
+ */
 const MEMORY_PER_BYTE = 256;
 const MEMORY_FREE_BYTES = 8 * 1024 * 1024;
 
-/** Tries inputs until the end, or until one finds something; that one is shortened. */
+/** Runs mutated inputs until the run ends or one finds a bug. A failing input is minimized. */
 export async function fuzz(target: FuzzTarget, options: FuzzOptions): Promise<FuzzReport> {
   const random = new Random(options.seed ^ hashOf(target.name));
   const bytesMax = target.inputBytesMax ?? 65_536;
@@ -81,7 +83,8 @@ export async function fuzz(target: FuzzTarget, options: FuzzOptions): Promise<Fu
 }
 
 function madeFrom(corpus: readonly Uint8Array[], target: FuzzTarget, random: Random, bytesMax: number): Uint8Array {
-  // The newest are as likely as all others together: they reached something that those did not.
+  // Pick one of the newest inputs half of the time, because they reached code that the others did
+  // not.
   const from =
     random.below(2) === 0 ? random.below(corpus.length) : corpus.length - 1 - random.below(Math.min(8, corpus.length));
   const input = mutate(corpus[from]!, random.pick(corpus), random, bytesMax);
@@ -89,8 +92,8 @@ function madeFrom(corpus: readonly Uint8Array[], target: FuzzTarget, random: Ran
 }
 
 /**
- * The inputs of a batch to keep when it ran what none did before: the shortest of each outcome, the rarest outcomes first. A look at the coverage costs as
- * much as a hundred inputs, so it is not asked which of them it was.
+ * Selects the inputs to keep from a batch that reached new code: the shortest of each outcome,
+ * rarest outcomes first. A coverage check costs as much as 100 inputs, so it is not done per input.
  */
 function worthKeeping(batch: ReadonlyMap<Uint8Array, string>, outcomes: ReadonlyMap<string, number>): Uint8Array[] {
   const shortest = new Map<string, Uint8Array>();
@@ -100,7 +103,7 @@ function worthKeeping(batch: ReadonlyMap<Uint8Array, string>, outcomes: Readonly
   }
   const rarity = (outcome: string): number => outcomes.get(outcome) ?? 0;
   const kept = [...shortest].sort(([a], [b]) => rarity(a) - rarity(b)).map(([, input]) => input);
-  return kept.slice(0, KEPT_A_BATCH);
+  return kept.slice(0, KEPT_PER_BATCH);
 }
 
 type Judged =
@@ -115,7 +118,7 @@ const PROTOTYPES = [
 ] as const;
 const NAMES = PROTOTYPES.map((prototype) => Reflect.ownKeys(prototype).length);
 
-/** Runs one input, and looks at time, memory and the prototypes of all objects. */
+/** Runs one input, and checks its time, its memory, and that no built-in prototype was polluted. */
 export async function judge(target: FuzzTarget, input: Uint8Array): Promise<Judged> {
   try {
     const outcome = await measured(target, input);
@@ -138,7 +141,7 @@ async function measured(target: FuzzTarget, input: Uint8Array): Promise<string> 
     const cpuBefore = process.cpuUsage();
     const outcome = await target.run(input);
     const { user, system } = process.cpuUsage(cpuBefore);
-    // A decoder is charged only for its CPU time. A server also for the time until it responds.
+    // A decoder is charged only for its CPU time. A server is also charged for its response time.
     const tookMs = Math.min(performance.now() - startedMs, target.sharesProcess ? Infinity : (user + system) / 1_000);
     const took = memory() - before;
     const isHeavy = target.sharesProcess !== true && took > memoryMax;
@@ -164,7 +167,9 @@ async function shortest(target: FuzzTarget, input: Uint8Array, error: unknown): 
   });
 }
 
-/** What two failures have in common when they are the same: the error's name and its text without numbers. */
+/**
+ * Returns a key that identifies equal failures: the error's name and its message without numbers.
+ */
 function kindOf(error: unknown): string {
   return error instanceof Error ? `${error.name} ${error.message.replace(/\d+/g, 'n').slice(0, 80)}` : String(error);
 }

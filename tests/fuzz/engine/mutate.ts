@@ -1,6 +1,9 @@
 import type { Random } from './random.js';
 
-/** Words that decoders stumble over: names of objects, odd paths, numbers at the edge, deep nesting, what protocols begin with. */
+/**
+ * Tokens that often break decoders: property names of objects, unusual paths, boundary numbers and
+ * deep nesting.
+ */
 const WORDS: readonly Uint8Array[] = [
   ...['__proto__', 'constructor', 'prototype', 'toString', 'hasOwnProperty', '{"__proto__":{"polluted":1}}'],
   ...['..', '/../', '/./', '//', '\0', '/\0', '%2e%2e', '\ufeff', '\u202e', '\u{1f600}', '\uffff'],
@@ -49,7 +52,9 @@ function part(bytes: Uint8Array, random: Random, most = bytes.length): Uint8Arra
   return bytes.subarray(from, from + 1 + random.below(Math.min(most, bytes.length - from)));
 }
 
-/** A number in place of what stood there, as lengths and counts are written: 1, 2, 4 or 8 bytes, either order, or a varint. */
+/**
+ * Overwrites bytes with an integer of 1, 2, 4 or 8 bytes in either byte order, like a length field.
+ */
 function otherNumber(bytes: Uint8Array, random: Random): Uint8Array {
   const value = random.below(3) === 0 ? random.below(bytes.length * 2 + 2) : random.pick(NUMBERS);
   const width = random.pick([1, 2, 4, 4, 8]);
@@ -89,14 +94,14 @@ const MUTATIONS: readonly Mutation[] = [
     const at = random.below(bytes.length);
     return spliced(bytes, at, 1 + random.below(Math.min(16, bytes.length - at)), new Uint8Array(0));
   },
-  // A piece of another input, in between or over what was there.
+  // Insert a part of another input, or overwrite bytes with one.
   (bytes, random, other) => spliced(bytes, random.below(bytes.length + 1), 0, part(other, random)),
   (bytes, random, other) => overwritten(bytes, random.below(bytes.length), part(other, random)),
   (bytes, random, other) => {
     const at = random.below(bytes.length + 1);
     return spliced(bytes, at, bytes.length - at, part(other, random));
   },
-  // A piece again and again: many parts, or deep nesting.
+  // Repeat a part many times, which produces long lists or deep nesting.
   (bytes, random) => {
     const piece = part(bytes, random, 64).slice();
     const times = random.pick([2, 3, 16, 256, 2_048]);
@@ -113,7 +118,7 @@ const MUTATIONS: readonly Mutation[] = [
     ),
 ];
 
-/** One to six mutations of an input. `other` is a second one, for pieces. */
+/** Applies one to six random mutations to an input. `other` supplies the parts to splice in. */
 export function mutate(input: Uint8Array, other: Uint8Array, random: Random, bytesMax: number): Uint8Array {
   let bytes = input;
   for (let left = 1 + random.below(6); left > 0; left -= 1) {
@@ -123,7 +128,7 @@ export function mutate(input: Uint8Array, other: Uint8Array, random: Random, byt
   return bytes;
 }
 
-/** A shorter input with which `fails` still holds; a few hundred tries. */
+/** Minimizes a failing input: returns a shorter one for which `fails` holds, within 400 tries. */
 export async function shorten(input: Uint8Array, fails: (input: Uint8Array) => Promise<boolean>): Promise<Uint8Array> {
   let best = input;
   let tries = 400;

@@ -1,4 +1,4 @@
-/** Numbers from a seed: the same seed, the same run. */
+/** A seeded random number generator, so that a run can be repeated. */
 export class Random {
   #state: number;
 
@@ -6,7 +6,7 @@ export class Random {
     this.#state = (seed ^ 0x9e37_79b9) >>> 0 || 1;
   }
 
-  /** 0 .. 2^32 - 1 (xorshift32). */
+  /** Returns a random uint32 (xorshift32). */
   next(): number {
     let state = this.#state;
     state ^= state << 13;
@@ -16,7 +16,7 @@ export class Random {
     return this.#state;
   }
 
-  /** 0 .. `end` - 1; 0 when `end` is 0. */
+  /** Returns an integer from 0 to `end` - 1, or 0 if `end` is 0. */
   below(end: number): number {
     return end < 2 ? 0 : this.next() % end;
   }
@@ -28,7 +28,7 @@ export class Random {
   }
 }
 
-/** A number that a text stands for: FNV-1a. */
+/** Returns the FNV-1a hash of a string. */
 export function hashOf(text: string): number {
   let hash = 0x811c_9dc5;
   for (let at = 0; at < text.length; at += 1) hash = Math.imul(hash ^ text.charCodeAt(at), 0x0100_0193);

@@ -1,44 +1,54 @@
 import type fc from 'fast-check';
 
 /**
- * A decoder, or a row of them, that bytes from outside reach.
+ * A decoder, or a chain of decoders, that untrusted bytes can reach.
  *
- * `run` gives the bytes to the decoder and answers with a word for what came of it (`ok`, or the code of the typed error). It throws for what
- * must not be: an untyped error, something decoded that does not encode to the same meaning, anything served that was never written.
+ * `run` passes the input to the decoder and returns a label for the outcome, such as `ok` or the
+ * code of a typed error. It throws if it finds a bug: an untyped error, a value that does not
+ * survive a round trip, or data that was never written.
  */
 export interface FuzzTarget {
-  /** Kebab-case; also its name on the command line. */
+  /** The target's name in kebab-case, which also selects it on the command line. */
   readonly name: string;
-  /** The files of the decoders, from the root of the repository: `decoders.test.ts` holds them against those there are. */
+  /**
+   * The decoders' source files, relative to the repository's root. `decoders.test.ts` checks that
+   * every decoder is covered.
+   */
   readonly covers: readonly string[];
-  /** Well-formed inputs, from which the others are made. */
+  /** Generates valid inputs, which the fuzzer then mutates. */
   readonly valid: fc.Arbitrary<Uint8Array>;
-  /** Makes checksums and lengths right again, so that mutations reach what lies behind them. Tried on half of the inputs. */
+  /**
+   * Repairs checksums and lengths, so that mutations get past those checks. Applied to half of the
+   * inputs.
+   */
   readonly seal?: ((input: Uint8Array) => Uint8Array) | undefined;
   readonly run: (input: Uint8Array) => string | Promise<string>;
-  /** Inputs that are larger are cut. Default 64 KiB. */
+  /** Longer inputs are truncated to this size. Default 64 KiB. */
   readonly inputBytesMax?: number | undefined;
-  /** What the bounded part in `npm test` tries; default 600. Dear targets take fewer. */
+  /**
+   * The number of inputs in the short run that is part of the tests. Default 600; slow targets use
+   * fewer.
+   */
   readonly runs?: number | undefined;
-  /** What one input may take beside 2 µs a byte, in milliseconds. Default 100. */
+  /** The time limit for one input, in milliseconds, plus 2 µs per byte. Default 100. */
   readonly timeMsMax?: number | undefined;
-  /** Memory is not looked at: others work in the same process. Default false. */
+  /** Disables the memory check, because a server runs in the same process. Default false. */
   readonly sharesProcess?: boolean | undefined;
-  /** Ends what `run` keeps open: a server, say. */
+  /** Closes anything that `run` keeps open, such as a server. */
   readonly close?: (() => Promise<void>) | undefined;
 }
 
-/** What must not be. */
+/** A bug that a fuzz target has detected. */
 export class FuzzFinding extends Error {
   override readonly name = 'FuzzFinding';
 }
 
-/** Throws a FuzzFinding unless it holds. */
+/** Throws a FuzzFinding unless the condition holds. */
 export function must(holds: boolean, what: string): asserts holds {
   if (!holds) throw new FuzzFinding(what);
 }
 
-/** Text of the input: UTF-8, or UTF-16 with whatever lone surrogates it holds. */
+/** Decodes an input as UTF-8 or, if that fails, as UTF-16, which may contain lone surrogates. */
 export function textOf(input: Uint8Array): string {
   try {
     return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(input);
@@ -47,17 +57,17 @@ export function textOf(input: Uint8Array): string {
   }
 }
 
-/** Whether a string is without lone surrogates. */
+/** Whether a string has no lone surrogates. */
 export function isText(text: string): boolean {
   return !/\p{Cs}/u.test(text);
 }
 
-/** Bytes that `textOf` gives back. */
+/** Encodes a string as an input that `textOf` decodes. */
 export function bytesOfText(text: string): Uint8Array {
   return isText(text) ? new Uint8Array(Buffer.from(text, 'utf8')) : new Uint8Array(Buffer.from(text, 'utf16le'));
 }
 
-/** The code of an error of this kind; throws all others. */
+/** Returns the code of an error of the given class, and rethrows any other error. */
 export function codeOf(error: unknown, kind: new (...args: never[]) => Error): string {
   if (!(error instanceof kind)) throw error;
   const { code } = error as { code?: unknown };

@@ -96,7 +96,7 @@ const bearer: FuzzTarget = {
       token,
     );
     if (problem !== undefined) return 'refused';
-    // The last character of a signature has bits that mean nothing.
+    // Ignore the last character of the signature, because some of its base64 bits are unused.
     const isShown = caller.name === 'app' ? header.endsWith(' sesame') : header.includes(` ${JWT.slice(0, -1)}`);
     must(isShown && caller.name !== 'anyone', `${JSON.stringify(header)} makes ${caller.name}`);
     return caller.name;
@@ -145,5 +145,5 @@ const rights: FuzzTarget = {
   },
 };
 
-/** What decides who calls, and what a caller may do. */
+/** The fuzz targets for authentication and authorization. */
 export const authTargets: readonly FuzzTarget[] = [policyFile, keySet, bearer, rights];

@@ -82,7 +82,7 @@ const frames: FuzzTarget = {
     .array(fc.uint8Array({ maxLength: 300 }), { maxLength: 5 })
     .map((list) => new Uint8Array(Buffer.concat(list.map((one) => envelope(one))))),
   run: (input) => {
-    // However the bytes are cut, the messages are the same.
+    // The decoded messages must be the same however the bytes are split into chunks.
     const read = (size: () => number): { readonly messages: Uint8Array[]; readonly failed: string | undefined } => {
       const cutter = new FrameCutter(65_536);
       const messages: Uint8Array[] = [];
@@ -124,11 +124,11 @@ const response = fc
   )
   .map((fields) => envelope(toBinary(AttachResponseSchema, create(AttachResponseSchema, fields))));
 
-/** A channel that gives a stream the messages that it is told to. */
+/** A fake channel through which a test delivers messages to a session stream. */
 class Script {
   listener: StreamListener | undefined;
   closed = false;
-  /** Of requests: the answer to the first one is over with its first message. */
+  /** True for an Exchange stream, whose first response ends after its first message. */
   isExchange = false;
   readonly channel = {
     openStream: (_method: unknown, listener: StreamListener) => {
@@ -153,9 +153,9 @@ const streamed = fc
   );
 
 /**
- * Gives a session stream the messages of an input, and tells what it made of them.
+ * Feeds the messages in an input to a session stream, and returns a summary of its events.
  *
- * @param open - Makes the stream on the script's channel.
+ * @param open - Creates the stream on the fake channel.
  */
 function runStream(input: Uint8Array, script: Script, open: (listener: SessionStreamListener) => unknown): string {
   const batches = new WatchBatches({ data: true, stat: true, previousData: true, root: '/app' });
@@ -188,7 +188,7 @@ function runStream(input: Uint8Array, script: Script, open: (listener: SessionSt
     return codeOf(error, GarbledReply);
   }
   must(ends <= 1, 'a stream that ended twice');
-  // An answer that is whole ends by itself, and leaves its connection to others.
+  // A stream that ended must be closed, except for an Exchange, whose connection is reused.
   must(ends === 0 || script.closed || script.isExchange, 'a stream that stayed open');
   return outcome.slice(0, 4) + outcome.replace(/^[^ ]*/, '');
 }
@@ -245,5 +245,5 @@ const data: FuzzTarget = {
   },
 };
 
-/** What a client reads from a server. */
+/** The fuzz targets for the client's decoders of server responses. */
 export const clientTargets: readonly FuzzTarget[] = [errorBody, grpcStatus, frames, attached, exchanged, data];

@@ -30,7 +30,7 @@ const callOf = (id: number, input: Uint8Array): Uint8Array[] => [
   envelope(input.subarray(1)),
 ];
 
-/** What a client of ours says on a direct connection, once it has greeted. */
+/** Generates the frames that a client sends on a direct connection after its greeting. */
 const directTalk = fc
   .array(
     fc.oneof(
@@ -48,7 +48,10 @@ const directTalk = fc
   )
   .map((list) => new Uint8Array(Buffer.concat(list.flat())));
 
-/** A direct connection: how the first call on it ended, or that the server hung up. */
+/**
+ * Fuzzes a direct connection. The outcome is how its first call ended, or that the server closed
+ * it.
+ */
 const direct: FuzzTarget = {
   name: 'endpoint-direct',
   covers: ['packages/server/src/api/direct/direct-connection.ts'],
@@ -84,5 +87,5 @@ const direct: FuzzTarget = {
   },
 };
 
-/** The server's endpoint for clients that speak frames. */
+/** The fuzz targets for the server's direct (framed TCP) protocol. */
 export const directEndpointTargets: readonly FuzzTarget[] = [direct];

@@ -20,12 +20,12 @@ import fc from 'fast-check';
 import { PEER_MAGIC } from '../../../packages/server/src/peer/peer-magic.js';
 import { must, type FuzzTarget } from '../engine/target.js';
 
-/** How long an answer may take; the requests give 300 ms. */
+/** The time limit for a response. The requests themselves have a deadline of 300 ms. */
 export const ANSWER_MS = 5_000;
-/** Streams are looked at for so long: that is what tells whether they end. */
+/** How long to observe a stream, to see whether the server ends it. */
 export const STREAM_MS = 20;
 
-/** A server in this process, and all that it logged as an error. */
+/** An in-process server, and the errors that it has logged. */
 class Endpoint {
   readonly errors: LogFields[] = [];
   readonly #folder = mkdtempSync(join(tmpdir(), 'zkl-fuzz-endpoint-'));
@@ -111,7 +111,7 @@ function sampleOf(desc: DescMessage, at: number): object {
   );
 }
 
-/** The method's number, then the body. */
+/** Generates inputs whose first byte selects an RPC method, followed by the request body. */
 const bodies = (encode: (desc: DescMessage, fields: object) => Uint8Array): fc.Arbitrary<Uint8Array> =>
   fc.tuple(fc.nat(METHODS.length - 1), fc.nat(FIELDS.length - 1)).map(([method, fields]) => {
     const { input } = methodAt(method);
@@ -119,7 +119,7 @@ const bodies = (encode: (desc: DescMessage, fields: object) => Uint8Array): fc.A
     try {
       body = new Uint8Array(encode(input, sampleOf(input, fields)));
     } catch {
-      // Fields of that name, but of another type.
+      // The sample's fields have other types in this message, so send an empty body.
     }
     return new Uint8Array([method, ...body]);
   });
@@ -155,7 +155,7 @@ function post(
   });
 }
 
-/** An error of Connect: JSON with our detail, and never one that nobody expected. */
+/** Checks that a Connect error has zkl's error detail and is not `internal` or `unknown`. */
 function checkError(text: string): string {
   const error = JSON.parse(text) as { code: string; message?: string; details?: { type: string }[] };
   must(error.code !== 'internal' && error.code !== 'unknown', `an error that nobody expected: ${text}`);
@@ -204,15 +204,16 @@ const grpcWeb: FuzzTarget = {
     at.check();
     const text = body.toString('latin1');
     const code = /grpc-status: (\d+)/.exec(text)?.[1];
-    // 13 is what cannot be read as a message; a defect of the server has it too.
+    // gRPC status 13 (internal) is expected only for a malformed message. Otherwise it is a server
+    // bug.
     const isDefect = code === '2' || (code === '13' && !text.includes('grpc-message: MARSHALLING_ERROR'));
     must(status === 200 && code !== undefined && !isDefect, `status ${status}, grpc-status ${code}`);
     return code;
   },
 };
 
-/** A stream of plain gRPC: what came back, and how it ended within the time. */
-function onLane(
+/** Sends one plain gRPC request, and returns its status and response size within `waitMs`. */
+function grpcRequest(
   at: Endpoint,
   path: string,
   body: Uint8Array,
@@ -256,7 +257,7 @@ const grpc: FuzzTarget = {
   ...{ inputBytesMax: 16_384, runs: 60, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
   run: async (input) => {
     const at = await theEndpoint();
-    const { status } = await onLane(at, pathOf(methodAt(input[0] ?? 0)), input.subarray(1), ANSWER_MS);
+    const { status } = await grpcRequest(at, pathOf(methodAt(input[0] ?? 0)), input.subarray(1), ANSWER_MS);
     at.check();
     must(status !== 'open' && status !== '2', `the call ended with ${status}`);
     return status;
@@ -298,7 +299,7 @@ function streamEndpoint(
     ...{ inputBytesMax: 16_384, runs: 50, timeMsMax: ANSWER_MS, sharesProcess: true, close: closeEndpoint },
     run: async (input) => {
       const at = await theEndpoint();
-      const { status, bytes } = await onLane(at, pathOf(method), input, STREAM_MS);
+      const { status, bytes } = await grpcRequest(at, pathOf(method), input, STREAM_MS);
       at.check();
       must(status !== '2' && bytes < 16 * 1024 * 1024, `the stream ended with ${status} after ${bytes} bytes`);
       return `${status} ${bytes > 0}`;
@@ -350,7 +351,7 @@ const raw: FuzzTarget = {
   },
 };
 
-/** A whole server behind its port. */
+/** The fuzz targets that send requests to a running server. */
 export const endpointTargets: readonly FuzzTarget[] = [
   connectEndpoint('endpoint-json', 'application/json', json),
   connectEndpoint('endpoint-connect', 'application/proto', binary),

@@ -27,7 +27,7 @@ async function rewrite(input: Uint8Array, chunkBytes: number): Promise<string> {
   return [...exportText(tree)].join('');
 }
 
-/** The input of `zkl import`. */
+/** The fuzz target for the file that `zkl import` reads. */
 export const exportFileTargets: readonly FuzzTarget[] = [
   {
     name: 'cli-export-file',

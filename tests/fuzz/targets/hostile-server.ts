@@ -19,14 +19,17 @@ import { must, type FuzzTarget } from '../engine/target.js';
 const TIMEOUT_MS = 200;
 const SETTLES_MS = 3_000;
 
-/** Serves what no server of ours would, and has two clients before it: one that calls one by one, and one with a session stream. */
+/**
+ * A fake server that sends arbitrary responses to two real clients: one that makes unary calls, and
+ * one that uses a session stream.
+ */
 class HostileServer {
   body: Uint8Array = new Uint8Array(0);
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   readonly clients: Client[] = [];
 
-  /** @param make - Makes a server that says `body` of this one. */
+  /** @param make - Creates the listener, which must respond with this object's `body`. */
   constructor(make: (hostile: HostileServer) => Server) {
     this.#server = make(this);
     this.#server.on('connection', (socket: Socket) => {
@@ -51,7 +54,7 @@ class HostileServer {
   }
 }
 
-/** Speaks HTTP/2, and answers every request with the bytes it was given last. */
+/** Creates an HTTP/2 server that responds to every request with the current fuzz input. */
 function http2Server(hostile: HostileServer): Server {
   const server = createServer();
   server.on('session', (session) => session.on('error', () => undefined));
@@ -66,7 +69,10 @@ function http2Server(hostile: HostileServer): Server {
   return server;
 }
 
-/** Speaks frames: greets, and says the bytes it was given last whenever something comes. */
+/**
+ * Creates a direct-protocol server that greets, and then answers any data with the current fuzz
+ * input.
+ */
 function framesServer(hostile: HostileServer): Server {
   return createTcp((socket) => {
     socket.once('data', () => {
@@ -134,7 +140,9 @@ const streamed = Buffer.concat([
   envelope({ pong: 1n }),
 ]);
 
-/** What a call comes to. The first byte says which, and over what. */
+/**
+ * Makes one client call, and returns its outcome. The input's first byte selects call and client.
+ */
 async function outcomeOf(hostile: HostileServer, input: Uint8Array): Promise<string> {
   hostile.body = input.slice(1);
   const which = input[0] ?? 0;
@@ -151,7 +159,7 @@ async function outcomeOf(hostile: HostileServer, input: Uint8Array): Promise<str
 const hostileServer: FuzzTarget = {
   name: 'client-hostile-server',
   covers: ['packages/client-sdk/src/transport/http2/http2-call.ts'],
-  // The first byte: which call, and over what.
+  // The first byte selects the call, and the client that makes it.
   valid: fc
     .tuple(fc.nat(CALLS.length * 2 - 1), fc.nat(SAMPLES.length - 1))
     .map(([call, sample]) => new Uint8Array([call, ...(call % 2 === 1 ? streamed : SAMPLES[sample]!)])),
@@ -166,7 +174,7 @@ const hostileServer: FuzzTarget = {
   },
 };
 
-/** Answers to the first calls of a connection, and a stream that stays open. */
+/** Generates frames that answer a connection's first calls, or that leave a stream open. */
 const talk = fc
   .tuple(fc.nat(SAMPLES.length - 1), fc.integer({ min: 1, max: 3 }), fc.nat(3))
   .map(([sample, id, how]) => {
@@ -191,5 +199,5 @@ const hostileFrames: FuzzTarget = {
   },
 };
 
-/** A client before a server that answers anything. */
+/** The fuzz targets for a Node.js client whose server sends arbitrary responses. */
 export const hostileServerTargets: readonly FuzzTarget[] = [hostileServer, hostileFrames];

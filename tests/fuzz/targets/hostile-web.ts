@@ -17,7 +17,10 @@ import { must, type FuzzTarget } from '../engine/target.js';
 const SETTLES_MS = 3_000;
 const STATUS = [200, 200, 200, 400, 404, 503] as const;
 
-/** Answers every request with the bytes it was given last, and has a client's channel before it. */
+/**
+ * A fake HTTP server that responds with the current fuzz input, and a fetch channel connected to
+ * it.
+ */
 class HostileWeb {
   status = 200;
   body: Uint8Array = new Uint8Array(0);
@@ -61,7 +64,7 @@ const answers = new Uint8Array([
 const hostileWeb: FuzzTarget = {
   name: 'client-hostile-web',
   covers: ['packages/client-sdk/src/transport/fetch/fetch-channel.ts'],
-  // The first byte: a call or a stream, and the status of its answer.
+  // The first byte selects a unary call or a stream, and the HTTP status of the response.
   valid: fc.nat(2 * STATUS.length - 1).map((which) => new Uint8Array([which, ...(which % 2 === 0 ? reply : answers)])),
   ...{ inputBytesMax: 4_096, runs: 24, timeMsMax: SETTLES_MS, sharesProcess: true },
   run: async (input) => {
@@ -85,5 +88,5 @@ const hostileWeb: FuzzTarget = {
   },
 };
 
-/** A client in a browser before a server that answers anything. */
+/** The fuzz target for a browser client whose server sends arbitrary responses. */
 export const hostileWebTargets: readonly FuzzTarget[] = [hostileWeb];

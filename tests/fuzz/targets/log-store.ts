@@ -30,7 +30,7 @@ function withChecksum(input: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** A folder with a bit of everything; made once. */
+/** An in-memory data directory with segments, snapshots and a hard state, which is built once. */
 interface Filled {
   readonly device: MemoryDisk;
   readonly before: Contents;
@@ -43,7 +43,7 @@ const FILLED: Filled = await (async () => {
   return { before, device };
 })();
 
-/** Blocks as a leader makes them: writes behind each other, each with its length. */
+/** Generates valid log records, whose payloads are length-prefixed commands. */
 const blockBytes = fc
   .tuple(
     fc.array(
@@ -166,7 +166,7 @@ const segment: FuzzTarget = {
   },
 };
 
-/** The first byte of an input says which file it replaces. */
+/** The files of the data directory. An input's first byte selects the one that it replaces. */
 const FILES: readonly string[] = [
   ...FILLED.device.files.filter((path) => !path.endsWith('/lock')),
   `${DIRECTORY}/${DAMAGE_FILE}`,
@@ -177,8 +177,8 @@ function contentsOf(path: string): Uint8Array {
 }
 
 /**
- * Checksums made right where the file has them at fixed places: header copies, slots, a snapshot's
- * footer.
+ * Repairs the checksums at fixed offsets: segment headers, hard state slots, and snapshot header
+ * and footer.
  */
 function sealFile(input: Uint8Array): Uint8Array {
   const name = nameOf(FILES[(input[0] ?? 0) % FILES.length]!);
@@ -195,8 +195,8 @@ function sealFile(input: Uint8Array): Uint8Array {
 const TRUTH = FILLED.before.blocks.map((block) => JSON.stringify(block));
 
 function isTrue(block: ComparableBlock): boolean {
-  // Before the cut there were other blocks of epoch 1: a log that is cut short may end with them,
-  // and says that it is damaged.
+  // A damaged log may end before its truncation record, and so with the truncated blocks of epoch
+  // 1.
   return TRUTH.includes(JSON.stringify(block)) || (block.epoch === 1 && block.firstCounter > 4);
 }
 
@@ -243,8 +243,8 @@ async function outcomeOf(device: MemoryDisk): Promise<string> {
     const { damage, lastZxid } = recovered;
     await store.close();
     if (damage !== undefined) return 'damaged';
-    // A file whose end was cut off, or made zeros, may hide the last writes: but what is left is
-    // the log up to there.
+    // A truncated or zeroed file may lose the last writes, but the rest must be a prefix of the
+    // log.
     const texts = blocks.map((block) => JSON.stringify(block));
     must(
       texts.every((text, at) => text === TRUTH[at]),
@@ -259,5 +259,5 @@ async function outcomeOf(device: MemoryDisk): Promise<string> {
   }
 }
 
-/** What stands on disk. */
+/** The fuzz targets for the files in a data directory. */
 export const logStoreTargets: readonly FuzzTarget[] = [record, hardState, snapshotParts, segment, folder];

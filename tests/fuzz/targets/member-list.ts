@@ -53,5 +53,5 @@ async function* halvesOf(bytes: Uint8Array): AsyncIterable<Uint8Array> {
   for (const half of [bytes.subarray(0, middle), bytes.subarray(middle)]) yield await Promise.resolve(half);
 }
 
-/** Member lists, as log records, snapshots and peers carry them. */
+/** The fuzz targets for member lists in log records, snapshots and peer messages. */
 export const memberListTargets: readonly FuzzTarget[] = [memberList, snapshotPrefix];

@@ -32,5 +32,7 @@ const records: FuzzTarget = {
   },
 };
 
-/** The znodes of the recipe `partitions`, which any client with a grant can write. */
+/**
+ * The fuzz target for the znodes of the recipe `partitions`, which any authorized client can write.
+ */
 export const partitionTargets: readonly FuzzTarget[] = [records];

@@ -28,7 +28,10 @@ import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 import { sealFrames } from './peer.js';
 
 const KEY: HandshakeInfoKey = { secret: 'known to both', role: 'dialler', transcript: [Buffer.from('hello')] };
-/** Length, checksum and kind, then the proof. */
+/**
+ * A frame starts with its length, checksum and kind. A handshake info frame then has a 32-byte
+ * proof.
+ */
 const FRAME_BYTES_MIN = 9;
 const HEAD_BYTES = FRAME_BYTES_MIN + 32;
 
@@ -39,7 +42,9 @@ const hex = fc.option(
   { nil: undefined },
 );
 
-/** The body alone is turned and cut: whoever says it knows the secret. */
+/**
+ * Mutates only the body of the handshake info, and signs it as a peer that knows the secret would.
+ */
 const about: FuzzTarget = {
   name: 'peer-about',
   covers: [codec('handshake-info-codec')],
@@ -175,5 +180,8 @@ const memberReplies = memberFrames<MemberReply>(
   decodeMemberReply,
 );
 
-/** What servers say of themselves and of their states, and what they ask of the leader. */
+/**
+ * The fuzz targets for control messages between servers: handshake info, digests and member
+ * requests.
+ */
 export const peerControlTargets: readonly FuzzTarget[] = [about, words, states, memberRequests, memberReplies];

@@ -55,7 +55,10 @@ function written(write: (writer: FrameWriter) => void): Uint8Array {
   return new Uint8Array(Buffer.concat(writer.take()));
 }
 
-/** Lengths and checksums of frames that stand one after the other, made right. A last piece becomes a frame of its own. */
+/**
+ * Repairs the lengths and checksums of consecutive frames. Trailing bytes become a frame of their
+ * own.
+ */
 export function sealFrames(input: Uint8Array): Uint8Array {
   const bytes = Buffer.from(input);
   for (let at = 0; at + 4 + FRAME_FIXED_BYTES <= bytes.length;) {
@@ -70,7 +73,10 @@ export function sealFrames(input: Uint8Array): Uint8Array {
   return new Uint8Array(bytes);
 }
 
-/** Gives the bytes to a reader in pieces, as a socket does: the same bytes, the same pieces. */
+/**
+ * Feeds bytes to a frame reader in chunks, as a socket would. The chunk sizes depend only on the
+ * input.
+ */
 function framesOf(input: Uint8Array, bytesMax: number, onFrame: (frame: Buffer) => void): void {
   const random = new Random(input.length + (input[0] ?? 0));
   const reader = new FrameReader(bytesMax);
@@ -82,7 +88,10 @@ function framesOf(input: Uint8Array, bytesMax: number, onFrame: (frame: Buffer) 
   }
 }
 
-/** What a frame means, and its bytes when it is written again. Undefined for kinds that this row of decoders does not have. */
+/**
+ * Decodes a frame, and returns its value and a function that encodes it again. Undefined for other
+ * kinds.
+ */
 function decodeAny(
   cursor: FrameCursor,
 ): { readonly meaning: unknown; readonly again: (writer: FrameWriter) => void } | undefined {
@@ -129,7 +138,7 @@ function decodeAny(
 function judgeFrame(frame: Buffer): string {
   const decoded = decodeAny(new FrameCursor(frame));
   if (decoded === undefined) return 'no kind';
-  // Of large batches several frames are made.
+  // Skip the round trip for large batches, because the encoder splits them into several frames.
   if (frame.byteLength > 500_000) return 'large';
   const again = written(decoded.again);
   if (again.length === 0) return 'empty';
@@ -149,7 +158,7 @@ const reply = fc.oneof(
   fc.record({ kind: fc.constant('unknown' as const) }),
 );
 const frame = fc.oneof(
-  // The largest sample is a waste of time when it is cut and turned a thousand times.
+  // Leave out the large sample message, because mutating it thousands of times would be slow.
   fc
     .constantFrom(
       ...sampleMessages().filter((message) => message.kind !== 'append' || message.blocks.length === 0),
@@ -241,7 +250,8 @@ function judgeHandshake(bytes: Buffer): string {
     case FRAME.hello: {
       const versions = handshake.decodeHelloVersions(cursor);
       const decoded = handshake.decodeHello(cursor, versions);
-      // A cluster id that is no UTF-8 never equals one that is; it may be longer when it is written again.
+      // Skip the round trip for a cluster id that is not valid UTF-8. It matches no real id, and
+      // may grow when it is encoded again.
       if (decoded.clusterId.includes('\ufffd')) return 'hello of no text';
       const again = new FrameCursor(handshake.encodeHello(decoded).frame.subarray(4));
       must(
@@ -319,5 +329,7 @@ const stream: FuzzTarget = {
   },
 };
 
-/** What servers say to each other, and what comes in pieces. */
+/**
+ * The fuzz targets for the frames and handshakes between servers, and for reading chunked streams.
+ */
 export const peerTargets: readonly FuzzTarget[] = [frames, handshakes, stream];

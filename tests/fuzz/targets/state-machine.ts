@@ -27,7 +27,7 @@ const LIMITS = {
 const SESSION = { epoch: 1, counter: 1 };
 const PATHS = ['/a', '/a/b', '/a/b/c', '/__proto__', '/constructor', '/a/__proto__/x', '/toString', '/zkl/register'];
 
-/** Commands that have an effect: paths that lead somewhere, a session that is there. */
+/** Rewrites generated commands to use a few common paths and any version, so that many succeed. */
 const useful = (commands: fc.Arbitrary<Command>): fc.Arbitrary<unknown> =>
   commands.chain((one) =>
     fc
@@ -58,7 +58,7 @@ const ofZooKeeper = fc.oneof(
   },
 );
 
-/** Rules that a cluster can have: it rises, sooner or later. */
+/** Generates valid commands that raise the feature level or change the cluster's limits. */
 const rules = fc
   .tuple(ruleCommand, fc.integer({ min: 1, max: 100 }), fc.integer({ min: 1, max: 400 }))
   .map(([one, sessionsMax, valueBytesMax]) => {
@@ -105,7 +105,7 @@ function snapshotOf(machine: ZnodeStateMachine): Uint8Array {
   return new Uint8Array(Buffer.concat(Array.from(machine.snapshot(), (chunk) => chunk.slice())));
 }
 
-/** A state whose snapshot gives itself back, and whose paths are all paths. */
+/** Checks that the state survives a snapshot round trip, and that all its names are valid. */
 async function checkState(machine: ZnodeStateMachine): Promise<void> {
   const twin = new ZnodeStateMachine({ limits: LIMITS });
   await twin.restore(chunksOf(snapshotOf(machine)));
@@ -120,7 +120,10 @@ async function checkState(machine: ZnodeStateMachine): Promise<void> {
   }
 }
 
-/** Undefined when the log rises to a level of a later release: then the server ends. */
+/**
+ * Applies a block. Returns undefined if it raises the feature level beyond this release, which is
+ * fatal.
+ */
 function resultsOf(machine: ZnodeStateMachine, block: ReturnType<typeof blockOf>): readonly Result[] | undefined {
   try {
     return machine.apply(block);
@@ -163,7 +166,7 @@ const apply: FuzzTarget = {
   },
 };
 
-/** A snapshot of something of everything. */
+/** Generates snapshots of states that were built from random writes. */
 const snapshot = writes.map((payload) => {
   const machine = new ZnodeStateMachine({ limits: LIMITS });
   machine.apply({ ...blockOf([]), count: countOf(payload), payload });
@@ -171,13 +174,14 @@ const snapshot = writes.map((payload) => {
 });
 
 /**
- * After the frame of the chunk; the counts of slots, nodes, clients and sessions end the header.
+ * The offset of the slot count in a snapshot. It is the first of the four counts that end the
+ * header.
  */
 const HEADER_SLOTS_AT = 8 + HEADER_BYTES - 4 * 4;
 
 /**
- * Puts all into one chunk, with its checksum. The number of slots stays small: it is the leader's,
- * whose checksum stands for it.
+ * Wraps the input in one chunk with a valid checksum. It keeps the slot count small, because a real
+ * snapshot comes from the leader, whose count is trusted.
  */
 function sealSnapshot(input: Uint8Array): Uint8Array {
   const body = input.length > 8 ? input.length - 8 : 0;
@@ -217,5 +221,5 @@ const restore: FuzzTarget = {
   },
 };
 
-/** The replicated state. */
+/** The fuzz targets for applying writes and restoring snapshots. */
 export const stateMachineTargets: readonly FuzzTarget[] = [apply, restore];

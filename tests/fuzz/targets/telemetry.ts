@@ -17,5 +17,5 @@ const traceparent: FuzzTarget = {
   },
 };
 
-/** What callers say of their traces. */
+/** The fuzz target for the `traceparent` header of callers. */
 export const telemetryTargets: readonly FuzzTarget[] = [traceparent];

@@ -98,7 +98,7 @@ const members: FuzzTarget = {
     try {
       return `members ${Math.min(4, parseMembers(text).size)}`;
     } catch (error) {
-      // Its words become the problem of an OptionError.
+      // The parser must throw a plain Error, whose message becomes part of an OptionError.
       must(error instanceof Error && error.constructor === Error, 'an error that is none of its own');
       return 'refused';
     }
@@ -137,7 +137,8 @@ const optionsFile: FuzzTarget = {
   ),
   inputBytesMax: 4_096,
   runs: 200,
-  // The YAML reader is slow where aliases stand within aliases. The file is the operator's own.
+  // Allow more time, because the YAML parser is slow on nested aliases. Only the operator writes
+  // this file.
   timeMsMax: 2_000,
   run: (input) => {
     const file = join(FOLDER, 'zkl.yaml');
@@ -332,7 +333,7 @@ async function linesOf(...chunks: readonly Uint8Array[]): Promise<string> {
 
 const guard = new BrowserGuard({ corsAllowedOrigins: ['loopback'], hosts: [] });
 
-/** What a request of that origin, for that host, comes to. */
+/** Returns the browser guard's decision for a request with this origin and host. */
 function judge(method: string, origin: string | undefined, authority: string): 'pass' | 'done' {
   const response = { writeHead: () => undefined, end: () => undefined, setHeader: () => undefined };
   const request = { headers: { origin }, method };
@@ -353,7 +354,7 @@ const origins: FuzzTarget = {
   run: (input) => {
     const origin = textOf(input);
     const verdict = judge('POST', origin, 'localhost:7001');
-    // Said another way: what the URL parser takes for one of this machine's names.
+    // Compute the expected result independently: whether the URL parser sees a loopback host.
     const { hostname: host, protocol } = URL.canParse(origin) ? new URL(origin) : { hostname: '', protocol: '' };
     const isOurs =
       /^https?:$/.test(protocol) && (host === 'localhost' || host === '[::1]' || /^127(\.\d+){3}$/.test(host));
@@ -377,7 +378,7 @@ const hosts: FuzzTarget = {
   },
 };
 
-/** What people and programs write: connection strings, options, command lines, files. */
+/** The fuzz targets for text input: connection strings, options, command lines and files. */
 export const textTargets: readonly FuzzTarget[] = [
   connectionString,
   clientPath,

@@ -18,7 +18,7 @@ const blank = await signCertificate({
 });
 const BLANK_DER = new X509Certificate(blank.cert).raw;
 
-/** The input becomes the one name of a certificate. */
+/** Fuzzes the parsing of certificate names, by making the input a certificate's only SAN. */
 const names: FuzzTarget = {
   name: 'certificate-names',
   covers: ['packages/server/src/security/certificates/certificate-facts.ts'],
@@ -74,5 +74,5 @@ const pemFile: FuzzTarget = {
   },
 };
 
-/** What zkl itself reads of TLS; the rest is read by OpenSSL. */
+/** The fuzz targets for the TLS data that zkl parses itself. OpenSSL parses the rest. */
 export const tlsTargets: readonly FuzzTarget[] = [names, firstRecord, pemFile];

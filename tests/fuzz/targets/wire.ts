@@ -86,7 +86,8 @@ const commands: FuzzTarget = {
   ),
   run: (input) => {
     const decoded = decodeCommand(input);
-    // What the log's reader takes, and what the state machine's does, is the same: but for malformed texts, of which it makes an error.
+    // The state machine's reader must accept every command that `decodeCommand` accepts. It also
+    // accepts malformed strings, which it turns into an error result.
     const read = new CommandReader().read(input, 0, input.length);
     must(read || decoded === undefined, 'decoded, and not readable');
     if (decoded === undefined) return 'malformed';
@@ -248,7 +249,9 @@ const operations = fc.array(fc.oneof(operation, encodedCommand), { maxLength: 5 
   return writer.content();
 });
 
-/** Goes to every query of a multi-read, as the server does. */
+/**
+ * Checks the strings of an operation, and of every query of a multi-read, as the server reads them.
+ */
 function checkTexts(reader: OperationReader, bytes: number): void {
   if (reader.operationClass === CLASS_READ && reader.query === QUERY_REGISTER) return;
   if (reader.operationClass !== CLASS_READ || reader.query !== QUERY_MULTI) {
@@ -302,7 +305,7 @@ const paths: FuzzTarget = {
     const isText = countCodePoints(input, 0, input.length) >= 0;
     must(isText || !isPath, 'a path that is no UTF-8');
     const text = textOf(input);
-    // The rule, written another way.
+    // Check the path validator against an independent implementation.
     const bytes = Buffer.byteLength(text);
     must(
       isValidPath(text) === (ALLOWED.test(text) && bytes <= PATH_BYTES_MAX),
@@ -320,7 +323,7 @@ const paths: FuzzTarget = {
   },
 };
 
-/** What each kind of frame is decoded to, made into a payload again. */
+/** For each kind of frame, a function that decodes a payload and encodes it again. */
 const FRAMES: readonly ((payload: Uint8Array) => Uint8Array | undefined)[] = [
   (payload) => {
     const start = decodeCallStart(payload);
@@ -360,7 +363,7 @@ const encodedFrame = fc.oneof(
 const callFrames: FuzzTarget = {
   name: 'wire-call-frames',
   covers: ['packages/wire/src/call-frames.ts'],
-  // The first byte: which kind of frame.
+  // The first byte selects the kind of frame.
   valid: encodedFrame.map(([kind, frame]) => new Uint8Array([kind, ...frame.subarray(FRAME_HEAD_BYTES)])),
   run: (input) => {
     const kind = (input[0] ?? 0) % FRAMES.length;
@@ -375,7 +378,7 @@ const callFrames: FuzzTarget = {
   },
 };
 
-/** The byte layouts of @zkl/wire. */
+/** The fuzz targets for the binary encodings of `@zkl/wire`. */
 export const wireTargets: readonly FuzzTarget[] = [
   commands,
   networks,

@@ -23,7 +23,7 @@ function filesOf(snapshot: Uint8Array, log: Uint8Array): DataFile[] {
   ];
 }
 
-/** Whatever is imported, a server must be able to load it. */
+/** Imports the files, and checks that a server can load whatever the import accepts. */
 async function run(files: DataFile[]): Promise<string> {
   let state;
   try {

@@ -7,7 +7,9 @@ import { x509Subject } from '../../../packages/zookeeper/src/x509-subject.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 
 const SOURCES = 'packages/zookeeper/src';
-/** A new host after this many inputs, so that its tree and its sessions stay small. */
+/**
+ * The fake host is replaced after this many inputs, so that its tree and its sessions stay small.
+ */
 const INPUTS_PER_HOST = 100;
 
 const path = fc.constantFrom('/', '/a', '/a/b', '/b', '/zookeeper/config');

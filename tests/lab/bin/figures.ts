@@ -1,4 +1,7 @@
-/** `npm run lab:figures`: measures the page, and compares its trace hashes with each Node.js. */
+/**
+ * `npm run lab:figures`: measures the lab page's performance, and compares its trace hashes with
+ * those of Node.js.
+ */
 import { execFileSync } from 'node:child_process';
 import { gzipSync } from 'node:zlib';
 import { parseMoment } from '@zkl/lab/run/moment';
@@ -32,7 +35,7 @@ async function measure(what: string, once: (page: Page) => Promise<number[]>): P
   console.log(`${what}: ${medians.join('; ')}`);
 }
 
-/** Milliseconds from a script until the page is laid out again. */
+/** Runs a script in the page, and returns the milliseconds until the page is laid out again. */
 function timeOf(page: Page, script: string): Promise<number> {
   return page.evaluate(`(async () => {
     const began = performance.now();
@@ -62,7 +65,8 @@ await measure('until messages fly at 10 Mbit/s and 40 ms, ms', async (page) => {
   ];
 });
 
-// Cut lines hold messages back. When they are mended, all of those fly at once.
+// Isolated servers queue their messages, so reconnecting them all puts many messages on screen at
+// once.
 const all = (at: number, verb: string): string => [1, 2, 3, 4, 5, 6, 7].map((id) => `${at}:${verb}.${id}`).join(',');
 const crowded = `#seed=4&servers=7&do=${all(2_000, 'part')},${all(10_000, 'join')}&at=10000`;
 const messages = new Run(parseMoment(crowded)).advance(10_000).record.flightsAt(10_000).length;

@@ -1,4 +1,4 @@
-/** `npm run lab:picture`: takes the picture of the first scene that the README shows. */
+/** `npm run lab:picture`: takes the screenshot of the lab that the README shows. */
 import { buildPage } from '../../../tools/lab/build-page.js';
 import { launchChromium } from '../../browser/browser.js';
 

@@ -1,4 +1,7 @@
-/** `npm run robustness`: faults from outside on a cluster of processes under load, and the checker for a history that was kept. */
+/**
+ * `npm run robustness`: injects faults into a cluster of real processes under load, and checks the
+ * history of operations. It can also check a saved history.
+ */
 import { parseArgs } from 'node:util';
 import { checkHistory } from '@zkl/simulator/history';
 import { ALL_FAULTS, faultsNamed } from '../faults/all-faults.js';
@@ -64,7 +67,7 @@ async function main(): Promise<void> {
     servers: wholeNumber('servers', values.servers, 1, 15),
     seed: wholeNumber('seed', values.seed, 0, 2 ** 32 - 1),
     faults: faultsNamed(values.faults),
-    roundsAHistory: wholeNumber('rounds-a-history', values['rounds-a-history'], 1, 100_000),
+    roundsPerHistory: wholeNumber('rounds-a-history', values['rounds-a-history'], 1, 100_000),
     times: values.times === undefined ? undefined : wholeNumber('times', values.times, 1, 10_000_000),
     pauseMsMax: wholeNumber('pause-ms', values['pause-ms'], 0, 10_000),
     historyFile: values.history,
@@ -72,9 +75,9 @@ async function main(): Promise<void> {
     serverArgs: values['server-args'].split(/\s+/).filter((arg) => arg !== ''),
     print: (line: string) => console.log(line),
   };
-  const isWell =
+  const hasPassed =
     values.scenario === undefined ? await runRounds(options) : await runScenarios(values.scenario, options);
-  if (!isWell) process.exitCode = 1;
+  if (!hasPassed) process.exitCode = 1;
 }
 
 type Options = Parameters<typeof runRounds>[0] & { readonly times: number | undefined };
@@ -83,17 +86,17 @@ async function runScenarios(name: string, options: Options): Promise<boolean> {
   const chosen = SCENARIOS.filter((scenario) => name === 'all' || scenario.name === name);
   if (chosen.length === 0)
     throw new RangeError(`--scenario is ${name}: there are ${SCENARIOS.map((scenario) => scenario.name).join(', ')}`);
-  let isWell = true;
+  let hasPassed = true;
   for (const scenario of chosen) {
-    options.print(`${scenario.name}: ${scenario.bar}`);
+    options.print(`${scenario.name}: ${scenario.criterion}`);
     try {
       for (const line of await scenario.run(options)) options.print(`  ${line}`);
     } catch (error) {
-      isWell = false;
+      hasPassed = false;
       options.print(`  FAILED: ${error instanceof Error ? error.message : String(error)}`);
     }
   }
-  return isWell;
+  return hasPassed;
 }
 
 async function checkFile(file: string): Promise<void> {

@@ -1,42 +1,46 @@
 import type { Fault } from '../faults/fault.js';
 import { Random } from '../workload/random.js';
 import { runTrial } from './run-trial.js';
-import { Tally, type Struck } from './tally.js';
+import { Tally, type InjectedFault } from './tally.js';
 import { describeCalls, describeFaults, describeReport } from './trial-report.js';
 
-/** What a long run is told. */
+/** The options of a long robustness run. */
 export interface RunOptions {
   readonly servers: number;
   readonly seed: number;
-  /** Faults in all; or undefined: for `seconds`. */
+  /** The total number of faults to inject. If undefined, the run lasts for `seconds`. */
   readonly rounds: number | undefined;
   readonly seconds: number;
   readonly faults: readonly Fault[];
-  /** Faults of one cluster, before its history is checked and another one begins. */
-  readonly roundsAHistory: number;
+  /**
+   * The number of faults per cluster. After that its history is checked, and a new cluster starts.
+   */
+  readonly roundsPerHistory: number;
   readonly pauseMsMax: number;
   readonly serverArgs: readonly string[];
-  /** Of the first cluster; a later one's gets its number before the ending. */
+  /**
+   * The history file of the first cluster. Later clusters add their number before the extension.
+   */
   readonly historyFile: string | undefined;
   readonly keep: boolean;
   readonly print: (line: string) => void;
 }
 
-/** Trials one after the other, and the report of all. @returns false when anything was wrong. */
+/** Runs trials in sequence, and prints a summary. Returns false if any of them failed. */
 export async function runRounds(options: RunOptions): Promise<boolean> {
   const { print, servers } = options;
   const endMs = performance.now() + options.seconds * 1_000;
   const tally = new Tally();
-  const struck: Struck[] = [];
+  const injectedFaults: InjectedFault[] = [];
   let checked = 0;
   let anomalies = 0;
   const unserved: string[] = [];
   const isOver = (): boolean =>
-    options.rounds === undefined ? performance.now() >= endMs : struck.length >= options.rounds;
+    options.rounds === undefined ? performance.now() >= endMs : injectedFaults.length >= options.rounds;
   const draw = deckOf(options.faults, new Random(options.seed));
   for (let number = 0; !isOver() && anomalies === 0; number += 1) {
     const seed = (options.seed + number) >>> 0;
-    const before = struck.length;
+    const before = injectedFaults.length;
     print(`${servers} servers, seed ${seed}`);
     const outcome = await runTrial({
       ...options,
@@ -44,11 +48,12 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
       seed,
       historyFile: numbered(options.historyFile, number),
       isOver: (round) =>
-        round >= options.roundsAHistory ||
+        round >= options.roundsPerHistory ||
         (options.rounds === undefined ? performance.now() >= endMs : before + round >= options.rounds),
       onRecord: (record) => tally.add(record),
     });
-    for (const fault of outcome.struck) struck.push({ ...fault, nextMs: tally.nextAcknowledgementMs(fault.atUs) });
+    for (const fault of outcome.injectedFaults)
+      injectedFaults.push({ ...fault, nextMs: tally.nextAcknowledgementMs(fault.atUs) });
     tally.nextCluster();
     unserved.push(...outcome.unserved);
     if (outcome.failure === undefined) {
@@ -61,7 +66,7 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
     print(`data, logs and history are kept in ${outcome.folder}; the check again:`);
     print(`  npm run robustness -- --check ${outcome.historyFile}`);
   }
-  for (const line of [...describeFaults(struck), ...describeCalls(tally)]) print(line);
+  for (const line of [...describeFaults(injectedFaults), ...describeCalls(tally)]) print(line);
   print(`calls of roaming clients not served: ${unserved.length}`);
   for (const what of new Set(unserved)) print(`  ${what.padEnd(28)} ${unserved.filter((one) => one === what).length}`);
   print(`histories checked    ${checked}`);
@@ -69,7 +74,7 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
   return anomalies === 0;
 }
 
-/** As cards: each fault comes once before any comes again. */
+/** Returns a function that draws faults at random, using each once before it repeats any. */
 function deckOf(faults: readonly Fault[], random: Random): () => Fault {
   const deck: Fault[] = [];
   return () => {

@@ -1,22 +1,22 @@
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { HistoryRecord, HistoryReport } from '@zkl/simulator/history';
-import { OrderDesk } from '../faults/orders.js';
-import type { Fault, Scene } from '../faults/fault.js';
+import { FaultInjector } from '../faults/fault-injector.js';
+import type { Fault, FaultContext } from '../faults/fault.js';
 import { startTrialCluster } from '../faults/trial-cluster.js';
 import { Trial } from '../faults/trial.js';
 import { nowUs } from '../history/history-recorder.js';
-import { ALL_PARTS } from '../workload/cast.js';
+import { ALL_PARTS } from '../workload/workload-parts.js';
 import { Random } from '../workload/random.js';
-import type { Struck } from './tally.js';
+import type { InjectedFault } from './tally.js';
 
-/** What a trial is told. */
+/** The options of one trial. */
 export interface TrialRunOptions {
   readonly servers: number;
   readonly seed: number;
-  /** The next fault. */
+  /** Returns the next fault to inject. */
   readonly draw: () => Fault;
-  /** Ends the trial. */
+  /** Whether the trial should end after this many faults. */
   readonly isOver: (rounds: number) => boolean;
   readonly pauseMsMax: number;
   readonly serverArgs: readonly string[];
@@ -26,32 +26,36 @@ export interface TrialRunOptions {
   readonly onRecord: (record: HistoryRecord) => void;
 }
 
-/** What came of a trial. */
+/** The result of one trial. */
 export interface TrialOutcome {
-  readonly struck: readonly Struck[];
+  readonly injectedFaults: readonly InjectedFault[];
   readonly report: HistoryReport | undefined;
-  /** Why it failed, with the history and the logs kept in `folder`. */
+  /** Why the trial failed, if it did. The history and the server logs are then kept in `folder`. */
   readonly failure: Error | undefined;
   readonly folder: string;
   readonly historyFile: string;
-  /** Calls of clients that go wherever they are served best, and were not served. */
+  /** The failed calls of clients that may use any server, and so should always have been served. */
   readonly unserved: readonly string[];
 }
 
-/** Of the search that trusts no zxid, for each group of calls that belong together: some seconds. */
+/** The work limit, a few seconds, of the linearizability search for each group of related calls. */
 const SEARCH_WORK_MAX = 20_000_000;
-/** Between two faults, at most, in milliseconds. */
-const CALM_MS_MAX = 1_500;
-/** The next fault strikes when so many writes were acknowledged since all servers serve again. */
+/** The longest pause between two faults, in milliseconds. */
+const FAULT_INTERVAL_MS_MAX = 1_500;
+/**
+ * The number of writes to be acknowledged, after all servers serve again, before the next fault.
+ */
 const WRITES_BETWEEN = 50;
-/** So that snapshots are taken, log is purged, and a server that was away gets a snapshot, many times an hour. */
+/**
+ * Small limits, so that servers often take snapshots, purge their logs, and catch up by snapshot.
+ */
 const SMALL_LIMITS = [
   ...['--limits-snapshot-every-bytes', String(512 * 1024)],
   ...['--limits-log-segment-bytes', String(1024 * 1024)],
   ...['--limits-log-retained-bytes', String(256 * 1024)],
 ];
 
-/** A cluster, a workload, and faults one after the other until it is over; then everything is checked. */
+/** Starts a cluster and a workload, injects faults one at a time, and then checks the history. */
 export async function runTrial(options: TrialRunOptions): Promise<TrialOutcome> {
   const { servers, seed, print } = options;
   const trialCluster = await startTrialCluster({
@@ -64,7 +68,7 @@ export async function runTrial(options: TrialRunOptions): Promise<TrialOutcome> 
   if (network === undefined) throw new Error('a trial needs its network');
   const folder = cluster.folder;
   const historyFile = options.historyFile ?? join(folder, 'history.jsonl');
-  const struck: Struck[] = [];
+  const injectedFaults: InjectedFault[] = [];
   let report: HistoryReport | undefined;
   let failure: Error | undefined;
   let unserved: string[] = [];
@@ -78,10 +82,10 @@ export async function runTrial(options: TrialRunOptions): Promise<TrialOutcome> 
       historyFile,
     });
     const random = new Random(seed);
-    const scene: Scene = { cluster, network, orders: new OrderDesk(cluster), trial, random };
+    const context: FaultContext = { cluster, network, injector: new FaultInjector(cluster), trial, random };
     for (let round = 0; !options.isOver(round); round += 1) {
-      await delay(random.below(CALM_MS_MAX));
-      struck.push(await strike(scene, options.draw(), print));
+      await delay(random.below(FAULT_INTERVAL_MS_MAX));
+      injectedFaults.push(await inject(context, options.draw(), print));
       await cluster.serving(undefined, { timeoutMs: 60_000 });
       await trial.acknowledgedWrites(WRITES_BETWEEN);
     }
@@ -92,14 +96,14 @@ export async function runTrial(options: TrialRunOptions): Promise<TrialOutcome> 
   } finally {
     await trialCluster.end({ keep: failure !== undefined || options.keep });
   }
-  return { struck, report, failure, folder, historyFile, unserved };
+  return { injectedFaults, report, failure, folder, historyFile, unserved };
 }
 
-async function strike(scene: Scene, fault: Fault, print: (line: string) => void): Promise<Struck> {
+async function inject(context: FaultContext, fault: Fault, print: (line: string) => void): Promise<InjectedFault> {
   const { name, kind } = fault;
   const atUs = nowUs();
   try {
-    const what = await fault.strike(scene);
+    const what = await fault.inject(context);
     print(`  ${kind} ${name}: ${what}`);
     return { name, kind, atUs, endUs: nowUs(), what };
   } catch (error) {

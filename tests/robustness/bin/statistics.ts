@@ -1,4 +1,4 @@
-/** A few numbers about many. */
+/** The percentiles of a series of measurements. */
 export interface Distribution {
   readonly median: number;
   readonly p90: number;
@@ -6,7 +6,11 @@ export interface Distribution {
   readonly max: number;
 }
 
-/** @param values - At least one; in any order. A percentile is the smallest value that so many are not above. */
+/**
+ * Computes nearest-rank percentiles.
+ *
+ * @param values - At least one value, in any order.
+ */
 export function distributionOf(values: readonly number[]): Distribution {
   const sorted = values.toSorted((a, b) => a - b);
   const at = (part: number): number => sorted[Math.max(0, Math.ceil(part * sorted.length) - 1)] ?? Number.NaN;

@@ -1,29 +1,34 @@
 import { isCall, type HistoryRecord } from '@zkl/simulator/history';
 import { isAcknowledged } from '../faults/trial.js';
 
-/** One fault that was done, on the clock of the history. */
-export interface Struck {
+/** One injected fault, with its times on the history's clock. */
+export interface InjectedFault {
   readonly name: string;
   readonly kind: string;
   readonly atUs: number;
   readonly endUs: number;
   readonly what: string;
-  /** From its beginning to the first acknowledgement of a write that began after that, in milliseconds. */
+  /**
+   * The milliseconds from the start of the fault until a write that started after it was
+   * acknowledged.
+   */
   readonly nextMs?: number | undefined;
 }
 
 export type Outcome = 'ok' | 'refused' | 'failed' | 'unknown';
 
-/** How the calls of a history ended, and how writes went on. */
+/** Counts the outcomes of a history's calls, and measures the gaps between acknowledged writes. */
 export class Tally {
-  /** By kind of call, and outcome. */
+  /** The number of calls by kind and outcome. */
   readonly calls = new Map<string, Record<Outcome, number>>();
   readonly records = new Map<string, number>();
-  /** Acknowledged writes: when they began, and their ends. */
+  /** The start and end times of the acknowledged writes. */
   #acknowledged: { readonly start: number; readonly end: number }[] = [];
   #longestGapMs = 0;
 
-  /** Another cluster begins: what is between the two is no gap of anybody's. */
+  /**
+   * Starts measuring a new cluster, so that the time between two clusters does not count as a gap.
+   */
   nextCluster(): void {
     this.#longestGapMs = this.longestGapMs();
     this.#acknowledged = [];
@@ -60,7 +65,7 @@ export class Tally {
     );
   }
 
-  /** The longest time without an acknowledgement since a moment, in milliseconds. */
+  /** Returns the longest time without an acknowledged write since `sinceUs`, in milliseconds. */
   longestGapMs(sinceUs = 0): number {
     const ends = this.#acknowledged.flatMap(({ end }) => (end >= sinceUs ? [end] : [])).sort((a, b) => a - b);
     let longest = this.#longestGapMs * 1_000;
@@ -69,7 +74,10 @@ export class Tally {
     return longest / 1_000;
   }
 
-  /** From a moment to the first acknowledgement of a write that began after it, in milliseconds; undefined when there is none. */
+  /**
+   * Returns the milliseconds from `atUs` until a write that started after it was acknowledged, if
+   * any.
+   */
   nextAcknowledgementMs(atUs: number): number | undefined {
     let first: number | undefined;
     for (const { start, end } of this.#acknowledged)

@@ -1,15 +1,15 @@
 import type { HistoryReport } from '@zkl/simulator/history';
-import type { Struck, Tally } from './tally.js';
+import type { InjectedFault, Tally } from './tally.js';
 import { distributionOf } from './statistics.js';
 
 const ms = (value: number): string => `${value.toFixed(0)} ms`;
 
-/** What was injected, by kind and name, in lines. */
-export function describeFaults(struck: readonly Struck[]): string[] {
-  const lines = [`faults injected      ${struck.length}`];
-  const names = [...new Set(struck.map(({ kind, name }) => `${kind} ${name}`))].sort();
+/** Formats the injected faults by kind and name, for the report. */
+export function describeFaults(injectedFaults: readonly InjectedFault[]): string[] {
+  const lines = [`faults injected      ${injectedFaults.length}`];
+  const names = [...new Set(injectedFaults.map(({ kind, name }) => `${kind} ${name}`))].sort();
   for (const name of names) {
-    const own = struck.filter((fault) => `${fault.kind} ${fault.name}` === name);
+    const own = injectedFaults.filter((fault) => `${fault.kind} ${fault.name}` === name);
     const times = own.flatMap(({ nextMs }) => nextMs ?? []);
     const next =
       times.length === 0
@@ -20,7 +20,7 @@ export function describeFaults(struck: readonly Struck[]): string[] {
   return lines;
 }
 
-/** What clients did, by kind and outcome, in lines. */
+/** Formats the clients' calls by kind and outcome, for the report. */
 export function describeCalls(tally: Tally): string[] {
   const lines = [
     `operations           ${tally.operations}`,
@@ -37,7 +37,7 @@ export function describeCalls(tally: Tally): string[] {
   return lines;
 }
 
-/** What a checked history consists of, in a line. */
+/** Formats the counters of a checked history as one line. */
 export function describeReport(report: HistoryReport): string {
   return Object.entries(report)
     .filter(([, value]) => typeof value === 'number')

@@ -7,9 +7,9 @@ import { PROCESS_FAULTS } from './process-faults.js';
 export const ALL_FAULTS: readonly Fault[] = [...NETWORK_FAULTS, ...DISK_FAULTS, ...CLOCK_FAULTS, ...PROCESS_FAULTS];
 
 /**
- * The faults that a list names, by kind or by name: `network,disk`, `kill-leader`.
+ * Returns the faults in a comma-separated list of kinds or names, such as `disk,kill-leader`.
  *
- * @throws RangeError that tells what there is.
+ * @throws RangeError for an unknown name. Its message lists the valid ones.
  */
 export function faultsNamed(list: string): Fault[] {
   return list.split(',').flatMap((name) => {

@@ -1,16 +1,16 @@
 import { open, readdir, readFile, rm, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 
-/** A place in a file. */
+/** A byte offset in a file. */
 export interface FilePosition {
   readonly path: string;
   readonly offset: number;
 }
 
 /**
- * Where bytes that a test wrote stand in the log of a data folder, whatever its format: the first place of each file that has them.
+ * Searches a data directory's log segments for a marker, and returns its first offset in each.
  *
- * @param marker - Bytes that occur nowhere else.
+ * @param marker - A string that the test wrote, and that occurs nowhere else.
  */
 export async function findInLog(dataFolder: string, marker: string): Promise<FilePosition[]> {
   const found: FilePosition[] = [];
@@ -35,32 +35,32 @@ export async function flipBit({ path, offset }: FilePosition): Promise<void> {
   }
 }
 
-/** Where the log's last bytes stand: what follows in its files is room that was set aside. */
+/** Returns the position just after the log's last non-zero byte. The rest is preallocated space. */
 export async function endOfLog(dataFolder: string): Promise<FilePosition> {
   for (const path of (await logFiles(dataFolder)).toReversed()) {
     const bytes = await readFile(path);
     let end = bytes.length;
     while (end > 0 && bytes[end - 1] === 0) end -= 1;
-    // A segment that was only set aside holds its header and nothing else.
+    // Skip a preallocated segment, which contains only its header.
     if (end > SEGMENT_HEADER_BYTES_MAX) return { path, offset: end };
   }
   throw new Error(`${dataFolder} holds no log`);
 }
 
-/** Longer than any header of an empty segment, and shorter than one with a write in it. */
+/** A segment with data beyond this offset contains a write, and not only its header. */
 const SEGMENT_HEADER_BYTES_MAX = 1_024;
 
-/** Cuts the file at a position: what a crash in the middle of an append leaves. */
+/** Truncates a file at a position, like a crash in the middle of an append. */
 export async function tearAt({ path, offset }: FilePosition): Promise<void> {
   await truncate(path, offset);
 }
 
-/** Removes everything that a server kept. */
+/** Deletes a server's data directory. */
 export async function wipe(dataFolder: string): Promise<void> {
   await rm(dataFolder, { recursive: true });
 }
 
-/** The segments of the log, the oldest first. */
+/** Returns the paths of the log's segments, oldest first. */
 async function logFiles(dataFolder: string): Promise<string[]> {
   const names = await readdir(dataFolder);
   return names

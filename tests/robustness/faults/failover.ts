@@ -1,16 +1,19 @@
 import { isAcknowledged, type Trial } from './trial.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
 
-/** One change of leader under load. */
+/** The measurement of one leader failover under load. */
 export interface Failover {
   readonly leader: number;
-  /** From right before the signal to the first acknowledgement by the next leader, in milliseconds, as a client saw it. */
+  /**
+   * The milliseconds from the signal until a client's first write was acknowledged by the next
+   * leader.
+   */
   readonly gapMs: number;
 }
 
 /**
- * Sends the leader a signal that ends or stops it, and waits until a client's write is acknowledged in a later epoch; and, but for SIGSTOP, until
- * its process is gone.
+ * Kills or stops the leader with a signal, and waits until a write is acknowledged in a later
+ * epoch. Except for SIGSTOP, it also waits for the process to exit.
  */
 export async function failOver(trial: Trial, signal: NodeJS.Signals, timeoutMs = PATIENCE_MS): Promise<Failover> {
   const { id, pid } = await trial.cluster.leader();
@@ -20,14 +23,15 @@ export async function failOver(trial: Trial, signal: NodeJS.Signals, timeoutMs =
     .next((record) => isAcknowledged(record) && epochOf('zxid' in record ? (record.zxid ?? 0) : 0) > epoch, timeoutMs)
     .then(() => performance.now());
   const startedMs = performance.now();
-  // Not through the cluster, which looks first whether it is still the same process: that time is not the servers'.
+  // Signal the process directly. The cluster's own method checks the process first, which would add
+  // to the measured time.
   process.kill(pid, signal);
   const gapMs = (await acknowledged) - startedMs;
   if (signal !== 'SIGSTOP') await until(`server ${id} to end`, () => !isThere(pid), timeoutMs);
   return { leader: id, gapMs };
 }
 
-/** The epoch of a place in the order of all writes. */
+/** Returns the epoch of a zxid that is given as one number. */
 export function epochOf(zxid: number): number {
   return Math.floor(zxid / 2 ** 32);
 }

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises';
 
-/** The names of the events in a server's log, in order, all its runs together. */
+/** Returns the names of the events in a server's log file, in order, across all its restarts. */
 export async function eventsOf(logFile: string): Promise<string[]> {
   const lines = (await readFile(logFile, 'utf8')).split('\n');
   return lines.flatMap((line) => {
@@ -8,13 +8,13 @@ export async function eventsOf(logFile: string): Promise<string[]> {
       const { event } = JSON.parse(line) as { event?: unknown };
       return typeof event === 'string' ? [event] : [];
     } catch {
-      // What the engine itself says at a process's end is no JSON.
+      // Skip lines that are not JSON, such as the messages that Node.js prints when it crashes.
       return [];
     }
   });
 }
 
-/** How often an event stands in a server's log. */
+/** Counts the occurrences of an event in a server's log file. */
 export async function countEvents(logFile: string, name: string): Promise<number> {
   return (await eventsOf(logFile)).filter((event) => event === name).length;
 }

@@ -9,24 +9,24 @@ import { startLocalCluster } from '../../support/local-cluster.js';
 import { Network } from '../network/network.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
 
-/** How a cluster of a trial is made. */
+/** The options of a trial's cluster. */
 export interface TrialClusterOptions {
   readonly size: number;
-  /** More flags for every server. */
+  /** Additional command-line flags for every server. */
   readonly serverArgs?: readonly string[] | undefined;
-  /** A network that can be spoiled stands between all. Default: none, and the servers reach each other directly. */
+  /** Routes all traffic through proxies that can inject faults. Default: direct connections. */
   readonly network?: { readonly seed: number } | undefined;
-  /** The module that makes disks and clocks fail on demand is loaded into the servers. Default false. */
+  /** Preloads the module that injects disk and clock faults into the servers. Default false. */
   readonly injected?: boolean | undefined;
 }
 
-/** A cluster of server processes in a temporary folder. */
+/** A cluster of server processes in a temporary directory. */
 export interface TrialCluster {
   readonly cluster: ProcessCluster;
   readonly network: Network | undefined;
-  /** The names of the trials that it has had. */
+  /** The names of the trials that have run on this cluster. */
   readonly trials: Set<string>;
-  /** Ends the servers. With `keep` what they wrote stays, for somebody to look at. */
+  /** Stops the servers. With `keep`, their data and logs are kept for inspection. */
   end(options: { readonly keep: boolean }): Promise<void>;
 }
 
@@ -66,17 +66,17 @@ export async function startTrialCluster(options: TrialClusterOptions): Promise<T
   }
 }
 
-/** Builds the module that is loaded into servers, and gives the option that loads it. */
+/** Builds the fault injection module, and returns the Node.js option that preloads it. */
 async function injectionIn(folder: string): Promise<string> {
   await buildFile(join(import.meta.dirname, '..', 'injection', 'preload.ts'), join(folder, 'injection'));
   return `--import=${pathToFileURL(join(folder, 'injection', 'preload.js')).href}`;
 }
 
 /**
- * Waits until all servers serve and have applied everything, and tells the zxid at which their digests are the same.
+ * Waits until all servers serve and have digests at the same zxid, and returns those digests.
  *
- * @param atLeast - What they must have applied.
- * @throws Error when digests at one zxid differ, or after `timeoutMs`.
+ * @param atLeast - The zxid that the servers must have applied.
+ * @throws Error if the digests differ, or after `timeoutMs`.
  */
 export async function equalDigests(
   cluster: ProcessCluster,
@@ -101,7 +101,7 @@ export async function equalDigests(
   return { zxid, digests: comparison.digests };
 }
 
-/** The status of one server, as soon as it satisfies the condition. */
+/** Waits until a server's status satisfies the condition, and returns that status. */
 export async function statusOf(
   cluster: ProcessCluster,
   id: number,

@@ -11,7 +11,7 @@ import {
   type HistoryReport,
 } from '@zkl/simulator/history';
 import { HistoryRecorder } from '../history/history-recorder.js';
-import { FEW_PARTS } from '../workload/cast.js';
+import { FEW_PARTS } from '../workload/workload-parts.js';
 import { Workload, type WorkloadOptions } from '../workload/workload.js';
 import { equalDigests, type TrialCluster } from './trial-cluster.js';
 import { PATIENCE_MS } from '../../support/until.js';
@@ -19,17 +19,19 @@ import { within } from './within.js';
 
 /** Options of a {@link Trial}. */
 export type TrialOptions = Partial<Omit<WorkloadOptions, 'reach' | 'recorder' | 'root' | 'parts'>> & {
-  /** Default: {@link FEW_PARTS}. */
+  /** The kinds of clients to run. Default: {@link FEW_PARTS}. */
   readonly parts?: WorkloadOptions['parts'];
-  /** Where the history goes; added to when it is there. Default: `history-<name>.jsonl` in the cluster's folder. */
+  /**
+   * The file to append the history to. Default: `history-<name>.jsonl` in the cluster's directory.
+   */
   readonly historyFile?: string | undefined;
-  /** Is told every record as it comes. */
+  /** Called for each record as it is added to the history. */
   readonly onRecord?: ((record: HistoryRecord) => void) | undefined;
 };
 
 const FAULTS_SHOWN = 10;
-/** Endings that no fault from outside explains. */
-const INEXPLICABLE: ReadonlySet<string | undefined> = new Set([
+/** Error codes that no injected fault can explain, and that therefore indicate a bug. */
+const UNEXPECTED_CODES: ReadonlySet<string | undefined> = new Set([
   'CLIENT_FORGOTTEN',
   'STALE_REQUEST',
   'MARSHALLING_ERROR',
@@ -37,12 +39,16 @@ const INEXPLICABLE: ReadonlySet<string | undefined> = new Set([
   'DATA_INCONSISTENCY',
   'TOO_MANY_CLIENTS',
 ]);
-/** One that stays, and one that leaves and comes back. */
+/** The default number of watchers: one that stays connected, and one that keeps resuming. */
 const WATCHERS = 2;
-/** A second of searching. What is judged whole in any case is the order that the cluster gave. */
+/**
+ * Limits the linearizability search to about a second. The order by zxid is always checked in full.
+ */
 const SEARCH_WORK_MAX = 2_000_000;
 
-/** Refusals by the tree's state: they are answers. */
+/**
+ * Whether the cluster answered a call. An error such as NO_NODE or BAD_VERSION counts as an answer.
+ */
 function isServed(call: Call): boolean {
   return call.end !== undefined && call.failed === undefined;
 }
@@ -74,9 +80,9 @@ export class Trial implements AsyncDisposable {
   }
 
   /**
-   * Sets clients off, a pinned one for each server among them.
+   * Starts the workload's clients, including ones that are pinned to each server.
    *
-   * @param name - One word, different for each trial of a cluster.
+   * @param name - One word that is unique among the trials of this cluster.
    */
   static async start(servers: TrialCluster, name: string, options: TrialOptions = {}): Promise<Trial> {
     const { cluster, network } = servers;
@@ -90,7 +96,7 @@ export class Trial implements AsyncDisposable {
         for (const listener of listeners) listener(record);
       },
     });
-    // The register is one for the whole cluster: only the first history begins where it does.
+    // A cluster has only one register, so only its first trial knows the register's initial state.
     const isFirst = servers.trials.size === 0;
     servers.trials.add(name);
     const workload = await Workload.start({
@@ -112,12 +118,15 @@ export class Trial implements AsyncDisposable {
     return this.#recorder.history;
   }
 
-  /** The highest zxid that was acknowledged to anybody so far. */
+  /** The highest zxid acknowledged to any client so far. */
   get acknowledged(): number {
     return this.#recorder.acknowledged;
   }
 
-  /** The calls that roaming clients were not served, since record number `from` of the history: not those that were answered, such as BAD_VERSION. */
+  /**
+   * Returns the unanswered calls of unpinned clients, from record number `from` of the history on.
+   * An error such as BAD_VERSION counts as an answer.
+   */
   unserved(from = 0): Call[] {
     return this.history
       .slice(from)
@@ -149,7 +158,7 @@ export class Trial implements AsyncDisposable {
     }
   }
 
-  /** Waits for so many more writes to be acknowledged. */
+  /** Waits until `count` more writes have been acknowledged. */
   async acknowledgedWrites(count: number, timeoutMs?: number): Promise<void> {
     let left = count;
     await this.next((record) => {
@@ -159,9 +168,10 @@ export class Trial implements AsyncDisposable {
   }
 
   /**
-   * Ends the load and checks everything: the history, and that all servers have one state that holds every acknowledged write.
+   * Stops the workload, checks the history, and checks that all servers have the same state with
+   * every acknowledged write.
    *
-   * @throws Error that tells what was violated, and where the history is.
+   * @throws Error that names the violations and the history file.
    */
   async conclude(options: CheckOptions = {}): Promise<HistoryReport> {
     await this.workload.stop();
@@ -173,9 +183,9 @@ export class Trial implements AsyncDisposable {
       const listed = report.faults.slice(0, FAULTS_SHOWN).map((fault) => `  ${fault.property}: ${fault.message}`);
       throw new Error(`${report.faults.length} violations in the history (${this.historyFile}):\n${listed.join('\n')}`);
     }
-    const odd = this.history.filter(isCall).find(({ failed, error }) => INEXPLICABLE.has(failed ?? error));
+    const odd = this.history.filter(isCall).find(({ failed, error }) => UNEXPECTED_CODES.has(failed ?? error));
     if (odd !== undefined) throw new Error(`a call ended as none should (${this.historyFile}): ${describeRecord(odd)}`);
-    // What could not be judged proves nothing.
+    // Fail if the checker could not decide a part of the history, because that part is unverified.
     if (report.replayUndecided > 0) throw new Error(`the history could not be judged whole (${this.historyFile})`);
     return report;
   }

@@ -2,7 +2,7 @@ import { once } from 'node:events';
 import { createWriteStream, type WriteStream } from 'node:fs';
 import { isWrite, type HistoryRecord } from '@zkl/simulator/history';
 
-/** Records that one history holds, at most: they are checked in memory, at some 400 bytes each. */
+/** The maximum number of records in a history. It is checked in memory, at about 400 bytes each. */
 const RECORDS_MAX = 5_000_000;
 
 /** Microseconds on the system's monotonic clock, the same for all processes of a machine. */
@@ -11,8 +11,8 @@ export function nowUs(): number {
 }
 
 /**
- * Keeps what clients did and saw, in the order in which they knew it: in memory for the checker and, if a file is named, as JSON
- * lines, so that a history with an anomaly can be looked at and checked again.
+ * Records the clients' operations and observations in order: in memory for the checker and, if a
+ * file is given, as JSON lines, so that a failing history can be inspected and checked again.
  * docs/internals/simulator.md describes the format.
  */
 export class HistoryRecorder implements AsyncDisposable {
@@ -23,8 +23,8 @@ export class HistoryRecorder implements AsyncDisposable {
   #acknowledged = 0;
 
   /**
-   * @param options.path - The file to add to; none when left out.
-   * @param options.onRecord - Is told every record as it comes.
+   * @param options.path - The file to append to. Default: none.
+   * @param options.onRecord - Called for each record as it is added.
    */
   constructor(
     options: {
@@ -40,17 +40,22 @@ export class HistoryRecorder implements AsyncDisposable {
     });
   }
 
-  /** What was recorded so far. */
+  /** The records so far. */
   get history(): readonly HistoryRecord[] {
     return this.#records;
   }
 
-  /** The highest zxid that was acknowledged to anybody so far. */
+  /** The highest zxid acknowledged to any client so far. */
   get acknowledged(): number {
     return this.#acknowledged;
   }
 
-  /** @throws Error when the history is full, or its file could not be written: a trial that is not recorded proves nothing. */
+  /**
+   * Adds a record to the history.
+   *
+   * @throws Error if the history is full or its file cannot be written, so that no trial goes
+   *   unchecked.
+   */
   record(record: HistoryRecord): void {
     if (this.#fileError !== undefined) throw this.#fileError;
     if (this.#records.length >= RECORDS_MAX) throw new Error(`a history holds ${RECORDS_MAX} records at most`);
@@ -61,7 +66,7 @@ export class HistoryRecorder implements AsyncDisposable {
     this.#onRecord?.(record);
   }
 
-  /** Resolves when the file holds everything. */
+  /** Flushes and closes the history file. */
   async close(): Promise<void> {
     const file = this.#file;
     if (file !== undefined && !file.closed) {

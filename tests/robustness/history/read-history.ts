@@ -5,7 +5,7 @@ import { parseHistory, type HistoryRecord } from '@zkl/simulator/history';
 /**
  * Reads a history that a HistoryRecorder wrote.
  *
- * @throws SyntaxError that names the line that is none of a history.
+ * @throws SyntaxError that names the first line which is not a valid record.
  */
 export async function readHistory(path: string): Promise<HistoryRecord[]> {
   const records: HistoryRecord[] = [];

@@ -1,19 +1,19 @@
-import type { ClockTrouble } from './orders.js';
+import type { ClockFaultSpec } from './fault-spec.js';
 
 /**
- * Stands before the process's clocks: the wall clock can be set, and the monotonic one and the timers run faster or slower. The monotonic one never
- * goes back. It is about the globals, which is all that the server uses.
+ * Replaces the process's global clocks and timers, so that a test can offset the wall clock and
+ * change the speed of the monotonic clock. The monotonic clock still never goes backwards.
  */
 export class FaultyClock {
   readonly #realNow = performance.now.bind(performance);
   readonly #realDate = Date;
   #offsetMs = 0;
   #rate = 1;
-  /** Where the monotonic clock was when its rate was changed last: really, and as it is shown. */
+  /** The real and the simulated monotonic time at the last change of speed. */
   #real = this.#realNow();
   #shown = this.#real;
 
-  set({ wallOffsetMs = 0, rate = 1 }: ClockTrouble): void {
+  set({ wallOffsetMs = 0, rate = 1 }: ClockFaultSpec): void {
     this.#shown = this.#now();
     this.#real = this.#realNow();
     this.#offsetMs = wallOffsetMs;
@@ -29,15 +29,15 @@ export class FaultyClock {
     });
     performance.now = () => this.#now();
     const { setTimeout, setInterval } = globalThis;
-    // A clock that is fast lets time pass sooner.
-    const bent = (real: typeof setTimeout) =>
+    // Scale timer delays too, so that timers fire earlier on a fast clock.
+    const scaled = (real: typeof setTimeout) =>
       Object.assign(
         (callback: () => void, delayMs?: number, ...args: []) =>
           real(callback, delayMs === undefined ? undefined : delayMs / this.#rate, ...args),
         { __promisify__: real.__promisify__ },
       );
-    globalThis.setTimeout = bent(setTimeout) as typeof setTimeout;
-    globalThis.setInterval = bent(setInterval as unknown as typeof setTimeout);
+    globalThis.setTimeout = scaled(setTimeout) as typeof setTimeout;
+    globalThis.setInterval = scaled(setInterval as unknown as typeof setTimeout);
   }
 
   #now(): number {

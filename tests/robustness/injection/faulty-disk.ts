@@ -2,29 +2,32 @@ import fs from 'node:fs';
 import fsp from 'node:fs/promises';
 import { syncBuiltinESMExports } from 'node:module';
 import { resolve } from 'node:path';
-import type { DiskCall, DiskTrouble } from './orders.js';
+import type { DiskCall, DiskFaultSpec } from './fault-spec.js';
 
 type Done = (error: NodeJS.ErrnoException | null, count?: number) => void;
 type Anything = (...args: never[]) => unknown;
 
-/** Stands before the file system, for the files of one folder. */
+/** Patches `node:fs` to inject faults into operations on the files of one directory. */
 export class FaultyDisk {
   readonly #folder: string;
-  /** Descriptors of files in the folder. True: opened for writes that are synced each. */
+  /**
+   * The open file descriptors in the directory. The value is true if the file was opened with
+   * O_DSYNC.
+   */
   readonly #descriptors = new Map<number, boolean>();
   readonly #fstat = fs.fstat;
-  #trouble: DiskTrouble = {};
-  /** Calls that may still go well. */
+  #spec: DiskFaultSpec = {};
+  /** The number of calls that still succeed before the injected failure starts. */
   #left = 0;
 
   constructor(folder: string) {
     this.#folder = resolve(folder);
   }
 
-  /** In place of what was wrong before. */
-  set trouble(trouble: DiskTrouble) {
-    this.#trouble = trouble;
-    this.#left = trouble.after ?? 0;
+  /** Replaces the currently injected disk fault. */
+  set spec(spec: DiskFaultSpec) {
+    this.#spec = spec;
+    this.#left = spec.after ?? 0;
   }
 
   install(): void {
@@ -42,7 +45,7 @@ export class FaultyDisk {
       const writes = (flags & (O_WRONLY | O_RDWR)) !== 0;
       const error =
         (writes ? this.#failure('open') : undefined) ??
-        (this.#trouble.full === true && (flags & O_CREAT) !== 0 ? failure('ENOSPC', 'open') : undefined);
+        (this.#spec.full === true && (flags & O_CREAT) !== 0 ? failure('ENOSPC', 'open') : undefined);
       if (error !== undefined) return process.nextTick(done, error);
       return open(path, flags, mode, (failed: NodeJS.ErrnoException | null, fd: number) => {
         if (failed === null) this.#descriptors.set(fd, (flags & O_DSYNC) === O_DSYNC);
@@ -63,10 +66,10 @@ export class FaultyDisk {
       const error = this.#failure('write') ?? (isSynced ? this.#failure('sync') : undefined);
       const go = (count: number): void => write(fd, source, at, count, position, done as never);
       return this.#late(() => {
-        // A write that fails may have reached the disk in part: that is what makes it dangerous.
+        // Write half of the data before failing, because a real failed write may be partly on disk.
         if (error !== undefined) write(fd, source, at, Math.floor(length / 2), position, () => done(error));
-        else if (this.#trouble.full === true) this.#writeWhatFits(fd, length, position, go, done);
-        else go(this.#trouble.short === true && length > 1 ? Math.ceil(length / 2) : length);
+        else if (this.#spec.full === true) this.#writeWhatFits(fd, length, position, go, done);
+        else go(this.#spec.short === true && length > 1 ? Math.ceil(length / 2) : length);
       });
     });
     replace(fs, 'read', (fd: number, target: Uint8Array, at: number, length: number, position: number, done: Done) => {
@@ -101,7 +104,10 @@ export class FaultyDisk {
     });
   }
 
-  /** On a full disk what lies within the file has its room; a write beyond its end is short, and then fails. */
+  /**
+   * Simulates a write on a full disk: the part within the file's size succeeds, and the rest gets
+   * ENOSPC.
+   */
   #writeWhatFits(fd: number, length: number, position: number, go: (count: number) => void, done: Done): void {
     this.#fstat(fd, (error, stats) => {
       const fits = error === null ? Math.min(length, Math.max(0, stats.size - position)) : 0;
@@ -111,14 +117,14 @@ export class FaultyDisk {
   }
 
   #failure(call: DiskCall): NodeJS.ErrnoException | undefined {
-    const { fail } = this.#trouble;
+    const { fail } = this.#spec;
     if (fail === undefined || !fail.calls.includes(call)) return undefined;
     this.#left -= 1;
     return this.#left < 0 ? failure(fail.code, call) : undefined;
   }
 
   #late(act: () => void): void {
-    const { slowMs = 0 } = this.#trouble;
+    const { slowMs = 0 } = this.#spec;
     if (slowMs > 0) setTimeout(act, slowMs);
     else act();
   }
@@ -134,7 +140,10 @@ function failure(code: string, call: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`${code}: injected, ${call}`), { code, syscall: call });
 }
 
-/** The module's functions are called by name at each use, and ECMAScript importers are told by `syncBuiltinESMExports`. */
+/**
+ * Replaces a function of a built-in module. ES module importers see it after
+ * `syncBuiltinESMExports`.
+ */
 function replace(module: object, name: string, by: Anything): void {
   Object.assign(module, { [name]: by });
 }

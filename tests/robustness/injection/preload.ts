@@ -1,14 +1,15 @@
 /**
- * Loaded into a server process by `NODE_OPTIONS=--import`, before anything of zkl: stands between it and the system's disk and clocks, and does
- * what the orders in a file say. The server's program is the one that is released; it knows nothing of this.
+ * Preloaded into a server process with `NODE_OPTIONS=--import`. It patches the file system and the
+ * clocks, and injects the faults that a JSON file specifies. The server program itself is
+ * unmodified.
  */
 import fs from 'node:fs';
 import { FaultyClock } from './faulty-clock.js';
 import { FaultyDisk } from './faulty-disk.js';
-import { obeyedFileOf, ordersFileOf, type Orders } from './orders.js';
+import { appliedVersionFileOf, faultSpecFileOf, type FaultSpec } from './fault-spec.js';
 
-/** How soon an order is read, at most. */
-const LOOK_EVERY_MS = 20;
+/** The interval at which the file with the faults is polled. */
+const POLL_MS = 20;
 
 const at = process.argv.indexOf('--data-folder');
 const dataFolder = at < 0 ? undefined : process.argv[at + 1];
@@ -20,23 +21,23 @@ if (dataFolder !== undefined) {
   const clock = new FaultyClock();
   let version = -1;
   const look = (): void => {
-    const orders = read();
-    if (orders === undefined || orders.version === version) return;
-    version = orders.version;
-    disk.trouble = orders.disk ?? {};
-    clock.set(orders.clock ?? {});
-    writeFileSync(obeyedFileOf(dataFolder), String(version));
+    const spec = read();
+    if (spec === undefined || spec.version === version) return;
+    version = spec.version;
+    disk.spec = spec.disk ?? {};
+    clock.set(spec.clock ?? {});
+    writeFileSync(appliedVersionFileOf(dataFolder), String(version));
   };
-  const read = (): Orders | undefined => {
+  const read = (): FaultSpec | undefined => {
     try {
-      return JSON.parse(readFileSync(ordersFileOf(dataFolder), 'utf8')) as Orders;
+      return JSON.parse(readFileSync(faultSpecFileOf(dataFolder), 'utf8')) as FaultSpec;
     } catch {
-      // None yet, or half of one.
+      // The file does not exist yet, or is incomplete.
       return undefined;
     }
   };
   disk.install();
   clock.install();
   look();
-  setInterval(look, LOOK_EVERY_MS).unref();
+  setInterval(look, POLL_MS).unref();
 }

@@ -1,19 +1,20 @@
 import type { Socket } from 'node:net';
 import type { Path } from './path.js';
 
-/** Bytes that a direction holds before it lets the sender feel it, as a window that is full does. */
+/** The bytes that a proxy buffers before it pauses the sender, like a full TCP window. */
 const HELD_BYTES_MAX = 4 * 1024 * 1024;
 
 interface Held {
-  /** Undefined: the sender's end of the stream. */
+  /** The data to forward, or undefined for the end of the sender's stream. */
   readonly bytes: Buffer | undefined;
-  /** Not passed on before this, on the monotonic clock. */
+  /** The earliest time at which to forward the data, on the monotonic clock. */
   readonly dueMs: number;
 }
 
 /**
- * One direction of one connection through a proxy: passes bytes on in their order, as late as its path says, and holds them while the path is
- * blocked. Bytes are never dropped from the middle: TCP sends again what is lost, so loss shows as a stall, and nothing else.
+ * One direction of a proxied connection. It forwards bytes in order, with the delay of its path,
+ * and buffers them while the path is blocked. It never drops bytes, because TCP retransmits: packet
+ * loss appears only as a stall.
  */
 export class Direction {
   readonly #from: Socket;
@@ -25,7 +26,7 @@ export class Direction {
   #lastDueMs = 0;
   #isDraining = false;
 
-  /** @param to - Makes the connection to the receiver when there is the first thing to pass on. */
+  /** @param to - Returns the connection to the receiver, which is opened on first use. */
   constructor(from: Socket, to: () => Socket, path: Path) {
     this.#from = from;
     this.#to = to;
@@ -35,7 +36,7 @@ export class Direction {
     path.directions.add(this);
   }
 
-  /** The path has changed. */
+  /** Forwards the buffered data that is due. Also called when the path's faults change. */
   pump(): void {
     clearTimeout(this.#timer);
     const nowMs = performance.now();
@@ -57,7 +58,7 @@ export class Direction {
   }
 
   #hold(bytes: Buffer | undefined): void {
-    // What comes later is never passed on earlier, whatever the delay was meanwhile.
+    // Never let later data overtake earlier data, even if the delay has decreased.
     this.#lastDueMs = Math.max(this.#lastDueMs, performance.now() + this.#path.drawDelayMs());
     this.#held.push({ bytes, dueMs: this.#lastDueMs });
     this.#heldBytes += bytes?.length ?? 0;

@@ -2,15 +2,18 @@ import { connect, createServer, type AddressInfo, type Server, type Socket } fro
 import { Direction } from './direction.js';
 import type { Path } from './path.js';
 
-/** The way from one place to a server: a port that passes connections on to the server's own, over the paths there and back. */
+/**
+ * A TCP proxy from one server, or from the clients, to a server. It injects the faults of both
+ * paths.
+ */
 export class LinkProxy {
-  /** The server's own port: new connections lead there. */
+  /** The port of the real server, to which new connections are forwarded. */
   target = 0;
   readonly #there: Path;
   readonly #back: Path;
   readonly #server: Server;
   readonly #pairs = new Set<() => void>();
-  /** Connections that were cut. */
+  /** The number of connections that `cut` has reset. */
   cuts = 0;
 
   private constructor(there: Path, back: Path) {
@@ -32,7 +35,7 @@ export class LinkProxy {
     return (this.#server.address() as AddressInfo).port;
   }
 
-  /** Ends the connections that there are, as a reset: what was on its way is lost. */
+  /** Resets all current connections, and discards the data in transit. */
   cut(): number {
     const count = this.#pairs.size;
     for (const end of this.#pairs) end();
@@ -56,7 +59,10 @@ export class LinkProxy {
       inbound.resetAndDestroy();
       outbound?.resetAndDestroy();
     };
-    /** A connection that broke breaks for the other end too, once that can hear of it. */
+    /**
+     * Propagate a broken connection to the other end, but not while the path to that end is
+     * blocked.
+     */
     const onBroken = (back: Path): void => {
       if (isReset) return;
       if (!back.isBlocked) return end();

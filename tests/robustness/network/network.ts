@@ -3,37 +3,41 @@ import type { Dial } from '@zkl/client-sdk';
 import type { ClusterMember } from '@zkl/cli/cluster';
 import { Random } from '../workload/random.js';
 import { LinkProxy } from './link-proxy.js';
-import { Path, type PathTrouble } from './path.js';
+import { Path, type PathFaultSpec } from './path.js';
 
-/** Where packets come from and go to: a server's id, or `clients`, which are all in one place. */
-export type Place = number | 'clients';
+/** A node of the simulated network: a server's id, or `clients` for all clients together. */
+export type NetworkNode = number | 'clients';
 
 /**
- * A network of one's own between server processes, and between them and clients: a TCP proxy for every ordered pair, so that it needs no
- * root and no network namespaces, and the processes run as they are. Each server is started with members of its own: the others at the proxies that lead from it to them.
+ * A faulty network between real server processes and their clients. It is a TCP proxy for every
+ * ordered pair, so it needs neither root nor network namespaces. Each server gets its own member
+ * list, in which the other servers have the addresses of its proxies.
  *
- * What goes from A to B is spoiled on every connection between the two, whoever made it.
+ * A fault from A to B affects that direction of every connection between the two, whichever opened
+ * it.
  */
 export class Network implements AsyncDisposable {
   readonly #ids: readonly number[];
   readonly #paths = new Map<string, Path>();
   readonly #proxies = new Map<string, LinkProxy>();
-  /** Whose every port is: the server's own, and those of the proxies to it. */
+  /**
+   * Maps each server's real port, and the ports of the proxies that lead to it, to the server's id.
+   */
   readonly #owners = new Map<number, number>();
 
   private constructor(ids: readonly number[], random: Random) {
     this.#ids = ids;
-    for (const from of this.places) {
-      for (const to of this.places) if (from !== to) this.#paths.set(key(from, to), new Path(random));
+    for (const from of this.networkNodes) {
+      for (const to of this.networkNodes) if (from !== to) this.#paths.set(key(from, to), new Path(random));
     }
   }
 
-  /** @param size - Servers, with the ids from 1. */
+  /** @param size - The number of servers, whose ids start at 1. */
   static async open(size: number, seed: number): Promise<Network> {
     const ids = Array.from({ length: size }, (_, index) => index + 1);
     const network = new Network(ids, new Random(seed));
     for (const to of ids) {
-      for (const from of network.places) {
+      for (const from of network.networkNodes) {
         if (from === to) continue;
         const proxy = await LinkProxy.open(network.#path(from, to), network.#path(to, from));
         network.#proxies.set(key(from, to), proxy);
@@ -43,7 +47,7 @@ export class Network implements AsyncDisposable {
     return network;
   }
 
-  get places(): readonly Place[] {
+  get networkNodes(): readonly NetworkNode[] {
     return [...this.#ids, 'clients'];
   }
 
@@ -51,11 +55,14 @@ export class Network implements AsyncDisposable {
     return this.#ids;
   }
 
-  /** Flags for a server: it listens where it is, and reaches the others through their proxies. Clients are told the way that is theirs. */
+  /**
+   * Returns the flags with which a server listens on its real port and reaches its peers through
+   * proxies. It advertises the clients' proxy as its own address.
+   */
   readonly serverArgs = (member: ClusterMember): readonly string[] => {
     const port = member.address.slice(member.address.lastIndexOf(':') + 1);
     this.#owners.set(Number(port), member.id);
-    for (const from of this.places) {
+    for (const from of this.networkNodes) {
       const proxy = this.#proxies.get(key(from, member.id));
       if (proxy !== undefined) proxy.target = Number(port);
     }
@@ -70,34 +77,43 @@ export class Network implements AsyncDisposable {
     return this.#ids.map((id) => `127.0.0.1:${this.#proxy('clients', id).port}`);
   }
 
-  /** How clients reach a server, whichever server told them of it. */
+  /**
+   * Connects a client through the clients' proxy, whichever address of the server it has
+   * discovered.
+   */
   readonly dial: Dial = ({ host, port }) => {
     const owner = this.#owners.get(port);
     return connect({ host, port: owner === undefined ? port : this.#proxy('clients', owner).port, noDelay: true });
   };
 
-  /** Spoils what goes from one place to another. */
-  oneWay(from: Place, to: Place, trouble: PathTrouble): void {
-    this.#path(from, to).set(trouble);
+  /** Injects a fault into the traffic in one direction. */
+  oneWay(from: NetworkNode, to: NetworkNode, spec: PathFaultSpec): void {
+    this.#path(from, to).set(spec);
   }
 
-  /** Spoils both directions. */
-  between(one: Place, other: Place, trouble: PathTrouble): void {
-    this.oneWay(one, other, trouble);
-    this.oneWay(other, one, trouble);
+  /** Injects a fault into the traffic in both directions. */
+  between(one: NetworkNode, other: NetworkNode, spec: PathFaultSpec): void {
+    this.oneWay(one, other, spec);
+    this.oneWay(other, one, spec);
   }
 
-  /** Nothing gets from one side to the other. Places that are on neither side reach everybody. */
-  partition(side: readonly Place[], other: readonly Place[]): void {
+  /**
+   * Blocks all traffic between two groups. Nodes that are in neither group can still reach
+   * everyone.
+   */
+  partition(side: readonly NetworkNode[], other: readonly NetworkNode[]): void {
     for (const a of side) for (const b of other) if (a !== b) this.between(a, b, { blocked: true });
   }
 
-  /** Everything between servers is spoiled in the same way; and what clients say, if they are among the places. */
-  everywhere(trouble: PathTrouble, places: readonly Place[] = this.#ids): void {
-    for (const a of places) for (const b of places) if (a !== b) this.oneWay(a, b, trouble);
+  /** Injects the same fault between every pair of the given nodes. Default: all servers. */
+  everywhere(spec: PathFaultSpec, networkNodes: readonly NetworkNode[] = this.#ids): void {
+    for (const a of networkNodes) for (const b of networkNodes) if (a !== b) this.oneWay(a, b, spec);
   }
 
-  /** All is well. What was held goes on, unless `cut`: then all connections of paths that were blocked break, and it is lost. */
+  /**
+   * Removes all faults, and delivers the buffered data. With `cut`, connections on blocked paths
+   * are reset instead, and their data is lost.
+   */
   heal(options: { readonly cut?: boolean } = {}): void {
     if (options.cut === true) {
       for (const [name, proxy] of this.#proxies) {
@@ -109,8 +125,8 @@ export class Network implements AsyncDisposable {
     for (const path of this.#paths.values()) path.set({});
   }
 
-  /** Breaks the connections between two places. @returns how many. */
-  cut(one: Place, other: Place): number {
+  /** Resets the connections between two nodes, and returns their number. */
+  cut(one: NetworkNode, other: NetworkNode): number {
     return [key(one, other), key(other, one)].reduce((sum, name) => sum + (this.#proxies.get(name)?.cut() ?? 0), 0);
   }
 
@@ -118,11 +134,11 @@ export class Network implements AsyncDisposable {
     await Promise.all([...this.#proxies.values()].map((proxy) => proxy.close()));
   }
 
-  #path(from: Place, to: Place): Path {
+  #path(from: NetworkNode, to: NetworkNode): Path {
     return this.#paths.get(key(from, to)) as Path;
   }
 
-  #proxy(from: Place, to: number): LinkProxy {
+  #proxy(from: NetworkNode, to: number): LinkProxy {
     return this.#proxies.get(key(from, to)) as LinkProxy;
   }
 }

@@ -1,48 +1,56 @@
 import type { Random } from '../workload/random.js';
 
-/** What is wrong with one direction between two places. */
-export interface PathTrouble {
-  /** Nothing gets through. It is held, and goes on when this ends, as what TCP sends again. */
+/** The faults on the traffic in one direction between two nodes. */
+export interface PathFaultSpec {
+  /**
+   * Blocks all data. It is buffered and delivered afterwards, as TCP's retransmissions would be.
+   */
   readonly blocked?: boolean;
-  /** Everything takes so much longer, in milliseconds. */
+  /** The delay added to all data, in milliseconds. */
   readonly delayMs?: number;
-  /** And at random up to so much more. */
+  /** The maximum random delay added on top of `delayMs`. */
   readonly jitterMs?: number;
-  /** The part of all packets that is lost, 0 .. 1: what comes behind one waits for it to be sent again. */
+  /**
+   * The fraction of packets lost, from 0 to 1. Data after a lost packet waits for its
+   * retransmission.
+   */
   readonly loss?: number;
 }
 
-/** What a lost packet costs: TCP's least time to send again on Linux is 200 ms, and twice that when it is lost again. */
+/**
+ * The delay from one lost packet: Linux's minimum retransmission timeout. It doubles on each
+ * further loss.
+ */
 const RETRANSMIT_MS = 200;
 
-/** What goes over a path, and is to go on when that has changed. */
+/** One direction of a connection, which resumes forwarding when its path's faults change. */
 interface Traffic {
   pump(): void;
 }
 
-/** All that goes from one place to another, over whatever connections. */
+/** The traffic from one node to another, across all their connections. */
 export class Path {
   readonly directions = new Set<Traffic>();
   readonly #random: Random;
-  #trouble: PathTrouble = {};
+  #spec: PathFaultSpec = {};
 
   constructor(random: Random) {
     this.#random = random;
   }
 
   get isBlocked(): boolean {
-    return this.#trouble.blocked === true;
+    return this.#spec.blocked === true;
   }
 
-  /** In place of what was wrong before. `{}` is a good path. */
-  set(trouble: PathTrouble): void {
-    this.#trouble = trouble;
+  /** Replaces the path's faults. `{}` removes them all. */
+  set(spec: PathFaultSpec): void {
+    this.#spec = spec;
     for (const direction of this.directions) direction.pump();
   }
 
-  /** How late the next packet is. */
+  /** Returns a random delay for the next packet, from the path's delay, jitter and loss. */
   drawDelayMs(): number {
-    const { delayMs = 0, jitterMs = 0, loss = 0 } = this.#trouble;
+    const { delayMs = 0, jitterMs = 0, loss = 0 } = this.#spec;
     let lateMs = delayMs + (jitterMs > 0 ? this.#random.next() * jitterMs : 0);
     for (let wait = RETRANSMIT_MS; loss > 0 && this.#random.next() < loss; wait *= 2) lateMs += wait;
     return lateMs;

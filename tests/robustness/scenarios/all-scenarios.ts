@@ -5,7 +5,7 @@ import { allKilled, leaderKills, rollingRestart } from './process-scenarios.js';
 import { smallDisk } from './small-disk.js';
 import type { Scenario } from './scenario.js';
 
-/** The trials that have a bar. */
+/** The named scenarios, each of which has a pass criterion. */
 export const SCENARIOS: readonly Scenario[] = [
   leaderKills,
   partitions,

@@ -1,19 +1,21 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import { onStage, type Scenario } from './scenario.js';
+import { runScenario, type Scenario } from './scenario.js';
 
 const HOUR_MS = 3_600_000;
 const STAY_MS = 1_500;
 
-/** The wall clocks of all servers jump by an hour, either way, one by one and all at once. */
+/**
+ * Makes the servers' wall clocks jump an hour ahead and back, one at a time and then all at once.
+ */
 export const clockJumps: Scenario = {
   name: 'clock-jumps',
-  bar: 'no early expiry, no lost session',
+  criterion: 'no early expiry, no lost session',
   run: (options) =>
-    onStage('clock-jumps', options, async ({ cluster, orders, trial }) => {
+    runScenario('clock-jumps', options, async ({ cluster, injector, trial }) => {
       const ids = cluster.members.map(({ id }) => id);
       let jumps = 0;
       const jump = async (servers: readonly number[], wallOffsetMs: number): Promise<void> => {
-        await Promise.all(servers.map((id) => orders.give(id, { clock: { wallOffsetMs } })));
+        await Promise.all(servers.map((id) => injector.set(id, { clock: { wallOffsetMs } })));
         jumps += servers.length;
         await delay(STAY_MS);
         await trial.acknowledgedWrites(20);

@@ -1,30 +1,35 @@
 import { createClient } from '@zkl/client-sdk';
 import { Counter } from '@zkl/client-sdk/recipes/counter';
-import { onStage, type Scenario, type ScenarioScene } from './scenario.js';
+import { runScenario, type Scenario, type ScenarioContext } from './scenario.js';
 
-/** Each of its own client: on one counter one of many that add at once succeeds at a time. */
+/**
+ * Each client has its own counter, because concurrent increments of one counter would mostly
+ * conflict.
+ */
 const COUNTERS = 16;
 const KILL_EVERY = 2_000;
 const FOLDER = '/counted';
 
-/** Whole numbers, raised by compare-and-set, while leaders are killed. */
+/**
+ * Increments counters by compare-and-set while leaders are killed, and checks that none is lost.
+ */
 export const increments: Scenario = {
   name: 'increments',
-  bar: 'counters = acknowledgements',
+  criterion: 'counters = acknowledgements',
   run: (options) =>
-    onStage('increments', options, (scene) => countThrough(scene, options.times ?? 100_000), {
+    runScenario('increments', options, (context) => countThrough(context, options.times ?? 100_000), {
       parts: [],
       watchersMax: 0,
       pinnedTo: [],
     }),
 };
 
-async function countThrough(scene: ScenarioScene, wanted: number): Promise<string[]> {
-  const { network } = scene;
+async function countThrough(context: ScenarioContext, wanted: number): Promise<string[]> {
+  const { network } = context;
   const clients = Array.from({ length: COUNTERS }, () =>
     createClient({ endpoints: network.endpoints, connect: network.dial, timeoutMs: 30_000 }),
   );
-  // Beside the folder that the history tells of: nobody records these.
+  // The counters are outside the recorded subtree, so these calls are not part of the history.
   await clients[0]?.create(FOLDER);
   const counters = clients.map((client, index) => new Counter(client, `${FOLDER}/count-${index}`));
   const acknowledged = counters.map(() => 0);
@@ -42,7 +47,7 @@ async function countThrough(scene: ScenarioScene, wanted: number): Promise<strin
     isOver = true;
   });
   const kills = killThrough(
-    scene,
+    context,
     () => isOver,
     () => wanted - left,
   );
@@ -60,7 +65,7 @@ async function countThrough(scene: ScenarioScene, wanted: number): Promise<strin
   ];
 }
 
-async function killThrough({ cluster }: ScenarioScene, isOver: () => boolean, done: () => number): Promise<number> {
+async function killThrough({ cluster }: ScenarioContext, isOver: () => boolean, done: () => number): Promise<number> {
   let kills = 0;
   for (let next = Math.min(KILL_EVERY, done() + 100); !isOver();) {
     await new Promise((resolve) => setTimeout(resolve, 50));

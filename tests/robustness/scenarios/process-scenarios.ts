@@ -1,34 +1,34 @@
 import { failOver } from '../faults/failover.js';
-import { allServed, atMost, describeTimes, onStage, type Scenario } from './scenario.js';
+import { allServed, atMost, describeTimes, runScenario, type Scenario } from './scenario.js';
 import { distributionOf } from '../bin/statistics.js';
 
 const GAP_P99_MS_MAX = 1_500;
 const WRITES_BETWEEN = 50;
 
-/** The leader is killed, again and again. */
+/** Kills the leader repeatedly, and measures the failover time. */
 export const leaderKills: Scenario = {
   name: 'leader-kills',
-  bar: `p99 to the next acknowledged write at most ${GAP_P99_MS_MAX} ms; roaming clients see no error`,
+  criterion: `p99 to the next acknowledged write at most ${GAP_P99_MS_MAX} ms; roaming clients see no error`,
   run: (options) =>
-    onStage('leader-kills', options, async (scene) => {
+    runScenario('leader-kills', options, async (context) => {
       const gaps: number[] = [];
       for (let round = 0; round < (options.times ?? 100); round += 1) {
-        await scene.trial.acknowledgedWrites(WRITES_BETWEEN);
-        const { leader, gapMs } = await failOver(scene.trial, 'SIGKILL');
+        await context.trial.acknowledgedWrites(WRITES_BETWEEN);
+        const { leader, gapMs } = await failOver(context.trial, 'SIGKILL');
         gaps.push(gapMs);
-        await scene.cluster.restart(leader);
+        await context.cluster.restart(leader);
       }
       atMost('p99 to the next acknowledged write, in ms', distributionOf(gaps).p99, GAP_P99_MS_MAX);
-      return [describeTimes('kill to next acknowledged write', gaps), allServed(scene)];
+      return [describeTimes('kill to next acknowledged write', gaps), allServed(context)];
     }),
 };
 
-/** All servers are killed at once. */
+/** Kills all servers at once, and checks that no acknowledged write is lost. */
 export const allKilled: Scenario = {
   name: 'all-killed',
-  bar: 'everything acknowledged is there when they are back',
+  criterion: 'everything acknowledged is there when they are back',
   run: (options) =>
-    onStage('all-killed', options, async ({ cluster, trial }) => {
+    runScenario('all-killed', options, async ({ cluster, trial }) => {
       const outages: number[] = [];
       for (let round = 0; round < (options.times ?? 50); round += 1) {
         await trial.acknowledgedWrites(WRITES_BETWEEN);
@@ -42,20 +42,20 @@ export const allKilled: Scenario = {
     }),
 };
 
-/** All servers are restarted, one after the other, in good order. */
+/** Restarts all servers gracefully, one at a time, and checks that clients see no error. */
 export const rollingRestart: Scenario = {
   name: 'rolling-restart',
-  bar: 'roaming clients see no error',
+  criterion: 'roaming clients see no error',
   run: (options) =>
-    onStage('rolling-restart', options, async (scene) => {
+    runScenario('rolling-restart', options, async (context) => {
       let restarts = 0;
       for (let round = 0; round < (options.times ?? 5); round += 1) {
-        for (const { id } of scene.cluster.members) {
-          await scene.trial.acknowledgedWrites(WRITES_BETWEEN);
-          await scene.cluster.restart(id);
+        for (const { id } of context.cluster.members) {
+          await context.trial.acknowledgedWrites(WRITES_BETWEEN);
+          await context.cluster.restart(id);
           restarts += 1;
         }
       }
-      return [`restarts: ${restarts}`, allServed(scene)];
+      return [`restarts: ${restarts}`, allServed(context)];
     }),
 };

@@ -2,52 +2,53 @@ import { execFile } from 'node:child_process';
 import { mkdir } from 'node:fs/promises';
 import { promisify } from 'node:util';
 import { wipe } from '../faults/data-folder.js';
-import { othersHoldAll } from '../faults/others-hold.js';
+import { untilOthersCaughtUp } from '../faults/others-caught-up.js';
 import { until } from '../../support/until.js';
-import { allServed, onStage, type Scenario, type ScenarioScene } from './scenario.js';
+import { allServed, runScenario, type Scenario, type ScenarioContext } from './scenario.js';
 
 const run = promisify(execFile);
 const MIB = 1024 * 1024;
-/** Room for two segments of the log, and no third. */
+/** The size of the small disk, which holds two log segments but not three. */
 const SMALL_MIB = 40;
 const VALUE_BYTES = MIB / 2;
 const WRITTEN_BYTES_MAX = 200 * MIB;
 const EXIT_DISK = 3;
 
-/** A file system in memory that is full soon, in the place of one server's disk. It takes the right to mount. */
+/** Gives one server a small tmpfs as its disk, and fills it. It needs the permission to mount. */
 export const smallDisk: Scenario = {
   name: 'small-disk',
-  bar: 'a server on a full file system keeps what it has or ends with exit code 3; the others serve; with room again it holds everything',
+  criterion:
+    'a server on a full file system keeps what it has or ends with exit code 3; the others serve; with room again it holds everything',
   run: (options) =>
-    onStage('small-disk', options, async (scene) => {
-      const { id: leader } = await scene.cluster.leader();
-      const id = scene.cluster.members.find((member) => member.id !== leader)?.id ?? 0;
-      const { dataFolder } = scene.cluster.member(id);
-      await scene.cluster.kill(id);
-      await othersHoldAll(scene, id);
+    runScenario('small-disk', options, async (context) => {
+      const { id: leader } = await context.cluster.leader();
+      const id = context.cluster.members.find((member) => member.id !== leader)?.id ?? 0;
+      const { dataFolder } = context.cluster.member(id);
+      await context.cluster.kill(id);
+      await untilOthersCaughtUp(context, id);
       await wipe(dataFolder);
       await mkdir(dataFolder);
       const size = (mib: number): string => `size=${mib}m`;
       await run('mount', ['-t', 'tmpfs', '-o', size(SMALL_MIB), 'tmpfs', dataFolder]);
       try {
-        await scene.cluster.restart(id);
-        const seen = await fill(scene, id);
+        await context.cluster.restart(id);
+        const seen = await fill(context, id);
         await run('mount', ['-o', `remount,${size(1_000)}`, dataFolder]);
-        if ((await scene.cluster.end(id)) !== undefined) await scene.cluster.spawn([id]);
-        await scene.cluster.serving([id], { timeoutMs: 60_000 });
-        await othersHoldAll(scene, leader);
-        return [seen, allServed(scene)];
+        if ((await context.cluster.end(id)) !== undefined) await context.cluster.spawn([id]);
+        await context.cluster.serving([id], { timeoutMs: 60_000 });
+        await untilOthersCaughtUp(context, leader);
+        return [seen, allServed(context)];
       } finally {
-        await scene.cluster.kill(id).catch(() => undefined);
+        await context.cluster.kill(id).catch(() => undefined);
         await run('umount', [dataFolder]);
-        // What was on it is gone with it: the server begins anew.
-        await scene.cluster.spawn([id]);
+        // Unmounting has discarded the server's data, so it restarts empty.
+        await context.cluster.spawn([id]);
       }
     }),
 };
 
-/** Writes until the small disk is full, and somewhat beyond. */
-async function fill({ trial, cluster }: ScenarioScene, id: number): Promise<string> {
+/** Writes enough data to overflow the small disk, and reports whether the server survived. */
+async function fill({ trial, cluster }: ScenarioContext, id: number): Promise<string> {
   const { client } = trial.workload.addCaller({ timeoutMs: 20_000 });
   await client.create('/large');
   for (let written = 0; written < WRITTEN_BYTES_MAX; written += VALUE_BYTES) {

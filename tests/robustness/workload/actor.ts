@@ -5,13 +5,13 @@ import type { HistoryRecorder } from '../history/history-recorder.js';
 import type { Caller } from './caller.js';
 import type { Random } from './random.js';
 
-/** What an actor of a workload is given. */
-export interface Stage {
-  /** A znode that is this workload's own. */
+/** The context in which an actor of a workload runs. */
+export interface ActorContext {
+  /** The root of this workload's subtree. */
   readonly root: string;
   readonly recorder: HistoryRecorder;
   readonly random: Random;
-  /** Aborted when the workload ends: actors come to an end then, and leave no call under way. */
+  /** Aborted when the workload ends. Actors then finish their current call and return. */
   readonly signal: AbortSignal;
   /** The longest pause after a call, in milliseconds. */
   readonly pauseMsMax: number;
@@ -19,22 +19,25 @@ export interface Stage {
   readonly timeoutMs: number;
 }
 
-/** One user of the cluster that does one kind of thing until it is told to stop. */
-export type Actor = (stage: Stage, caller: Caller, client: Client) => Promise<void>;
+/** A simulated user of the cluster, which repeats one kind of operation until the workload ends. */
+export type Actor = (context: ActorContext, caller: Caller, client: Client) => Promise<void>;
 
-/** Does something again and again until the workload ends. */
-export async function repeat(stage: Stage, act: () => Promise<unknown>): Promise<void> {
-  while (!stage.signal.aborted) {
+/** Repeats an action, with random pauses, until the workload ends. */
+export async function repeat(context: ActorContext, act: () => Promise<unknown>): Promise<void> {
+  while (!context.signal.aborted) {
     await act();
-    await pause(stage);
+    await pause(context);
   }
 }
 
-export async function pause({ pauseMsMax, random }: Stage): Promise<void> {
+export async function pause({ pauseMsMax, random }: ActorContext): Promise<void> {
   if (pauseMsMax > 0) await delay(random.next() * pauseMsMax);
 }
 
-/** What the SDK refuses to a user who is not recorded call by call: the cluster was not reached, or the session is over. Anything else is a defect. */
+/**
+ * Runs an unrecorded SDK call, and returns undefined if it fails with a ZklError, a timeout or an
+ * abort. Any other error is a bug, and is rethrown.
+ */
 export async function tolerating<T>(act: () => Promise<T>): Promise<T | undefined> {
   try {
     return await act();

@@ -15,15 +15,15 @@ import type {
 import { nowUs, type HistoryRecorder } from '../history/history-recorder.js';
 import { applySteps, toStepResult } from './steps.js';
 
-/** A zxid as histories have it: epoch × 2^32 + counter, exact as a number. */
-export function place(zxid: bigint): number {
+/** Converts a zxid to the number that histories use: epoch × 2^32 + counter. */
+export function zxidNumber(zxid: bigint): number {
   return Number(zxid);
 }
 
-/** What a read asks for, beside what it reads. */
-export interface ReadWish {
+/** The consistency options of a read. */
+export interface ReadOptions {
   readonly consistency?: Consistency | undefined;
-  /** With `atLeast`. */
+  /** The minimum zxid that the read must see, for the consistency `atLeast`. */
   readonly atLeast?: bigint | undefined;
 }
 
@@ -31,12 +31,12 @@ type Fields<R extends HistoryRecord> = R extends unknown
   ? Omit<R, 'client' | 'op' | 'start' | 'end' | 'session'>
   : never;
 
-/** Refusals of a read that tell what it saw: there was no such node. */
+/** The error codes of a read that are an observation: the znode did not exist. */
 const NOTHING_THERE: ReadonlySet<string> = new Set(['NO_NODE']);
 
 /**
- * One user of the SDK, a client or a session, whose every call is recorded. A call that fails in a way that is no {@link ZklError} is a defect, and
- * rejects; every other ending is an answer.
+ * Wraps a client or a session, and records every call in the history. A {@link ZklError} is
+ * recorded as the call's outcome. Any other error is a bug, and is rethrown.
  */
 export class Caller {
   readonly name: string;
@@ -59,11 +59,11 @@ export class Caller {
     this.calls = calls;
     this.recorder = recorder;
     this.#register = calls.register;
-    this.#session = options.session === undefined ? undefined : place(options.session);
+    this.#session = options.session === undefined ? undefined : zxidNumber(options.session);
     this.#timeoutMs = options.timeoutMs;
   }
 
-  /** A value that nobody writes twice. */
+  /** Returns a value that no other write uses. */
   uniqueValue(): string {
     return `${this.name}:${this.#values++}`;
   }
@@ -106,9 +106,12 @@ export class Caller {
     });
   }
 
-  /** @param token - The fencing token that it carries, if it is a holder's. */
+  /**
+   * @param options.token - The fencing token of the lock under which the transaction is sent, if
+   *   any.
+   */
   transaction(then: readonly Step[], options: { readonly token?: bigint | undefined } = {}) {
-    const token = options.token === undefined ? undefined : place(options.token);
+    const token = options.token === undefined ? undefined : zxidNumber(options.token);
     return this.#write({ kind: 'transaction', then, token }, async () => {
       const result = await applySteps(this.calls.transaction(), then).run(this.#limit);
       const results: StepResult[] = result.results.map(toStepResult);
@@ -131,45 +134,50 @@ export class Caller {
     });
   }
 
-  registerRead(wish: ReadWish = {}) {
-    return this.#read({ kind: 'registerRead' }, wish, async (options) => {
+  registerRead(readOptions: ReadOptions = {}) {
+    return this.#read({ kind: 'registerRead' }, readOptions, async (options) => {
       const read = await this.#theRegister.read(options);
-      const value = read.value === null ? {} : { value: read.text(), mzxid: place(read.mzxid) };
+      const value = read.value === null ? {} : { value: read.text(), mzxid: zxidNumber(read.mzxid) };
       return { zxid: read.zxid, version: read.version, ...value };
     });
   }
 
-  get(path: string, wish: ReadWish = {}) {
-    return this.#read({ kind: 'get', path }, wish, async (options) => {
+  get(path: string, readOptions: ReadOptions = {}) {
+    return this.#read({ kind: 'get', path }, readOptions, async (options) => {
       const read = await this.calls.get(path, options);
       return { zxid: read.zxid, value: textOf(read.data), ...seenOf(read.stat) };
     });
   }
 
-  /** One page is enough here: the callers' folders are small. */
-  children(path: string, wish: ReadWish & { readonly withData?: boolean; readonly startAfter?: string } = {}) {
-    const { withData = false, startAfter } = wish;
-    return this.#read({ kind: 'children', path, startAfter }, wish, async (options) => {
+  /**
+   * Reads one page of children, which is enough because the workload's znodes have few children.
+   */
+  children(
+    path: string,
+    readOptions: ReadOptions & { readonly withData?: boolean; readonly startAfter?: string } = {},
+  ) {
+    const { withData = false, startAfter } = readOptions;
+    return this.#read({ kind: 'children', path, startAfter }, readOptions, async (options) => {
       const page = await this.calls.listChildren(path, { ...options, withData, withStat: withData, startAfter });
       return { zxid: page.zxid, entries: page.children.map(toEntry), more: page.more };
     });
   }
 
-  count(path: string, wish: ReadWish = {}) {
-    return this.#read({ kind: 'count', path }, wish, async (options) => {
+  count(path: string, readOptions: ReadOptions = {}) {
+    return this.#read({ kind: 'count', path }, readOptions, async (options) => {
       const { zxid, count } = await this.calls.count(path, options);
       return { zxid, count };
     });
   }
 
-  /** Reads the data of some znodes and the children of one, all of one state. */
-  multiRead(paths: readonly string[], folder: string, wish: ReadWish = {}) {
+  /** Reads the data of several znodes and the children of one, all at the same zxid. */
+  multiRead(paths: readonly string[], folder: string, readOptions: ReadOptions = {}) {
     const asked = [...paths.map((get) => ({ get })), { children: folder }];
     const reads: ReadItem[] = [
       ...paths.map((path) => ({ kind: 'get' as const, path })),
       { kind: 'children', path: folder },
     ];
-    return this.#read({ kind: 'multiRead', reads }, wish, async (options) => {
+    return this.#read({ kind: 'multiRead', reads }, readOptions, async (options) => {
       const { zxid, answers } = await this.calls.multiRead(asked, options);
       const seen = answers.map((answer, index): ReadItem => {
         const item = reads[index] as ReadItem;
@@ -193,38 +201,41 @@ export class Caller {
     return { timeoutMs: this.#timeoutMs };
   }
 
-  /** Writes: what was refused in the log's order has a place; what certainly had no effect is `failed`. */
+  /**
+   * Runs and records a write. An error with a zxid is recorded as `refused`, and one that certainly
+   * had no effect as `failed`. A write with an unknown outcome has no end time.
+   */
   async #write<R extends Fields<WriteCall>, A extends { readonly zxid: bigint }>(request: R, call: () => Promise<A>) {
     const begun = this.#begin();
     try {
       const answer = await call();
-      return this.#record<R & A>({ ...request, ...begun, end: nowUs(), ...answer, zxid: place(answer.zxid) });
+      return this.#record<R & A>({ ...request, ...begun, end: nowUs(), ...answer, zxid: zxidNumber(answer.zxid) });
     } catch (error) {
       if (!isZklError(error) || error.code === 'BAD_ARGUMENTS') throw error;
       const { code, outcome, zxid } = error;
       if (outcome === 'unknown') return this.#record<R & A>({ ...request, ...begun, error: code });
       const end = nowUs();
       if (zxid === undefined) return this.#record<R & A>({ ...request, ...begun, end, failed: code });
-      return this.#record<R & A>({ ...request, ...begun, end, refused: code, zxid: place(zxid) });
+      return this.#record<R & A>({ ...request, ...begun, end, refused: code, zxid: zxidNumber(zxid) });
     }
   }
 
   async #read<R extends Fields<ReadCall>, A extends { readonly zxid: bigint }>(
     request: R,
-    { consistency = 'linearizable', atLeast }: ReadWish,
+    { consistency = 'linearizable', atLeast }: ReadOptions,
     call: (options: object) => Promise<A>,
   ) {
     const begun = this.#begin();
-    const asked = { ...request, consistency, ...(atLeast === undefined ? {} : { atLeast: place(atLeast) }) };
+    const asked = { ...request, consistency, ...(atLeast === undefined ? {} : { atLeast: zxidNumber(atLeast) }) };
     try {
       const sent = consistency === 'linearizable' ? 'linearizable' : 'local';
       const answer = await call({ consistency: sent, atLeast, ...this.#limit });
-      return this.#record<R & A>({ ...asked, ...begun, end: nowUs(), ...answer, zxid: place(answer.zxid) });
+      return this.#record<R & A>({ ...asked, ...begun, end: nowUs(), ...answer, zxid: zxidNumber(answer.zxid) });
     } catch (error) {
       if (!isZklError(error) || error.code === 'BAD_ARGUMENTS') throw error;
       const end = nowUs();
       if (!NOTHING_THERE.has(error.code)) return this.#record<R & A>({ ...asked, ...begun, end, failed: error.code });
-      const zxid = error.zxid === undefined ? {} : { zxid: place(error.zxid) };
+      const zxid = error.zxid === undefined ? {} : { zxid: zxidNumber(error.zxid) };
       return this.#record<R & A>({ ...asked, ...begun, end, ...zxid });
     }
   }
@@ -240,7 +251,7 @@ export class Caller {
   }
 }
 
-/** A call as it was recorded; what is of its answer is there only when it was answered. */
+/** A recorded call. The fields of its response are present only if it was answered. */
 export type Recorded<R> = Partial<Omit<R, 'zxid'>> & {
   readonly start: number;
   readonly end?: number;
@@ -259,7 +270,7 @@ export function textOf(data: Uint8Array | null | undefined): Value {
 }
 
 export function seenOf({ version, czxid, mzxid }: Stat): Required<Seen> {
-  return { version, czxid: place(czxid), mzxid: place(mzxid) };
+  return { version, czxid: zxidNumber(czxid), mzxid: zxidNumber(mzxid) };
 }
 
 function toEntry(child: { readonly name: string; readonly stat?: Stat; readonly data?: Uint8Array | null }) {

@@ -1,7 +1,7 @@
-import type { StepResult as Told, Transaction } from '@zkl/client-sdk';
+import type { StepResult as SdkStepResult, Transaction } from '@zkl/client-sdk';
 import type { Step, StepResult } from '@zkl/simulator/history';
 
-/** Puts the steps of a record into a transaction of the SDK. */
+/** Adds the steps of a history record to an SDK transaction. */
 export function applySteps(transaction: Transaction, steps: readonly Step[]): Transaction {
   for (const step of steps) applyStep(transaction, step);
   return transaction;
@@ -28,8 +28,8 @@ function applyStep(transaction: Transaction, step: Step): Transaction {
   }
 }
 
-/** What the SDK told of a step, as histories have it. */
-export function toStepResult(result: Told): StepResult {
+/** Converts the SDK's result of a transaction step to the history's format. */
+export function toStepResult(result: SdkStepResult): StepResult {
   switch (result.kind) {
     case 'created':
       return { kind: 'created', name: result.path, ...(result.created ? {} : { existed: true }) };

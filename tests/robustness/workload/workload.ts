@@ -1,39 +1,41 @@
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { PATIENCE_MS } from '../../support/until.js';
 import type { HistoryRecorder } from '../history/history-recorder.js';
-import type { Actor, Stage } from './actor.js';
+import type { Actor, ActorContext } from './actor.js';
 import { accountPaths } from './actors/trees.js';
 import { Watcher } from './actors/watchers.js';
 import { Caller, isDone } from './caller.js';
-import { ALL_PARTS, PINNED_PARTS, watchPlans, type Part } from './cast.js';
+import { ALL_PARTS, PINNED_PARTS, watchPlans, type Part } from './workload-parts.js';
 import { Random } from './random.js';
 
 /** What a {@link Workload} does, and how much. */
 export interface WorkloadOptions {
-  /** How clients reach the servers. */
+  /** The options with which clients connect to the servers. */
   readonly reach: Pick<NodeClientOptions, 'endpoints' | 'connect'>;
   readonly recorder: HistoryRecorder;
-  /** A znode of this workload's own, directly under the root, such as `/kill-leader`. */
+  /** The root of this workload's subtree: a top-level znode such as `/kill-leader`. */
   readonly root: string;
-  /** Default: {@link ALL_PARTS}. */
+  /** The kinds of clients to run. Default: {@link ALL_PARTS}. */
   readonly parts?: readonly Part[] | undefined;
-  /** Servers that have a client each that talks to no other. Default none. */
+  /** The servers that each get clients which use no other server. Default: none. */
   readonly pinnedTo?: readonly number[] | undefined;
-  /** How many watch. Default all of {@link watchPlans}. */
+  /** The maximum number of watchers. Default: one for each of {@link watchPlans}. */
   readonly watchersMax?: number | undefined;
-  /** The longest pause after a call, in milliseconds; at random up to that. 0 is none. Default 20. */
+  /** The longest random pause after a call, in milliseconds. 0 disables pauses. Default 20. */
   readonly pauseMsMax?: number | undefined;
-  /** The deadline of the roamers' calls. Default 15,000. */
+  /** The timeout of calls by clients that may use any server, in milliseconds. Default 15,000. */
   readonly timeoutMs?: number | undefined;
   readonly seed?: number | undefined;
 }
 
 const PAUSE_MS_MAX = 20;
 
-/** Clients that do all that the SDK offers, without a rest, until they are told to stop; every call of theirs is recorded, and all that they are told. */
+/**
+ * Runs clients that continuously use all features of the SDK, and records their calls and events.
+ */
 export class Workload implements AsyncDisposable {
   readonly #options: WorkloadOptions;
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #stop = new AbortController();
   readonly #clients: Client[] = [];
   readonly #watchers: Watcher[] = [];
@@ -43,7 +45,7 @@ export class Workload implements AsyncDisposable {
 
   private constructor(options: WorkloadOptions) {
     this.#options = options;
-    this.#stage = {
+    this.#context = {
       root: options.root,
       recorder: options.recorder,
       random: new Random(options.seed ?? 1),
@@ -53,7 +55,7 @@ export class Workload implements AsyncDisposable {
     };
   }
 
-  /** Makes what the workload needs, and sets its clients off. */
+  /** Creates the workload's znodes, and starts its clients. */
   static async start(options: WorkloadOptions): Promise<Workload> {
     const workload = new Workload(options);
     try {
@@ -66,7 +68,7 @@ export class Workload implements AsyncDisposable {
     return workload;
   }
 
-  /** A znode that the load sets all the time: what is read of it tells at once when it is old. */
+  /** A znode that the workload updates constantly, so that a stale read of it is easy to detect. */
   get busyKey(): string {
     return `${this.#options.root}/counter`;
   }
@@ -75,16 +77,19 @@ export class Workload implements AsyncDisposable {
     return this.#options.root;
   }
 
-  /** Clients that go wherever they are served best: none of their calls may fail while a majority is there. (Sessions may expire.) */
+  /**
+   * Whether a client may use any server. Its calls must not fail while a majority is up. Sessions
+   * are excluded, because they may expire.
+   */
   isRoamer(client: string): boolean {
     return !client.startsWith('pinned-') && !client.startsWith('added-') && !client.includes('/');
   }
 
   /**
-   * One more client, which makes no call by itself, for calls that a test makes: they stand in the same history.
+   * Adds an idle client through which a test can make calls that are recorded in the same history.
    *
-   * @param options.server - The only server that it talks to.
-   * @param options.timeoutMs - The deadline of its calls, and how long it waits for one attempt.
+   * @param options.server - The only server that the client connects to.
+   * @param options.timeoutMs - The timeout of each call, and of each attempt.
    */
   addCaller(options: {
     readonly server?: number | undefined;
@@ -97,9 +102,10 @@ export class Workload implements AsyncDisposable {
   }
 
   /**
-   * Ends what clients do, waits for their calls, and records what is there in the end; watches are told everything before they end.
+   * Stops the clients, waits for their calls, records the final state, and waits for the watchers
+   * to catch up.
    *
-   * @throws what a client threw that was no answer of the cluster.
+   * @throws Any error of a client that is not a response of the cluster.
    */
   async stop(): Promise<void> {
     this.#stop.abort();
@@ -132,12 +138,12 @@ export class Workload implements AsyncDisposable {
     return client;
   }
 
-  #caller(name: string, options: Partial<NodeClientOptions>, timeoutMs = this.#stage.timeoutMs): Caller {
+  #caller(name: string, options: Partial<NodeClientOptions>, timeoutMs = this.#context.timeoutMs): Caller {
     return new Caller(name, this.#client(options), this.#options.recorder, { timeoutMs });
   }
 
   async #prepare(): Promise<void> {
-    const { root } = this.#stage;
+    const { root } = this.#context;
     const first = this.#caller('first', {});
     const folders = ['', '/keys', '/sequence', '/trees', '/accounts', '/sessions'];
     const guarded = ['lock', 'election'].map((kind) => `${root}/guarded-${kind}`);
@@ -151,7 +157,7 @@ export class Workload implements AsyncDisposable {
     if (!made.every(isDone)) throw new Error(`what the workload needs below ${root} could not be made`);
     for (const [index, plan] of watchPlans(root).slice(0, this.#options.watchersMax).entries()) {
       const name = `watcher-${index}`;
-      this.#watchers.push(new Watcher(this.#stage, name, this.#client({}), plan));
+      this.#watchers.push(new Watcher(this.#context, name, this.#client({}), plan));
     }
     await Promise.all(this.#watchers.map((watcher) => watcher.start()));
   }
@@ -161,9 +167,9 @@ export class Workload implements AsyncDisposable {
     const play = (actor: Actor, name: string, options: Partial<NodeClientOptions>, timeoutMs?: number): void => {
       const client = this.#client(options);
       const caller = new Caller(name, client, this.#options.recorder, {
-        timeoutMs: timeoutMs ?? this.#stage.timeoutMs,
+        timeoutMs: timeoutMs ?? this.#context.timeoutMs,
       });
-      acts.push(this.#guard(actor(this.#stage, caller, client)));
+      acts.push(this.#guard(actor(this.#context, caller, client)));
     };
     for (const { name, actor, count } of this.#parts) {
       for (let index = 0; index < count; index += 1) play(actor, `${name}-${index}`, {});
@@ -183,9 +189,9 @@ export class Workload implements AsyncDisposable {
     }
   }
 
-  /** What is there when nothing is under way any more. */
+  /** Reads and records the final state, after all other calls have ended. */
   async #readAll(reader: Caller): Promise<void> {
-    const { root } = this.#stage;
+    const { root } = this.#context;
     for (const folder of ['', '/keys', '/sequence', '/trees', '/accounts', '/sessions']) {
       let startAfter: string | undefined = '';
       while (startAfter !== undefined) {

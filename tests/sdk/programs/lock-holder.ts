@@ -1,6 +1,7 @@
 /**
- * Holds a lock, and tells on its output, a JSON object a line, until when its session lives at least: so that a test can kill it, or stop it and let it go on.
- * What comes on its input makes it go on with its work, as if nothing had happened in between.
+ * A program that holds a lock, and prints as JSON lines how long its session is guaranteed to live.
+ * A test can kill it, or pause and resume it. Any input on stdin makes it write as if it still held
+ * the lock.
  *
  *     lock-holder.ts ENDPOINTS LOCK_PATH GUARDED_PATH TIMEOUT_MS [ends-with-connection | with-lock]
  */
@@ -10,13 +11,13 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock, type Held } from '@zkl/client-sdk/recipes/with-lock';
 import { monotonicMs } from '../support.js';
 
-/** How often it is looked whether the session was confirmed again. */
+/** The interval at which to check whether the session's lifetime was extended. */
 const LOOK_MS = 10;
 
 const [endpoints = '', lockPath = '', guardedPath = '', timeoutMs = '', ending = ''] = process.argv.slice(2);
 const tell = (line: Record<string, unknown>): void => void process.stdout.write(`${JSON.stringify(line)}\n`);
 
-/** The code that a call rejects with; `done` when it does not. */
+/** Resolves with the error code of a failed call, or with `done` if it succeeds. */
 async function outcomeOf(call: Promise<unknown>): Promise<string> {
   try {
     await call;
@@ -26,7 +27,7 @@ async function outcomeOf(call: Promise<unknown>): Promise<string> {
   }
 }
 
-// It stays where the test wants it.
+// Disable discovery, so that the client uses only the endpoints that the test chose.
 const client = createClient({ endpoints: endpoints.split(','), discover: false });
 if (ending === 'with-lock') {
   const hold = ({ token }: Held): Promise<never> => {
@@ -52,7 +53,7 @@ setInterval(() => {
 }, LOOK_MS);
 
 process.stdin.on('data', () => {
-  // The write is asked for before anything has looked at the clock.
+  // Start the write first, before anything has read the clock and noticed that the session expired.
   const writing = outcomeOf(session.set(guardedPath, 'of a session that is over'));
   const { aborted } = held.signal;
   const atOnce = { aborted, fired, state: session.state };

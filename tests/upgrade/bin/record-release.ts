@@ -1,4 +1,7 @@
-/** `npm run record:release`: keeps what a release writes and sends, for the tests of all later ones. */
+/**
+ * `npm run record:release`: records the files and messages of a release, as test data for later
+ * releases.
+ */
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { isInHistory, ReleaseSource } from '../release-source.js';

@@ -1,4 +1,7 @@
-/** `npm run upgrade`: changes servers from release to release under load, and measures what clients feel. */
+/**
+ * `npm run upgrade`: runs rolling upgrades and downgrades under load, and measures the clients'
+ * write gaps.
+ */
 import { parseArgs } from 'node:util';
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
@@ -62,7 +65,7 @@ async function main(): Promise<void> {
   }
 }
 
-// Else the servers would go on without this program.
+// Exit explicitly on a signal, so that the exit handler kills the servers too.
 for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1));
 if (values.help) console.log(USAGE);
 else if (isInHistory(PREVIOUS_RELEASE.commit)) await main();

@@ -9,12 +9,12 @@ import { makeRandom } from '../../../packages/state-machine/src/testing/random.j
 import type { Story } from './story.js';
 import { writeList } from './text.js';
 
-/** The smallest there are, so that a short log has several. */
+/** The smallest segment size, so that even a short log has several segments. */
 const SEGMENT_BYTES = 4_096;
 
 /**
- * The data folder of a server that took part in a story: it was told writes that no majority had, and cut them
- * off; it took a snapshot between two epochs, and another later.
+ * Records a server's data directory for the scripted writes. It has truncated uncommitted blocks,
+ * one snapshot at the end of the first epoch, and a later one.
  */
 export async function recordLog(folder: string, story: Story): Promise<void> {
   const data = join(folder, 'data');
@@ -56,9 +56,9 @@ function linkTo(before: Block): Pick<Block, 'prevEpoch' | 'prevCounter'> {
   return { prevEpoch: epoch, prevCounter: counter };
 }
 
-/** What the release itself finds in the folder. */
+/** Records what the release itself reads from the data directory, as the expected result. */
 async function describe(folder: string, data: string): Promise<void> {
-  // A copy: an open store changes its folder.
+  // Open a copy, because opening a store modifies its directory.
   const copy = join(mkdtempSync(join(tmpdir(), 'zkl-record-')), 'data');
   cpSync(data, copy, { recursive: true });
   const store = await openDataFolder(copy, { clusterId: 'recorded', serverId: 1, segmentBytes: SEGMENT_BYTES });

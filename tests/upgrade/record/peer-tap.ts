@@ -1,19 +1,19 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-/** Both directions of one connection, as they went by. */
+/** The captured bytes of both directions of one connection. */
 export interface Tapped {
-  /** The server that was dialled. */
+  /** The id of the server that accepted the connection. */
   readonly to: number;
   readonly there: Buffer[];
   readonly back: Buffer[];
 }
 
-/** A port that leads to a server and keeps what passes. */
+/** A TCP proxy in front of a server that captures all traffic. */
 export class PeerTap {
   readonly connections: Tapped[] = [];
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
-  /** The server's own port. */
+  /** The port of the real server. */
   target = 0;
 
   private constructor(to: number) {
@@ -58,7 +58,7 @@ export class PeerTap {
   }
 }
 
-/** A port that nobody has at the moment. */
+/** Returns a TCP port that is currently unused. */
 export async function freePort(): Promise<number> {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));

@@ -12,8 +12,8 @@ const CLUSTER_ID = 'recorded';
 const SECRET = 'the secret of the recorded cluster';
 const MAGIC_BYTES = 8;
 const HANDSHAKE_KINDS_MAX = 7;
-/** Of each kind so many frames are kept, and none that is larger. */
-const FRAMES_A_KIND = 5;
+/** The number of frames to record for each kind, and the maximum size of a recorded frame. */
+const FRAMES_PER_KIND = 5;
 const FRAME_BYTES_MAX = 2_000;
 
 interface Kept {
@@ -22,7 +22,10 @@ interface Kept {
   readonly means: unknown;
 }
 
-/** What three servers say to each other while they begin, write, and change their leader. */
+/**
+ * Records the messages between three servers while they start, replicate writes and change their
+ * leader.
+ */
 export async function recordPeer(folder: string): Promise<void> {
   const data = await mkdtemp(join(tmpdir(), 'zkl-record-'));
   const taps = await Promise.all([1, 2, 3].map((id) => PeerTap.open(id)));
@@ -57,7 +60,10 @@ export async function recordPeer(folder: string): Promise<void> {
   );
 }
 
-/** A session, writes and reads through a follower; one server returns after a snapshot; then the leader goes. */
+/**
+ * Generates peer traffic: a session, writes and reads on a follower, a snapshot transfer and a
+ * failover.
+ */
 async function live(
   members: Readonly<Record<string, string>>,
   servers: Map<number, ZklServer>,
@@ -73,7 +79,8 @@ async function live(
     await client.get('/recorded');
     await servers.get(away)?.stop();
     servers.delete(away);
-    // Until what the server that is away needs is gone from the log; the snapshot that it gets is small.
+    // Write until the leader has purged the log that the stopped server needs. The snapshot stays
+    // small.
     for (let n = 0; n < 40; n++) await client.set('/recorded', `${n}`.padEnd(60_000, '.'));
     const { zxid } = await client.set('/recorded', 'small again');
     const isOld = (): boolean => zxidOf(servers.get(leader)) < zxid;
@@ -90,32 +97,33 @@ async function live(
   }
 }
 
-/** Up to where the newest snapshot goes. */
+/** Returns the zxid of a server's newest snapshot. */
 function zxidOf(server: ZklServer | undefined): bigint {
   const { epoch, counter } = server?.status().snapshotZxid ?? { epoch: 0, counter: 0 };
   return (BigInt(epoch) << 32n) | BigInt(counter);
 }
 
-/** Handshakes whole, one of each purpose; of the rest a few frames of each kind, with what they mean. */
+/** Saves one complete handshake for each purpose, and a few decoded frames of every other kind. */
 function keep(folder: string, connections: readonly Tapped[]): void {
   const handshakes = new Map<number, unknown>();
   const frames = new Map<number, Kept[]>();
   for (const { to, there, back } of connections) {
     const asked = framesOf(Buffer.concat(there).subarray(MAGIC_BYTES));
     const answered = framesOf(Buffer.concat(back));
-    // No connection between servers, or one that ended before it was let in.
+    // Skip connections that are not between servers, or that ended during the handshake.
     if (asked[0]?.readUInt8(4) !== 1 || !answered.some((frame) => frame.readUInt8(4) === 4)) continue;
     const isHandshake = (frame: Buffer): boolean => frame.readUInt8(4) <= HANDSHAKE_KINDS_MAX;
     const dialler = asked.filter(isHandshake).map(base64);
     const acceptor = answered.filter(isHandshake).map(base64);
-    // The length of a hello tells its purpose: for a snapshot it says which.
+    // Key by the hello's length, which differs by purpose because a snapshot's hello has extra
+    // fields.
     handshakes.set(asked[0].length, { clusterId: CLUSTER_ID, secret: SECRET, to, dialler, acceptor });
     for (const frame of [...asked, ...answered]) {
       const kind = frame.readUInt8(4);
       const kept = frames.get(kind) ?? [];
       frames.set(kind, kept);
       const bytes = base64(frame);
-      if (isHandshake(frame) || frame.length > FRAME_BYTES_MAX || kept.length >= FRAMES_A_KIND) continue;
+      if (isHandshake(frame) || frame.length > FRAME_BYTES_MAX || kept.length >= FRAMES_PER_KIND) continue;
       if (!kept.some((other) => other.bytes === bytes)) kept.push({ kind, bytes, means: meaningOf(frame) });
     }
   }
@@ -127,7 +135,10 @@ function keep(folder: string, connections: readonly Tapped[]): void {
   );
 }
 
-/** Frames without their length; what was cut off at the end is left out. */
+/**
+ * Splits captured bytes into frames without their length prefixes, and drops an incomplete last
+ * frame.
+ */
 function framesOf(bytes: Buffer): Buffer[] {
   const frames: Buffer[] = [];
   for (let at = 0; at + 4 <= bytes.length;) {

@@ -4,7 +4,7 @@ import { encodeResult } from '@zkl/wire';
 import type { Story } from './story.js';
 import { base64, writeList } from './text.js';
 
-/** The log of a story with the digest after each block, and a snapshot of its end. */
+/** Records the scripted log with the digest after each block, and a snapshot of the final state. */
 export function recordState(folder: string, story: Story): void {
   const blocks = story.blocks.map(({ block, results, digest }) => {
     const { epoch, leader, firstCounter, count, timeMs, payload } = block;
@@ -20,7 +20,7 @@ export function recordState(folder: string, story: Story): void {
     };
   });
   writeList(join(folder, 'log.json'), blocks);
-  // A chunk's bytes are good until the next.
+  // Copy the chunks, because each is valid only until the next is requested.
   const chunks = [...story.machine.snapshot()].map((chunk) => Buffer.from(chunk));
   writeFileSync(join(folder, 'snapshot.bin'), Buffer.concat(chunks));
 }

@@ -3,21 +3,24 @@ import { ZnodeStateMachine, type Result } from '@zkl/state-machine';
 import { encodeCommand, type Command, type CommandTags, type SessionId, type Zxid } from '@zkl/wire';
 import { makeRandom } from '../../../packages/state-machine/src/testing/random.js';
 
-/** A command with what stands beside it, or bytes that are none. */
+/** A command, a command with tags, or raw bytes that are not a valid command. */
 type Write = Command | readonly [Command, CommandTags] | Uint8Array;
 
-/** A block with what the release made of it. */
+/** A block with the results that the release produced for it. */
 export interface TracedBlock {
   readonly block: Block;
   readonly results: readonly Result[];
-  /** Of the state after it. */
+  /** The state's digest after the block. */
   readonly digest: string;
 }
 
 const START_MS = 1_700_000_000_000;
 const text = (value: string): Uint8Array => new Uint8Array(Buffer.from(value));
 
-/** The writes of a small cluster through three epochs, each applied as it is told. */
+/**
+ * Builds a scripted log over three epochs, and applies each block to a state machine as it is
+ * added.
+ */
 export class Story {
   readonly machine = new ZnodeStateMachine();
   readonly blocks: TracedBlock[] = [];
@@ -31,12 +34,12 @@ export class Story {
     this.#leader = leader;
   }
 
-  /** The clock of the leader; it may go back. */
+  /** Advances the leader's clock. `ms` may be negative. */
   pass(ms: number): void {
     this.#timeMs += ms;
   }
 
-  /** One block. */
+  /** Appends the writes as one block, applies it, and returns the results. */
   write(...writes: readonly Write[]): readonly Result[] {
     const block = this.blockOf(writes);
     const results = this.machine.apply(block);
@@ -45,7 +48,7 @@ export class Story {
     return results;
   }
 
-  /** A block that could come next, and is not applied. */
+  /** Builds the block that would come next, without appending or applying it. */
   blockOf(writes: readonly Write[], after: Block | undefined = this.blocks.at(-1)?.block): Block {
     const operations = writes.map((write) => {
       if (write instanceof Uint8Array) return write;
@@ -71,7 +74,7 @@ export class Story {
     };
   }
 
-  /** The next write of one client, by its name. */
+  /** Tags a command with the next write id of one client. */
   named(command: Command, more: CommandTags = {}): readonly [Command, CommandTags] {
     this.#requests += 1;
     const writeId = {
@@ -104,8 +107,11 @@ const make = (path: string, data: string | null = '', more: Partial<Extract<Comm
 const set = (path: string, data: string, expectedVersion = -1) =>
   ({ kind: 'set', path, data: text(data), expectedVersion }) as const;
 
-/** Every kind of command, mode, record and refusal; in the end all of what a snapshot can hold is there. */
-export function tellStory(): Story {
+/**
+ * Builds a log with every kind of command, mode and error, whose final state has every snapshot
+ * record.
+ */
+export function buildStory(): Story {
   const story = new Story();
   story.lead(1, 1);
   story.write(make('/app', 'top'), make('/app/empty', ''), make('/app/null', null), make('/app/Grüße', '設定'));
@@ -143,7 +149,7 @@ export function tellStory(): Story {
   return story;
 }
 
-/** Named writes, ordered ones, and those that come again. */
+/** Adds writes with write ids, including ordered writes and retries. */
 function writeByName(story: Story, session: SessionId): void {
   const first = story.named(make('/app/once-', 'once', { mode: 'persistentSequential' }));
   story.write(first, story.named(set('/app', 'by name'), { session }), story.named(set('/app', 'refused', 77)));
@@ -155,7 +161,7 @@ function writeByName(story: Story, session: SessionId): void {
   story.write([set('/app', 'other'), { writeId: { clientId, requestId, answeredThrough: 0 } }]);
 }
 
-/** Containers and nodes with a time to live: of each one that goes, and one that stays. */
+/** Adds containers and TTL znodes: for each kind, one that is reaped and one that stays. */
 function makeWhatEnds(story: Story): void {
   story.write(
     make('/container', 'c', { mode: 'container' }),
@@ -203,7 +209,7 @@ function transact(story: Story): void {
   story.write({ kind: 'transaction', compares: [], then: [make('/app/undone'), set('/nowhere', '')], else: [] });
 }
 
-/** Many more over few paths, so that most find something: what nobody thought of. */
+/** Adds random writes on a few paths, to cover combinations that the script misses. */
 function wander(story: Story): void {
   const random = makeRandom(14);
   const path = (): string => `/w/${'abc'[random(3)]}${random(2) === 0 ? '' : `/${'de'[random(2)]}`}`;

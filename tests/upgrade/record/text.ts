@@ -1,7 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 
-/** Writes a list as JSON, an entry a line: a change of one shows as one. Bytes become `{ "base64": "..." }`. */
+/**
+ * Writes a list as JSON with one entry per line, for readable diffs. Bytes become `{ "base64":
+ * "..." }`.
+ */
 export function writeList(path: string, entries: readonly unknown[]): void {
   mkdirSync(dirname(path), { recursive: true });
   writeFileSync(path, `[\n${entries.map(lineOf).join(',\n')}\n]\n`);
@@ -9,7 +12,8 @@ export function writeList(path: string, entries: readonly unknown[]): void {
 
 function lineOf(entry: unknown): string {
   return JSON.stringify(entry, function (this: Record<string, unknown>, key, value: unknown) {
-    // What a Buffer makes of itself before this is called is no longer bytes.
+    // Use the original value, because `Buffer.toJSON` has already converted `value` to a plain
+    // object.
     const own = this[key];
     return own instanceof Uint8Array ? { base64: Buffer.from(own).toString('base64') } : value;
   });

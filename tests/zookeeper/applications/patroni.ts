@@ -35,7 +35,8 @@ export async function startPatroni(cleanup: Cleanup, name: string, hosts: readon
     restapi: addresses(restPort),
     watchdog: { mode: 'off' },
     bootstrap: {
-      // In seconds. `ttl` is the session timeout, and 20 is the least that newer versions accept.
+      // These values are in seconds. `ttl` is the session timeout, which newer versions require to
+      // be 20 or more.
       dcs: { ttl: 20, loop_wait: 1, retry_timeout: 9 },
       initdb: ['no-sync'],
     },

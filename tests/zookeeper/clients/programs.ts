@@ -7,7 +7,7 @@ import type { Cluster } from '../../support/cluster.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
 import { JAVA_FLAGS, ZOOKEEPER_JAR } from '../real-zookeeper.js';
 
-/** TLS needs these, and the manifest of Debian's ZooKeeper omits them. */
+/** The Netty libraries that TLS needs, which the manifest of Debian's ZooKeeper omits. */
 const NETTY_JARS = ['codec', 'resolver', 'transport-native-unix-common'].map(
   (name) => `/usr/share/java/netty-${name}.jar`,
 );
@@ -27,11 +27,14 @@ export const sourceOf = (name: string): string => fileURLToPath(new URL(name, im
 
 /** A client process. */
 export interface Program {
-  /** Writes a line to its standard input. */
+  /** Writes a line to the program's standard input. */
   type(line: string): void;
   /** Waits for this text on stdout or stderr, after the text of the previous call. */
   printed(text: string): Promise<void>;
-  /** Closes its standard input, and waits for it to exit. Rejects unless the exit code is 0. */
+  /**
+   * Closes the program's standard input, and waits for it to exit. Rejects unless the exit code is
+   * 0.
+   */
   finish(): Promise<{ readonly lines: string[]; readonly stderr: string }>;
 }
 

@@ -14,7 +14,7 @@ interface Shown {
   readonly zkl: readonly string[];
 }
 
-/** For what two single servers cannot show: the file and the name of the test of zkl's side. */
+/** The file and title of the test for a difference that two standalone servers cannot show. */
 interface TestedElsewhere {
   readonly test: readonly [file: string, name: string];
 }
@@ -22,7 +22,7 @@ interface TestedElsewhere {
 const CLOSED = 'no response; closed';
 const session = (which: string, timeoutMs: number): string => `${which} session, ${timeoutMs} ms, 16 + 1 bytes`;
 
-/** The keys are the first column of the table in the docs. */
+/** The known differences, keyed by the first column of the table in docs/from-zookeeper.md. */
 export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
   'the leader fails': {
     test: ['tests/zookeeper/cluster.test.ts', 'hides the loss of the leader from the clients of other servers'],

@@ -3,46 +3,51 @@ import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { nowUs } from '../../history/history-recorder.js';
-import { pause, tolerating, type Actor, type Stage } from '../actor.js';
-import { place, type Caller } from '../caller.js';
+import { pause, tolerating, type Actor, type ActorContext } from '../actor.js';
+import { zxidNumber, type Caller } from '../caller.js';
 import { openSession } from './sessions.js';
 
-/** How long one waits for a lock before it looks whether all is over. */
+/**
+ * The timeout for acquiring a lock, after which the actor checks whether the workload has ended.
+ */
 const ACQUIRE_MS = 5_000;
-/** Writes under one holding. */
+/** The maximum number of writes each time the lock is held. */
 const WRITES_MAX = 5;
 
-/** Takes a lock, writes to what it guards with its fencing token, and gives the lock back, or loses it. */
+/**
+ * Acquires a lock, writes to the guarded znode with its fencing token, and releases or loses the
+ * lock.
+ */
 export const lockers: Actor = contend('lock', (session, path) =>
   new Lock(session, path).acquire({ timeoutMs: ACQUIRE_MS }),
 );
 
-/** The same as leader among candidates. */
+/** Wins a leader election, writes with its fencing token, and resigns or loses the leadership. */
 export const candidates: Actor = contend('election', (session, path) =>
   new LeaderElection(session, path).lead({ timeoutMs: ACQUIRE_MS }),
 );
 
 function contend(kind: string, acquire: (session: Session, path: string) => Promise<Holding>): Actor {
-  return async (stage, caller, client) => {
-    // Beside the recorded tree: the recipe's own calls are not recorded one by one.
-    const path = `${stage.root}-${kind}`;
-    while (!stage.signal.aborted) {
-      const opened = await openSession(stage, caller.name, client);
+  return async (context, caller, client) => {
+    // The lock is outside the recorded subtree, because the recipe's own calls are not recorded.
+    const path = `${context.root}-${kind}`;
+    while (!context.signal.aborted) {
+      const opened = await openSession(context, caller.name, client);
       if (opened === undefined) {
-        await pause(stage);
+        await pause(context);
         continue;
       }
-      while (!stage.signal.aborted && opened.session.state !== 'expired') {
+      while (!context.signal.aborted && opened.session.state !== 'expired') {
         const holding = await tolerating(() => acquire(opened.session, path));
         if (holding === undefined) break;
-        await hold(stage, opened.caller, path, holding);
+        await hold(context, opened.caller, path, holding);
       }
       await opened.close();
     }
   };
 }
 
-async function hold(stage: Stage, caller: Caller, lock: string, holding: Holding): Promise<void> {
+async function hold(context: ActorContext, caller: Caller, lock: string, holding: Holding): Promise<void> {
   const acquired = nowUs();
   let until = acquired;
   const isHeld = (): boolean => {
@@ -50,17 +55,27 @@ async function hold(stage: Stage, caller: Caller, lock: string, holding: Holding
     if (nowHeld) until = nowUs();
     return nowHeld;
   };
-  for (let left = 1 + stage.random.below(WRITES_MAX); left > 0 && isHeld() && !stage.signal.aborted; left -= 1) {
-    await fencedWrite(caller, `${stage.root}/guarded-${lock.slice(lock.lastIndexOf('-') + 1)}`, holding.token);
-    await pause(stage);
+  for (let left = 1 + context.random.below(WRITES_MAX); left > 0 && isHeld() && !context.signal.aborted; left -= 1) {
+    await fencedWrite(caller, `${context.root}/guarded-${lock.slice(lock.lastIndexOf('-') + 1)}`, holding.token);
+    await pause(context);
   }
   isHeld();
   const released = tolerating(() => holding.release());
-  caller.recorder.record({ kind: 'hold', client: caller.name, lock, token: place(holding.token), acquired, until });
+  caller.recorder.record({
+    kind: 'hold',
+    client: caller.name,
+    lock,
+    token: zxidNumber(holding.token),
+    acquired,
+    until,
+  });
   await released;
 }
 
-/** As `fencedSet` of the SDK, through recorded calls: refused when somebody newer has been there. */
+/**
+ * Like the SDK's `fencedSet`, but with recorded calls. It writes nothing if a newer token is
+ * stored.
+ */
 async function fencedWrite(caller: Caller, path: string, token: bigint): Promise<void> {
   const seen = await caller.get(`${path}/token`);
   if (typeof seen.value !== 'string' || BigInt(seen.value) > token) return;

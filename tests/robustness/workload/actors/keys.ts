@@ -1,23 +1,26 @@
 import type { Consistency } from '@zkl/simulator/history';
-import { repeat, type Actor, type Stage } from '../actor.js';
-import { isDone, type Caller, type ReadWish } from '../caller.js';
+import { repeat, type Actor, type ActorContext } from '../actor.js';
+import { isDone, type Caller, type ReadOptions } from '../caller.js';
 
-/** Znodes that come and go, and are fought for. */
+/** The number of znodes that all clients create, update and delete concurrently. */
 const KEYS = 6;
 const HOUR_MS = 3_600_000;
 
-/** What a caller last saw of each key: what conditional writes are made from. */
+/** The version of each key that a caller last saw, which it uses for conditional writes. */
 type Seen = Map<string, number>;
 
-/** Creates of all modes that stay, sets and deletes with and without versions, and reads of each consistency, of a few keys that all fight for. */
-export const keys: Actor = async (stage, caller) => {
+/**
+ * Runs random operations on a few contended keys: creates, conditional and unconditional sets and
+ * deletes, and reads at each consistency level.
+ */
+export const keys: Actor = async (context, caller) => {
   const seen: Seen = new Map();
-  await repeat(stage, () => actOnKey(stage, caller, seen));
+  await repeat(context, () => actOnKey(context, caller, seen));
 };
 
-async function actOnKey(stage: Stage, caller: Caller, seen: Seen): Promise<void> {
-  const { random } = stage;
-  const path = `${stage.root}/keys/k${random.below(KEYS)}`;
+async function actOnKey(context: ActorContext, caller: Caller, seen: Seen): Promise<void> {
+  const { random } = context;
+  const path = `${context.root}/keys/k${random.below(KEYS)}`;
   const expected = random.below(2) === 0 ? seen.get(path) : undefined;
   switch (random.below(10)) {
     case 0:
@@ -41,38 +44,40 @@ async function actOnKey(stage: Stage, caller: Caller, seen: Seen): Promise<void>
       return;
     }
     case 6:
-      await caller.children(`${stage.root}/keys`, { ...wish(stage), withData: random.below(2) === 0 });
+      await caller.children(`${context.root}/keys`, { ...readOptions(context), withData: random.below(2) === 0 });
       return;
     default: {
-      const get = await caller.get(path, wish(stage));
+      const get = await caller.get(path, readOptions(context));
       if (get.version === undefined) seen.delete(path);
       else seen.set(path, get.version);
     }
   }
 }
 
-/** Questions that a server has before it at any time. */
+/** The number of concurrent reads that each reader keeps in flight. */
 const READS_IN_FLIGHT = 6;
 const READ_PAUSE_MS_MAX = 300;
 
-/** Linearizable reads, several under way at a time: when a server stands still, they wait for it in its socket. */
-export const readers: Actor = async (stage, caller) => {
-  const slow = { ...stage, pauseMsMax: READ_PAUSE_MS_MAX };
-  const read = () => caller.get(`${stage.root}/keys/k${stage.random.below(KEYS)}`);
+/**
+ * Keeps several linearizable reads in flight, so that some are waiting in a paused server's socket.
+ */
+export const readers: Actor = async (context, caller) => {
+  const slow = { ...context, pauseMsMax: READ_PAUSE_MS_MAX };
+  const read = () => caller.get(`${context.root}/keys/k${context.random.below(KEYS)}`);
   await Promise.all(Array.from({ length: READS_IN_FLIGHT }, () => repeat(slow, read)));
 };
 
-/** A read of any consistency. */
-export function wish({ random, recorder }: Stage): ReadWish {
+/** Returns the options for a read with a random consistency level. */
+export function readOptions({ random, recorder }: ActorContext): ReadOptions {
   const consistency = random.pick<Consistency>(['linearizable', 'linearizable', 'local', 'atLeast']);
   return consistency === 'atLeast' ? { consistency, atLeast: BigInt(recorder.acknowledged) } : { consistency };
 }
 
-/** The replicated value: writes, guesses and reads. */
-export const register: Actor = async (stage, caller) => {
+/** Writes, guesses and reads the register. */
+export const register: Actor = async (context, caller) => {
   let value = 'nothing';
-  await repeat(stage, async () => {
-    switch (stage.random.below(4)) {
+  await repeat(context, async () => {
+    switch (context.random.below(4)) {
       case 0:
         await caller.registerWrite();
         return;
@@ -80,19 +85,21 @@ export const register: Actor = async (stage, caller) => {
         await caller.registerGuess(value);
         return;
       default:
-        value = (await caller.registerRead(wish(stage))).value ?? value;
+        value = (await caller.registerRead(readOptions(context))).value ?? value;
     }
   });
 };
 
-/** Sequential znodes: every one of them must be there in the end, once. */
-export const sequence: Actor = (stage, caller) =>
-  repeat(stage, () => caller.create(`${stage.root}/sequence/n-`, { sequential: true }));
+/** Creates sequential znodes. Each acknowledged one must exist exactly once in the end. */
+export const sequence: Actor = (context, caller) =>
+  repeat(context, () => caller.create(`${context.root}/sequence/n-`, { sequential: true }));
 
-/** A whole number, raised by compare-and-set: no acknowledged step may be lost, and none be taken twice. */
-export const increments: Actor = async (stage, caller) => {
-  const path = `${stage.root}/counter`;
-  await repeat(stage, async () => {
+/**
+ * Increments a counter by compare-and-set. No acknowledged increment may be lost or applied twice.
+ */
+export const increments: Actor = async (context, caller) => {
+  const path = `${context.root}/counter`;
+  await repeat(context, async () => {
     const { value, version } = await caller.get(path);
     if (typeof value === 'string') await caller.set(path, { value: String(Number(value) + 1), expected: version });
   });

@@ -1,37 +1,44 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Client, Session } from '@zkl/client-sdk';
-import { pause, tolerating, type Actor, type Stage } from '../actor.js';
-import { Caller, place } from '../caller.js';
+import { pause, tolerating, type Actor, type ActorContext } from '../actor.js';
+import { Caller, zxidNumber } from '../caller.js';
 import { nowUs } from '../../history/history-recorder.js';
 
-/** Short, so that faults end some, and long enough for the others. */
+/**
+ * The session timeouts to choose from, so that some sessions expire during a fault and others
+ * survive.
+ */
 const SESSION_TIMEOUTS_MS = [2_000, 4_000, 8_000] as const;
 
-/** A session whose life is recorded, and which calls through a recorded caller. */
+/** A session whose state changes and calls are recorded in the history. */
 export interface RecordedSession {
   readonly session: Session;
   readonly caller: Caller;
-  /** Ends it, and says so. */
+  /** Closes the session, and records that in the history. */
   close(): Promise<void>;
 }
 
 let opened = 0;
 
-/** The ephemeral znode that every session has. */
-function markerOf({ root }: Stage, session: Session): string {
-  return `${root}/sessions/e-${place(session.id)}`;
+/** Returns the path of the ephemeral znode that marks a session as alive. */
+function markerOf({ root }: ActorContext, session: Session): string {
+  return `${root}/sessions/e-${zxidNumber(session.id)}`;
 }
 
-/** Opens a session; undefined when the cluster was not reached. */
-export async function openSession(stage: Stage, name: string, client: Client): Promise<RecordedSession | undefined> {
-  const { recorder, timeoutMs } = stage;
+/** Opens a recorded session. Returns undefined if the cluster could not be reached. */
+export async function openSession(
+  context: ActorContext,
+  name: string,
+  client: Client,
+): Promise<RecordedSession | undefined> {
+  const { recorder, timeoutMs } = context;
   const start = nowUs();
-  const session = await tolerating(() => client.session({ timeoutMs: stage.random.pick(SESSION_TIMEOUTS_MS) }));
+  const session = await tolerating(() => client.session({ timeoutMs: context.random.pick(SESSION_TIMEOUTS_MS) }));
   if (session === undefined) return undefined;
-  const id = place(session.id);
+  const id = zxidNumber(session.id);
   const who = `${name}/s${opened++}`;
   recorder.record({ kind: 'sessionOpen', client: who, start, end: nowUs(), zxid: id });
-  const told = (event: 'expired' | 'closed'): void =>
+  const recordEnd = (event: 'expired' | 'closed'): void =>
     recorder.record({ kind: 'session', client: who, session: id, at: nowUs(), event });
   recorder.record({
     kind: 'session',
@@ -43,38 +50,41 @@ export async function openSession(stage: Stage, name: string, client: Client): P
   });
   session.onState((state) => {
     recorder.record({ kind: 'session', client: who, session: id, at: nowUs(), event: 'state', state });
-    if (state === 'expired') told('expired');
+    if (state === 'expired') recordEnd('expired');
   });
   const caller = new Caller(who, session, recorder, { timeoutMs, session: session.id });
-  // By its going everybody sees where the session ended.
-  await caller.create(markerOf(stage, session), { mode: 'ephemeral' });
+  // The deletion of this ephemeral znode shows watchers the zxid at which the session ended.
+  await caller.create(markerOf(context, session), { mode: 'ephemeral' });
   const close = async (): Promise<void> => {
     if (session.state === 'expired') return session.close({ timeoutMs });
-    told('closed');
+    recordEnd('closed');
     const start = nowUs();
     await session.close({ timeoutMs });
-    // Best effort: whether it reached the cluster, nobody is told.
+    // Record no end time, because `close` does not report whether the request reached the cluster.
     recorder.record({ kind: 'sessionClose', client: who, session: id, start });
   };
   return { session, caller, close };
 }
 
-/** Sessions with ephemeral znodes: they live as long as the session, and no longer; some are closed, and some are left to faults. */
-export const sessions: Actor = async (stage, caller, client) => {
-  const { random, signal, root } = stage;
+/**
+ * Opens sessions with ephemeral znodes, which must exist exactly as long as their session. Some
+ * sessions are closed, and others expire because of faults.
+ */
+export const sessions: Actor = async (context, caller, client) => {
+  const { random, signal, root } = context;
   while (!signal.aborted) {
-    const opened = await openSession(stage, caller.name, client);
+    const opened = await openSession(context, caller.name, client);
     if (opened === undefined) {
-      await pause(stage);
+      await pause(context);
       continue;
     }
     const { session } = opened;
-    const path = markerOf(stage, session);
+    const path = markerOf(context, session);
     await opened.caller.create(`${root}/sessions/q-`, { mode: 'ephemeral', sequential: true });
     const endMs = performance.now() + random.below(6_000);
     while (!signal.aborted && session.state !== 'expired' && performance.now() < endMs) {
       await opened.caller.set(path);
-      // Others see it, too.
+      // Read the ephemeral znode from outside the session too.
       await caller.get(path);
       await delay(random.below(200), undefined, { signal }).catch(() => undefined);
     }

@@ -1,7 +1,7 @@
 import type { Step } from '@zkl/simulator/history';
 import { repeat, type Actor } from '../actor.js';
 import { isDone, type Caller } from '../caller.js';
-import { wish } from './keys.js';
+import { readOptions } from './keys.js';
 
 const ACCOUNTS = 4;
 
@@ -9,28 +9,31 @@ export function accountPaths(root: string): string[] {
   return Array.from({ length: ACCOUNTS }, (_, index) => `${root}/accounts/a${index}`);
 }
 
-/** Subtrees that are made, counted, and removed whole. */
-export const subtrees: Actor = async (stage, caller) => {
+/** Creates small subtrees, counts their znodes, and deletes them recursively. */
+export const subtrees: Actor = async (context, caller) => {
   let made = 0;
-  await repeat(stage, async () => {
-    const top = `${stage.root}/trees/${caller.name.replaceAll('/', '-')}-${made++}`;
+  await repeat(context, async () => {
+    const top = `${context.root}/trees/${caller.name.replaceAll('/', '-')}-${made++}`;
     if (!isDone(await caller.create(top))) return;
     for (const name of ['a', 'b', 'b/c']) await caller.create(`${top}/${name}`);
-    await caller.count(top, wish(stage));
+    await caller.count(top, readOptions(context));
     await caller.delete(top);
     await caller.deleteRecursive(top);
-    await caller.children(top, wish(stage));
+    await caller.children(top, readOptions(context));
   });
 };
 
-/** Transactions: transfers between accounts, whose sum never changes; some that must fail; and reads of several things of one state. */
-export const transfers: Actor = async (stage, caller) => {
-  const { random, root } = stage;
+/**
+ * Runs transfers between accounts whose sum must not change, transactions that must fail, and
+ * multi-reads that must see one consistent state.
+ */
+export const transfers: Actor = async (context, caller) => {
+  const { random, root } = context;
   const accounts = accountPaths(root);
-  await repeat(stage, async () => {
+  await repeat(context, async () => {
     switch (random.below(5)) {
       case 0:
-        await caller.multiRead(accounts, `${root}/accounts`, wish(stage));
+        await caller.multiRead(accounts, `${root}/accounts`, readOptions(context));
         return;
       case 1:
         await caller.transaction(doomed(root, caller));
@@ -50,7 +53,7 @@ async function transfer(accounts: readonly string[], caller: Caller, at: number,
   const { reads } = await caller.multiRead([from, to], `${from.slice(0, from.lastIndexOf('/'))}`);
   const [source, sink] = reads ?? [];
   if (source?.kind !== 'get' || sink?.kind !== 'get' || typeof source.value !== 'string') return;
-  // Numbers with the writer's mark, so that every value tells its write.
+  // Add a unique suffix to each amount, so that every value identifies the write that stored it.
   const amounts = [Number.parseInt(source.value) - amount, Number.parseInt(sink.value ?? '') + amount];
   await caller.transaction([
     { kind: 'set', path: from, value: `${amounts[0]} ${caller.uniqueValue()}`, expected: source.version },
@@ -58,7 +61,7 @@ async function transfer(accounts: readonly string[], caller: Caller, at: number,
   ]);
 }
 
-/** What comes before the step that fails must leave no trace. */
+/** Returns a transaction whose last step fails, so its earlier steps must leave no trace. */
 function doomed(root: string, caller: Caller): Step[] {
   return [
     { kind: 'create', path: `${root}/accounts/doomed`, value: caller.uniqueValue() },

@@ -1,15 +1,17 @@
 import type { Calls, Client, Watch, WatchEvent, WatchStep } from '@zkl/client-sdk';
 import type { HistoryRecord, WatchedChange } from '@zkl/simulator/history';
 import { nowUs } from '../../history/history-recorder.js';
-import { tolerating, type Stage } from '../actor.js';
-import { place, seenOf, textOf } from '../caller.js';
+import { tolerating, type ActorContext } from '../actor.js';
+import { zxidNumber, seenOf, textOf } from '../caller.js';
 
-/** How often a watcher leaves, and comes back from the zxid that it had seen, in milliseconds. */
+/**
+ * The longest time before a watcher disconnects and resumes from its last zxid, in milliseconds.
+ */
 const STAY_MS_MAX = 10_000;
 
 type Scope = 'node' | 'children' | 'subtree';
 
-/** What is watched, and whether the watcher leaves now and then. */
+/** The path and scope to watch, and whether the watcher periodically disconnects. */
 export interface WatchPlan {
   readonly path: string;
   readonly scope: Scope;
@@ -17,44 +19,47 @@ export interface WatchPlan {
 }
 
 /**
- * One watcher: records each step that it is told. One that leaves goes on from its zxid with a watch of another stream, as a process that
- * was started again does: nothing may be missing between.
+ * Records every event of one watch. It can periodically close the watch and resume from its last
+ * zxid on another stream, like a restarted process. No event may be missed in between.
  */
 export class Watcher {
-  readonly #stage: Stage;
+  readonly #context: ActorContext;
   readonly #name: string;
   readonly #client: Client;
   readonly #plan: WatchPlan;
   readonly #ended = new Set<number>();
   #watches = 0;
-  /** Everything up to here was told. */
-  #told = 0n;
+  /** The watcher has received all events up to this zxid. */
+  #receivedZxid = 0n;
   #isEnding = false;
   #leave: AbortController = new AbortController();
   #done: Promise<void> = Promise.resolve();
 
-  constructor(stage: Stage, name: string, client: Client, plan: WatchPlan) {
-    this.#stage = stage;
+  constructor(context: ActorContext, name: string, client: Client, plan: WatchPlan) {
+    this.#context = context;
     this.#name = name;
     this.#client = client;
     this.#plan = plan;
   }
 
-  /** Resolves once it watches. */
+  /** Opens the watch, and resolves once it is established. */
   async start(): Promise<void> {
     const watch = this.#open(this.#client, undefined);
     const since = await watch.ready();
     this.#done = this.#follow(watch, since);
   }
 
-  /** Waits until it was told everything up to a zxid, and ends. @throws Error when that takes too long: something was not told. */
+  /**
+   * Waits until the watcher has received all events up to a zxid, and stops it. Rejects on a
+   * timeout.
+   */
   async end(upTo: bigint, timeoutMs: number): Promise<void> {
     this.#isEnding = true;
     const deadline = performance.now() + timeoutMs;
-    while (this.#told < upTo) {
+    while (this.#receivedZxid < upTo) {
       if (performance.now() > deadline) {
         throw new Error(
-          `a watch of ${this.#plan.path} (${this.#plan.scope}) was told up to ${this.#told} in ${timeoutMs} ms, and not up to ${upTo}`,
+          `a watch of ${this.#plan.path} (${this.#plan.scope}) was told up to ${this.#receivedZxid} in ${timeoutMs} ms, and not up to ${upTo}`,
         );
       }
       await new Promise((resolve) => setTimeout(resolve, 20));
@@ -76,26 +81,26 @@ export class Watcher {
 
   async #follow(watch: Watch, since: bigint): Promise<void> {
     let current = watch;
-    this.#told = since;
+    this.#receivedZxid = since;
     for (;;) {
       this.#watches += 1;
       const { path, scope } = this.#plan;
-      this.#record({ event: 'opened', path, scope, since: place(this.#told) });
+      this.#record({ event: 'opened', path, scope, since: zxidNumber(this.#receivedZxid) });
       const leave = this.#leave;
       const timer = this.#plan.leaves
-        ? setTimeout(() => this.#isEnding || leave.abort(), this.#stage.random.below(STAY_MS_MAX))
+        ? setTimeout(() => this.#isEnding || leave.abort(), this.#context.random.below(STAY_MS_MAX))
         : undefined;
       await tolerating(async () => {
         for await (const step of current.steps()) this.#onStep(step);
       });
       clearTimeout(timer);
       if (this.#isEnding && leave.signal.aborted) return;
-      current = this.#open(this.#client, this.#told);
+      current = this.#open(this.#client, this.#receivedZxid);
     }
   }
 
   #onStep(step: WatchStep): void {
-    const zxid = place(step.zxid);
+    const zxid = zxidNumber(step.zxid);
     if (step.kind === 'events') {
       this.#record({ event: 'batch', zxid, events: step.events.map(toChange) });
       for (const event of step.events) this.#noteEnd(event, zxid);
@@ -104,16 +109,19 @@ export class Watcher {
       const nodes = step.reset.nodes.map(({ path, stat, data }) => ({ path, value: textOf(data), ...seenOf(stat) }));
       this.#record({ event: 'reset', zxid, nodes });
     }
-    this.#told = step.zxid;
+    this.#receivedZxid = step.zxid;
   }
 
-  /** Nobody here deletes an ephemeral znode: where one goes, its session has ended. */
+  /**
+   * Records the end of a session when its ephemeral znode is deleted, which no actor does
+   * explicitly.
+   */
   #noteEnd({ type, stat }: Exclude<WatchEvent, { type: 'reset' }>, zxid: number): void {
     if (type !== 'deleted' || stat === undefined || stat.ephemeralOwner === 0n) return;
-    const session = place(stat.ephemeralOwner);
+    const session = zxidNumber(stat.ephemeralOwner);
     if (this.#ended.has(session)) return;
     this.#ended.add(session);
-    this.#stage.recorder.record({ kind: 'session', client: this.#name, session, at: nowUs(), event: 'ended', zxid });
+    this.#context.recorder.record({ kind: 'session', client: this.#name, session, at: nowUs(), event: 'ended', zxid });
   }
 
   #record(fields: object): void {
@@ -124,7 +132,7 @@ export class Watcher {
       at: nowUs(),
       ...fields,
     };
-    this.#stage.recorder.record(record as HistoryRecord);
+    this.#context.recorder.record(record as HistoryRecord);
   }
 }
 

@@ -1,11 +1,11 @@
-import type { Scene } from './fault.js';
+import type { FaultContext } from './fault.js';
 import { until } from '../../support/until.js';
 
 /**
- * Waits until each server but one has applied all that was acknowledged. What destroys data waits for that: the design survives the loss of one copy
- * of what the others hold, and nothing survives the loss of a majority's.
+ * Waits until all servers except `id` have applied every acknowledged write. A fault that destroys
+ * data waits for this first, because no cluster survives the loss of a write on a majority.
  */
-export async function othersHoldAll({ cluster, trial }: Scene, id: number): Promise<void> {
+export async function untilOthersCaughtUp({ cluster, trial }: FaultContext, id: number): Promise<void> {
   const { acknowledged } = trial;
   await until(`the servers but ${id} to hold everything`, async () => {
     const others = (await cluster.status()).filter((member) => member.id !== id);

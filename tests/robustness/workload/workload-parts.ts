@@ -5,14 +5,14 @@ import { sessions } from './actors/sessions.js';
 import { subtrees, transfers } from './actors/trees.js';
 import type { WatchPlan } from './actors/watchers.js';
 
-/** What a part plays, and how many of it there are. */
+/** A kind of client in a workload: its behavior, and how many instances of it run. */
 export interface Part {
   readonly name: string;
   readonly actor: Actor;
   readonly count: number;
 }
 
-/** All operations: who goes wherever it is served best. */
+/** The full workload. These clients may use any server. */
 export const ALL_PARTS: readonly Part[] = [
   { name: 'keys', actor: keys, count: 3 },
   { name: 'register', actor: register, count: 2 },
@@ -25,27 +25,30 @@ export const ALL_PARTS: readonly Part[] = [
   { name: 'candidates', actor: candidates, count: 2 },
 ];
 
-/** Some of everything: for trials of a few seconds. */
+/** A smaller workload with about one client of each kind, for trials of a few seconds. */
 export const FEW_PARTS: readonly Part[] = ALL_PARTS.filter(({ name }) => name !== 'candidates').map((part) => ({
   ...part,
   count: part.name === 'lockers' ? 2 : 1,
 }));
 
-/** Who talks to one server only, one of each for each server. */
+/** A kind of client that uses only one server. One instance runs for each server. */
 export interface PinnedPart {
   readonly name: string;
   readonly actor: Actor;
-  /** The deadline of its calls, in milliseconds: its server may be down. */
+  /** The timeout of the client's calls, in milliseconds, since its only server may be down. */
   readonly timeoutMs: number;
 }
 
-/** Writes are forwarded by followers, and reads served by them, all the time; and questions wait in the socket of a server that stands still. */
+/**
+ * Pinned clients ensure that followers always forward writes and serve reads, and that requests are
+ * waiting in the socket of a paused server.
+ */
 export const PINNED_PARTS: readonly PinnedPart[] = [
   { name: 'pinned', actor: keys, timeoutMs: 1_000 },
   { name: 'pinned-reader', actor: readers, timeoutMs: 20_000 },
 ];
 
-/** Who watches what below the workload's root. */
+/** Returns the watches to open in the workload's subtree. */
 export function watchPlans(root: string): readonly [WatchPlan, ...WatchPlan[]] {
   return [
     { path: root, scope: 'subtree', leaves: false },
