@@ -1,14 +1,14 @@
 import { useEffect, useState } from 'preact/hooks';
-import { clock } from '../format.js';
-import { Logo } from '../ui/icon.js';
-import { leadership } from './cluster-state.js';
-import { identity, refusal } from './connection.js';
-import { isProxied } from './credentials.js';
-import { Header } from '../header.js';
-import { outage, type Outage } from './heartbeat.js';
-import { PAGES } from '../pages.js';
-import { route } from './router.js';
-import { SignInDialog, SignInPage } from './sign-in.js';
+import { clock } from './format.js';
+import { Logo } from './ui/icon.js';
+import { leadership } from './frame/cluster-state.js';
+import { identity, refusal } from './frame/connection.js';
+import { isProxied } from './frame/credentials.js';
+import { Header } from './header.js';
+import { outage, type Outage } from './frame/heartbeat.js';
+import { PAGES } from './pages.js';
+import { route } from './frame/router.js';
+import { SignInDialog, SignInPage } from './frame/sign-in.js';
 
 const NEEDS_LINK = 'Open the link that zkl console has printed last. Each link works once.';
 
