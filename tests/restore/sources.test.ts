@@ -56,7 +56,7 @@ describe.concurrent('a restore', () => {
     expect(await site.list()).toEqual(['/top']);
   });
 
-  it('from level 4 keeps the level and the ACLs, from a log and from a snapshot', async ({ expect }) => {
+  it('from level 5 keeps the level and the ACLs, from a log and from a snapshot', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1);
     const zookeeper = { enabled: true };
@@ -67,8 +67,8 @@ describe.concurrent('a restore', () => {
     for (const dataFolder of [site.path('first'), site.path('second')]) {
       const backup = await site.backup(`${basename(dataFolder)}.zklb`);
       await site.stop();
-      expect(await site.restore(1, backup, { dataFolder })).toMatchObject({ level: 4 });
-      expect(await readFile(join(dataFolder, 'meta'), 'utf8')).toContain('format 5\n');
+      expect(await site.restore(1, backup, { dataFolder })).toMatchObject({ level: 5 });
+      expect(await readFile(join(dataFolder, 'meta'), 'utf8')).toContain('format 6\n');
       await site.serve([1], { dataFolder, zookeeper });
       const { client } = await openSession(cleanup, site.members[1]!);
       expect(await client.call(requests.getAcl('/kept'))).toMatchObject({ acl });

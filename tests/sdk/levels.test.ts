@@ -22,23 +22,29 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
 }
 
 describe('the level of a cluster', () => {
-  it('rises from 3 to 4 once a follower enables ZooKeeper clients, and stays there', async () => {
+  it('rises from 3 to 4 within the rollback window of 5 once a follower enables ZooKeeper clients', async () => {
     await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });
+    const cluster = await startCluster(cleanup, 3, {
+      timing: { upgradeDelayMs: NEVER_MS },
+      dependencies: { levelMax: 4 },
+    });
     const client = clientOf(cleanup, cluster.servers.values());
     const untilLevel = (level: number) =>
       until(`level ${level}`, async () => (await client.cluster.level()).level === level);
     await untilLevel(3);
+    for (const id of cluster.ids) await cluster.serve([id], { dependencies: {} });
+    await cluster.untilUp();
     const follower = ((await cluster.untilLeader()) % 3) + 1;
     for (const enabled of [true, false]) {
       await cluster.stop([follower]);
-      await cluster.start(follower, { zookeeper: { enabled } });
+      await cluster.start(follower, { zookeeper: { enabled }, dependencies: {} });
       await untilLevel(4);
       await client.create(`/${enabled}`);
       await cluster.untilConverged();
     }
     expect(await client.cluster.level()).toMatchObject({
-      levelMax: 4,
+      level: 4,
+      levelMax: 5,
       members: [1, 2, 3].map(() => ({ levelPrepared: 4 })),
     });
   });
@@ -47,15 +53,15 @@ describe('the level of a cluster', () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });
     const client = clientOf(cleanup, cluster.servers.values());
-    const level = await until('level 3', async () => {
+    const level = await until('level 5', async () => {
       const found = await client.cluster.level();
-      return found.level === 3 && found;
+      return found.level === 5 && found;
     });
-    expect(level).toMatchObject({ levelMax: 3, plan: 'wait', risesInMs: undefined });
+    expect(level).toMatchObject({ levelMax: 5, plan: 'wait', risesInMs: undefined });
     expect(level.members.map(({ serverId, levelPrepared }) => [serverId, levelPrepared])).toEqual([
-      [1, 3],
-      [2, 3],
-      [3, 3],
+      [1, 5],
+      [2, 5],
+      [3, 5],
     ]);
     const large = new Uint8Array(2_000_000);
     await client.create('/a');
@@ -80,7 +86,7 @@ describe('the level of a cluster', () => {
     const client = cluster.client();
     // Some of it before the level is raised, when there is time for it.
     await client.create('/a', new Uint8Array(5_000));
-    await until('level 3', async () => (await client.cluster.level()).level === 3);
+    await until('level 5', async () => (await client.cluster.level()).level === 5);
     await cluster.servers.get(3)?.stop();
     await client.cluster.setLimits({ valueBytesMax: 6_000 });
     await client.create('/b', new Uint8Array(5_500));
@@ -113,7 +119,7 @@ describe('the level of a cluster of release 0.1', () => {
     const next = clientOf(cleanup, [again.server]);
     await until('the plan', async () => (await next.cluster.level()).plan === 'hold');
     await next.cluster.planLevel('now');
-    await until('level 3', async () => (await next.cluster.level()).level === 3);
+    await until('level 5', async () => (await next.cluster.level()).level === 5);
     expect(await next.cluster.setLimits({ sessionsMax: 5 })).toMatchObject({ sessionsMax: 5 });
   });
 });

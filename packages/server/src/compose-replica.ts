@@ -17,7 +17,7 @@ import { composeIdentity, composeUuidAssigner } from './replica/identity/compose
 import { composeLevels } from './replica/levels/compose-levels.js';
 import type { FeatureLevels } from './replica/levels/feature-levels.js';
 import { LevelGate } from './replica/levels/level-gate.js';
-import { composeMembers, recallMembers } from './replica/members/compose-members.js';
+import { composeMembers, recallMembers, type MemberComponents } from './replica/members/compose-members.js';
 import { Membership } from './replica/membership.js';
 import type { ReplicaCore } from './replica/replica-core.js';
 import type { Replica } from './replica/replica.js';
@@ -35,12 +35,13 @@ export function composeReplica(context: RunContext): Replica {
   const digested = new DigestedState(state);
   const witness = new Witness(logStore);
   const dataBytesMax = dataLimitOf(options);
-  const hooks = handshakeHooks(() => ({ identity, levels, digests, transport }));
+  const hooks = handshakeHooks(() => ({ identity, levels, digests, transport, incarnations: members.incarnations }));
   const transport: TcpPeerTransport = createTransport(context, membership, { hooks, dataBytesMax });
   const node = new ConsensusNode<Result>({
     ...nodeOptionsOf(context),
     voters: membership.initialIds,
     joinsExisting: () => identity.mustNotBootstrap,
+    mayAdmit: (id): boolean => members.incarnations.mayAdmit(id),
     transport,
     stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
     beforeVoting: (found) => {
@@ -75,11 +76,12 @@ export function composeReplica(context: RunContext): Replica {
     onDiverged: (epoch) => view.diverge(epoch),
     resync: context.resync,
   });
-  const members = composeMembers(core, {
+  const members: MemberComponents = composeMembers(core, {
     identity,
     levels,
     view,
     memory: context.announcement,
+    resync: context.resync,
     agreeing: () => digests.agreeing,
   });
   // The identity comes first, because later observers read the cluster UUID.
@@ -93,7 +95,7 @@ export function composeReplica(context: RunContext): Replica {
       members: () => levels.allMembers,
       uuid: () => state.rules.historyId,
     }),
-    leaderTasks: [uuidAssigner, levels, members.controller],
+    leaderTasks: [uuidAssigner, levels, members.controller, members.incarnations],
     quorumReachable: () => membership.isQuorum((id) => id === options.serverId || transport.isConnected(id)),
   };
 }

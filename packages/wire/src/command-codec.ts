@@ -99,6 +99,14 @@ export function writeCommand(command: Command, tags: CommandTags, writer: ByteWr
       writer.varint(command.sessions.length);
       for (const session of command.sessions) writer.zxid(checkedZxid(session));
       return;
+    case 'sessionsCheckpoint':
+      writer.varint(command.checkpoints.length);
+      for (const { session, idleMs } of command.checkpoints) {
+        if (idleMs >>> 0 !== idleMs) throw new RangeError('an idle time must be an integer from 0 to 2^32 - 1');
+        writer.zxid(checkedZxid(session));
+        writer.varint(idleMs);
+      }
+      return;
     case 'raiseLevel':
     case 'setLimits':
     case 'planLevel':
@@ -216,6 +224,7 @@ const SERVER_KINDS: Readonly<Record<Exclude<Command, ClientCommand>['kind'], num
   reap: k.KIND_REAP,
   sessionAttach: k.KIND_SESSION_ATTACH,
   sessionsExpire: k.KIND_SESSIONS_EXPIRE,
+  sessionsCheckpoint: k.KIND_SESSIONS_CHECKPOINT,
   raiseLevel: r.KIND_RAISE_LEVEL,
   setLimits: r.KIND_SET_LIMITS,
   planLevel: r.KIND_PLAN_LEVEL,

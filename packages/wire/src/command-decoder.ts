@@ -101,6 +101,10 @@ function commandOf(reader: CommandReader, end: number): Command {
       return { kind: 'reap', nodes: listOf(reader, end, readNodeRef) };
     case k.KIND_SESSIONS_EXPIRE:
       return { kind: 'sessionsExpire', sessions: listOf(reader, end, readZxid) };
+    case k.KIND_SESSIONS_CHECKPOINT: {
+      const checkpoints = listOf(reader, end, (cursor) => ({ session: readZxid(cursor), idleMs: cursor.uint32() }));
+      return { kind: 'sessionsCheckpoint', checkpoints };
+    }
     case k.KIND_SESSION_OPEN: {
       const secretHash = bytes.subarray(reader.hashStart, reader.hashStart + SECRET_HASH_BYTES);
       return { kind: 'sessionOpen', timeoutMs: reader.timeoutMs, secretHash };

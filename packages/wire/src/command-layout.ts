@@ -20,6 +20,7 @@
  *           sessionOpen:                   varint timeout in milliseconds, 32 bytes
  *           sessionClose, sessionAttach:   nothing; the session field is required
  *           sessionsExpire:                varint count, then for each zxid
+ *           sessionsCheckpoint:            varint count, then for each zxid, varint idle time in milliseconds
  *           raiseLevel:                    varint level, maximum bytes of a value, sessions; history
  *           setLimits:                     1 byte: 1 bytes of a value, 2 sessions; a varint for each bit from the lowest
  *           planLevel:                     1 byte: its index in LEVEL_PLANS
@@ -37,7 +38,7 @@
  * acl       see acl-codec.ts, also for auth IDs
  * ```
  *
- * Kinds 23 to 26 have neither a write id nor a session. Kinds 15 and 28 to 31 are unused.
+ * Kinds 23 to 26 have neither a write id nor a session. Kinds 28 to 31 are unused.
  * An unknown kind results in MARSHALLING_ERROR and changes nothing. `levels.ts` lists the feature
  * level that each kind needs. In the layout, `history` is the cluster UUID.
  */
@@ -58,6 +59,7 @@ export const KIND_EXISTS = 11;
 export const KIND_GUARDED = 12;
 export const KIND_SET_ACL = 13;
 export const KIND_SESSION_ATTACH = 14;
+export const KIND_SESSIONS_CHECKPOINT = 15;
 export const KIND_REGISTER_WRITE = 16;
 export const KIND_REGISTER_GUESS = 17;
 export const KIND_CREATE_WITH_PARENTS = 18;

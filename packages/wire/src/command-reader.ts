@@ -64,8 +64,8 @@ export class CommandReader {
   timeoutMs = 0;
   hashStart = 0;
   /**
-   * The number of list items: znodes of a reap, sessions of a sessionsExpire, or comparisons of a
-   * transaction. The next field is the offset of the first item.
+   * The number of list items: znodes of a reap, sessions to expire or checkpoint, or comparisons of
+   * a transaction. The next field is the offset of the first item.
    */
   listCount = 0;
   listStart = 0;
@@ -181,15 +181,11 @@ export class CommandReader {
       case k.KIND_SET_QUOTA:
         return this.#readQuota();
       case k.KIND_REAP:
-        this.listCount = cursor.count(NODE_REF_BYTES_MIN);
-        this.listStart = cursor.at;
-        for (let i = 0; i < this.listCount && !cursor.failed; i++) skipNodeRef(cursor);
-        return;
+        return this.#readList(NODE_REF_BYTES_MIN, skipNodeRef);
       case k.KIND_SESSIONS_EXPIRE:
-        this.listCount = cursor.count(ZXID_BYTES_MIN);
-        this.listStart = cursor.at;
-        for (let i = 0; i < this.listCount && !cursor.failed; i++) skipZxid(cursor);
-        return;
+        return this.#readList(ZXID_BYTES_MIN, skipZxid);
+      case k.KIND_SESSIONS_CHECKPOINT:
+        return this.#readList(ZXID_BYTES_MIN + 1, skipCheckpoint);
       case k.KIND_SESSION_OPEN:
         this.timeoutMs = cursor.varint();
         this.hashStart = cursor.skip(SECRET_HASH_BYTES);
@@ -207,6 +203,13 @@ export class CommandReader {
           this.rule = readRuleCommand(this.kind, cursor);
         else cursor.fail();
     }
+  }
+
+  #readList(itemBytesMin: number, skipItem: (cursor: Cursor) => void): void {
+    const cursor = this.#in;
+    this.listCount = cursor.count(itemBytesMin);
+    this.listStart = cursor.at;
+    for (let i = 0; i < this.listCount && !cursor.failed; i++) skipItem(cursor);
   }
 
   #readOperationBody(): void {
@@ -356,6 +359,11 @@ function isGuardableOperation({ kind, ifAbsent }: CommandReader): boolean {
 function skipNodeRef(cursor: Cursor): void {
   skipText(cursor);
   skipZxid(cursor);
+}
+
+function skipCheckpoint(cursor: Cursor): void {
+  skipZxid(cursor);
+  cursor.uint32();
 }
 
 function skipZxid(cursor: Cursor): void {

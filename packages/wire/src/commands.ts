@@ -292,9 +292,31 @@ export interface SessionsExpireCommand {
   readonly sessions: readonly SessionId[];
 }
 
+/** For how long a session has certainly had no confirmed heartbeat. */
+export interface SessionCheckpoint {
+  readonly session: SessionId;
+  /** An unsigned 32-bit integer. 0 clears the session's checkpoint. */
+  readonly idleMs: number;
+}
+
+/**
+ * Stores the idle time of sessions, so that the next leader continues their timeouts instead of
+ * restarting them. Sessions that are not open are skipped. Only the leader proposes this command.
+ */
+export interface SessionsCheckpointCommand {
+  readonly kind: 'sessionsCheckpoint';
+  readonly checkpoints: readonly SessionCheckpoint[];
+}
+
 /** Any write that the log can contain. */
 export type Command =
-  ClientCommand | SetAclCommand | ReapCommand | SessionAttachCommand | SessionsExpireCommand | RuleCommand;
+  | ClientCommand
+  | SetAclCommand
+  | ReapCommand
+  | SessionAttachCommand
+  | SessionsExpireCommand
+  | SessionsCheckpointCommand
+  | RuleCommand;
 
 /** The writes that a client sends on a session stream. Only servers propose the others. */
 export type ClientCommand =

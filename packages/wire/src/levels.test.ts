@@ -27,6 +27,7 @@ const COMMANDS: { readonly [K in Command['kind']]: Extract<Command, { kind: K }>
   sessionAttach: { kind: 'sessionAttach' },
   setAcl: { kind: 'setAcl', path: '/a', acl: OPEN_ACL, expectedVersion: -1 },
   sessionsExpire: { kind: 'sessionsExpire', sessions: [] },
+  sessionsCheckpoint: { kind: 'sessionsCheckpoint', checkpoints: [] },
   raiseLevel: { kind: 'raiseLevel', level: 1, limits, history: { id } },
   setLimits: { kind: 'setLimits', ...limits },
   planLevel: { kind: 'planLevel', plan: 'now' },
@@ -46,11 +47,12 @@ it('knows the level of every command that this release writes', () => {
     ['put', 3],
     ['sessionAttach', 4],
     ['setAcl', 4],
+    ['sessionsCheckpoint', 5],
     ['setLimits', 1],
   ]);
   expect(levelOfKind(KIND_AS)).toBe(LEVEL_OF_CALLERS);
 });
 
 it('knows no level of kinds that a later release may bring', () => {
-  for (const kind of [15, 28, 29, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
+  for (const kind of [28, 29, 30, 31]) expect(levelOfKind(kind)).toBeUndefined();
 });

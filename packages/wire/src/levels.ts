@@ -15,8 +15,10 @@ import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS }
  *   createWithParents and put.
  * - Level 4 (0.3.0): guarded writes, setAcl and sessionAttach, and ACLs and attachment numbers as
  *   part of the state.
+ * - Level 5 (0.4.0): sessionsCheckpoint, the idle time of sessions as part of the state, and data
+ *   incarnations in member lists.
  */
-export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.3.0'];
+export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.3.0', '0.4.0'];
 
 /** From this feature level on, a client id belongs to the caller that used it first. */
 export const LEVEL_OF_CALLERS = 2;
@@ -28,10 +30,16 @@ export const LEVEL_OF_CALLERS = 2;
 export const LEVEL_OF_MEMBERS = 3;
 
 /**
- * From this feature level on, a cluster can serve ZooKeeper's clients. It moves there only if its
- * servers are configured for them.
+ * From this feature level on, a cluster can serve ZooKeeper's clients. It is a goal of its own
+ * only if the servers are configured for them.
  */
 export const LEVEL_OF_ZOOKEEPER = 4;
+
+/**
+ * From this feature level on, the log has checkpoints of idle sessions, and a member list records
+ * which data directory holds each id.
+ */
+export const LEVEL_OF_CHECKPOINTS = 5;
 
 /**
  * The feature level that a cluster without an enforced access policy moves to while one of its
@@ -58,6 +66,7 @@ const KINDS_OF_LEVELS: readonly (readonly number[])[] = [
   [k.KIND_AS],
   [k.KIND_CREATE_WITH_PARENTS, k.KIND_PUT],
   [k.KIND_GUARDED, k.KIND_SET_ACL, k.KIND_SESSION_ATTACH],
+  [k.KIND_SESSIONS_CHECKPOINT],
 ];
 
 const LEVEL_OF_KIND: readonly (number | undefined)[] = Array.from({ length: k.KIND_MASK + 1 }, (_, kind) => {

@@ -121,7 +121,7 @@ export interface SessionsExpiredResult extends Ordered {
   readonly count: number;
 }
 
-/** A command that sets the cluster's feature level, limits or UUID was applied. */
+/** A command that sets the feature level, limits, UUID or session checkpoints was applied. */
 export interface RulesSetResult extends Ordered {
   readonly kind: 'rulesSet';
 }

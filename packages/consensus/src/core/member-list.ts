@@ -8,6 +8,11 @@ export interface Member {
   readonly address: string;
   /** False for a member that must never be promoted to a voter. Opaque to consensus. */
   readonly wantsVote: boolean;
+  /**
+   * Identifies the data directory that holds this id, in 16 hex digits. Opaque to consensus, and
+   * absent until it has been recorded.
+   */
+  readonly incarnation?: string | undefined;
 }
 
 /**
@@ -44,6 +49,8 @@ export function memberListFault({ voters, members, removed, highestId }: MemberL
   if (![...ids, highestId].every(isServerId)) return `a server id is not in 1 .. ${SERVER_ID_MAX}`;
   if (ids.some((id, index) => index > 0 && id <= ids[index - 1]!)) return 'member ids must be unique and in order';
   if (ids.some((id) => id > highestId)) return 'a member id is greater than the highest id';
+  if (members.some(({ incarnation }) => incarnation !== undefined && !/^[0-9a-f]{16}$/.test(incarnation)))
+    return 'an incarnation must have 16 hex digits';
   if (voters.length < 1 || voters.length > 2) return 'there must be one or two voter sets';
   for (const set of voters) {
     if (set.length === 0) return 'a cluster must have at least one voter';

@@ -57,6 +57,7 @@ export class RecoveringMembers {
     const { committed, outbox } = this.#ctx;
     if (committed.epoch !== epoch || compareZxid(committed, since) <= 0) return;
     if (compareZxid(learner.sent, committed) < 0) return;
+    if (this.#ctx.options.mayAdmit?.(learner.id) === false) return;
     learner.admission = committed;
     outbox.send(learner.id, { kind: 'newLeader', attempt: learner.attempt, epoch, zxid: committed });
   }

@@ -64,6 +64,7 @@ export class ConsensusNode<R> {
         id: this.#options.id,
         voters: this.#options.voters,
         joinsExisting: this.#options.joinsExisting,
+        mayAdmit: this.#options.mayAdmit,
         ticks: ticksOf(this.#timing),
         random: this.#options.random,
         windowBytes: this.#limits.windowBytes,

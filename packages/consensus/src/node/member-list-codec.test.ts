@@ -32,7 +32,7 @@ describe('the encoding of a member list', () => {
   it('reaches its maximum size with the largest list, and keeps a byte order mark', () => {
     const ids = Array.from({ length: MEMBERS_MAX }, (_, index) => 65_535 - MEMBERS_MAX + 1 + index);
     const address = `\uFEFF${'x'.repeat(ADDRESS_BYTES_MAX - 3)}`;
-    const members = ids.map((id) => ({ id, address, wantsVote: true }));
+    const members = ids.map((id) => ({ id, address, wantsVote: true, incarnation: '00ff00ff00ff000a' }));
     const list = { voters: [ids, ids], members, removed: [], highestId: 65_535 };
     const logged = { zxid: { epoch: 0xffff_ffff, counter: 0xffff_ffff }, list };
     const bytes = encodeLoggedMemberList(logged);
@@ -48,6 +48,11 @@ describe('the encoding of a member list', () => {
     expect(() => encodeMemberList({ ...JOINT, members })).toThrow(message);
   });
 
+  it('rejects an incarnation that does not have 8 bytes', () => {
+    const members = JOINT.members.map((member) => ({ ...member, incarnation: '02' }));
+    expect(() => encodeMemberList({ ...JOINT, members })).toThrow(/16 hex digits/);
+  });
+
   it('rejects bytes that are truncated, too long or not a well-formed list', () => {
     const bytes = encodeLoggedMemberList({ zxid: { epoch: 1, counter: 1 }, list: JOINT });
     for (let length = 0; length < bytes.byteLength; length++) {
@@ -55,7 +60,7 @@ describe('the encoding of a member list', () => {
     }
     const decode = (values: number[]) => () => decodeMemberList(Uint8Array.from(values));
     expect(decode([...JOINT_BYTES, 0])).toThrow(/extra bytes/);
-    expect(decode(JOINT_BYTES.with(12, 4))).toThrow(/unknown flags/);
+    expect(decode(JOINT_BYTES.with(12, 8))).toThrow(/unknown flags/);
     expect(decode(JOINT_BYTES.with(4, 9))).toThrow(/not a member/);
     expect(decode(JOINT_BYTES.with(15, 0xff))).toThrow(/not valid UTF-8/);
   });

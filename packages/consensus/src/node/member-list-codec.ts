@@ -4,7 +4,8 @@
  *
  *   list:    uint16 highest id, uint8 set count, the sets, uint8 member count, the members
  *   set:     uint8 number of voters, uint16 id of each
- *   member:  uint16 id, uint8 flags, uint16 length of the address, the address in UTF-8
+ *   member:  uint16 id, uint8 flags, uint16 length of the address, the address in UTF-8,
+ *            and with flag 4 the 8 bytes of its incarnation
  *
  * A logged list is the uint32 epoch and the uint32 counter of its zxid, followed by the list.
  */
@@ -12,13 +13,16 @@ import { memberListFault, MEMBERS_MAX, type LoggedMemberList, type MemberList } 
 
 const FLAG_WANTS_VOTE = 1;
 const FLAG_REMOVED = 2;
+const FLAG_INCARNATION = 4;
+const INCARNATION_BYTES = 8;
 const ZXID_BYTES = 8;
 
 /** The maximum length of a member's address, in bytes of UTF-8. */
 export const ADDRESS_BYTES_MAX = 512;
 
 /** The maximum length of an encoded member list, including its zxid. */
-export const MEMBER_LIST_BYTES_MAX = ZXID_BYTES + 4 + 2 * (1 + 2 * MEMBERS_MAX) + MEMBERS_MAX * (5 + ADDRESS_BYTES_MAX);
+export const MEMBER_LIST_BYTES_MAX =
+  ZXID_BYTES + 4 + 2 * (1 + 2 * MEMBERS_MAX) + MEMBERS_MAX * (5 + ADDRESS_BYTES_MAX + INCARNATION_BYTES);
 
 /** A member list cannot be encoded, or bytes are not the encoding of one. */
 export class MemberListError extends Error {
@@ -44,11 +48,12 @@ export function encodeMemberList(list: MemberList): Uint8Array {
   const bytes = [...uint16(list.highestId), list.voters.length];
   for (const set of list.voters) bytes.push(set.length, ...set.flatMap(uint16));
   bytes.push(list.members.length);
-  for (const { id, address, wantsVote } of list.members) {
+  for (const { id, address, wantsVote, incarnation } of list.members) {
     check(addressFault(address));
     const text = new TextEncoder().encode(address);
     const flags = (wantsVote ? FLAG_WANTS_VOTE : 0) | (list.removed.includes(id) ? FLAG_REMOVED : 0);
-    bytes.push(...uint16(id), flags, ...uint16(text.byteLength), ...text);
+    bytes.push(...uint16(id), flags | (incarnation ? FLAG_INCARNATION : 0), ...uint16(text.byteLength), ...text);
+    for (const digits of incarnation?.match(/../g) ?? []) bytes.push(parseInt(digits, 16));
   }
   return Uint8Array.from(bytes);
 }
@@ -75,9 +80,13 @@ export function decodeMemberList(bytes: Uint8Array): MemberList {
   const members = several(() => {
     const id = uint16();
     const flags = uint8();
-    if (flags > (FLAG_WANTS_VOTE | FLAG_REMOVED)) throw new MemberListError(`member ${id} has unknown flags`);
+    if (flags > (FLAG_WANTS_VOTE | FLAG_REMOVED | FLAG_INCARNATION))
+      throw new MemberListError(`member ${id} has unknown flags`);
     if ((flags & FLAG_REMOVED) !== 0) removed.push(id);
-    return { id, address: decodeAddress(take(uint16())), wantsVote: (flags & FLAG_WANTS_VOTE) !== 0 };
+    const member = { id, address: decodeAddress(take(uint16())), wantsVote: (flags & FLAG_WANTS_VOTE) !== 0 };
+    if ((flags & FLAG_INCARNATION) === 0) return member;
+    const digits = Array.from(take(INCARNATION_BYTES), (byte) => byte.toString(16).padStart(2, '0'));
+    return { ...member, incarnation: digits.join('') };
   });
   if (at < bytes.byteLength) throw new MemberListError('extra bytes follow it');
   const list = { voters, members, removed, highestId };

@@ -89,6 +89,8 @@ export interface NodeOptions<R> {
    * false.
    */
   readonly joinsExisting?: boolean | (() => boolean) | undefined;
+  /** Whether a recovering member that has caught up may count towards quorums. Default: always. */
+  readonly mayAdmit?: ((id: ServerId) => boolean) | undefined;
   readonly logStore: LogStore;
   readonly transport: PeerTransport;
   readonly stateMachine: StateMachine<R>;

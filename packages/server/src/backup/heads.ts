@@ -71,7 +71,9 @@ const limits = z.object({
 const memberList = z
   .object({
     voters: z.array(z.array(count)),
-    members: z.array(z.object({ id: count, address: z.string(), wantsVote: z.boolean() })),
+    members: z.array(
+      z.object({ id: count, address: z.string(), wantsVote: z.boolean(), incarnation: z.optional(z.string()) }),
+    ),
     removed: z.array(count),
     highestId: count,
   })

@@ -5,6 +5,6 @@ import { boolean } from './option-kinds.js';
 export const zookeeperSchema = z.strictObject({
   enabled: boolean(
     false,
-    'Serve ZooKeeper clients on the same port. Set it on every server. It raises the cluster to feature level 4, which cannot be undone.',
+    'Serve ZooKeeper clients on the same port. Set it on every server. It raises an older cluster to feature level 4, which cannot be undone.',
   ),
 });

@@ -83,6 +83,8 @@ function toMessage(own: HandshakeInfo): peerV1.About {
     epochs: own.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: BigInt(timeMs) })),
     digests: own.digests.map(statePointToMessage),
     life: bytesOf(own.dataIncarnation),
+    recovering: own.isRecovering === true,
+    listedLife: bytesOf(own.listedIncarnation),
     ...(remembered === undefined
       ? {}
       : {
@@ -124,6 +126,8 @@ function fromMessage(about: peerV1.About): HandshakeInfo {
     epochs: about.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: numberOf(timeMs) })),
     digests: about.digests.map(statePointFromMessage),
     dataIncarnation: hexOf(about.life) ?? '',
+    isRecovering: about.recovering || undefined,
+    listedIncarnation: hexOf(about.listedLife),
     remembered:
       remembered === undefined
         ? undefined

@@ -66,6 +66,10 @@ export interface HandshakeInfo {
    */
   readonly digests: readonly StatePoint[];
   readonly dataIncarnation: string;
+  /** True if the sender may take over its id from another data incarnation. */
+  readonly isRecovering?: boolean | undefined;
+  /** The receiver's data incarnation in the sender's member list, if that has one. */
+  readonly listedIncarnation?: string | undefined;
   /**
    * The epoch and zxid that the sender knows the receiver to have stored, and the incarnation of
    * the receiver's data directory at that time. The receiver uses this to detect that it has lost

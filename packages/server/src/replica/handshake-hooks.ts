@@ -4,11 +4,13 @@ import type { DigestChecker } from './digests/digest-checker.js';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
 import type { FeatureLevels } from './levels/feature-levels.js';
+import type { DataIncarnations } from './members/data-incarnations.js';
 
 interface HandshakeParts {
   readonly identity: ClusterIdentity;
   readonly levels: FeatureLevels;
   readonly digests: DigestChecker;
+  readonly incarnations: DataIncarnations;
   readonly transport: Pick<TcpPeerTransport, 'admits'>;
 }
 
@@ -20,11 +22,13 @@ interface HandshakeParts {
  */
 export function handshakeHooks(parts: () => HandshakeParts): HandshakeHooks {
   return {
-    localInfo: (to, isQuery) => parts().identity.localInfo(to, isQuery),
+    localInfo: (to, isQuery) => parts().incarnations.localInfo(to, isQuery),
     onPeerInfo: (from, theirs, isOutgoing) => {
       const refusal = parts().identity.onPeerInfo(from, theirs, isOutgoing);
       // A server that may not become a peer must not make this one prepare for a feature level.
       if (refusal !== undefined || !parts().transport.admits(from, theirs)) return refusal;
+      const replaced = parts().incarnations.onPeerInfo(from, theirs);
+      if (replaced !== undefined) return replaced;
       const isEmpty = parts().identity.localInfo(from, false).empty;
       if (parts().levels.onPeerInfo(from, theirs, isEmpty)) return undefined;
       const level = Math.max(theirs.levelPrepared, parts().levels.prepared);

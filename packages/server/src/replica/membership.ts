@@ -1,4 +1,12 @@
-import { compareZxid, Quorums, type LoggedMemberList, type MemberList, type ServerId, type Zxid } from '@zkl/consensus';
+import {
+  compareZxid,
+  Quorums,
+  type LoggedMemberList,
+  type Member,
+  type MemberList,
+  type ServerId,
+  type Zxid,
+} from '@zkl/consensus';
 import { formatAddress, idsOf, parseAddress, type Members } from '../options/members.js';
 
 /** The latest member list in a log, which is in effect even before it is committed. */
@@ -80,6 +88,11 @@ export class Membership {
   /** Whether the latest list is that of a restore, in which only the restored server votes. */
   get isRestoring(): boolean {
     return this.#latest?.zxid.counter === 0;
+  }
+
+  /** A server's entry in the latest list. */
+  entryOf(id: ServerId): Member | undefined {
+    return this.currentList.members.find((member) => member.id === id);
   }
 
   /** Whether the voters for which `has` is true form a quorum. Never true without a member list. */

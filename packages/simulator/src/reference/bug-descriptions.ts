@@ -114,6 +114,8 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'copy-is-a-witness': "A state from another server's snapshot counts as a second witness for that state.",
   'restore-ignores-the-clock': 'A restore derives its epoch only from the epochs that it finds.',
   'client-follows-any-address': 'A client neither sends nor checks the cluster UUID.',
+  'election-restarts-timeouts': 'A new leader ignores the checkpoints of idle sessions.',
+  'incarnation-is-not-compared': 'A server accepts a peer whose data directory has been replaced.',
   'id-is-reused': 'A new server gets the id of a removed one.',
   'observer-gets-a-vote': 'The leader promotes a server that runs with the option `observer`.',
   'removal-confirmed-early': 'The leader confirms a removal before it is committed.',

@@ -1,7 +1,9 @@
 import type { Events } from '../shared/run-events.js';
 import { reuseEpoch } from './reused-epoch.js';
 import { copyWrongState } from './copied-state.js';
+import { outlastDeadSession } from './dead-session.js';
 import type { ScenarioContext } from './final-scenario.js';
+import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
 import { rollBack } from './rollback.js';
 import type { WorldSettings } from './settings.js';
@@ -24,5 +26,7 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   if (reusesEpoch && logRetainedBytes > 0) return reuseEpoch;
   const isPurgedSoon = logRetainedBytes + segmentBytes + snapshotEveryBytes < PURGED_SOON_BYTES;
   if (finalScenario === 'copiedState' && isPurgedSoon) return copyWrongState;
+  if (finalScenario === 'deadSession' && levels) return outlastDeadSession;
+  if (finalScenario === 'replacedDirectory' && levels) return returnReplacedDirectory;
   return finalScenario === 'restoredTwice' && levels ? restoreTwice : otherwise;
 }

@@ -1,4 +1,5 @@
 import { isZklError } from '@zkl/client-sdk';
+import { LEVEL_MAX } from '@zkl/wire';
 import type { Random } from '../shared/random.js';
 import type { Events } from '../shared/run-events.js';
 import type { ChannelHooks } from './channel-hooks.js';
@@ -36,6 +37,12 @@ export async function write(client: WorldClient, writes: number, value: string):
     }
   }
   return zxid;
+}
+
+/** Waits until all servers count, and have applied the highest feature level. */
+export function* untilHighestLevel(scenario: ScenarioContext): Events {
+  const isReady = ({ isHealthy, run }: WorldServer): boolean => isHealthy && run?.state?.rules.level === LEVEL_MAX;
+  yield* scenario.runUntil(() => scenario.servers.every(isReady), 'the feature level is not raised');
 }
 
 /** Runs `work` in the process of a new client, and returns its result. */

@@ -271,6 +271,12 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     snapshotEveryBytes: 2_000,
     logRetainedBytes: 0,
   }),
+  bug('election-restarts-timeouts', 5, ['dead-session-ends'], { ...QUIET, finalScenario: 'deadSession', levels: true }),
+  bug('incarnation-is-not-compared', 5, ['one-directory-per-id'], {
+    ...QUIET,
+    finalScenario: 'replacedDirectory',
+    levels: true,
+  }),
   bug('restore-ignores-the-clock', 5, ['tokens-grow-across-restores'], {
     ...QUIET,
     finalScenario: 'restoredTwice',

@@ -5,8 +5,8 @@ import * as zookeeper from '@zkl/zookeeper';
 import { WatchedLogStore } from '../shared/watched-log-store.js';
 
 /**
- * The peer protocol versions and the highest feature level of each release: 0.1, 0.2, the present
- * one, and a later one that has dropped protocol version 1.
+ * The peer protocol versions and the highest feature level of each release: 0.1, 0.2, 0.3, the
+ * present one, and a later one that has dropped protocol version 1.
  */
 export const RELEASES: readonly Pick<
   ServerDependencies,
@@ -20,11 +20,13 @@ export const RELEASES: readonly Pick<
   },
   { peerVersions: { min: 1, max: 2 }, levelMax: 2 },
   { peerVersions: { min: 1, max: 3 }, levelMax: 4, zookeeper },
-  { peerVersions: { min: 2, max: 3 }, levelMax: 4, zookeeper },
+  { peerVersions: { min: 1, max: 3 }, levelMax: 5, zookeeper },
+  { peerVersions: { min: 2, max: 3 }, levelMax: 5, zookeeper },
 ];
 export const FIRST_RELEASE = 0;
 export const SECOND_RELEASE = 1;
-export const PRESENT_RELEASE = 2;
+export const THIRD_RELEASE = 2;
+export const PRESENT_RELEASE = 3;
 export const LAST_RELEASE = RELEASES.length - 1;
 
 /**
@@ -54,12 +56,19 @@ export class FirstReleaseStore extends WatchedLogStore implements LogStore {
 
 /** A data directory as release 0.2 uses it: it refuses one that is prepared for member lists. */
 export class SecondReleaseStore extends WatchedLogStore implements LogStore {
+  protected readonly release: number = SECOND_RELEASE;
+
   override async open(): Promise<RecoveredLog> {
     const found = await super.open();
-    if (firstReleaseFor(this.format) <= SECOND_RELEASE) return found;
+    if (firstReleaseFor(this.format) <= this.release) return found;
     await this.close();
     throw new LogStoreError('FOLDER_FORMAT_UNKNOWN', `the data directory has format ${this.format}`);
   }
+}
+
+/** A data directory as release 0.3 uses it: it refuses one that is prepared for level 5. */
+export class ThirdReleaseStore extends SecondReleaseStore {
+  protected override readonly release = THIRD_RELEASE;
 }
 
 /** The earliest release that opens a data directory of this format. */

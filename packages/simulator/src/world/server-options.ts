@@ -3,7 +3,7 @@ import type { LogFields, Logger } from '@zkl/server';
 import type { CreateServerOptions } from '@zkl/server/testing';
 import type { Trace } from '../shared/trace.js';
 import { placementOptions, type Placement } from './members/placement.js';
-import { PRESENT_RELEASE } from './releases.js';
+import { THIRD_RELEASE } from './releases.js';
 import type { WorldServerContext } from './server-context.js';
 import { sharedOptions, type Misconfiguration } from './shared-options.js';
 
@@ -27,7 +27,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
     peerSecret: 'the secret of a simulated cluster',
     metrics: false,
     reflection: false,
-    zookeeper: { enabled: settings.zookeeper !== undefined && release >= PRESENT_RELEASE },
+    zookeeper: { enabled: settings.zookeeper !== undefined && release >= THIRD_RELEASE },
     logger: traceLogger(trace, id),
     timing: {
       tickMs: 25,

@@ -6,7 +6,7 @@ import { drawWorldBounds, type WorldBounds } from './bounds.js';
 import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
 import type { WorldNetworkSettings } from './network.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
-import { FIRST_RELEASE, SECOND_RELEASE } from './releases.js';
+import { FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 
 /** The relative probability of each kind of fault at the world level. */
@@ -157,8 +157,8 @@ export interface WorldSettings {
   readonly firstLeaderFails: boolean;
   /** Whether the run ends with the final scenario `reuseEpoch`. */
   readonly reusesEpoch: boolean;
-  /** The final scenario if `reusesEpoch` does not apply: `copyWrongState` or `restoreTwice`. */
-  readonly finalScenario: 'copiedState' | 'restoredTwice' | undefined;
+  /** The final scenario if `reusesEpoch` does not apply. See `chooseFinalScenario`. */
+  readonly finalScenario: 'copiedState' | 'restoredTwice' | 'deadSession' | 'replacedDirectory' | undefined;
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
   readonly plantedBugs: ReadonlySet<string>;
@@ -223,7 +223,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     blockBytesMax: random.pick([200, 4_096, 1 << 16]),
     safetyMs: random.pick([2_000, 4_000, 8_000]),
     upgrades: random.chance(0.3),
-    upgradesFrom: new Random(seed, 2_903).pick([FIRST_RELEASE, SECOND_RELEASE]),
+    upgradesFrom: new Random(seed, 2_903).pick([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE]),
     releaseEvery: UNITS_PER_TICK * later.pick([20, 60]),
     upgradeDelayMs: later.pick([500, 2_000, 60_000]),
     levels: later.chance(0.8),
@@ -233,6 +233,8 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
       'copiedState',
       'copiedState',
       'restoredTwice',
+      'deadSession',
+      'replacedDirectory',
       undefined,
       undefined,
     ] as const),

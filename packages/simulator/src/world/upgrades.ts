@@ -1,4 +1,4 @@
-import { LEVEL_OF_MEMBERS, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
+import { LEVEL_MAX } from '@zkl/wire';
 import { Random } from '../shared/random.js';
 import { FIRST_RELEASE, firstReleaseFor, LAST_RELEASE, PRESENT_RELEASE } from './releases.js';
 import type { Machine } from './virtual-process.js';
@@ -60,8 +60,7 @@ export class WorldReleases {
   get levelToReach(): number {
     const { levels, upgrades, upgradeDelayMs, zookeeper } = this.#context.settings;
     if (!levels || upgradeDelayMs >= DELAY_WORTH_WAITING_MS) return 0;
-    if (zookeeper !== undefined) return this.#isFinishing || !upgrades ? LEVEL_OF_ZOOKEEPER : 0;
-    return this.#isFinishing ? LEVEL_OF_MEMBERS : 0;
+    return this.#isFinishing || (zookeeper !== undefined && !upgrades) ? LEVEL_MAX : 0;
   }
 
   onPrepared(format: number): void {

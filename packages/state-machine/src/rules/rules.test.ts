@@ -157,7 +157,7 @@ describe('the cluster settings from feature level 1 on', () => {
 
   it('throw StateMachineFault if the log raises the level beyond what this release supports', () => {
     const feeder = new Feeder();
-    expect(() => feeder.apply({ ...RAISE, level: 5 })).toThrow(StateMachineFault);
+    expect(() => feeder.apply({ ...RAISE, level: 6 })).toThrow(StateMachineFault);
   });
 
   it('are restored from a snapshot, whatever the options, even with values above a lowered limit', async () => {

@@ -62,6 +62,19 @@ export class SessionApplier {
     return { kind: 'sessionsExpired', zxid: zxidOf(moment), count };
   }
 
+  checkpoint(reader: CommandReader, moment: Moment): Result {
+    const { sessions } = this.#store.extras;
+    const cursor = this.#cursor;
+    cursor.reset(reader.bytes, reader.listStart, reader.bytes.length);
+    for (let i = 0; i < reader.listCount; i++) {
+      const epoch = cursor.uint32();
+      const session = sessions.find(epoch, cursor.uint32());
+      const idleMs = cursor.uint32();
+      if (session !== NO_SLOT) sessions.checkpoint(session, idleMs);
+    }
+    return { kind: 'rulesSet', zxid: zxidOf(moment) };
+  }
+
   /**
    * Removes a session and its ephemeral znodes. They are deleted in order of creation, so that the
    * order is the same on every server, even after a restore.

@@ -37,6 +37,29 @@ describe('Sessions', () => {
     expect(feeder.machine.digest).toBe(digest);
   });
 
+  it('a checkpoint is part of the digest and of snapshots from feature level 5 on', async () => {
+    const feeder = new Feeder();
+    const session = feeder.open();
+    const checkpoint = (idleMs: number) =>
+      feeder.send({
+        kind: 'sessionsCheckpoint',
+        checkpoints: [NOBODY, session].map((one) => ({ session: one, idleMs })),
+      });
+    feeder.raiseLevel(4);
+    expect(codeOf(checkpoint(300))).toBe('MARSHALLING_ERROR');
+    feeder.raiseLevel(5);
+    const [unchanged, cleared] = [await digestAfter(feeder, 1), await digestAfter(feeder, 3)];
+    checkpoint(300);
+    expect(feeder.machine.digest).not.toBe(unchanged);
+    const restored = new ZnodeStateMachine();
+    await restored.restore(stream(Array.from(feeder.machine.snapshot(), (chunk) => chunk.slice())));
+    expect([restored.sessionIdleMs(session), restored.sessionIdleMs(NOBODY)]).toEqual([300, undefined]);
+    checkpoint(2 ** 32 - 1);
+    expect(feeder.machine.sessionIdleMs(session)).toBe(1_000);
+    checkpoint(0);
+    expect(feeder.machine.digest).toBe(cleared);
+  });
+
   it('a retried close returns its original result, not SESSION_EXPIRED', () => {
     const feeder = new Feeder();
     const session = feeder.open();

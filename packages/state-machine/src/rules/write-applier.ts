@@ -10,6 +10,7 @@ import {
   KIND_SESSION_ATTACH,
   KIND_SESSION_CLOSE,
   KIND_SESSION_OPEN,
+  KIND_SESSIONS_CHECKPOINT,
   KIND_SESSIONS_EXPIRE,
   KIND_SET,
   KIND_SET_ACL,
@@ -136,6 +137,8 @@ export class WriteApplier {
         return this.#sessions.close(reader, moment);
       case KIND_SESSIONS_EXPIRE:
         return this.#sessions.expire(reader, moment);
+      case KIND_SESSIONS_CHECKPOINT:
+        return this.#sessions.checkpoint(reader, moment);
       default:
         return this.#setRules(reader, moment);
     }

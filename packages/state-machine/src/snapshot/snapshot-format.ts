@@ -26,6 +26,8 @@ import type { StateLimits } from '../limits.js';
  * attached  from level 4 on: 1 byte RECORD_ATTACHED_SESSION; like a session; uint32 attachment
  * acl       from level 4 on: 1 byte RECORD_ACL; uint32 length; the encoded ACL
  * node acl  from level 4 on: 1 byte RECORD_NODE_ACL; uint32 slot; uint32 index of an acl record
+ * idle      from level 5 on: 1 byte RECORD_SESSION_IDLE; uint32 epoch, counter and idle time in
+ *           milliseconds. It follows the record of that session
  * end       1 byte RECORD_END
  * ```
  *
@@ -50,6 +52,7 @@ export const RECORD_OWNED_CLIENT = 6;
 export const RECORD_ATTACHED_SESSION = 7;
 export const RECORD_ACL = 8;
 export const RECORD_NODE_ACL = 9;
+export const RECORD_SESSION_IDLE = 10;
 /** The number of words of a client's row that a snapshot stores: ANSWERED_LOW to SEEN_COUNTER. */
 export const CLIENT_WORDS = 6;
 

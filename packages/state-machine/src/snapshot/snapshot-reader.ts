@@ -10,6 +10,7 @@ import {
   isOpenAcl,
   LEVEL_MAX,
   LEVEL_OF_CALLERS,
+  LEVEL_OF_CHECKPOINTS,
   LEVEL_OF_ZOOKEEPER,
   LEVEL_PLANS,
   LEVEL_RELEASES,
@@ -37,6 +38,7 @@ import {
   RECORD_NODE_ACL,
   RECORD_OWNED_CLIENT,
   RECORD_SESSION,
+  RECORD_SESSION_IDLE,
   RECORD_SPECIAL_NODE,
   RULES_BYTES,
   RULES_NAMED,
@@ -143,6 +145,8 @@ export class SnapshotReader {
         return this.#readSession(reader, false);
       case RECORD_ATTACHED_SESSION:
         return this.#readSession(reader, true);
+      case RECORD_SESSION_IDLE:
+        return this.#readSessionIdle(reader);
       case RECORD_ACL:
         return this.#acls.readAcl(reader);
       case RECORD_NODE_ACL:
@@ -202,6 +206,17 @@ export class SnapshotReader {
     if (!isNew || isTooEarly || words[0]! < 1)
       throw new SnapshotDamagedError('a session in the snapshot is duplicated or invalid');
     sessions.add(epoch, counter, (i) => words[i]!, attachment);
+    return true;
+  }
+
+  #readSessionIdle(reader: ByteReader): boolean {
+    const [epoch, counter, idleMs] = [reader.u32(), reader.u32(), reader.u32()];
+    if (reader.failed) return false;
+    const { sessions } = this.#state.store.extras;
+    const slot = sessions.find(epoch, counter);
+    if (slot === NO_SLOT || this.#state.rules.current.level < LEVEL_OF_CHECKPOINTS)
+      throw new SnapshotDamagedError('a session checkpoint in the snapshot is invalid');
+    sessions.checkpoint(slot, idleMs);
     return true;
   }
 

@@ -19,6 +19,7 @@ import {
   RECORD_NODE_ACL,
   RECORD_OWNED_CLIENT,
   RECORD_SESSION,
+  RECORD_SESSION_IDLE,
   RECORD_SPECIAL_NODE,
   RULES_NAMED,
   RULES_RESTORED,
@@ -227,6 +228,10 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     out.u32(sessions.counter(slot));
     for (let i = 0; i < SESSION_WORDS; i++) out.u32(sessions.word(slot, i));
     if (attachment !== 0) out.u32(attachment);
+    if (sessions.idleMs(slot) !== 0) {
+      out.u8(RECORD_SESSION_IDLE);
+      for (const word of [sessions.epoch(slot), sessions.counter(slot), sessions.idleMs(slot)]) out.u32(word);
+    }
     this.#flush();
   }
 

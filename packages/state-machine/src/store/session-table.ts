@@ -19,8 +19,10 @@ const SECRET = 6;
 const SECRET_WORDS = SECRET_HASH_BYTES >> 2;
 /** The number of `sessionAttach` commands applied. It is in the digest only if it is not 0. */
 const ATTACHMENT = SECRET + SECRET_WORDS;
+/** The checkpointed idle time in milliseconds. It is in the digest only if it is not 0. */
+const IDLE = ATTACHMENT + 1;
 /** The number of the last snapshot that has saved this row. */
-export const SAVED = ATTACHMENT + 1;
+export const SAVED = IDLE + 1;
 const STRIDE = SAVED + 1;
 /**
  * The number of words that a snapshot stores for a session's timeout and the hash of its secret.
@@ -73,6 +75,7 @@ export class SessionTable {
     this.rows.set(slot, FIRST, 0);
     this.rows.set(slot, COUNT, 0);
     this.rows.set(slot, ATTACHMENT, attachment);
+    this.rows.set(slot, IDLE, 0);
     for (let i = 0; i < SESSION_WORDS; i++) this.rows.set(slot, TIMEOUT + i, word(i));
     this.#index.add(hashOf(epoch, counter), slot);
     this.#digest(slot, 1);
@@ -94,6 +97,18 @@ export class SessionTable {
     this.rows.set(slot, ATTACHMENT, this.attachment(slot) + 1);
     this.#digest(slot, 1);
     return this.attachment(slot);
+  }
+
+  /** Stores the session's idle time, but no more than its timeout. */
+  checkpoint(slot: number, idleMs: number): void {
+    this.#beforeChange?.(slot);
+    this.#digest(slot, -1);
+    this.rows.set(slot, IDLE, Math.min(idleMs, this.timeoutMs(slot)));
+    this.#digest(slot, 1);
+  }
+
+  idleMs(slot: number): number {
+    return this.rows.get(slot, IDLE);
   }
 
   attachment(slot: number): number {
@@ -145,7 +160,7 @@ export class SessionTable {
   #digest(slot: number, sign: 1 | -1): void {
     const row = this.rows.chunk(slot);
     const at = this.rows.at(slot);
-    const words = row[at + ATTACHMENT] === 0 ? SESSION_WORDS : SESSION_WORDS + 1;
+    const words = SESSION_WORDS + (row[at + IDLE] !== 0 ? 2 : row[at + ATTACHMENT] !== 0 ? 1 : 0);
     this.#hasher.hash(row, at + TIMEOUT, words, SESSION_TAG, row[at + EPOCH]!, row[at + COUNTER]!);
     this.digestA = (this.digestA + sign * this.#hasher.a) | 0;
     this.digestB = (this.digestB + sign * this.#hasher.b) | 0;

@@ -203,6 +203,7 @@ export class Model {
         for (const session of command.sessions) if (this.sessions.has(keyOf(session))) this.#endSession(session, now);
         return { kind: 'sessionsExpired', zxid, count: open.size };
       }
+      case 'sessionsCheckpoint':
       case 'raiseLevel':
       case 'setLimits':
       case 'planLevel':

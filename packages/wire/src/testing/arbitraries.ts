@@ -127,6 +127,10 @@ export const command: fc.Arbitrary<Command> = fc.oneof(
   }),
   fc.record({ kind: fc.constant('sessionClose' as const) }),
   fc.record({ kind: fc.constant('sessionsExpire' as const), sessions: fc.array(zxid, { maxLength: 5 }) }),
+  fc.record({
+    kind: fc.constant('sessionsCheckpoint' as const),
+    checkpoints: fc.array(fc.record({ session: zxid, idleMs: fc.nat(2 ** 32 - 1) }), { maxLength: 5 }),
+  }),
 );
 
 export const stat = fc.record({

@@ -129,7 +129,7 @@ export class ClusterIdentity implements HandshakeHooks {
     if (holdsData && hasConfiguredMembers) checkMembers(logStore.notes?.get('members'), membership.initialIds);
     if (holdsData) await this.#uuid.load(found);
     else this.#bootstrap.recall(this.#options.options.acceptsNewMembers);
-    const dataIncarnation = logStore.notes?.get('life') ?? '';
+    const dataIncarnation = logStore.notes?.get('life') ?? membership.entryOf(membership.selfId)?.incarnation ?? '';
     this.#dataIncarnation =
       dataIncarnation === '' || found.damage !== undefined || isFresh(found) ? newDataIncarnation() : dataIncarnation;
     this.#recovered = found;
@@ -224,7 +224,6 @@ export class ClusterIdentity implements HandshakeHooks {
     const found = this.#recovered;
     const known = remembered(to);
     const dataIncarnation = this.#peerIncarnations.get(to);
-    const listed = membership.currentList.members.find(({ id }) => id === membership.selfId);
     const levelPrepared = Math.max(rules.level, (logStore.format ?? 1) - 1);
     return {
       release: VERSION,
@@ -240,7 +239,7 @@ export class ClusterIdentity implements HandshakeHooks {
       mayBootstrap: options.initialClusterState !== 'existing',
       address: formatAddress(options.ownAddress),
       // At level 0 the digests need the room in the frame.
-      listedAddress: levelPrepared > 0 ? (listed?.address ?? '') : '',
+      listedAddress: levelPrepared > 0 ? (membership.entryOf(membership.selfId)?.address ?? '') : '',
       isQuery,
       logRecovered: found !== undefined,
       serving: status?.serving === true && this.#conflictReason === undefined && !membership.isRestoring,

@@ -2,6 +2,7 @@ import { splitOperations, ZXID_ZERO, type LogStore } from '@zkl/consensus';
 import { decodeCommand, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import { limitsToRaise } from '../../options/message-sizes.js';
 import { levelInUuid } from '../identity/ids.js';
+import { countingIds } from '../members/counting-ids.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { FeatureLevels } from './feature-levels.js';
 
@@ -32,6 +33,10 @@ export function composeLevels(
     store: logStore,
     isConnected: (id) => transport.isConnected(id) && transport.versionOf(id) >= VERSION_WITH_LEVELS,
     isOld: (id) => transport.isConnected(id) && transport.versionOf(id) < VERSION_WITH_LEVELS,
+    hasRecovering: () =>
+      membership.peers.some(
+        (id) => transport.isConnected(id) && !countingIds(node.status, membership.selfId).includes(id),
+      ),
     sendPrepare: (id, level) => transport.sendControl(id, { case: 'prepareLevel', value: level }),
     sendPrepared: (id, level) => transport.sendControl(id, { case: 'levelPrepared', value: level }),
     onPrepared: () => transport.speakFrom(VERSION_WITH_LEVELS),

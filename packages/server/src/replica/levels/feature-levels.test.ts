@@ -18,9 +18,14 @@ it.each([
   { bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
   { bootstrapLevel: 2, level: 1, wanted: 1, zookeeperEnabled: true, atOnce: [] },
   { bootstrapLevel: 2, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
+  { levelMax: 5, bootstrapLevel: 5, level: 0, wanted: 2, zookeeperEnabled: true, atOnce: [5] },
+  { levelMax: 5, bootstrapLevel: 4, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [3] },
+  { levelMax: 5, bootstrapLevel: 4, level: 3, wanted: 1, zookeeperEnabled: false, atOnce: [] },
+  { levelMax: 5, bootstrapLevel: 0, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
+  { levelMax: 5, bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
 ])(
   'needs one rollback window beyond level $bootstrapLevel, from $level, wanting $wanted, ZooKeeper $zookeeperEnabled',
-  async ({ bootstrapLevel, level, wanted, zookeeperEnabled, atOnce }) => {
+  async ({ levelMax = 4, bootstrapLevel, level, wanted, zookeeperEnabled, atOnce }) => {
     vi.useFakeTimers();
     const { rules, firstLimits } = new ZnodeStateMachine();
     const state = { rules: { ...rules, level, historyId: new Uint8Array(16) }, firstLimits, recall: () => undefined };
@@ -28,7 +33,7 @@ it.each([
     const raised: number[] = [];
     const levels = new FeatureLevels({
       membership: { selfId: 1, peers: [] },
-      levelMax: 4,
+      levelMax,
       levelWanted: () => wanted,
       zookeeperEnabled,
       delayMs: HOUR_MS,
@@ -38,6 +43,7 @@ it.each([
       store,
       isConnected: () => true,
       isOld: () => false,
+      hasRecovering: () => false,
       sendPrepare: () => undefined,
       sendPrepared: () => undefined,
       onPrepared: () => undefined,
@@ -58,7 +64,7 @@ it.each([
     expect(raised).toEqual(atOnce);
     vi.advanceTimersByTime(HOUR_MS);
     await vi.advanceTimersByTimeAsync(1_000);
-    expect(raised.at(-1)).toBe(zookeeperEnabled ? 4 : 3);
+    expect(raised.at(-1)).toBe(levelMax === 5 ? 5 : zookeeperEnabled ? 4 : 3);
     levels.end();
   },
 );

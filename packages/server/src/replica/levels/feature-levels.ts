@@ -3,6 +3,7 @@ import { LogStoreError } from '@zkl/log-store';
 import type { ClusterRules } from '@zkl/state-machine';
 import {
   encodeCommand,
+  LEVEL_OF_CHECKPOINTS,
   LEVEL_OF_MEMBERS,
   LEVEL_OF_ZOOKEEPER,
   LEVEL_PLANS,
@@ -55,6 +56,12 @@ export class FeatureLevels {
    * that cannot be undone.
    */
   get goal(): number {
+    const { levelMax } = this.#dependencies;
+    return levelMax >= LEVEL_OF_CHECKPOINTS ? levelMax : this.#goalOfRelease3;
+  }
+
+  /** The goal while a member runs release 0.3, or may be rolled back to it. */
+  get #goalOfRelease3(): number {
     const { levelMax, levelWanted, zookeeperEnabled, membership } = this.#dependencies;
     // The option of any member counts, so that the level does not depend on which server leads.
     const isEnabled = zookeeperEnabled || membership.peers.some((id) => this.#peerInfos.get(id)?.zookeeperEnabled);
@@ -68,8 +75,14 @@ export class FeatureLevels {
 
   get #target(): number | undefined {
     const { state, levelWanted } = this.#dependencies;
-    const known = { supported: Math.min(this.#supported.level, this.goal), bootstrapLevel: this.#bootstrapLevel ?? 0 };
-    return nextLevel({ ...state.rules, ...known, wanted: levelWanted(), prepared: this.#preparedByAny });
+    const { level, plan } = state.rules;
+    const [supported, bootstrapLevel] = [this.#supported.level, this.#bootstrapLevel ?? 0];
+    const known = { level, plan, bootstrapLevel, wanted: levelWanted(), prepared: this.#preparedByAny };
+    const step = nextLevel({ ...known, supported: Math.min(supported, this.#goalOfRelease3) });
+    if (supported < LEVEL_OF_CHECKPOINTS) return step;
+    // A step that needs no rollback window does not wait for that of level 5.
+    const isFree = step !== undefined && (step <= bootstrapLevel || level >= LEVEL_OF_MEMBERS);
+    return isFree && plan !== 'now' && bootstrapLevel < supported ? step : nextLevel({ ...known, supported });
   }
 
   /** The feature levels of the peers, in ascending order of id. */
@@ -287,7 +300,8 @@ export class FeatureLevels {
         void this.#prepare(target);
         return;
       case 'raise':
-        return this.#raise(target);
+        // At level 5, admitting a late initial member would log a member list.
+        return target >= LEVEL_OF_CHECKPOINTS && this.#dependencies.hasRecovering() ? undefined : this.#raise(target);
     }
   }
 

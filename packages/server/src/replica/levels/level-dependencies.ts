@@ -53,6 +53,8 @@ export interface FeatureLevelsDependencies {
   readonly isConnected: (server: ServerId) => boolean;
   /** Whether a peer is connected with protocol version 1, which means that it runs release 0.1. */
   readonly isOld: (server: ServerId) => boolean;
+  /** Whether a connected member does not count towards this leader's quorums yet. */
+  readonly hasRecovering: () => boolean;
   readonly sendPrepare: (server: ServerId, level: number) => void;
   readonly sendPrepared: (server: ServerId, level: number) => void;
   /**

@@ -33,7 +33,7 @@ export interface LevelChoice {
   readonly plan: LevelPlan;
   /** The highest level that the configuration needs while a member runs release 0.2. */
   readonly wanted: number;
-  /** The highest level that every member supports, but 4 only if ZooKeeper's clients need it. */
+  /** The highest level that every member supports, but 3 instead of an unneeded 4. */
   readonly supported: number;
   /** The highest level that any member is prepared for. */
   readonly prepared: number;

@@ -2,6 +2,7 @@ import { ServerError } from '../../base/server-error.js';
 import type { ClusterView } from '../cluster-view.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { ReplicaCore } from '../replica-core.js';
+import { DataIncarnations, type DataIncarnationsDependencies } from './data-incarnations.js';
 import { MemberRequests } from './member-requests.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
 import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
@@ -11,6 +12,7 @@ export interface MemberComponents {
   readonly controller: MembersController;
   readonly requests: MemberRequests;
   readonly own: OwnMembership;
+  readonly incarnations: DataIncarnations;
 }
 
 /** Connects the membership components to the consensus node and the transport. */
@@ -20,18 +22,25 @@ export function composeMembers(
     readonly identity: ClusterIdentity;
     readonly view: ClusterView;
     readonly memory: AnnouncementMemory;
+    readonly resync: DataIncarnationsDependencies['resync'];
   },
 ): MemberComponents {
   const { membership, node, transport } = core;
-  const controller = new MembersController({ ...core, ...dependencies });
+  const incarnations: DataIncarnations = new DataIncarnations({
+    ...core,
+    ...dependencies,
+    relog: () => controller.relog(),
+  });
+  const controller = new MembersController({ ...core, ...dependencies, incarnations });
   const requests = new MemberRequests(core, controller);
   const own = new OwnMembership({ ...core, ...dependencies, requests });
   transport.on('memberRequest', (from, request, reply) => void requests.onRequest(from, request).then(reply));
   node.onStatus((status) => {
     membership.update(status.members, status.appliedMembers);
     own.onStatus(status);
+    incarnations.onStatus();
   });
-  return { controller, requests, own };
+  return { controller, requests, own, incarnations };
 }
 
 /**

@@ -52,6 +52,7 @@ function lead(input: object = {}) {
       probe: async () => facts.respondsAtAddress,
     },
     identity: facts.identity,
+    incarnations: { stamp: (members: unknown) => members, refusalOf: () => undefined },
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
   controller.begin();

@@ -10,6 +10,7 @@ import type { FeatureLevels } from '../levels/feature-levels.js';
 import { levelNeededMessage } from '../levels/level-gate.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { countingIds } from './counting-ids.js';
+import type { DataIncarnations } from './data-incarnations.js';
 import { planAnnouncement, planRemoval, refused, retry, type Plan } from './plan-change.js';
 import { refusalOfSuccessor, refusalOfVoters } from './unavailable-voters.js';
 
@@ -31,6 +32,7 @@ type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 export interface MembersControllerDependencies extends ReplicaCore {
   readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
   readonly levels: Pick<FeatureLevels, 'allMembers' | 'risesInMs'>;
+  readonly incarnations: Pick<DataIncarnations, 'stamp' | 'refusalOf'>;
   /** The servers that last reported the voters' state digest. None if the voters differ. */
   readonly agreeing: () => readonly ServerId[];
 }
@@ -94,6 +96,14 @@ export class MembersController {
     return problem ?? this.#enqueue(() => this.#change(this.#planAnnouncement(request, from)));
   }
 
+  /** Logs the current members again, with their data incarnations. Never rejects. */
+  relog(): Promise<LeaderReply> {
+    const { membership } = this.#dependencies;
+    return this.#enqueue(() =>
+      this.#commit({ kind: 'change', id: 0, voters: membership.voters, members: this.#list.members }),
+    );
+  }
+
   async #enqueue(job: () => Promise<LeaderReply>): Promise<LeaderReply> {
     if (this.#queued >= QUEUED_MAX) return retry('The leader has too many membership requests pending.');
     this.#queued += 1;
@@ -133,6 +143,8 @@ export class MembersController {
     const id = from?.id ?? membership.selfId;
     const mismatch = from?.info && identity.mismatchWith({ ...from.info, id });
     if (mismatch !== undefined) return refused(`The server does not belong to this cluster: ${mismatch.message}.`);
+    const replaced = from?.info && this.#dependencies.incarnations.refusalOf(id, from.info);
+    if (replaced !== undefined) return refused(`The id is in use: ${replaced.message}.`);
     const plan = planAnnouncement(this.#list, membership.zxid !== undefined, {
       id,
       address,
@@ -203,9 +215,14 @@ export class MembersController {
   }
 
   async #commit({ id, voters, members, removed = [] }: Extract<Plan, { kind: 'change' }>): Promise<LeaderReply> {
-    const { membership, node, logger } = this.#dependencies;
+    const { membership, node, incarnations, logger } = this.#dependencies;
     const added = members.find((member) => !membership.members.has(member.id));
-    await node.changeMembers({ basedOn: membership.zxid ?? ZXID_ZERO, voters, members, removed });
+    await node.changeMembers({
+      basedOn: membership.zxid ?? ZXID_ZERO,
+      voters,
+      members: incarnations.stamp(members),
+      removed,
+    });
     if (added) logger.info({ event: 'member_added', peer: id, address: added.address }, `added server ${id}`);
     for (const peer of removed) logger.info({ event: 'member_removed', peer }, `removed server ${peer}`);
     return { kind: 'done', id };

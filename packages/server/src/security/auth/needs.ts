@@ -90,6 +90,7 @@ export const KIND_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requ
   [w.KIND_SESSION_ATTACH, { method: 'Attach', need: 'to be a server' }],
   [w.KIND_REAP, { method: 'Reap', need: 'to be a server' }],
   [w.KIND_SESSIONS_EXPIRE, { method: 'Expire', need: 'to be a server' }],
+  [w.KIND_SESSIONS_CHECKPOINT, { method: 'Checkpoint', need: 'to be a server' }],
   [w.KIND_RAISE_LEVEL, { method: 'RaiseLevel', need: 'to be a server' }],
   [w.KIND_NAME_HISTORY, { method: 'NameHistory', need: 'to be a server' }],
 ]);

@@ -12,7 +12,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/about.proto.
  */
 export const file_zkl_peer_v1_about: GenFile = /*@__PURE__*/
-  fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEi7gQKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEhkKEXpvb2tlZXBlcl9lbmFibGVkGBsgASgIEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIUCgxtZW1iZXJzX3p4aWQYFyABKAQSEQoJcmVzdG9yaW5nGBggASgIEhUKDW1heV9ib290c3RyYXAYGSABKAgSFgoObGlzdGVkX2FkZHJlc3MYGiABKAkSDAoEYXNrcxgHIAEoCBIUCgxrbm93c19pdHNlbGYYCCABKAgSDQoFZW1wdHkYCSABKAgSDwoHc2VydmluZxgKIAEoCBIPCgdoaXN0b3J5GAsgASgMEg4KBnBhcmVudBgMIAEoDBIRCgljYW5kaWRhdGUYDSABKAwSJgoGZXBvY2hzGA4gAygLMhYuemtsLnBlZXIudjEuRXBvY2hNYXJrEisKCnJlbWVtYmVyZWQYDyABKAsyFy56a2wucGVlci52MS5SZW1lbWJlcmVkEiMKBmxpbWl0cxgQIAEoCzITLnprbC5wZWVyLnYxLkxpbWl0cxIVCg1jdXJyZW50X2Vwb2NoGBEgASgNEhEKCWNvbW1pdHRlZBgSIAEoBBIMCgRsaWZlGBMgASgMEhIKCmxldmVsX3BsYW4YFCABKA0SHAoUdmFsdWVfYnl0ZXNfcG9zc2libGUYFSABKAQSKQoHZGlnZXN0cxgWIAMoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0IisKC1N0YXRlRGlnZXN0EgwKBHp4aWQYASABKAQSDgoGZGlnZXN0GAIgASgGIjsKCUVwb2NoTWFyaxINCgVlcG9jaBgBIAEoDRIOCgZsZWFkZXIYAiABKA0SDwoHdGltZV9tcxgDIAEoBCI6CgpSZW1lbWJlcmVkEg0KBWVwb2NoGAEgASgNEg8KB2R1cmFibGUYAiABKAQSDAoEbGlmZRgDIAEoDCI3CgZMaW1pdHMSFwoPdmFsdWVfYnl0ZXNfbWF4GAEgASgEEhQKDHNlc3Npb25zX21heBgCIAEoBGIGcHJvdG8z");
+  fileDesc("Chd6a2wvcGVlci92MS9hYm91dC5wcm90bxILemtsLnBlZXIudjEilwUKBUFib3V0Eg8KB3JlbGVhc2UYASABKAkSDQoFbGV2ZWwYAiABKA0SEQoJbGV2ZWxfbWF4GAMgASgNEhYKDmxldmVsX3ByZXBhcmVkGAQgASgNEhkKEXpvb2tlZXBlcl9lbmFibGVkGBsgASgIEg8KB21lbWJlcnMYBSADKA0SDwoHYWRkcmVzcxgGIAEoCRIUCgxtZW1iZXJzX3p4aWQYFyABKAQSEQoJcmVzdG9yaW5nGBggASgIEhUKDW1heV9ib290c3RyYXAYGSABKAgSFgoObGlzdGVkX2FkZHJlc3MYGiABKAkSDAoEYXNrcxgHIAEoCBIUCgxrbm93c19pdHNlbGYYCCABKAgSDQoFZW1wdHkYCSABKAgSDwoHc2VydmluZxgKIAEoCBIPCgdoaXN0b3J5GAsgASgMEg4KBnBhcmVudBgMIAEoDBIRCgljYW5kaWRhdGUYDSABKAwSJgoGZXBvY2hzGA4gAygLMhYuemtsLnBlZXIudjEuRXBvY2hNYXJrEisKCnJlbWVtYmVyZWQYDyABKAsyFy56a2wucGVlci52MS5SZW1lbWJlcmVkEiMKBmxpbWl0cxgQIAEoCzITLnprbC5wZWVyLnYxLkxpbWl0cxIVCg1jdXJyZW50X2Vwb2NoGBEgASgNEhEKCWNvbW1pdHRlZBgSIAEoBBIMCgRsaWZlGBMgASgMEhIKCnJlY292ZXJpbmcYHiABKAgSEwoLbGlzdGVkX2xpZmUYHyABKAwSEgoKbGV2ZWxfcGxhbhgUIAEoDRIcChR2YWx1ZV9ieXRlc19wb3NzaWJsZRgVIAEoBBIpCgdkaWdlc3RzGBYgAygLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QiKwoLU3RhdGVEaWdlc3QSDAoEenhpZBgBIAEoBBIOCgZkaWdlc3QYAiABKAYiOwoJRXBvY2hNYXJrEg0KBWVwb2NoGAEgASgNEg4KBmxlYWRlchgCIAEoDRIPCgd0aW1lX21zGAMgASgEIjoKClJlbWVtYmVyZWQSDQoFZXBvY2gYASABKA0SDwoHZHVyYWJsZRgCIAEoBBIMCgRsaWZlGAMgASgMIjcKBkxpbWl0cxIXCg92YWx1ZV9ieXRlc19tYXgYASABKAQSFAoMc2Vzc2lvbnNfbWF4GAIgASgEYgZwcm90bzM");
 
 /**
  * About is the handshake info: a server sends it to describe itself before a peer connection is
@@ -190,6 +190,21 @@ export type About = Message<"zkl.peer.v1.About"> & {
    * @generated from field: bytes life = 19;
    */
   life: Uint8Array;
+
+  /**
+   * True if the sender does not count towards quorums until a leader admits it, or if its options
+   * let it vote without data. Its data incarnation may then differ from the listed one.
+   *
+   * @generated from field: bool recovering = 30;
+   */
+  recovering: boolean;
+
+  /**
+   * The receiver's data incarnation in the sender's member list. Empty if that list has none.
+   *
+   * @generated from field: bytes listed_life = 31;
+   */
+  listedLife: Uint8Array;
 
   /**
    * The feature level plan, as an index into LEVEL_PLANS of @zkl/wire. It is sent here because

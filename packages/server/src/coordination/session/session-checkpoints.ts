@@ -1,0 +1,124 @@
+import type { Zxid } from '@zkl/consensus';
+import type { SessionCheckpoint } from '@zkl/wire';
+import { DeadlineWheel, type Due } from './deadline-wheel.js';
+import { SessionMap } from './session-map.js';
+import { TRACKER_TICK_MS, type SessionIdle, type SessionTracker } from './session-tracker.js';
+
+/** Access to the checkpoints in the log. */
+export interface CheckpointLog {
+  /** Whether the cluster's feature level has checkpoints. */
+  readonly isEnabled: () => boolean;
+  /** The idle time in a session's applied checkpoint, or 0. Undefined if it is not open. */
+  readonly idleMs: (session: Zxid) => number | undefined;
+  readonly propose: (checkpoints: readonly SessionCheckpoint[], done: (applied: boolean) => void) => void;
+}
+
+/** What this server saw before it became the leader. */
+export interface PreviousTerm {
+  /** For how long the previous leader served. 0 if this server does not know. */
+  readonly servedMs: number;
+  /** For how long this server had no leader after that. */
+  readonly outageMs: number;
+}
+
+/** A leader that serves for less than this, 100 ms, adds nothing to the idle times. */
+const FIRST_TICKS = 4;
+const SESSIONS_PER_WRITE_MAX = 4_096;
+
+/**
+ * Logs the idle time of sessions during one leader's term, so that elections do not keep a dead
+ * client's locks. A checkpoint never exceeds the time since the session's last confirmed heartbeat,
+ * because `confirms` withholds the confirmation until the checkpoint is cleared. Time without a
+ * leader is not counted.
+ *
+ * Live sessions cause no write, because the first checkpoint is due after half the timeout. Terms
+ * can be shorter than that, so after a short term a session gets checkpoints from the start, at
+ * doubling intervals, until its first heartbeat.
+ */
+export class SessionCheckpoints {
+  readonly #tracker: SessionTracker;
+  readonly #log: CheckpointLog;
+  /** When to look at each session again, in running time. */
+  readonly #wheel = new DeadlineWheel<Due & { readonly session: Zxid }>();
+  readonly #startTick: number;
+  readonly #previous: PreviousTerm;
+  /** The sessions whose checkpoint is to be written or cleared. */
+  readonly #queued = new SessionMap<Zxid>();
+  #inFlight: SessionMap<number> | undefined;
+  /**
+   * The first write is empty. If the followers' disks are full, it never commits, and no heartbeat
+   * has to wait for it.
+   */
+  #hasCommitted = false;
+
+  constructor(tracker: SessionTracker, log: CheckpointLog, previous: PreviousTerm) {
+    this.#previous = previous;
+    this.#tracker = tracker;
+    this.#log = log;
+    this.#startTick = tracker.runningTick;
+  }
+
+  /**
+   * Continues a session's timeout from its checkpoint, which must be the last committed one. After
+   * an outage of a whole timeout it restarts instead, since clients then need time to reconnect.
+   */
+  add(session: Zxid, timeoutMs: number): void {
+    if (this.#previous.outageMs < timeoutMs) this.#tracker.inherit(session, this.#log.idleMs(session) ?? 0);
+    else if (this.#log.idleMs(session)) this.#queued.set(session, session);
+    this.#wheel.add({ session, dueTick: this.#wheel.tick + FIRST_TICKS });
+  }
+
+  /** Whether a heartbeat may be confirmed. If not, the session's checkpoint is being cleared. */
+  confirms(session: Zxid): boolean {
+    if (!this.#log.idleMs(session) && !this.#inFlight?.get(session)) return true;
+    this.#queued.set(session, session);
+    return false;
+  }
+
+  /** Called after the tracker has advanced. */
+  onTick(): void {
+    for (const entry of this.#wheel.advance(this.#tracker.runningTick - this.#startTick, () => false)) {
+      const { session } = entry;
+      const idle = this.#tracker.idleOf(session);
+      if (idle === undefined || this.#log.idleMs(session) === undefined) continue;
+      const leftTicks = this.#ticksUntilDue(idle);
+      const stepTicks = Math.max(FIRST_TICKS, Math.min(idle.ticks, Math.floor(idle.timeoutTicks / 4)));
+      entry.dueTick = this.#wheel.tick + (leftTicks > 0 ? leftTicks : stepTicks);
+      this.#wheel.add(entry);
+      if (leftTicks <= 0 && this.#log.isEnabled()) this.#queued.set(session, session);
+    }
+    this.#write();
+  }
+
+  #ticksUntilDue({ ticks, inheritedTicks, timeoutTicks, isHeard }: SessionIdle): number {
+    const isAfterShortTerm = inheritedTicks > 0 || this.#previous.servedMs < timeoutTicks * TRACKER_TICK_MS;
+    return !isHeard && isAfterShortTerm ? 0 : Math.ceil(timeoutTicks / 2) - ticks;
+  }
+
+  #write(): void {
+    if (this.#inFlight !== undefined || this.#queued.size === 0) return;
+    const checkpoints = this.#hasCommitted ? this.#take() : [];
+    if (this.#hasCommitted && checkpoints.length === 0) return;
+    this.#inFlight = new SessionMap();
+    for (const { session, idleMs } of checkpoints) this.#inFlight.set(session, idleMs);
+    // A rejected write needs no retry: the next heartbeat or interval queues the session again.
+    this.#log.propose(checkpoints, (applied) => {
+      this.#inFlight = undefined;
+      this.#hasCommitted = applied;
+    });
+  }
+
+  #take(): SessionCheckpoint[] {
+    const checkpoints: SessionCheckpoint[] = [];
+    for (const session of this.#queued.values()) {
+      if (checkpoints.length === SESSIONS_PER_WRITE_MAX) break;
+      this.#queued.delete(session);
+      const idle = this.#tracker.idleOf(session);
+      // A heartbeat may have arrived since the session was queued.
+      const isDue = idle !== undefined && this.#ticksUntilDue(idle) <= 0;
+      const idleMs = isDue ? (idle.inheritedTicks + idle.ticks) * TRACKER_TICK_MS : 0;
+      if (idleMs !== (this.#log.idleMs(session) ?? idleMs)) checkpoints.push({ session, idleMs });
+    }
+    return checkpoints;
+  }
+}

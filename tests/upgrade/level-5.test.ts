@@ -1,0 +1,46 @@
+import { createClient } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { NODE_ARGS } from '../support/server-process.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { Clients } from './clients.js';
+import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
+import { thisRelease } from './programs.js';
+import { isInHistory, ReleaseSource } from './release-source.js';
+import { changeServer } from './trial.js';
+
+const RELEASE_0_3 = 'aa637197';
+
+it.skipIf(!isInHistory(RELEASE_0_3))(
+  'upgrades release 0.3, rolls it back and reaches feature level 5 under load, and no call fails',
+  async () => {
+    await using cleanup = new Cleanup();
+    const source = await ReleaseSource.of(RELEASE_0_3);
+    cleanup.add(() => source.remove());
+    const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
+    const [old, current] = [{ release: '0.3', namesHistory: true, file }, thisRelease(NODE_ARGS[0]!)];
+    const cluster = cleanup.use(await MixedCluster.start(old));
+    const { endpoints } = cluster;
+    const open = () => createClient({ endpoints, timeoutMs: PATIENCE_MS });
+    const client = cleanup.use(open());
+    const clients = await Clients.start({ createClient: open, Lock }, endpoints, { count: 2, rate: 100 });
+    cleanup.add(() => clients.close());
+    const rollTo = async (program: ServerProgram): Promise<void> => {
+      for (const id of cluster.ids) expect((await changeServer(cluster, clients, id, program)).exitCode).toBe(0);
+    };
+
+    await rollTo(current);
+    const risesInMs = await until('the level to be planned', async () => (await client.cluster.level()).risesInMs);
+    expect(risesInMs).toBeGreaterThan(50 * 60_000);
+    expect(await client.cluster.level()).toMatchObject({ level: 3, levelMax: 5 });
+    await rollTo(old);
+    await rollTo(current);
+    await client.cluster.planLevel('now');
+    await until('feature level 5', async () => (await client.cluster.level()).level === 5);
+    await rollTo(current);
+    expect(await clients.finish()).toMatchObject({ faults: [], resets: 0 });
+    expect(await cluster.equalStates()).toBe(true);
+  },
+  600_000,
+);
