@@ -99,21 +99,21 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await page.locator('.history').ariaSnapshot()).toBe(shown);
     await page.getByRole('slider').fill('2000');
     await button('Freeze').click();
-    await button('Server 5, leads').click();
+    await button('Server 5, leader').click();
     await button('Line between 1 and 2').click();
     await page.waitForURL(/do=2000:freeze.5,2000:cut.1-2&/);
     await headline('The leader is frozen.');
     await page.goBack();
     await page.goBack();
     await headline(DARE);
-    await button('Server 5 leads.').click();
+    await button('Server 5 is the leader.').click();
     expect(await moment()).toBeLessThan(1_000);
   });
 
   it('by keyboard alone: all three hands, a line, time and a mistake', async () => {
     await open();
     await type('1', 'c', '2', 'f', '3');
-    for (const name of ['Server 1, dead', 'Server 2, follows, cut off', 'Server 3, frozen'])
+    for (const name of ['Server 1, dead', 'Server 2, follower, cut off', 'Server 3, frozen'])
       await button(name).waitFor();
     await type('1', '2', '3', 'ArrowRight');
     expect(await moment()).toBeGreaterThan(2_130);
@@ -128,7 +128,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await tabTo('Bugs');
     expect(await page.evaluate('scrollY')).toBe(0);
     await type('Enter', 'Space', 'Enter');
-    await headline('Stop! That was promised too early.');
+    await headline('Stop! That was committed too early.');
     expect(await page.locator(':focus').textContent()).toBe('Continue, and see the damage');
   });
 
@@ -139,10 +139,10 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     const tree = nodes.filter(({ ignored }) => !ignored).map(({ role, name }) => `${role?.value}: ${name?.value}`);
     const wanted = [
       `heading: ${DARE}`,
-      'button: Server 5, leads',
-      'image: Promised: A, B, C, D, E',
-      'image: Log of server 5: A, B, C, D, E kept; F on disk',
-      'button: The clients are promised E.',
+      'button: Server 5, leader',
+      'image: Committed: A, B, C, D, E',
+      'image: Log of server 5: A, B, C, D, E committed; F on disk',
+      'button: Committed: E.',
       'button: Play',
     ];
     expect(tree).toEqual(expect.arrayContaining(wanted));
@@ -172,7 +172,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(page.url()).toContain(link);
     await page.goto(link);
     await page.getByRole('slider').press('End');
-    await headline('Stop! That was promised too early.');
+    await headline('Stop! That was committed too early.');
   });
 
   it('leads through all lessons, and through a story', async () => {
@@ -237,7 +237,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     const [part, time] = [(await page.locator(lowest).boundingBox())!, (await page.locator('.time').boundingBox())!];
     expect(part.y + part.height).toBeLessThanOrEqual(time.y);
     expect(Math.floor(time.y + time.height)).toBeLessThanOrEqual(viewport.height);
-    await button('Server 5, leads').tap();
+    await button('Server 5, leader').tap();
     await button('Server 5, dead').waitFor();
     for (const link of ['#', '#lesson=4', '#story=stale-attempt&slide=9', '#seed=4&servers=9&at=9000']) {
       await page.goto(url + link);

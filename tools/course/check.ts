@@ -1,4 +1,6 @@
-/** Runs the graders on the real core and simulator, with one source replaced by the learner's. */
+/**
+ * Runs the graders on the real core and simulator, with one source file replaced by the student's.
+ */
 import type { Plugin } from 'esbuild';
 import { basename, dirname, join } from 'node:path';
 import { compileFunction, createContext, runInContext } from 'node:vm';
@@ -13,7 +15,7 @@ export interface Verdict {
   readonly objection: Objection | undefined;
 }
 
-/** Puts the learner's text in the place of the exercise's source. */
+/** A bundler plugin that replaces the exercise's source file with the student's. */
 export function withSolution({ source }: Exercise, contents: string): Plugin {
   const replaced = join(ROOT, source);
   return {
@@ -31,7 +33,7 @@ export async function loadGraders(plugins: Plugin[] = []): Promise<typeof Grader
   return (compileFunction(`${code}\nreturn graders;`) as () => typeof Graders)();
 }
 
-/** A verdict for each stage, up to the first objection. A trial takes some milliseconds. */
+/** Yields a verdict for each stage, up to the first failure. A trial takes some milliseconds. */
 export async function* check(
   exercise: Exercise,
   solution: string,

@@ -11,7 +11,7 @@ import { ROOT } from '../lab/bundle.js';
 import { check } from './check.js';
 import { EXERCISES } from './exercises.js';
 
-/** Grades the real source after an edit. Returns the first objection. */
+/** Grades the real source after an edit. Returns the first failure. */
 async function grader(number: number, edit: (source: string) => string, options = {}): Promise<string> {
   const exercise = EXERCISES[number - 1]!;
   for await (const { claim, objection } of check(
@@ -24,15 +24,15 @@ async function grader(number: number, edit: (source: string) => string, options 
   return 'done';
 }
 
-describe.each([1, 2, 3])('exercise %i', (number) => {
+describe.each([1, 2, 3])('the grader of exercise %i', (number) => {
   const exercise = EXERCISES[number - 1]!;
 
-  it('refuses its starting point, and accepts the real code', async () => {
+  it('rejects the starter code, and accepts the real code', async () => {
     expect(await grader(number, (source) => exercise.takeOut(source))).toMatch(/: (durable-on-quorum|election)$/);
     expect(await grader(number, (source) => source, { seeds: 10 })).toBe('done');
   });
 
-  it('accepts a link only if its own mistake does harm there', () => {
+  it("accepts a link only if the exercise's own bug loses a write in it", () => {
     const { bugs } = exercise;
     for (const mistake of MISTAKES)
       expect(gradeLink(demonstrationOf(mistake), bugs) === undefined).toBe(mistake.bugs === bugs);
@@ -56,11 +56,14 @@ it.each([
   [2, 'learner?.counts === true ? learner', 'learner.counts ? learner', /error/],
   [3, 'leader !== self && !this.#agrees(leader)', 'false', /the candidate must/],
   [3, 'a.epoch - b.epoch || ', '', /a later epoch/],
-])('exercise %i refuses "%s" made "%s"', async (number, right, wrong, objection) => {
-  expect(await grader(number, (source) => source.replace(right, wrong))).toMatch(objection);
-});
+])(
+  'the grader of exercise %i rejects a solution that replaces "%s" with "%s"',
+  async (number, right, wrong, objection) => {
+    expect(await grader(number, (source) => source.replace(right, wrong))).toMatch(objection);
+  },
+);
 
-it('an endless loop ends the check', async () => {
+it('the grader times out on an endless loop', async () => {
   expect(
     await grader(2, (source) => source.replace('const candidate =', 'for (;;); const candidate ='), {
       trialMsMax: 100,
@@ -72,7 +75,7 @@ it.each(Object.entries(WITNESSES))('%s breaks the rule of exercise 1 in seed %i'
   expect(runSeed(seed, { members: false, plantedBugs: new Set([bug]) }).failure?.message).toMatch(/^durable-on-quorum/);
 });
 
-it('the command keeps what a learner wrote, reads it as UTF-16, and gives a page to watch', () => {
+it("npm run course keeps a student's file, reads it as UTF-16, and links to the failing run", () => {
   const folder = mkdtempSync(join(tmpdir(), 'zkl course '));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const program = ['--import', 'tsx', '-C', '@zkl/source', 'tools/course/main.ts', '--folder', folder];

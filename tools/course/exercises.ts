@@ -3,14 +3,14 @@
 export interface Exercise {
   readonly title: string;
   readonly page: string;
-  /** The planted bugs of its first half. */
+  /** The planted bugs for the exercise's first half, in which the student breaks the cluster. */
   readonly bugs: string;
   /** The hint for a student whose link does not lose a write. */
   readonly nudge: string;
-  /** The source that the learner gets a copy of, from the root. */
+  /** The source file that the student gets a copy of, relative to the repository's root. */
   readonly source: string;
   readonly grader: 'gradeChecker' | 'gradeCommit' | 'gradeElection';
-  /** Makes the learner's copy of the source. */
+  /** Returns the student's copy of the source, without the rule to implement. */
   takeOut(source: string): string;
 }
 

@@ -1,4 +1,4 @@
-/** `npm run course`: starts an exercise, and grades it. Exit code 1 means "not yet". */
+/** `npm run course`: starts an exercise, and grades it. Exit code 1 means that a check failed. */
 import { Command, InvalidArgumentError } from 'commander';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative, resolve } from 'node:path';
@@ -31,7 +31,7 @@ function fileOf(exercise: Exercise, name = basename(exercise.source)): string {
   return join(program.opts<{ folder: string }>().folder, String(numberOf(exercise)), name);
 }
 
-/** Returns the address of the page. */
+/** Builds the lab into a file, and returns its URL. */
 async function writePage(file: string, options?: PageOptions): Promise<string> {
   writeFileSync(file, await buildPage(options));
   return pathToFileURL(file).href;
@@ -43,7 +43,7 @@ async function start(exercise: Exercise): Promise<void> {
   const isBegun = existsSync(file);
   mkdirSync(dirname(file), { recursive: true });
   if (!isBegun) writeFileSync(file, exercise.takeOut(readFileSync(join(ROOT, source), 'utf8')));
-  // With this an editor finds the neighbours that the copy imports.
+  // A tsconfig.json lets an editor resolve the imports of the student's copy.
   const fromHere = (path: string): string => relative(dirname(file), resolve(ROOT, path));
   const compilerOptions = {
     rootDirs: ['.', fromHere(dirname(source))],
@@ -69,7 +69,7 @@ function report({ claim, objection }: Verdict): void {
 
 async function checkLink({ bugs, nudge }: Exercise, link: string): Promise<void> {
   const objection = (await loadGraders()).gradeLink(link, bugs);
-  report({ claim: 'the bug loses a promised write', objection });
+  report({ claim: 'the bug loses a committed write', objection });
   console.log(objection === undefined ? '\nYou broke it. Now fix it.' : `A hint: ${nudge}`);
 }
 

@@ -96,7 +96,7 @@ const page = await browser.newPage({ reducedMotion: 'reduce' });
 await page.goto(url);
 const began = performance.now();
 await page.getByRole('button', { name: 'Try 1,000 random runs' }).click();
-await page.getByText('Nothing was forgotten.').waitFor({ timeout: 300_000 });
+await page.getByText('Nothing was lost.').waitFor({ timeout: 300_000 });
 console.log(
   `chance, ${((performance.now() - began) / 1_000).toFixed(1)} s: ${await page.locator('.head p').innerText()}`,
 );

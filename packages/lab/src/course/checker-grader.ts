@@ -17,7 +17,7 @@ const FALSE_ALARM = `.
 That is a false alarm: these servers are correct. A bare majority of the servers is enough. Dead servers
 count, and so does a server that had the block on a disk that was later destroyed (world.formerDisks)`;
 
-/** The bugs, each with a seed in which the lab shows that it breaks the rule. */
+/** The bugs to detect, each with a seed in which the lab shows the violation. */
 export const WITNESSES: Readonly<Record<string, number>> = {
   'disk-loses-a-flush': 3,
   'commit-without-quorum': 3,

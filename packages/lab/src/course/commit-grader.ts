@@ -27,7 +27,7 @@ function goesOn(link: string): Trial {
   return () => {
     const { breach, record, end } = new Run(parseMoment(link)).advance(to);
     if (breach !== undefined) return { ...breach, link: `${link}&at=${end}` };
-    if (record.frameAt(to).promised.length > record.frameAt(from).promised.length) return undefined;
+    if (record.frameAt(to).committed.length > record.frameAt(from).committed.length) return undefined;
     return {
       rule: 'liveness',
       message: 'a majority is running and has new writes on disk, but none is committed',

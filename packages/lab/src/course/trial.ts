@@ -16,7 +16,7 @@ export interface Objection {
 export type Trial = () => Objection | undefined;
 
 export interface Stage {
-  /** What is true once all its trials have passed. */
+  /** What the solution achieves if all trials of this stage pass. */
   readonly claim: string;
   readonly trials: readonly Trial[];
 }

@@ -1,13 +1,13 @@
 import { useMemo } from 'preact/hooks';
-import { HANDS } from '../words/moves.js';
-import { Deeper } from './deeper.js';
+import { FAULTS } from '../words/moves.js';
+import { More } from './more.js';
 import { Head, lessonHead, playHead } from './head.js';
 import type { Lab } from './lab.js';
 import { Logs } from './logs.js';
 import { Messages } from './messages.js';
 import { Ring } from './ring.js';
 import { StoryPage } from './story-page.js';
-import { TaleList } from './tale-list.js';
+import { EventList } from './event-list.js';
 import { TimeBar } from './time-bar.js';
 import { useLab, type PlayProps } from './use-lab.js';
 
@@ -44,10 +44,10 @@ export function App({ lab }: { readonly lab: Lab }) {
 }
 
 function PlayPage({ lab, player }: PlayProps) {
-  useLab(lab, ({ hand, chance, player: now }) => [hand, chance, now?.frame, now?.isPlaying ? -1 : now?.at]);
-  const { route, hand } = lab;
+  useLab(lab, ({ fault, randomRuns, player: now }) => [fault, randomRuns, now?.frame, now?.isPlaying ? -1 : now?.at]);
+  const { route, fault } = lab;
   const { frame } = player;
-  const deeper = useMemo(() => <Deeper lab={lab} player={player} />, [player, frame.bugs]);
+  const more = useMemo(() => <More lab={lab} player={player} />, [player, frame.bugs]);
   return (
     <main>
       <div class="screen">
@@ -78,8 +78,8 @@ function PlayPage({ lab, player }: PlayProps) {
           </p>
           <div class="hands" role="group" aria-label="What pressing a server does">
             Press a server to
-            {HANDS.map((each) => (
-              <button key={each.key} aria-pressed={hand === each} title={each.means} onClick={() => lab.choose(each)}>
+            {FAULTS.map((each) => (
+              <button key={each.key} aria-pressed={fault === each} title={each.means} onClick={() => lab.choose(each)}>
                 {each.name}
               </button>
             ))}
@@ -87,11 +87,11 @@ function PlayPage({ lab, player }: PlayProps) {
         </section>
         <div class="history">
           <Logs frame={frame} hasClients />
-          <TaleList lab={lab} player={player} />
+          <EventList lab={lab} player={player} />
         </div>
         <TimeBar lab={lab} player={player} />
       </div>
-      {deeper}
+      {more}
     </main>
   );
 }

@@ -1,4 +1,4 @@
-/** Where things are in the ring, in hundredths of its width, and which colour they have. */
+/** Positions in the ring of servers, in percent of its width, and the colours of epochs. */
 import { CLIENTS } from '../run/frame.js';
 
 export interface Point {

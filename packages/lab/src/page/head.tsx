@@ -1,6 +1,6 @@
 /** The headline, and the buttons for suggested actions. */
 import { stormFragment } from '@zkl/simulator/core';
-import { CHANCE_SEEDS } from '../run/chance.js';
+import { RANDOM_SEEDS } from '../run/random-runs.js';
 import { formatMoment } from '../run/moment.js';
 import type { Player } from '../run/player.js';
 import { headlineOf, type Headline } from '../words/headline.js';
@@ -30,7 +30,7 @@ export function Head({ above, title, text, isAlarm, offers, isQuestion, isBusy }
         <p>{text}</p>
       </div>
       <div class="offers">
-        {/* They are keyed by their place, so the focus stays when a label changes. */}
+        {/** The buttons are keyed by their index, so the focus stays when a label changes. */}
         {offers.map(([label, press], index) => (
           <button key={index} class={index === 0 && !isQuestion ? 'main' : ''} onClick={press}>
             {label}
@@ -42,10 +42,10 @@ export function Head({ above, title, text, isAlarm, offers, isQuestion, isBusy }
 }
 
 export function playHead(lab: Lab, player: Player): HeadProps {
-  if (lab.chance !== undefined) return chanceHead(lab, lab.chance);
-  const { weather, seed } = player.run.setup;
+  if (lab.randomRuns !== undefined) return randomRunsHead(lab, lab.randomRuns);
+  const { mode, seed } = player.run.setup;
   const ahead = player.run.breach === undefined || player.isAtEnd ? '' : '. It will break a rule.';
-  const above = weather === 'storm' ? `Run ${seed}, with random faults${ahead}` : undefined;
+  const above = mode === 'storm' ? `Run ${seed}, with random faults${ahead}` : undefined;
   return { ...headlineOf(player), above, offers: offersOf(lab, player) };
 }
 
@@ -64,27 +64,27 @@ function offersOf(lab: Lab, player: Player): Offer[] {
       back,
     ];
   }
-  if (setup.weather === 'storm' || setup.bugs !== '' || setup.actions.some((action) => action.at > at))
+  if (setup.mode === 'storm' || setup.bugs !== '' || setup.actions.some((action) => action.at > at))
     return [time, restart];
-  const moves = suggestMoves(player).map(({ label, deeds }): Offer => [label, () => lab.act(deeds, true)]);
-  const chance: Offer = [`Try ${count(CHANCE_SEEDS)} random runs`, () => lab.letChanceTry(frame.bugs)];
+  const moves = suggestMoves(player).map(({ label, commands }): Offer => [label, () => lab.act(commands, true)]);
+  const randomRuns: Offer = [`Try ${count(RANDOM_SEEDS)} random runs`, () => lab.startRandomRuns(frame.bugs)];
   const mistake = MISTAKES.find(({ bugs }) => bugs === frame.bugs);
   const offers: Offer[] =
     mistake === undefined
-      ? [...moves, chance]
-      : [['Do it for me', () => lab.open(demonstrationOf(mistake), true)], chance];
+      ? [...moves, randomRuns]
+      : [['Do it for me', () => lab.open(demonstrationOf(mistake), true)], randomRuns];
   // Before the first action, suggest a fault rather than the clock button, even while paused.
   if (player.isPlaying || setup.actions.length === 0) return offers.slice(0, 2);
-  return [time, mistake === undefined ? offers[0]! : chance];
+  return [time, mistake === undefined ? offers[0]! : randomRuns];
 }
 
-function chanceHead(lab: Lab, { seed, faults, outcome, bugs }: NonNullable<Lab['chance']>): HeadProps {
+function randomRunsHead(lab: Lab, { seed, faults, outcome, bugs }: NonNullable<Lab['randomRuns']>): HeadProps {
   const text = `${count(seed)} other ${seed === 1 ? 'cluster has' : 'clusters have'} gone through ${count(faults)} crashes, cuts, freezes and broken disks, here in your browser.`;
   const back: Offer = ['Back to my cluster', () => lab.open(lab.player!.link, true)];
   if (outcome === 'running') return { title: 'Trying random faults …', text, isBusy: true, offers: [back] };
   if (outcome === 'held') {
     const flaw: Offer = ['Now add a bug', () => lab.open(demonstrationOf(MISTAKES[0]!), true)];
-    return { title: 'Nothing was forgotten.', text, offers: [flaw, back] };
+    return { title: 'Nothing was lost.', text, offers: [flaw, back] };
   }
   const watch: Offer = ['Watch how', () => lab.open(stormFragment(seed, { bugs }), true)];
   return { title: `Random run ${seed} broke a rule.`, text, isAlarm: true, offers: [watch, back] };
@@ -120,6 +120,6 @@ export function lessonHead(lab: Lab, { number, guess, player }: LessonRoute): He
 }
 
 function count(number: number): string {
-  // `toLocaleString` would load the tables of a locale before the first picture.
+  // `toLocaleString` would load locale data, which delays the first frame.
   return String(number).replace(/\B(?=(\d{3})+$)/g, ',');
 }

@@ -1,8 +1,8 @@
-import type { ChanceNews } from '../run/chance.js';
-import { BadLink, formatMoment, parseMoment, type Deed } from '../run/moment.js';
+import type { RandomRunsProgress } from '../run/random-runs.js';
+import { BadLink, formatMoment, parseMoment, type Command } from '../run/moment.js';
 import { FIRST_SCENE, type Player } from '../run/player.js';
 import { LESSONS } from '../words/lessons.js';
-import { HANDS, type Hand } from '../words/moves.js';
+import { FAULTS, type Fault } from '../words/moves.js';
 import { linkOf, routeOf, type Route } from './route.js';
 
 /** Limits the time step, so that a tab that was hidden resumes where it was. */
@@ -10,14 +10,14 @@ const TICK_SECONDS_MAX = 0.25;
 /** Browsers reject frequent history updates, so URL changes from the slider are delayed. */
 const ADDRESS_DELAY_MS = 300;
 
-/** The state of the page, and all that changes it. It keeps the browser's history in step. */
+/** The state of the page, and the actions that change it. It also updates the browser's history. */
 export class Lab {
   readonly #workerUrl: string;
   readonly #listeners = new Set<() => void>();
   #route!: Route;
-  #hand: Hand = HANDS[0];
+  #fault: Fault = FAULTS[0];
   #notice = '';
-  #chance: (ChanceNews & { readonly bugs: string }) | undefined;
+  #randomRuns: (RandomRunsProgress & { readonly bugs: string }) | undefined;
   #worker: Worker | undefined;
   #addressTimer: number | undefined;
   #isTicking = false;
@@ -38,8 +38,8 @@ export class Lab {
     return this.#route.kind === 'story' ? undefined : this.#route.player;
   }
 
-  get hand(): Hand {
-    return this.#hand;
+  get fault(): Fault {
+    return this.#fault;
   }
 
   /** A message about the user's last action, or an empty string. */
@@ -47,17 +47,17 @@ export class Lab {
     return this.#notice;
   }
 
-  get chance(): (ChanceNews & { readonly bugs: string }) | undefined {
-    return this.#chance;
+  get randomRuns(): (RandomRunsProgress & { readonly bugs: string }) | undefined {
+    return this.#randomRuns;
   }
 
-  /** Calls back after each change, and for each picture while time runs. */
+  /** Calls back after each change, and for each animation frame while the run is playing. */
   subscribe(listener: () => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);
   }
 
-  /** Shows a link. The browser's Back leads to the moment that is shown now. */
+  /** Opens a link. The browser's Back button returns to the moment that is shown now. */
   open(link: string, plays = false): void {
     this.#saveAddress();
     history.pushState(null, '', link);
@@ -68,34 +68,34 @@ export class Lab {
   /** Returns to the first scene. In an exercise, its initial bug stays enabled. */
   startOver(): void {
     const setup = this.player?.run.setup;
-    const isExercise = setup?.weather === 'calm' && setup.bugs !== '';
+    const isExercise = setup?.mode === 'calm' && setup.bugs !== '';
     this.open(
       isExercise ? formatMoment({ ...setup, actions: [], at: parseMoment(FIRST_SCENE).at }) : '#',
       wantsMotion(),
     );
   }
 
-  choose(hand: Hand): void {
-    this.#hand = hand;
+  choose(fault: Fault): void {
+    this.#fault = fault;
     this.#changed();
   }
 
   /** Applies faults or repairs to the cluster. A paused run stays paused, unless `plays` is set. */
-  act(deeds: readonly Deed[], plays = false): void {
+  act(commands: readonly Command[], plays = false): void {
     const { player } = this;
     if (player === undefined) return;
     this.#saveAddress();
-    this.#notice = player.act(deeds) ?? '';
+    this.#notice = player.act(commands) ?? '';
     if (this.#notice === '') {
       this.#route = { kind: 'play', player };
-      this.#endChance();
+      this.#endRandomRuns();
       history.pushState(null, '', player.link);
       if (plays || player.isPlaying) player.play();
     }
     this.#changed();
   }
 
-  /** Moves in time, or changes how it runs. */
+  /** Seeks, plays or pauses the run, and updates the URL. */
   steer(how: (player: Player) => void): void {
     if (this.player !== undefined) how(this.player);
     this.#notice = '';
@@ -109,7 +109,7 @@ export class Lab {
     this.steer((player) => (player.isPlaying ? player.pause() : player.play(player.at < until ? until : Infinity)));
   }
 
-  /** Goes to the next or the last line of the tale, or slide of a story. */
+  /** Steps to the next or previous event of a run, or slide of a story. */
   step(direction: 1 | -1): void {
     const route = this.#route;
     if (route.kind === 'story') {
@@ -137,18 +137,18 @@ export class Lab {
     this.#changed();
   }
 
-  letChanceTry(bugs: string): void {
-    this.#endChance();
-    this.#chance = { seed: 0, traceHash: '', faults: 0, outcome: 'running', bugs };
+  startRandomRuns(bugs: string): void {
+    this.#endRandomRuns();
+    this.#randomRuns = { seed: 0, traceHash: '', faults: 0, outcome: 'running', bugs };
     const worker = (this.#worker = new Worker(this.#workerUrl));
-    worker.onmessage = ({ data }: MessageEvent<ChanceNews>) => {
+    worker.onmessage = ({ data }: MessageEvent<RandomRunsProgress>) => {
       if (this.#worker !== worker || (data.outcome === 'running' && data.seed % 10 !== 0)) return;
       if (data.outcome !== 'running') worker.terminate();
-      this.#chance = { ...data, bugs };
+      this.#randomRuns = { ...data, bugs };
       this.#changed();
     };
     worker.onerror = () => {
-      this.#endChance();
+      this.#endRandomRuns();
       this.#notice = 'Random runs are not available: the browser did not start the web worker.';
       this.#changed();
     };
@@ -156,14 +156,14 @@ export class Lab {
     this.#changed();
   }
 
-  #endChance(): void {
+  #endRandomRuns(): void {
     this.#worker?.terminate();
-    this.#worker = this.#chance = undefined;
+    this.#worker = this.#randomRuns = undefined;
   }
 
   #load(link: string, plays: boolean): void {
     clearTimeout(this.#addressTimer);
-    this.#endChance();
+    this.#endRandomRuns();
     this.#notice = '';
     try {
       this.#route = routeOf(link);

@@ -1,4 +1,4 @@
-/** The logs, a row each, and above them what clients were promised. */
+/** Shows each server's log as a row, below the row of the committed writes. */
 import { formatZxid } from '@zkl/consensus';
 import { useMemo } from 'preact/hooks';
 import type { Frame } from '../run/frame.js';
@@ -6,16 +6,16 @@ import { cellsOf, type ServerView } from '../run/server-view.js';
 import { CELL_WORDS, describeLog, nameWrites } from '../run/phrases.js';
 import { tint } from './geometry.js';
 
-/** The newest places are shown. The stylesheet has the same number. */
+/** The number of log positions that are shown. The stylesheet has the same number. */
 const COLUMNS = 12;
 
 export function Logs({ frame, hasClients = false }: { readonly frame: Frame; readonly hasClients?: boolean }) {
   const after = Math.max(COLUMNS, ...frame.servers.map(({ last }) => last?.place ?? 0)) - COLUMNS;
-  const promised = useMemo(() => <Promised frame={frame} after={after} />, [frame.promised, frame.lost, after]);
-  const hasDashes = frame.promised.some(({ place }) => place > frame.promised.length);
+  const committed = useMemo(() => <Committed frame={frame} after={after} />, [frame.committed, frame.lost, after]);
+  const hasDashes = frame.committed.some(({ place }) => place > frame.committed.length);
   return (
     <section class={frame.servers.length > 5 ? 'logs many' : 'logs'} aria-label="The logs">
-      {hasClients && promised}
+      {hasClients && committed}
       {frame.servers.map((view) => (
         <Log key={view.id} view={view} after={after} />
       ))}
@@ -27,7 +27,7 @@ export function Logs({ frame, hasClients = false }: { readonly frame: Frame; rea
           <i class="cell disk">A</i> on disk
         </span>
         <span>
-          <i class="cell kept">A</i> kept for ever
+          <i class="cell kept">A</i> committed
         </span>
         {hasDashes && (
           <span class="wide">
@@ -39,10 +39,10 @@ export function Logs({ frame, hasClients = false }: { readonly frame: Frame; rea
   );
 }
 
-function Promised({ frame: { promised, lost }, after }: { readonly frame: Frame; readonly after: number }) {
-  // Where a place was promised twice, the broken promise is shown.
+function Committed({ frame: { committed, lost }, after }: { readonly frame: Frame; readonly after: number }) {
+  // If two writes were committed at the same position, the lost one is shown.
   const shown = new Map(
-    [...promised, ...lost]
+    [...committed, ...lost]
       .filter(({ place }) => place > after && place <= after + COLUMNS)
       .map((write) => [write.place, write]),
   );
@@ -50,10 +50,10 @@ function Promised({ frame: { promised, lost }, after }: { readonly frame: Frame;
   const unanswered = Array.from({ length: newest - after }, (_, index) => after + index + 1).filter(
     (place) => !shown.has(place),
   );
-  const label = `Promised: ${nameWrites(promised) || 'nothing'}${lost.length > 0 ? `. Forgotten: ${nameWrites(lost)}` : ''}`;
+  const label = `Committed: ${nameWrites(committed) || 'nothing'}${lost.length > 0 ? `. Lost: ${nameWrites(lost)}` : ''}`;
   return (
     <div class="row promised" role="img" aria-label={label}>
-      <span>promised</span>
+      <span>committed</span>
       {unanswered.map((place) => (
         <i
           key={place}
@@ -78,12 +78,12 @@ function Promised({ frame: { promised, lost }, after }: { readonly frame: Frame;
 }
 
 function Log({ view, after }: { readonly view: ServerView; readonly after: number }) {
-  const { id, state, last, diskUpTo, keptUpTo, holes } = view;
+  const { id, state, last, diskUpTo, committedUpTo, holes } = view;
   return useMemo(
     () => (
       <div class={`row ${state}`} role="img" aria-label={describeLog(view)}>
         <span>server {id}</span>
-        {last !== undefined && last.place <= after && <small>← its list ends at {last.label}</small>}
+        {last !== undefined && last.place <= after && <small>← its log ends at {last.label}</small>}
         {cellsOf(view, after).map(({ write: { place, zxid, label }, state: stored }) => (
           <i
             key={place}
@@ -96,6 +96,6 @@ function Log({ view, after }: { readonly view: ServerView; readonly after: numbe
         ))}
       </div>
     ),
-    [after, state, last, diskUpTo, keptUpTo, holes],
+    [after, state, last, diskUpTo, committedUpTo, holes],
   );
 }

@@ -1,13 +1,13 @@
 /** The page's only script. The web worker for random runs executes the same script. */
 import { render } from 'preact';
-import { tryByChance } from '../run/chance.js';
+import { runRandomSeeds } from '../run/random-runs.js';
 import { App } from './app.js';
 import { listenToKeys } from './keys.js';
 import { Lab } from './lab.js';
 
 if (typeof document === 'undefined') {
   addEventListener('message', ({ data }: MessageEvent<string>) => {
-    for (const news of tryByChance(data)) postMessage(news);
+    for (const news of runRandomSeeds(data)) postMessage(news);
   });
 } else {
   const script = new Blob([document.currentScript!.textContent], { type: 'text/javascript' });

@@ -2,7 +2,7 @@ import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Lab } from './lab.js';
 import { Painter } from './painter.js';
 
-/** The messages under way. They move in every picture, so they are on a canvas. */
+/** The messages in flight. They move in every frame, so they are drawn on a canvas. */
 export function Messages({ lab }: { readonly lab: Lab }) {
   const canvas = useRef<HTMLCanvasElement>(null);
   useLayoutEffect(() => {

@@ -1,14 +1,16 @@
 import type { Flight } from '../run/frame.js';
 import { colourOf, placeOf, type Point } from './geometry.js';
 
-/** All lengths are hundredths of the ring's width. A message leaves a server at its edge. */
+/** All lengths are in percent of the ring's width. A message leaves a server at its edge. */
 const SERVER_RADIUS = 8;
-/** Messages keep to the right of their line. */
+/** How far messages are drawn to the right of their line. */
 const LANE = 1.3;
 const SPRITE_SIZE = 6;
 const SPRITES_MAX = 256;
 
-/** Paints messages on a canvas of one size, in one colour scheme. Each look is drawn only once. */
+/**
+ * Paints messages on a canvas of one size, in one colour scheme. Each sprite is drawn only once.
+ */
 export class Painter {
   readonly #context: CanvasRenderingContext2D;
   readonly #style: CSSStyleDeclaration;

@@ -1,4 +1,4 @@
-/** Servers and lines. They are ordinary elements, which can be read aloud and focused. */
+/** The ring of servers and their connections, as DOM elements that screen readers can use. */
 import type { ComponentChildren } from 'preact';
 import { useMemo } from 'preact/hooks';
 import { isCut, isCutOff, linesOf, type Frame } from '../run/frame.js';
@@ -10,7 +10,7 @@ import type { Lab } from './lab.js';
 
 interface RingProps {
   readonly frame: Frame;
-  /** Without it, nothing can be pressed. */
+  /** Without `lab`, the ring is not interactive. */
   readonly lab?: Lab | undefined;
   readonly children?: ComponentChildren;
 }
@@ -31,7 +31,7 @@ export function Ring({ frame, lab, children }: RingProps) {
 function Server({ view, frame, lab }: RingProps & { readonly view: ServerView }) {
   const { id, state, role, serving, epoch, patienceTicks = 0 } = view;
   const { x, y } = placeOf(id, frame.servers.length);
-  const press = lab && pressOf(frame, view, lab.hand);
+  const press = lab && pressOf(frame, view, lab.fault);
   const patience = patienceTicks / (2 * (lab?.player?.run.cluster.settings.ticks.election ?? Infinity));
   return (
     <button
@@ -40,7 +40,7 @@ function Server({ view, frame, lab }: RingProps & { readonly view: ServerView })
       aria-label={`Server ${id}, ${describeRole(view)}${isCutOff(frame, id) ? ', cut off' : ''}`}
       title={press?.label}
       disabled={press === undefined}
-      onClick={() => lab?.act(press!.deeds)}
+      onClick={() => lab?.act(press!.commands)}
     >
       <svg viewBox="0 0 100 100" aria-hidden="true">
         {role === 'leading' && <path class="crown" d="M30 9 26-12 39-2 50-18 61-2 74-12 70 9Q50 1 30 9" />}
@@ -59,7 +59,7 @@ function Server({ view, frame, lab }: RingProps & { readonly view: ServerView })
   );
 }
 
-/** All lines are one stop for the tab key. The up and down keys go from one to the next. */
+/** The connections between servers. They are one tab stop, navigated with the up and down keys. */
 function Lines({ frame, lab }: RingProps) {
   return (
     <svg

@@ -1,4 +1,4 @@
-/** What a link shows. */
+/** Maps a URL fragment to what the page shows. */
 import { BadLink, fieldsOf, parseMoment, wholeNumber } from '../run/moment.js';
 import { FIRST_SCENE, Player } from '../run/player.js';
 import { slidesOf, type Slide } from '../run/slides.js';

@@ -4,7 +4,7 @@ import { Logs } from './logs.js';
 import { Ring } from './ring.js';
 import type { StoryRoute } from './route.js';
 
-/** A test of the core as slides: a command, what came of it, and the cluster after it. */
+/** Shows a scenario test as slides, each with a command, its output, and the cluster after it. */
 export function StoryPage({ lab, route: { name, slides, number } }: { readonly lab: Lab; readonly route: StoryRoute }) {
   const { narration, command, outcome, frame } = slides[number - 1]!;
   return (

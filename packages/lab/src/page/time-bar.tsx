@@ -9,7 +9,7 @@ const ICONS = {
   play: 'M4 2v12l10-6z',
   pause: 'M3 3h4v10H3zM9 3h4v10H9z',
 };
-/** The bar grows by so many units at a time, so that it stands still in between. */
+/** The timeline grows in steps of this many units, so that it does not rescale constantly. */
 const SPAN_STEP = 4_000;
 
 export function TimeBar({ lab, player }: PlayProps) {
@@ -68,7 +68,7 @@ function IconButton({
 function Track({ lab, player }: PlayProps) {
   useLab(lab, (now) => [Math.floor((now.player?.at ?? 0) / 10)]);
   const {
-    record: { reigns },
+    record: { terms },
     setup,
     end,
     isOver,
@@ -77,19 +77,19 @@ function Track({ lab, player }: PlayProps) {
   const share = (units: number): string => `${(100 * units) / span}%`;
   return (
     <div class="track">
-      {reigns.map(
+      {terms.map(
         ({ at, epoch }, index) =>
           epoch > 0 && (
             <i
               key={index}
-              style={{ left: share(at), width: share((reigns[index + 1]?.at ?? end) - at), ...tint(epoch) }}
+              style={{ left: share(at), width: share((terms[index + 1]?.at ?? end) - at), ...tint(epoch) }}
             />
           ),
       )}
       {setup.actions.map(({ at }, index) => at <= span && <b key={index} style={{ left: share(at) }} />)}
       <input
         type="range"
-        // Its right end must not make the bar grow: a drag would run away.
+        // The slider's right end must not extend the timeline, or a drag would never end.
         max={isOver ? span : span - 1}
         value={Math.floor(player.at)}
         aria-label="Moment"

@@ -1,18 +1,18 @@
-/** The record of a run: plain data that never changes, so going back in time is a look-up. */
+/** The recording of a run. It is immutable, so going back in time is only a lookup. */
 import { compareZxid, Quorums, ZXID_ZERO, type ServerId } from '@zkl/consensus';
 import { isServingLeader } from '@zkl/simulator/core';
 import type { ServerView } from './server-view.js';
 import type { Write } from './writes.js';
 
-/** The cluster from `at` until the next frame. */
+/** The state of the cluster from `at` until the next frame. */
 export interface Frame {
   readonly at: number;
   readonly servers: readonly ServerView[];
-  /** The directed connections that drop all messages, keyed by `wayOf`. */
+  /** The directed connections that drop all messages, keyed by `linkKey`. */
   readonly cuts: ReadonlySet<string>;
   /** Writes that a leader has acknowledged to a client. */
-  readonly promised: readonly Write[];
-  /** Those of them that a later leader does not have. */
+  readonly committed: readonly Write[];
+  /** Acknowledged writes that a later leader does not have. */
   readonly lost: readonly Write[];
   /** The planted bugs that are on, joined by `+`. */
   readonly bugs: string;
@@ -21,21 +21,21 @@ export interface Frame {
 /** A pseudo server id for the clients, as the sender or receiver of a message. */
 export const CLIENTS = 0;
 
-/** A message on its way, from `at` until `endsAt`. */
+/** A message in flight, from `at` until `endsAt`. */
 export interface Flight {
   readonly at: number;
   readonly endsAt: number;
   readonly from: ServerId;
   readonly to: ServerId;
-  /** It gets as far as the cut. */
+  /** Whether the message stops at a cut in its connection. */
   readonly isBlocked: boolean;
   readonly shape: 'write' | 'tick' | 'vote' | 'talk' | 'beat';
   readonly label: string;
-  /** Gives it its colour; 0 for none. */
+  /** The epoch that determines the message's colour; 0 for none. */
   readonly epoch: number;
 }
 
-export const EMPTY_FRAME: Frame = { at: 0, servers: [], cuts: new Set(), promised: [], lost: [], bugs: '' };
+export const EMPTY_FRAME: Frame = { at: 0, servers: [], cuts: new Set(), committed: [], lost: [], bugs: '' };
 
 /** How many items lie at or before `at`. They are sorted by time. */
 export function countUntil(items: readonly { readonly at: number }[], at: number): number {
@@ -48,7 +48,7 @@ export function countUntil(items: readonly { readonly at: number }[], at: number
   return low;
 }
 
-export function wayOf(from: ServerId, to: ServerId): string {
+export function linkKey(from: ServerId, to: ServerId): string {
   return `${from}>${to}`;
 }
 
@@ -59,7 +59,7 @@ export function linesOf({ servers }: Frame): (readonly [ServerId, ServerId])[] {
 
 /** Whether a line is cut, in one direction or both. */
 export function isCut({ cuts }: Frame, a: ServerId, b: ServerId): boolean {
-  return cuts.has(wayOf(a, b)) || cuts.has(wayOf(b, a));
+  return cuts.has(linkKey(a, b)) || cuts.has(linkKey(b, a));
 }
 
 export function isCutOff(frame: Frame, id: ServerId): boolean {

@@ -1,6 +1,8 @@
-/** A moment of a run, and how it is written behind the `#` of a link. */
+/** A moment of a run, and its encoding as a URL fragment. */
 
-/** Virtual time ends here, after about 25 minutes of play. It bounds the record and each replay. */
+/**
+ * The end of virtual time, after about 25 minutes of playback. It limits memory and replay time.
+ */
 export const TIME_MAX = 200_000;
 export const ACTIONS_MAX = 500;
 const SERVERS_MAX = 9;
@@ -11,19 +13,19 @@ export type ServerVerb = 'kill' | 'start' | 'freeze' | 'wake' | 'part' | 'join';
  * What can be done to a cluster. `bugs` names all planted bugs that are on from then on. `voters`
  * asks the leader for a membership change, with one digit for each new voter.
  */
-export type Deed = `${ServerVerb | 'voters'}.${number}` | `${'cut' | 'mend'}.${number}-${number}` | `bugs.${string}`;
+export type Command = `${ServerVerb | 'voters'}.${number}` | `${'cut' | 'mend'}.${number}-${number}` | `bugs.${string}`;
 
 export interface Action {
   readonly at: number;
-  readonly deed: Deed;
+  readonly command: Command;
 }
 
 /** Everything that determines a run. */
 export interface Setup {
   /** `calm` has no random faults. `storm` has the random faults of a seed of `npm run vopr`. */
-  readonly weather: 'calm' | 'storm';
+  readonly mode: 'calm' | 'storm';
   readonly seed: number;
-  /** Left out: five in calm weather, and what the seed draws in a storm. */
+  /** The number of servers. Default: five in a `calm` run, and drawn from the seed in a `storm`. */
   readonly servers?: number | undefined;
   /** Whether the members change in a storm. If omitted, the seed decides. */
   readonly members?: boolean | undefined;
@@ -31,7 +33,7 @@ export interface Setup {
   readonly bugs: string;
   /** Whether a broken invariant stops the run. */
   readonly hasRules: boolean;
-  /** In the order of their times. */
+  /** The user's actions, sorted by time. */
   readonly actions: readonly Action[];
 }
 
@@ -40,25 +42,25 @@ export interface Moment extends Setup {
   readonly at?: number | undefined;
 }
 
-/** The message says which part of a link cannot be read. */
+/** The error for an invalid link. Its message says which part cannot be read. */
 export class BadLink extends Error {}
 
 /** For example `#seed=4&do=2100:kill.5,3400:start.5&at=3500`. */
-export function formatMoment({ weather, seed, servers, members, bugs, hasRules, actions, at }: Moment): string {
+export function formatMoment({ mode, seed, servers, members, bugs, hasRules, actions, at }: Moment): string {
   const fields = {
-    [weather === 'storm' ? 'storm' : 'seed']: seed,
+    [mode === 'storm' ? 'storm' : 'seed']: seed,
     servers,
     members: members === undefined ? '' : members ? 'on' : 'off',
     bugs,
     rules: hasRules ? '' : 'off',
-    do: actions.map((action) => `${action.at}:${action.deed}`).join(','),
+    do: actions.map((action) => `${action.at}:${action.command}`).join(','),
     at: at === undefined ? '' : Math.floor(at),
   };
   const given = Object.entries(fields).filter(([, value]) => value !== undefined && value !== '');
   return `#${given.map((field) => field.join('=')).join('&')}`;
 }
 
-/** The fields behind the `#` of a link. A plus stays a plus. */
+/** Parses the fields of a URL fragment. A plus sign is not decoded as a space. */
 export function fieldsOf(link: string): URLSearchParams {
   return new URLSearchParams(link.slice(link.indexOf('#') + 1).replaceAll('+', '%2B'));
 }
@@ -70,15 +72,15 @@ export function parseMoment(link: string): Moment {
     const text = fields.get(name);
     return text === null ? undefined : wholeNumber(name, text, min, max);
   };
-  const weather = fields.has('storm') ? 'storm' : 'calm';
-  const seed = number(weather === 'storm' ? 'storm' : 'seed', 0, Number.MAX_SAFE_INTEGER);
+  const mode = fields.has('storm') ? 'storm' : 'calm';
+  const seed = number(mode === 'storm' ? 'storm' : 'seed', 0, Number.MAX_SAFE_INTEGER);
   if (seed === undefined) throw new BadLink('it has no seed');
   const bugs = fields.get('bugs') ?? '';
-  if (!DEED.test(`bugs.${bugs}`)) throw new BadLink('"bugs" takes names of planted bugs, joined by +');
+  if (!COMMAND.test(`bugs.${bugs}`)) throw new BadLink('"bugs" takes names of planted bugs, joined by +');
   const members = fields.get('members');
   if (members !== null && members !== 'on' && members !== 'off') throw new BadLink('"members" must be on or off');
   return {
-    weather,
+    mode,
     seed,
     servers: number('servers', 1, SERVERS_MAX),
     members: members === null ? undefined : members === 'on',
@@ -96,21 +98,21 @@ export function wholeNumber(name: string, text: string, min: number, max: number
   throw new BadLink(`"${name}" must be an integer from ${min} to ${max}`);
 }
 
-const DEED =
+const COMMAND =
   /^(?:(?:kill|start|freeze|wake|part|join)\.[1-9]|(?:cut|mend)\.([1-9])-(?!\1)[1-9]|voters\.[1-9]{1,9}|bugs\.[a-z+-]{0,300})$/;
 
 function parseActions(text: string): Action[] {
   const parts = text === '' ? [] : text.split(',');
   if (parts.length > ACTIONS_MAX) throw new BadLink(`it has more than ${ACTIONS_MAX} actions`);
   const actions = parts.map((part) => {
-    const [at = '', deed = ''] = part.split(':');
-    if (!DEED.test(deed)) throw new BadLink(`"${part.slice(0, 40)}" is not an action like 2100:kill.5`);
-    return { at: wholeNumber('do', at, 0, TIME_MAX), deed: deed as Deed };
+    const [at = '', command = ''] = part.split(':');
+    if (!COMMAND.test(command)) throw new BadLink(`"${part.slice(0, 40)}" is not an action like 2100:kill.5`);
+    return { at: wholeNumber('do', at, 0, TIME_MAX), command: command as Command };
   });
   return actions.sort((a, b) => a.at - b.at);
 }
 
-/** The servers that a deed names. */
-export function serversOf(deed: Deed): number[] {
-  return (deed.match(/\d/g) ?? []).map(Number);
+/** The servers that a command names. */
+export function serversOf(command: Command): number[] {
+  return (command.match(/\d/g) ?? []).map(Number);
 }

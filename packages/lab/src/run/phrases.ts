@@ -1,8 +1,8 @@
-/** Small pieces of sentences. */
+/** Phrases that several texts of the lab share. */
 import { cellsOf, type ServerView } from './server-view.js';
 import type { Write } from './writes.js';
 
-export const CELL_WORDS = { kept: 'kept', disk: 'on disk', received: 'received' } as const;
+export const CELL_WORDS = { kept: 'committed', disk: 'on disk', received: 'received' } as const;
 
 /** `F, G, H`, or `9 writes from A to I` when they are many. */
 export function nameWrites(writes: readonly Write[]): string {
@@ -10,16 +10,16 @@ export function nameWrites(writes: readonly Write[]): string {
   return labels.length > 5 ? `${labels.length} writes from ${labels[0]!} to ${labels.at(-1)!}` : labels.join(', ');
 }
 
-/** The word under a server. */
+/** The label under a server. The roles have the same names as in the console. */
 export function describeRole({ id, state, role, serving, vote, quorums }: ServerView): string {
   if (state !== 'up') return state;
-  if (role === 'looking') return vote === undefined ? 'votes' : `votes for ${vote}`;
-  if (role === 'leading') return serving ? 'leads' : 'is elected';
-  if (!serving) return 'joins';
-  return quorums?.isVoter(id) === false ? 'observes' : 'follows';
+  if (role === 'looking') return vote === undefined ? 'looking' : `votes for ${vote}`;
+  if (role === 'leading') return serving ? 'leader' : 'elected';
+  if (!serving) return 'syncing';
+  return quorums?.isVoter(id) === false ? 'observer' : 'follower';
 }
 
-/** `Log of server 2: A, B kept; C on disk`. */
+/** `Log of server 2: A, B committed; C on disk`. */
 export function describeLog(view: ServerView): string {
   const cells = cellsOf(view);
   const parts = Object.entries(CELL_WORDS).flatMap(([state, word]) => {

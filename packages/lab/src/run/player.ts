@@ -1,31 +1,31 @@
 import { countUntil, leadersOf, reachesQuorum, type Frame } from './frame.js';
-import { ACTIONS_MAX, formatMoment, TIME_MAX, type Deed, type Moment } from './moment.js';
+import { ACTIONS_MAX, formatMoment, TIME_MAX, type Command, type Moment } from './moment.js';
 import { Run } from './run.js';
 
-/** Server 5 leads, five writes are kept, and the sixth sets out. */
+/** The opening scene: server 5 leads, five writes are committed, and the sixth is being sent. */
 export const FIRST_SCENE = '#seed=4&at=2130';
 
 const UNITS_PER_SECOND = 130;
 /** A random run opens this many events before an invariant is violated. */
 const LINES_BEFORE_BREACH = 12;
-/** A step forward waits this long for something to happen. */
+/** How far a step forward searches for the next event. */
 const STEP_UNITS_MAX = 3_000;
 
-/** A run, and the moment of it that is shown. */
+/** Plays a run, and tracks the moment that is shown. */
 export class Player {
-  /** A factor on the usual pace. */
+  /** The playback speed; 1 is normal. */
   speed = 1;
   #run: Run;
   #at = 0;
-  /** Time runs up to here; undefined while it stands still. */
+  /** The time at which playback stops; undefined while it is paused. */
   #playsUntil: number | undefined;
 
   /** @throws {BadLink} */
   constructor(moment: Moment) {
     this.#run = new Run(moment);
-    if (moment.weather === 'storm') this.#run.advance(TIME_MAX);
+    if (moment.mode === 'storm') this.#run.advance(TIME_MAX);
     const { breach, record } = this.#run;
-    this.#move(moment.at ?? (breach === undefined ? 0 : (record.tale.at(-LINES_BEFORE_BREACH)?.at ?? 0)));
+    this.#move(moment.at ?? (breach === undefined ? 0 : (record.eventLog.at(-LINES_BEFORE_BREACH)?.at ?? 0)));
   }
 
   get run(): Run {
@@ -61,7 +61,7 @@ export class Player {
     this.#playsUntil = undefined;
   }
 
-  /** Real time passes. The picture stops when a rule breaks, and when something is forgotten. */
+  /** Advances playback by some real time. It pauses when a rule is violated or a write is lost. */
   tick(seconds: number): void {
     const until = this.#playsUntil;
     if (until === undefined) return;
@@ -75,28 +75,28 @@ export class Player {
     this.#move(at);
   }
 
-  /** Goes to the line of the tale before this moment. */
+  /** Goes to the previous event in the event log. */
   stepBack(): void {
-    this.seek(this.#run.record.tale.findLast(({ at }) => at < Math.floor(this.#at))?.at ?? 0);
+    this.seek(this.#run.record.eventLog.findLast(({ at }) => at < Math.floor(this.#at))?.at ?? 0);
   }
 
-  /** Goes to the next line of the tale. */
+  /** Goes to the next event in the event log. */
   stepOn(): void {
     const run = this.#run;
-    const { tale } = run.record;
-    const next = countUntil(tale, this.#at);
-    while (next === tale.length && !run.isOver && run.end < this.#at + STEP_UNITS_MAX) run.advance(run.end + 1);
-    this.seek(tale[next]?.at ?? run.end);
+    const { eventLog } = run.record;
+    const next = countUntil(eventLog, this.#at);
+    while (next === eventLog.length && !run.isOver && run.end < this.#at + STEP_UNITS_MAX) run.advance(run.end + 1);
+    this.seek(eventLog[next]?.at ?? run.end);
   }
 
   /** Applies actions at the current moment. Returns an error message if that is not possible. */
-  act(deeds: readonly Deed[]): string | undefined {
+  act(commands: readonly Command[]): string | undefined {
     if (this.isAtEnd) return 'This run has stopped. Step back to do something else, or start over.';
-    if (countUntil(this.#run.setup.actions, this.#at) + deeds.length > ACTIONS_MAX) {
+    if (countUntil(this.#run.setup.actions, this.#at) + commands.length > ACTIONS_MAX) {
       return `A link holds ${ACTIONS_MAX} actions at most. Go back in time, or start over.`;
     }
-    this.#run = this.#run.branch(Math.floor(this.#at), deeds);
-    if (this.#run.setup.weather === 'storm') this.#run.advance(TIME_MAX);
+    this.#run = this.#run.branch(Math.floor(this.#at), commands);
+    if (this.#run.setup.mode === 'storm') this.#run.advance(TIME_MAX);
     this.#move(this.#at);
     return undefined;
   }
@@ -106,13 +106,13 @@ export class Player {
     this.#at = Math.max(0, run.isOver ? Math.min(to, run.end) : to);
   }
 
-  /** Units a second. */
+  /** The playback rate, in units of virtual time per second. */
   #pace(): number {
     const { setup, record, end } = this.#run;
-    if (setup.weather === 'calm') return UNITS_PER_SECOND * (isWaiting(this.frame) ? 3 : 1);
+    if (setup.mode === 'calm') return UNITS_PER_SECOND * (isWaiting(this.frame) ? 3 : 1);
     // Random runs have networks of any speed, so pace them by events: about one per second.
-    const next = countUntil(record.tale, this.#at);
-    return Math.max(2, (record.tale[next]?.at ?? end) - (record.tale[next - 1]?.at ?? 0));
+    const next = countUntil(record.eventLog, this.#at);
+    return Math.max(2, (record.eventLog[next]?.at ?? end) - (record.eventLog[next - 1]?.at ?? 0));
   }
 }
 

@@ -1,31 +1,31 @@
 import { endOf, type Block, type CommittedLost, type Message, type ServerId } from '@zkl/consensus';
 import { isServingLeader, type Checker, type CoreServer, type NetworkObserver, type Link } from '@zkl/simulator/core';
-import { tellChanges, type TaleLine } from './tale.js';
-import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, wayOf, type Flight, type Frame } from './frame.js';
-import { Promises } from './promises.js';
+import { describeChanges, type EventLine } from './event-log.js';
+import { CLIENTS, countUntil, EMPTY_FRAME, leadersOf, linkKey, type Flight, type Frame } from './frame.js';
+import { AcknowledgedWrites } from './acknowledged-writes.js';
 import { stateOf, viewOf, type ServerView } from './server-view.js';
 import { letterOf, Writes, writesAfter } from './writes.js';
 
 /** How long a message takes between the clients and a server. */
 export const CLIENT_UNITS = 55;
-/** How long a message is seen on a line that is cut. */
+/** How long a message is shown on a connection that is cut. */
 const BLOCKED_UNITS = 45;
 
 type Look = Pick<Flight, 'shape' | 'label' | 'epoch'>;
 const BEAT: Look = { shape: 'beat', label: '', epoch: 0 };
 const TALK: Look = { shape: 'talk', label: '', epoch: 0 };
 
-/** Records a run. To the simulator it is one more checker, which never objects. */
+/** Records a run. It attaches to the simulator as a checker that never fails. */
 export class Recorder implements Checker, NetworkObserver {
   readonly name = 'recorder';
   readonly writes = new Writes();
-  readonly tale: TaleLine[] = [];
-  /** Which epoch had a running leader from when on; 0 for none. */
-  readonly reigns: { readonly at: number; readonly epoch: number }[] = [];
+  readonly eventLog: EventLine[] = [];
+  /** When each epoch's leader began to serve; epoch 0 marks a time without a leader. */
+  readonly terms: { readonly at: number; readonly epoch: number }[] = [];
   readonly #now: () => number;
   readonly #frames: Frame[] = [];
   readonly #flights: Flight[] = [];
-  readonly #promises = new Promises();
+  readonly #acknowledged = new AcknowledgedWrites();
   readonly #votes = new Map<ServerId, ServerId>();
   readonly #touched = new Set<ServerId>();
   readonly #labels = new WeakMap<Uint8Array, string>();
@@ -47,7 +47,7 @@ export class Recorder implements Checker, NetworkObserver {
     return recent.filter(({ endsAt }) => endsAt > at);
   }
 
-  /** The server may have changed. Only such servers are looked at after an event. */
+  /** Marks a server as possibly changed. Only such servers are inspected after an event. */
   readonly touch = ({ id }: CoreServer): void => void this.#touched.add(id);
   readonly onTurn = this.touch;
   readonly onDurable = this.touch;
@@ -65,7 +65,7 @@ export class Recorder implements Checker, NetworkObserver {
     this.onProposed(server, block);
   }
 
-  /** A client sends a write. It has its letter from now on. */
+  /** Records a client's write, and assigns its letter. */
   onRequest(to: ServerId, payload: Uint8Array): void {
     const label = letterOf(this.#letters++);
     this.#labels.set(payload, label);
@@ -81,30 +81,30 @@ export class Recorder implements Checker, NetworkObserver {
 
   onLinkChanged(link: Link, isBlocked: boolean): void {
     const cuts = new Set(this.#cuts);
-    if (isBlocked) cuts.add(wayOf(...link));
-    else cuts.delete(wayOf(...link));
+    if (isBlocked) cuts.add(linkKey(...link));
+    else cuts.delete(linkKey(...link));
     this.#cuts = cuts;
   }
 
   onCommittedLost({ kept, committed }: CommittedLost): void {
-    this.#promises.onDisowned(writesAfter(this.writes.at(committed), this.writes.placeOf(kept)));
+    this.#acknowledged.onDropped(writesAfter(this.writes.at(committed), this.writes.placeOf(kept)));
   }
 
-  /** Makes a frame, if the event has changed anything that is shown. */
+  /** Records a frame, if the event has changed anything that is shown. */
   afterEvent(running: readonly CoreServer[], bugs: string): void {
     const before = this.#frames.at(-1) ?? EMPTY_FRAME;
     const servers = running.map((server, index) => this.#view(server, before.servers[index]));
     const cuts = this.#cuts;
-    const { promised, lost } = this.#promises;
+    const { committed, lost } = this.#acknowledged;
     const isSame = cuts === before.cuts && bugs === before.bugs && lost === before.lost;
     if (isSame && servers.every((view, index) => view === before.servers[index])) return;
     const at = this.#now();
-    const frame = { at, servers, cuts, promised, lost, bugs };
-    if (before !== EMPTY_FRAME) this.tale.push(...tellChanges(before, frame));
+    const frame = { at, servers, cuts, committed, lost, bugs };
+    if (before !== EMPTY_FRAME) this.eventLog.push(...describeChanges(before, frame));
     if (before.at === at) this.#frames.pop();
     this.#frames.push(frame);
     const epoch = leadersOf(frame).find(({ state }) => state === 'up')?.epoch ?? 0;
-    if (epoch !== this.reigns.at(-1)?.epoch) this.reigns.push({ at, epoch });
+    if (epoch !== this.terms.at(-1)?.epoch) this.terms.push({ at, epoch });
   }
 
   #view(server: CoreServer, before: ServerView | undefined): ServerView {
@@ -112,7 +112,7 @@ export class Recorder implements Checker, NetworkObserver {
     if (!this.#touched.delete(id) && before?.state === stateOf(server)) return before;
     const view = viewOf(server, this.writes, before, this.#votes.get(id));
     if (view.serving) this.#votes.delete(id);
-    const answered = isServingLeader(view) ? this.#promises.observe(view).at(-1) : undefined;
+    const answered = isServingLeader(view) ? this.#acknowledged.observe(view).at(-1) : undefined;
     if (answered !== undefined) {
       this.#fly([id, CLIENTS], { shape: 'write', label: `${answered.label}✓`, epoch: view.epoch }, CLIENT_UNITS);
     }

@@ -1,18 +1,18 @@
 import { PLANTED_BUGS, runSeed, stormFragment } from '@zkl/simulator/core';
 import { describe, expect, it } from 'vitest';
 import { headlineOf } from '../words/headline.js';
-import { HANDS, pressOf, suggestMoves } from '../words/moves.js';
+import { FAULTS, pressOf, suggestMoves } from '../words/moves.js';
 import { quorumOf } from './frame.js';
 import { ACTIONS_MAX, BadLink, formatMoment, parseMoment, TIME_MAX } from './moment.js';
 import { FIRST_SCENE, Player } from './player.js';
-import { switchesOf } from './weather.js';
+import { switchesOf } from './settings.js';
 import { letterOf } from './writes.js';
 
 const open = (link: string): Player => new Player(parseMoment(link));
 const upTo = (count: number): number[] => Array.from({ length: count }, (_, index) => index + 1);
 
-describe('a storm', () => {
-  it('has the trace of vopr, and loses nothing', () => {
+describe('a lab run with random faults', () => {
+  it('has the same trace hash as vopr, and loses no write', () => {
     for (const seed of upTo(20)) {
       const { run, frame } = open(`#storm=${seed}&at=${TIME_MAX}`);
       expect([seed, run.cluster.trace.hash, run.breach, frame.lost]).toEqual([
@@ -21,7 +21,7 @@ describe('a storm', () => {
         undefined,
         [],
       ]);
-      expect(frame.promised.length).toBeGreaterThan(0);
+      expect(frame.committed.length).toBeGreaterThan(0);
     }
   });
 
@@ -40,7 +40,7 @@ describe('a storm', () => {
     expect(Math.max(...sizes)).toBeGreaterThan(1);
   });
 
-  it('does not blame the protocol for a server that a hand keeps dead', () => {
+  it('reports no liveness violation if the user keeps a server dead', () => {
     const player = open('#storm=2');
     player.seek(player.run.end - 100);
     player.act(['kill.1']);
@@ -51,7 +51,7 @@ describe('a storm', () => {
     ]);
   });
 
-  it('ends as vopr does, with each planted bug', () => {
+  it('ends like the same seed in vopr, with each planted bug', () => {
     for (const bugs of PLANTED_BUGS.map(({ switches }) => switches.join('+'))) {
       const { failure, traceHash } = runSeed(5, { servers: 3, plantedBugs: switchesOf(bugs) });
       const player = open(stormFragment(5, { servers: 3, bugs }));
@@ -66,26 +66,26 @@ describe('a storm', () => {
   });
 });
 
-describe('a link', () => {
+describe('a lab link', () => {
   it.each([FIRST_SCENE, '#seed=1&servers=1', '#seed=2&servers=2', '#seed=3&servers=9'])(
-    'shows what hands did to %s, also in the past',
+    'reproduces the actions that a user applied to %s, including those in the past',
     (link) => {
       const player = open(link);
       for (const turn of upTo(40)) {
         player.seek(player.at + (turn % 7 === 0 ? -333 : (turn * 97.3) % 700));
         if (turn % 4 === 0) player.stepOn();
         const { frame } = player;
-        const press = pressOf(frame, frame.servers[(turn * turn) % frame.servers.length]!, HANDS[turn % 3]!);
-        expect(player.act((turn % 2 === 0 ? press : (suggestMoves(player)[0] ?? press)).deeds)).toBeUndefined();
+        const press = pressOf(frame, frame.servers[(turn * turn) % frame.servers.length]!, FAULTS[turn % 3]!);
+        expect(player.act((turn % 2 === 0 ? press : (suggestMoves(player)[0] ?? press)).commands)).toBeUndefined();
         expect(headlineOf(player).isAlarm).toBeUndefined();
       }
       const again = open(player.link);
       expect(again.run.cluster.trace.hash).toBe(player.run.cluster.trace.hash);
-      expect(again.run.record.tale).toEqual(player.run.record.tale);
+      expect(again.run.record.eventLog).toEqual(player.run.record.eventLog);
     },
   );
 
-  it('is written as it is read, also after a messenger has escaped it', () => {
+  it('survives parsing and formatting, even if it was percent-encoded', () => {
     const link = '#storm=7&servers=3&members=off&bugs=a+b&rules=off&do=5:cut.1-2,9:bugs.&at=12';
     expect(formatMoment(parseMoment(link))).toBe(link);
     expect(formatMoment(parseMoment(link.replace(/[+:,]/g, encodeURIComponent)))).toBe(link);
@@ -103,11 +103,11 @@ describe('a link', () => {
     '#seed=1&do=1:kil',
 
     '#seed=1&bugs=<b>',
-  ])('%s is refused', (link) => {
+  ])('is rejected if it is %s', (link) => {
     expect(() => open(link)).toThrow(BadLink);
   });
 
-  it('takes no more actions than can be read again', () => {
+  it('never holds more actions than the parser accepts', () => {
     const player = open(FIRST_SCENE);
     player.act(upTo(ACTIONS_MAX).map(() => 'wake.1'));
     expect(player.act(['kill.1'])).toMatch(/500 actions at most/);
@@ -115,7 +115,7 @@ describe('a link', () => {
   });
 });
 
-it('an action in the past drops the old future', () => {
+it('an action in the past discards the actions after it', () => {
   const player = open('#seed=4&do=2500:kill.5&at=4000');
   player.seek(2_200);
   player.act(['kill.1']);
@@ -123,6 +123,6 @@ it('an action in the past drops the old future', () => {
   expect(player.frame.servers.map(({ state }) => state)).toEqual(['dead', 'up', 'up', 'up', 'up']);
 });
 
-it('letters go on after Z', () => {
+it('the labels of writes continue with AA after Z', () => {
   expect([0, 25, 26, 701, 702].map(letterOf)).toEqual(['A', 'Z', 'AA', 'ZZ', 'AAA']);
 });

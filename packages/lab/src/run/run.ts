@@ -7,20 +7,22 @@ import {
   Violation,
   type Events,
   type Link,
+  isServingLeader,
 } from '@zkl/simulator/core';
-import { startClients } from './clients.js';
-import { BadLink, serversOf, TIME_MAX, type Action, type Deed, type ServerVerb, type Setup } from './moment.js';
-import { Recorder } from './recorder.js';
-import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './weather.js';
+import { BadLink, serversOf, TIME_MAX, type Action, type Command, type ServerVerb, type Setup } from './moment.js';
+import { Recorder, CLIENT_UNITS } from './recorder.js';
+import { CALM_DISK, settingsOf, SLOW_DISK, switchesOf } from './settings.js';
 
-/** Why a run has stopped before its time. */
+/** The violation or error that has stopped a run early. */
 export interface Breach {
-  /** The name of an invariant; `assertion` for one of the core itself, `error` for all else. */
+  /**
+   * The invariant's name, `assertion` for an assertion of the core, or `error` for anything else.
+   */
   readonly rule: string;
   readonly message: string;
 }
 
-/** One course of events: a simulated cluster, what is done to it, and the record of it. */
+/** One run in the lab: a simulated cluster, the user's actions on it, and its recording. */
 export class Run {
   readonly cluster: CoreCluster;
   readonly record: Recorder;
@@ -35,19 +37,21 @@ export class Run {
   #isHandledLate = false;
   #breach: Breach | undefined;
 
-  /** @throws {BadLink} When the setup names what this cluster does not have. */
+  /** @throws {BadLink} If the setup names a server or an action that this cluster does not have. */
   constructor(setup: Setup) {
     this.#setup = setup;
     const settings = settingsOf(setup, this.#switches);
-    const stranger = setup.actions.flatMap(({ deed }) => serversOf(deed)).find((id) => id > serverCount(settings));
-    if (stranger !== undefined) throw new BadLink(`this cluster has no server ${stranger}`);
-    if (setup.weather === 'storm' && setup.actions.some(({ deed }) => deed.startsWith('voters.')))
+    const unknownId = setup.actions
+      .flatMap(({ command }) => serversOf(command))
+      .find((id) => id > serverCount(settings));
+    if (unknownId !== undefined) throw new BadLink(`this cluster has no server ${unknownId}`);
+    if (setup.mode === 'storm' && setup.actions.some(({ command }) => command.startsWith('voters.')))
       throw new BadLink('a storm makes its own membership changes');
     this.record = new Recorder(() => this.cluster.queue.now);
     this.cluster = new CoreCluster(settings, [() => this.record, ...(setup.hasRules ? ALL_CHECKERS : [])]);
     this.cluster.network.observer = this.record;
     this.#switchBugs(setup.bugs);
-    if (setup.weather === 'calm') startClients(this.cluster, this.record);
+    if (setup.mode === 'calm') startClients(this.cluster, this.record);
     this.#events = this.cluster.events();
     switchPlantedBugs(this.#switches);
     this.#step();
@@ -57,7 +61,7 @@ export class Run {
     return this.#setup;
   }
 
-  /** Up to here it has been played. */
+  /** The time up to which the run has been simulated. */
   get end(): number {
     return this.#end;
   }
@@ -70,29 +74,29 @@ export class Run {
     return this.#breach;
   }
 
-  /** Plays on up to a time, or to its end. In which steps that is done makes no difference. */
+  /** Simulates up to a time, or to the run's end. The result does not depend on the step size. */
   advance(time: number): this {
     const to = Math.min(Math.floor(time), TIME_MAX);
     const { queue } = this.cluster;
     switchPlantedBugs(this.#switches);
-    for (const { at, deed } of this.#setup.actions.slice(this.#actionsDone)) {
+    for (const { at, command } of this.#setup.actions.slice(this.#actionsDone)) {
       if (at > to) break;
       this.#actionsDone++;
       this.#runUntil(at);
-      // It is an event of its own. Else its messages would set out at the time of the last event.
-      queue.after(Math.max(0, at - queue.now), () => this.#do(deed));
+      // Run the action as its own event, or its messages would have the previous event's time.
+      queue.after(Math.max(0, at - queue.now), () => this.#do(command));
     }
     this.#runUntil(to);
     return this;
   }
 
   /**
-   * The run in which these deeds are done at `at`, and nothing of what was planned for later. For a
-   * time in the past that is a new run, played from the start: no state has to be copied.
+   * Returns the run with these commands at `at`, and without the actions after it. For a time in
+   * the past, it replays the run from the start, so that no state has to be copied.
    */
-  branch(at: number, deeds: readonly Deed[]): Run {
+  branch(at: number, commands: readonly Command[]): Run {
     const past = this.#setup.actions.filter((action) => action.at <= at);
-    const setup = { ...this.#setup, actions: [...past, ...deeds.map((deed): Action => ({ at, deed }))] };
+    const setup = { ...this.#setup, actions: [...past, ...commands.map((command): Action => ({ at, command }))] };
     if (at < this.#end) return new Run(setup).advance(at);
     this.#setup = setup;
     return this.advance(at);
@@ -106,7 +110,7 @@ export class Run {
 
   #step(): void {
     const { servers } = this.cluster;
-    if (this.#setup.weather === 'calm') this.#paceDisks();
+    if (this.#setup.mode === 'calm') this.#paceDisks();
     try {
       this.#isOver = this.#events.next().done === true;
     } catch (error) {
@@ -123,13 +127,13 @@ export class Run {
     this.record.afterEvent(servers, this.#bugs);
   }
 
-  #do(deed: Deed): void {
-    const [verb, rest] = deed.split('.') as [ServerVerb | 'cut' | 'mend' | 'bugs' | 'voters', string];
+  #do(command: Command): void {
+    const [verb, rest] = command.split('.') as [ServerVerb | 'cut' | 'mend' | 'bugs' | 'voters', string];
     if (verb === 'bugs') return this.#switchBugs(rest);
-    if (verb === 'voters') return this.#changeVoters([...new Set(serversOf(deed))]);
+    if (verb === 'voters') return this.#changeVoters([...new Set(serversOf(command))]);
     const { servers, network, faults } = this.cluster;
     this.#isHandledLate ||= faults.isOver;
-    const [id, peer] = serversOf(deed) as [number, number?];
+    const [id, peer] = serversOf(command) as [number, number?];
     const server = servers[id - 1]!;
     const peers = peer === undefined ? servers.filter((other) => other !== server).map((other) => other.id) : [peer];
     const links = [...peers.map((to): Link => [id, to]), ...peers.map((from): Link => [from, id])];
@@ -151,7 +155,7 @@ export class Run {
     }
   }
 
-  /** The other servers become observers. Without a leader, nothing happens. */
+  /** Asks the leader for these voters, and makes the others observers. Needs a leader. */
   #changeVoters(voters: readonly ServerId[]): void {
     const { servers } = this.cluster;
     const members = servers.map(({ id }) => ({ id, address: `server-${id}`, wantsVote: true }));
@@ -167,7 +171,9 @@ export class Run {
     for (const name of switchesOf(bugs)) this.#switches.add(name);
   }
 
-  /** Disks are slow only under followers that serve: else no election would end in time. */
+  /**
+   * Slows the disks of serving followers for `ack-before-durable`. Others must stay fast to elect.
+   */
   #paceDisks(): void {
     const acksEarly = this.#switches.has('ack-before-durable');
     for (const server of this.cluster.servers) {
@@ -183,4 +189,23 @@ export function breachOf(error: unknown): Breach {
   return error instanceof ConsensusFault
     ? { rule: 'assertion', message: error.message }
     : { rule: 'error', message: String(error) };
+}
+
+const WRITE_EVERY_UNITS = 240;
+
+/** In a run without random faults, clients write steadily to every server that claims to lead. */
+function startClients({ queue, servers }: CoreCluster, recorder: Recorder): void {
+  let ticket = 0;
+  const write = (): void => {
+    for (const server of servers) {
+      if (server.core === undefined || server.paused || !isServingLeader(server.core.status)) continue;
+      const payload = new Uint8Array(1);
+      recorder.onRequest(server.id, payload);
+      queue.after(CLIENT_UNITS, () =>
+        server.input({ kind: 'propose', ticket: ++ticket, count: 1, payload, timeMs: 0 }),
+      );
+    }
+    queue.after(WRITE_EVERY_UNITS, write);
+  };
+  queue.after(WRITE_EVERY_UNITS / 2, write);
 }

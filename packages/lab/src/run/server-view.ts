@@ -24,11 +24,11 @@ export interface ServerView {
   /** Ticks until a follower gives up on its leader. */
   readonly patienceTicks: number | undefined;
   readonly last: Write | undefined;
-  /** Places in its log: memory begins after the first, the others reach up to theirs. */
+  /** Log positions: memory holds the writes after this one. The next two are inclusive ends. */
   readonly memoryAfter: number;
   readonly diskUpTo: number;
-  readonly keptUpTo: number;
-  /** Places that a lying disk has skipped. */
+  readonly committedUpTo: number;
+  /** The log positions that a faulty disk has skipped. */
   readonly holes: readonly number[];
 }
 
@@ -52,7 +52,7 @@ export function stateOf({ core, paused }: Observed): ServerView['state'] {
   return paused ? 'frozen' : 'up';
 }
 
-/** Looks at a server. Returns `before` itself when nothing has changed. */
+/** Captures a server's state. Returns `before` itself if nothing has changed. */
 export function viewOf(server: Observed, writes: Writes, before?: ServerView, vote?: ServerId): ServerView {
   const { id, core, disk } = server;
   const { role = 'looking', serving = false, epoch = 0, leader } = core?.status ?? {};
@@ -71,9 +71,9 @@ export function viewOf(server: Observed, writes: Writes, before?: ServerView, vo
     last,
     memoryAfter: writes.placeOf(core?.memoryStart ?? disk.last),
     diskUpTo: commonLength(last, writes.at(disk.last)),
-    keptUpTo:
+    committedUpTo:
       core === undefined
-        ? Math.min(before?.keptUpTo ?? 0, commonLength(last, before?.last))
+        ? Math.min(before?.committedUpTo ?? 0, commonLength(last, before?.last))
         : writes.placeOf(core.committed),
     holes: holesOf(disk, writes),
   };
@@ -96,12 +96,12 @@ function holesOf({ blocks, first }: Observed['disk'], writes: Writes): readonly 
   return holes;
 }
 
-/** What a server has after a place of its log, oldest first. */
+/** The writes that a server has after a log position, oldest first. */
 export function cellsOf(view: ServerView, after = 0): Cell[] {
   return writesAfter(view.last, after).flatMap((write): Cell[] => {
     const { place } = write;
     const isOnDisk = place <= view.diskUpTo && !view.holes.includes(place);
-    if (isOnDisk) return [{ write, state: place <= view.keptUpTo ? 'kept' : 'disk' }];
+    if (isOnDisk) return [{ write, state: place <= view.committedUpTo ? 'kept' : 'disk' }];
     return place > view.memoryAfter ? [{ write, state: 'received' }] : [];
   });
 }

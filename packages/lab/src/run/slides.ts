@@ -1,6 +1,6 @@
-/** Plays a story of packages/consensus/testdata, and makes a slide of each command. */
+/** Plays a scenario test of packages/consensus/testdata, and makes a slide of each command. */
 import { Story } from '@zkl/consensus/testing';
-import { EMPTY_FRAME, wayOf, type Frame } from './frame.js';
+import { EMPTY_FRAME, linkKey, type Frame } from './frame.js';
 import { viewOf } from './server-view.js';
 import { Writes } from './writes.js';
 
@@ -40,11 +40,11 @@ function frameOf({ cluster }: Story, writes: Writes, before: Frame | undefined):
     const memory = core?.blocksAfter(core.memoryStart, Infinity);
     return [...disk.blocks, ...(memory?.kind === 'blocks' ? memory.blocks : [])];
   });
-  // A write is noted after the one before it.
+  // Sort the blocks, because each write must be recorded after its predecessor.
   blocks.sort((a, b) => a.epoch - b.epoch || a.firstCounter - b.firstCounter);
   for (const block of blocks) writes.add(block, ({ epoch, counter }) => `${epoch}.${counter}`);
   const ids = running.map(({ id }) => id);
-  const cuts = ids.flatMap((from) => ids.filter((to) => cluster.isBlocked(from, to)).map((to) => wayOf(from, to)));
+  const cuts = ids.flatMap((from) => ids.filter((to) => cluster.isBlocked(from, to)).map((to) => linkKey(from, to)));
   const servers = running.map((server, index) => viewOf(server, writes, before?.servers[index]));
   return { ...EMPTY_FRAME, servers, cuts: new Set(cuts) };
 }

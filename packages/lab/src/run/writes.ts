@@ -2,13 +2,13 @@ import { endOf, prevOf, type Block, type Zxid } from '@zkl/consensus';
 import { keyOf } from '@zkl/simulator/core';
 
 /**
- * A block as the page shows it. Each knows the one before it, so the last write stands for a whole
- * log, and recording a log costs the same however long it is.
+ * A block as the page shows it. Each references its predecessor, so the last write represents a
+ * whole log, and recording a log takes constant time.
  */
 export interface Write {
   readonly label: string;
   readonly zxid: Zxid;
-  /** Its place in a log, from 1. */
+  /** The write's position in a log, from 1. */
   readonly place: number;
   readonly before: Write | undefined;
 }
@@ -32,7 +32,7 @@ export class Writes {
     this.#byEnd.set(keyOf(zxid), { label, zxid, place: 1, before: undefined });
   }
 
-  /** Takes note of a block. `name` is asked only when the block is new. */
+  /** Records a block. `name` is called only if the block is new. */
   add(block: Block, name: (zxid: Zxid) => string): void {
     const zxid = endOf(block);
     if (this.at(zxid) !== undefined) return;

@@ -1,4 +1,4 @@
-/** The picture in two sentences: what is so, and why. */
+/** The headline above the cluster: its current state, and an explanation. */
 import { leadersOf, quorumOf, reachesQuorum, votersOf, type Frame } from '../run/frame.js';
 import type { Player } from '../run/player.js';
 import type { Breach } from '../run/run.js';
@@ -13,17 +13,17 @@ export interface Headline {
   readonly isAlarm?: boolean;
 }
 
-/** What it means that an invariant is broken. */
+/** The headline for the violation of each invariant. */
 const BREACHES: Readonly<Record<string, string>> = {
-  'durable-on-quorum': 'That was promised too early.',
-  'leader-completeness': 'This leader lacks a promised write.',
+  'durable-on-quorum': 'That was committed too early.',
+  'leader-completeness': 'This leader lacks a committed write.',
   'one-leader-per-epoch': 'One epoch has two leaders.',
-  'prefix-consistency': 'Two servers have different lists.',
+  'prefix-consistency': 'Two servers have different logs.',
   'primary-order': 'A write is out of order.',
   'linearizable-reads': 'A read returned stale data.',
   'committed-never-truncated': 'A committed write is being dropped.',
   'durable-never-shrinks': 'A disk has lost a committed write.',
-  'equal-logs': 'The lists are not equal.',
+  'equal-logs': 'The logs are not equal.',
   liveness: 'All faults are fixed, but the servers do not agree.',
   assertion: 'A server refuses to continue.',
   error: 'The code threw an error.',
@@ -36,10 +36,11 @@ export function headlineOf(player: Player): Headline {
   if (isAtEnd && run.breach?.rule === 'assertion' && frame.lost.length > 0) return describeRefusal(frame);
   if (isAtEnd && run.breach !== undefined) return describeBreach(run.breach, run.record.writes);
   if (frame.lost.length > 0) {
-    const text = 'The clients had a promise, but the new leader knows nothing about it. That is the cost of the bug.';
+    const text =
+      'The clients were told that it was committed, but the new leader does not have it. That is the cost of the bug.';
     return { title: `They forgot ${nameWrites(frame.lost)}.`, text, isAlarm: true };
   }
-  if (isAtEnd) return { title: 'The run is over. Nothing is lost.', text: describeKept(frame) };
+  if (isAtEnd) return { title: 'The run is over. Nothing is lost.', text: describeCommitted(frame) };
   const [leader, former] = leadersOf(frame);
   if (leader === undefined) return describeVacancy(frame);
   if (former !== undefined) {
@@ -56,31 +57,31 @@ export function headlineOf(player: Player): Headline {
   }
   if (reachesQuorum(frame, leader)) return describeWork(player, leader);
   return {
-    title: `Server ${leader.id} leads, but cannot reach a majority.`,
+    title: `Leader ${leader.id} cannot reach a majority.`,
     text: `A majority is ${majority(frame)}. It will soon notice that too few servers respond, and step down.`,
   };
 }
 
 function describeWork({ frame, run, at }: Player, { id, epoch }: ServerView): Headline {
-  const isCalm = run.setup.weather === 'calm';
+  const isCalm = run.setup.mode === 'calm';
   const mistake = MISTAKES.find(({ bugs }) => bugs === frame.bugs);
   // In an exercise the bug is enabled from the start, and a hint would give the solution away.
-  const hint = run.setup.bugs === '' ? (mistake?.hint ?? '') : 'Make them lose a promised write.';
+  const hint = run.setup.bugs === '' ? (mistake?.hint ?? '') : 'Make them lose a committed write.';
   if (mistake !== undefined && isCalm)
     return { title: 'Now they have a bug. Exploit it.', text: `${mistake.title}. ${hint}` };
   if (epoch > 1) {
     return {
       title: `Server ${id} took over. Nothing is lost.`,
-      text: `${describeKept(frame)} The new colour is epoch ${epoch}: this leader’s term of office.`,
+      text: `${describeCommitted(frame)} The new colour is epoch ${epoch}: this leader’s term of office.`,
     };
   }
-  const rule = `copies each write (A, B, C …) to the others. Once ${majority(frame)} have it on disk, it promises the client: this is kept for ever.`;
+  const rule = `copies each write (A, B, C …) to the others. Once ${majority(frame)} have it on disk, the write is committed: it must never be lost.`;
   if (!isCalm || run.setup.actions.some((action) => action.at <= at))
-    return { title: `Server ${id} leads. Nothing is lost.`, text: `It ${rule}` };
+    return { title: `Server ${id} is the leader. Nothing is lost.`, text: `It ${rule}` };
   const count = NUMBERS[frame.servers.length - 2];
   return {
     title: `Try to make ${count === undefined ? 'this server' : `these ${count} servers`} forget.`,
-    text: `They keep one list. Server ${id} leads: it ${rule}`,
+    text: `They keep one log. Server ${id} is the leader: it ${rule}`,
   };
 }
 
@@ -89,14 +90,14 @@ function describeVacancy(frame: Frame): Headline {
   if (able.length === 0) {
     return {
       title: 'No majority is left. Writes must wait.',
-      text: `It takes ${majority(frame)} to know what was promised. A minority does not guess, and the disks keep their data.`,
+      text: `It takes ${majority(frame)} to know what was committed. A minority does not guess, and the disks keep their data.`,
     };
   }
   const elected = able.find(({ role }) => role === 'leading');
   if (elected !== undefined) {
     return {
       title: `Server ${elected.id} is elected.`,
-      text: 'Before it accepts new writes, it makes sure that a majority has the same list as it does.',
+      text: 'Before it accepts new writes, it makes sure that a majority has the same log as it does.',
     };
   }
   if (able.every(({ serving }) => serving))
@@ -115,7 +116,7 @@ function describeRefusal({ servers, lost }: Frame): Headline {
   const leader = servers.find(({ role, last }) => role === 'leading' && commonLength(last, newest) < newest.place);
   return {
     title: `Stop! ${leader === undefined ? 'Their leader' : `Leader ${leader.id}`} forgot ${nameWrites(lost)}.`,
-    text: 'The cluster is broken. A follower still has the promised writes, and the leader orders it to drop them. It refuses, and exits with an error.',
+    text: 'The cluster is broken. A follower still has the committed writes, and the leader orders it to drop them. It refuses, and exits with an error.',
     isAlarm: true,
   };
 }
@@ -128,11 +129,11 @@ function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
     })
     .replace(/commits (\w+), which is durable at \[(.*)\] only/, (_, label: string, ids: string) => {
       const disks = ids === '' ? 'no disk' : `the disk of ${ids.replaceAll(' ', ' and of ')} only`;
-      return `promises ${label}, which is on ${disks}. That is not a majority`;
+      return `commits ${label}, which is on ${disks}. That is not a majority`;
     })
     .replace(
       /^asked to cut the log at (\w+).*\((\w+)\)$/,
-      'its leader orders it to drop everything after $1, although everything up to $2 was promised',
+      'its leader orders it to drop everything after $1, although everything up to $2 was committed',
     );
   const source = rule === 'assertion' || rule === 'error' ? '' : ` The broken rule is “${rule}”.`;
   return {
@@ -142,8 +143,8 @@ function describeBreach({ rule, message }: Breach, writes: Writes): Headline {
   };
 }
 
-function describeKept({ promised }: Frame): string {
-  return promised.length === 0 ? 'Nothing has been promised yet.' : 'Every promised write is still there.';
+function describeCommitted({ committed }: Frame): string {
+  return committed.length === 0 ? 'Nothing has been committed yet.' : 'Every committed write is still there.';
 }
 
 function majority(frame: Frame): string {

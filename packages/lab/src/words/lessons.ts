@@ -1,11 +1,11 @@
 import { powerCut } from './mistakes.js';
 
-/** A moment and a question: the reader guesses, watches, and reads why. A test plays each. */
+/** A question about a moment of a run: the reader guesses, watches, and reads the explanation. */
 export interface Lesson {
   readonly title: string;
-  /** The moment of the question. Its later actions happen once the reader has guessed. */
+  /** The moment of the question. The link's later actions happen once the reader has guessed. */
   readonly link: string;
-  /** When the picture has given the answer. */
+  /** The time at which the run has shown the answer. */
   readonly until: number;
   readonly situation: string;
   readonly question: string;
@@ -21,7 +21,7 @@ export const LESSONS: readonly Lesson[] = [
     title: 'A majority',
     link: '#seed=4&do=2101:kill.1,2101:kill.2&at=2100',
     until: 2900,
-    situation: 'Server 5 leads. It copies each write to the others before it promises a client that the write is kept.',
+    situation: 'Server 5 is the leader. It copies each write to its followers before it commits the write.',
     question: 'Two servers die. What does the leader do?',
     answers: ['It continues', 'It waits for them'],
     right: 0,
@@ -31,11 +31,11 @@ export const LESSONS: readonly Lesson[] = [
     title: 'Half-way',
     link: '#seed=4&do=2191:kill.5&at=2190',
     until: 3400,
-    situation: 'Server 5 has sent F to the others, but has not yet told the client that F is kept.',
+    situation: 'Server 5 has sent F to the others, but has not yet told the client that F is committed.',
     question: 'Now 5 dies. What happens to F?',
     answers: ['It is lost', 'It is kept'],
     right: 1,
-    why: 'The next leader has F and cannot know whether it was promised, so it keeps F. A write that gets no response may still take effect.',
+    why: 'The next leader has F and cannot know whether it was committed, so it keeps F. A write that gets no response may still take effect.',
   },
   {
     title: 'Alone',
@@ -45,7 +45,7 @@ export const LESSONS: readonly Lesson[] = [
     question: 'What happens to G and H?',
     answers: ['They are added later', 'They are dropped'],
     right: 1,
-    why: 'They were never promised, because 5 alone is not a majority. When 5 returns, it adopts the new leader’s list.',
+    why: 'They were never committed, because 5 alone is not a majority. When 5 returns, it adopts the new leader’s log.',
   },
   {
     title: 'Two halves',
@@ -63,10 +63,10 @@ export const LESSONS: readonly Lesson[] = [
     until: 4900,
     situation:
       'Server 5 was frozen, as in a long garbage collection pause. The others elected 4. Now 5 wakes up, and believes it is still the leader.',
-    question: 'Can both promise new writes?',
+    question: 'Can both commit new writes?',
     answers: ['Both can, for a moment', 'Only 4 can'],
     right: 1,
-    why: 'A promise needs three of five, and the others now accept only epoch 2. Server 5 could only confirm F, which they already had.',
+    why: 'A commit needs three of five, and the others now accept only epoch 2. Server 5 could only confirm F, which they already had.',
   },
   {
     title: 'Who should lead',
@@ -77,26 +77,26 @@ export const LESSONS: readonly Lesson[] = [
     question: 'Server 4 comes back. Who will lead?',
     answers: ['Server 4', 'Server 2'],
     right: 1,
-    why: 'There is no tie: 1 and 2 have newer logs than 4. Every majority includes a server with all promised writes, and such a server wins.',
+    why: 'There is no tie: 1 and 2 have newer logs than 4. Every majority includes a server with all committed writes, and such a server wins.',
   },
   {
     title: 'Power cut',
     link: `#seed=4&do=${powerCut(2401)}&at=2400`,
     until: 3600,
     situation: 'All five are in one room. The power fails in the middle of a write, and then comes back.',
-    question: 'What is left of the list?',
-    answers: ['Everything promised', 'It depends on luck'],
+    question: 'What is left of the log?',
+    answers: ['Everything committed', 'It depends on luck'],
     right: 0,
-    why: 'Nothing is promised until three disks have it. Only writes that had no response yet depend on luck.',
+    why: 'Nothing is committed until three disks have it. Only writes that had no response yet depend on luck.',
   },
   {
     title: 'Alone, with a bug',
     link: '#seed=4&rules=off&do=2100:bugs.commit-without-quorum,2100:part.5&at=2500',
     until: 4100,
     situation:
-      'To be faster, this leader promises as soon as its own disk has a write. It is cut off, and has promised G.',
+      'To be faster, this leader commits a write as soon as its own disk has it. It is cut off, and has committed G.',
     question: 'What happens to G now?',
-    answers: ['It is forgotten', 'It is kept, as promised'],
+    answers: ['It is lost', 'It is kept, since it is committed'],
     right: 0,
     why: 'The others never received G, and write something else in its place. Databases with asynchronous replication lose writes this way.',
   },
@@ -108,7 +108,7 @@ export const LESSONS: readonly Lesson[] = [
     question: 'Server 4 comes back. What happens?',
     answers: ['It fetches what it missed', 'It tells the others to forget'],
     right: 1,
-    why: 'Followers adopt the leader’s list, never the other way round. So 4 orders them to drop promised writes, and zkl stops with an error.',
+    why: 'Followers adopt the leader’s log, never the other way round. So 4 orders them to drop committed writes, and zkl stops with an error.',
   },
   {
     title: 'Changing the voters',

@@ -1,12 +1,12 @@
 /** A planted bug of the simulator, in plain words. */
 export interface Mistake {
-  /** Its switches, joined by `+`. */
+  /** The bug's switches, joined by `+`. */
   readonly bugs: string;
   readonly title: string;
   readonly knownAs: string;
-  /** What to do so that it costs a write. */
+  /** How to make the bug lose a write. */
   readonly hint: string;
-  /** The actions of a link that do so, with the seed of the first scene. A test plays them. */
+  /** The actions of a link that loses a write, with the seed of the first scene. */
   readonly actions: string;
 }
 
@@ -28,7 +28,7 @@ export const MISTAKES: readonly Mistake[] = [
     bugs: 'ack-before-durable',
     title: 'A server acknowledges a write before it is on disk',
     knownAs: 'Similar to ZOOKEEPER-3911',
-    hint: 'Pause while a promised letter is dashed. Kill all five, then bring three followers back.',
+    hint: 'Pause while a committed letter is dashed. Kill all five, then bring three followers back.',
     actions: '2740:kill.1,2740:kill.2,2740:kill.3,2740:kill.4,2740:kill.5,3050:start.1,3050:start.2,3050:start.3',
   },
   {
@@ -42,7 +42,7 @@ export const MISTAKES: readonly Mistake[] = [
     bugs: 'disk-loses-a-flush',
     title: 'The disk skips one write in five, and reports success',
     knownAs: 'Similar to ZOOKEEPER-4882',
-    hint: 'Pause when a promised letter stays dashed. Kill all five, then bring them back.',
+    hint: 'Pause when a committed letter stays dashed. Kill all five, then bring them back.',
     actions: powerCut(2900),
   },
 ];

@@ -1,52 +1,54 @@
 /** What pressing a server does, and which actions to suggest next. */
 import { isCut, isCutOff, leadersOf, linesOf, reachesQuorum, type Frame } from '../run/frame.js';
-import type { Deed } from '../run/moment.js';
+import type { Command } from '../run/moment.js';
 import type { Player } from '../run/player.js';
 import type { ServerView } from '../run/server-view.js';
 
-export const HANDS = [
+export const FAULTS = [
   { verb: 'kill', name: 'Kill', key: 'k', means: 'The process stops. Its disk is kept.' },
   { verb: 'part', name: 'Cut off', key: 'c', means: 'It keeps running, but cannot reach the other servers.' },
   { verb: 'freeze', name: 'Freeze', key: 'f', means: 'It is paused, and does not notice.' },
 ] as const;
 
-export type Hand = (typeof HANDS)[number];
+export type Fault = (typeof FAULTS)[number];
 
 export interface Move {
   readonly label: string;
-  readonly deeds: readonly Deed[];
+  readonly commands: readonly Command[];
 }
 
 /** Pressing a faulty server repairs it. Pressing a healthy one applies the selected fault. */
-export function pressOf(frame: Frame, view: ServerView, hand: Hand): Move {
-  return mendingOf(frame, view) ?? { label: `${hand.name} server ${view.id}`, deeds: [`${hand.verb}.${view.id}`] };
+export function pressOf(frame: Frame, view: ServerView, fault: Fault): Move {
+  return repairOf(frame, view) ?? { label: `${fault.name} server ${view.id}`, commands: [`${fault.verb}.${view.id}`] };
 }
 
 /** Suggests up to two actions: repairing the current faults, and a fault for the leader. */
 export function suggestMoves({ frame, run, at }: Player): Move[] {
-  const mending = mendingOfAll(frame);
+  const repair = repairOfAll(frame);
   const leader = leadersOf(frame).find((view) => reachesQuorum(frame, view));
-  if (leader === undefined) return mending === undefined ? [] : [mending];
-  if (mending !== undefined) return [mending, { label: 'Kill the leader too', deeds: [`kill.${leader.id}`] }];
+  if (leader === undefined) return repair === undefined ? [] : [repair];
+  if (repair !== undefined) return [repair, { label: 'Kill the leader too', commands: [`kill.${leader.id}`] }];
   const used = run.setup.actions
     .filter((action) => action.at <= at)
-    .map(({ deed }) => HANDS.findIndex(({ verb }) => deed.startsWith(verb)));
-  const hand = HANDS[((used.findLast((index) => index >= 0) ?? -1) + 1) % HANDS.length]!;
-  return [{ label: `${hand.name} the leader`, deeds: [`${hand.verb}.${leader.id}`] }];
+    .map(({ command }) => FAULTS.findIndex(({ verb }) => command.startsWith(verb)));
+  const fault = FAULTS[((used.findLast((index) => index >= 0) ?? -1) + 1) % FAULTS.length]!;
+  return [{ label: `${fault.name} the leader`, commands: [`${fault.verb}.${leader.id}`] }];
 }
 
-function mendingOf(frame: Frame, { id, state }: ServerView): Move | undefined {
-  if (state === 'dead') return { label: `Bring server ${id} back`, deeds: [`start.${id}`] };
-  if (state === 'frozen') return { label: `Wake server ${id}`, deeds: [`wake.${id}`] };
-  return isCutOff(frame, id) ? { label: `Reconnect server ${id}`, deeds: [`join.${id}`] } : undefined;
+function repairOf(frame: Frame, { id, state }: ServerView): Move | undefined {
+  if (state === 'dead') return { label: `Bring server ${id} back`, commands: [`start.${id}`] };
+  if (state === 'frozen') return { label: `Wake server ${id}`, commands: [`wake.${id}`] };
+  return isCutOff(frame, id) ? { label: `Reconnect server ${id}`, commands: [`join.${id}`] } : undefined;
 }
 
-function mendingOfAll(frame: Frame): Move | undefined {
-  const moves = frame.servers.flatMap((view) => mendingOf(frame, view) ?? []);
-  const isJoined = (id: number): boolean => moves.some(({ deeds }) => deeds.includes(`join.${id}`));
+function repairOfAll(frame: Frame): Move | undefined {
+  const moves = frame.servers.flatMap((view) => repairOf(frame, view) ?? []);
+  const isJoined = (id: number): boolean => moves.some(({ commands }) => commands.includes(`join.${id}`));
   for (const [a, b] of linesOf(frame)) {
     if (isCut(frame, a, b) && !isJoined(a) && !isJoined(b))
-      moves.push({ label: 'Repair the line', deeds: [`mend.${a}-${b}`] });
+      moves.push({ label: 'Repair the line', commands: [`mend.${a}-${b}`] });
   }
-  return moves.length > 1 ? { label: 'Repair everything', deeds: moves.flatMap(({ deeds }) => deeds) } : moves[0];
+  return moves.length > 1
+    ? { label: 'Repair everything', commands: moves.flatMap(({ commands }) => commands) }
+    : moves[0];
 }

@@ -1,14 +1,14 @@
-/** The settings of the simulator for a setup. */
+/** The simulator's settings for a run in the lab. */
 import { drawSettings, MILD_NETWORK, NO_FAULTS, type Settings } from '@zkl/simulator/core';
 import type { Setup } from './moment.js';
 
 const NEVER = 1e12;
 
 export const CALM_DISK = { flushMin: 20, flushSpread: 25, stallRate: 0, stallFactor: 1 };
-/** Slower than a message, so that an acknowledgement that comes too early can do harm. */
+/** A disk that is slower than the network, so that a premature ack can lose a write. */
 export const SLOW_DISK = { ...CALM_DISK, flushMin: 600 };
 
-/** Messages are slow enough to follow by eye. The lab's own clients take the workload's place. */
+/** Settings that make messages slow enough to watch. The lab's clients replace the workload. */
 const CALM: Partial<Settings> = {
   ticks: { heartbeat: 2, election: 6, sync: 30, settle: 1, resendMin: 3, resendMax: 12 },
   skew: 2,
@@ -29,13 +29,13 @@ const CALM: Partial<Settings> = {
   safetyTicks: NEVER,
 };
 
-export function settingsOf({ weather, seed, servers, members }: Setup, plantedBugs: ReadonlySet<string>): Settings {
-  if (weather === 'calm')
+export function settingsOf({ mode, seed, servers, members }: Setup, plantedBugs: ReadonlySet<string>): Settings {
+  if (mode === 'calm')
     return drawSettings(seed, { servers: servers ?? 5, members: false, plantedBugs, override: CALM });
   return drawSettings(seed, { servers, members, plantedBugs });
 }
 
-/** The switches of names that are joined by `+`. */
+/** Splits the names of planted bugs, which are joined by `+`. */
 export function switchesOf(bugs: string): Set<string> {
   return new Set(bugs === '' ? [] : bugs.split('+'));
 }

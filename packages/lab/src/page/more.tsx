@@ -1,11 +1,11 @@
-/** What stands below the first screen: the mistakes, the lessons, and what this page is. */
+/** The content below the first screen: the bugs, the lessons, and an explanation of the page. */
 import { ALL_CHECKERS } from '@zkl/simulator/core';
 import { FIRST_SCENE } from '../run/player.js';
 import { LESSONS } from '../words/lessons.js';
 import { demonstrationOf, MISTAKES } from '../words/mistakes.js';
 import type { PlayProps } from './use-lab.js';
 
-export function Deeper({ lab, player }: PlayProps) {
+export function More({ lab, player }: PlayProps) {
   const switchTo = (bugs: string): void => {
     if (player.isAtEnd) lab.open(FIRST_SCENE);
     lab.steer((shown) => shown.pause());
