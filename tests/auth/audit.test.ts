@@ -1,4 +1,4 @@
-// Audit lines of calls that are neither writes nor refused by the policy.
+// Tests the audit log for calls that are neither writes nor refused by the policy.
 import { createClient } from '@connectrpc/connect';
 import { BackupService, SessionService } from '@zkl/protocol';
 import { afterAll, beforeAll, expect, it } from 'vitest';
@@ -14,7 +14,7 @@ let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup, { audit: { level: 'changes' } })));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it('records who copies the data', async () => {
+it('the audit log records who takes a backup or reads the log', async () => {
   const backups = createClient(BackupService, guarded.as('ops'));
   await backups.backup({});
   await backups.readLog({});
@@ -25,7 +25,7 @@ it('records who copies the data', async () => {
   ]);
 });
 
-it('records the error of a copy that fails for lack of a quorum', async () => {
+it('the audit log records the error of a backup that fails without a quorum', async () => {
   await using own = new Cleanup();
   const logger = new ServerLog();
   const cluster = await startCluster(own, 3, { logger, audit: { level: 'changes' } });
@@ -44,7 +44,7 @@ it('records the error of a copy that fails for lack of a quorum', async () => {
   ]);
 });
 
-it('records a wrong session secret in a heartbeat, a write and a hello', async () => {
+it('the audit log records a wrong session secret in KeepAlive, Close and Attach', async () => {
   const { ref } = await openSession(createClient(SessionService, guarded.as('app')), 60_000);
   const session = { ...ref, secret: Buffer.from('guess') };
   const sessions = createClient(SessionService, guarded.as('other'));

@@ -1,4 +1,4 @@
-// What a server reads of a request before and after it has authorized the caller.
+// Tests how much of a request a server reads before and after it has authorized the caller.
 import { gzipSync } from 'node:zlib';
 import { createClient } from '@connectrpc/connect';
 import { createAsyncIterable } from '@connectrpc/connect/protocol';
@@ -27,19 +27,19 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const steps = Array.from({ length: 70_000 }, () => ({}));
 
-describe.each(WAYS)('by %s', (way) => {
-  it('limits the methods that need no grant to a few KiB', async () => {
+describe.each(WAYS)('request limits over %s', (way) => {
+  it('methods that need no grant accept only a few KiB', async () => {
     const health = createClient(grpcHealthV1.Health, guarded.as('ops', way));
     expect(await codeOf(health.check({ service: 'x'.repeat(17_000) }))).toBe('MESSAGE_TOO_LARGE');
   });
 
-  it('authorizes first, and then counts the elements', async () => {
+  it("the server checks the grant before it counts a transaction's operations", async () => {
     const transact = (name: string) =>
       codeOf(createClient(ZnodeService, guarded.as(name, way)).transact({ then: steps }));
     expect([await transact('anyone'), await transact('reader')]).toEqual(['NO_AUTH', 'MESSAGE_TOO_LARGE']);
   });
 
-  it('accepts all the watches that a client may resume in one message', async () => {
+  it('one message may hold all the watches that a client can resume', async () => {
     const watches = Array.from(
       { length: 10_000 },
       (_, at) => ({ kind: 'watch', watch: { id: at + 1, path: `/top/${at}`, scope: 'node' } }) as const,
@@ -48,7 +48,7 @@ describe.each(WAYS)('by %s', (way) => {
     expect(replies.filter(({ kind }) => kind === 'watching')).toHaveLength(10_000);
   });
 
-  it('executes nothing of a message with too many operations', async () => {
+  it('a message with too many operations is rejected without executing any', async () => {
     const request = { hello: { layout: 1 }, operations: Buffer.alloc(160_000, Buffer.of(1, CLASS_SYNC)) };
     const ends = [];
     for await (const { replies, goodbye } of createClient(SessionService, guarded.as('reader', way)).exchange(request))
@@ -57,7 +57,7 @@ describe.each(WAYS)('by %s', (way) => {
   });
 });
 
-it('keeps no large request for a watch or for reflection', async () => {
+it('the server rejects oversized watch and reflection requests', async () => {
   const first = (responses: AsyncIterable<unknown>) => codeOf(responses[Symbol.asyncIterator]().next());
   const watch = { path: '/', scope: WatchScope.NODE, types: Array.from({ length: 65 }, () => ChangeType.SET) };
   expect(await first(createClient(WatchService, guarded.as('reader')).watch(watch))).toBe('BAD_ARGUMENTS');
@@ -66,7 +66,7 @@ it('keeps no large request for a watch or for reflection', async () => {
   expect(await first(reflection.serverReflectionInfo(requests))).toBe('MESSAGE_TOO_LARGE');
 });
 
-it('charges the memory of queued operations to the limit on requests in flight', async () => {
+it('queued operations count towards the limit on request bytes in flight', async () => {
   const stream = await StreamClient.open(guarded.as('reader'));
   const atLeast = { epoch: 1_000, counter: 1 };
   const waiting = { kind: 'read', query: { kind: 'get', path: '/' }, linearizable: false, atLeast } as const;
@@ -83,7 +83,7 @@ it('charges the memory of queued operations to the limit on requests in flight',
   await until('the bytes to be released', async () => (await bytesInFlight()) === 0);
 });
 
-it('checks a compressed message in a body, an envelope or a query string', async () => {
+it('limits apply to a compressed message in a body, an envelope or a query string', async () => {
   const message = gzipSync(Buffer.alloc(200_000, Buffer.of(0x0a, 0)));
   const envelope = Buffer.concat([Buffer.of(1, 0, 0, message.length >> 8, message.length & 0xff), message]);
   const requests: [query: string, headers: Record<string, string>, body?: Buffer<ArrayBuffer>][] = [
@@ -104,7 +104,7 @@ it('checks a compressed message in a body, an envelope or a query string', async
   }
 });
 
-it('does not wait for the rest of a large frame from a client without a grant', async () => {
+it('the server closes the connection of a client without a grant before a large frame is complete', async () => {
   const { raw } = frameTransport(cleanup, guarded.server.address.port);
   const start = encodeCallStart({ id: 1, timeoutMs: undefined, path: pathOf(ZnodeService.method.set) });
   raw.say(start, Buffer.of(FRAME_MESSAGE, 0, 0x10, 0, 0), Buffer.alloc(20_000));

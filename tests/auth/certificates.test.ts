@@ -28,7 +28,7 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-/** gRPC, and Connect over HTTP/2 and HTTP/1.1, with a certificate of these names. */
+/** Returns transports for gRPC and Connect (HTTP/2 and 1.1) with a certificate for these names. */
 async function transportsOf(...names: string[]) {
   const { caFile, certFile, keyFile } = await issue('client', names);
   const nodeOptions = { ca: readFileSync(caFile), cert: readFileSync(certFile), key: readFileSync(keyFile) };
@@ -48,7 +48,7 @@ it.each([
   [['zkl:app', 'zkl:ops'], undefined, '', 'CREDENTIALS_REFUSED'],
   [['zkl:app'], 'other', 'other', 'NO_AUTH'],
   [['zkl:app'], 'wrong', '', 'CREDENTIALS_REFUSED'],
-])('takes a certificate of %j with the token of %s for %j', async (names, token, caller, code) => {
+])('a certificate for %j with the token of %s authenticates as %j', async (names, token, caller, code) => {
   const headers = token === undefined ? {} : { authorization: `Bearer ${tokenOf(token)}` };
   for (const transport of await transportsOf(...names)) {
     expect(await createClient(AuthService, transport).whoAmI({}, { headers })).toMatchObject({
@@ -59,14 +59,14 @@ it.each([
   }
 });
 
-it('gives the SDK the grants of its certificate', async () => {
+it('an SDK client gets the grants of its certificate', async () => {
   const endpoints = [`127.0.0.1:${guarded.server.address.port}`];
   await using client = createSdk({ endpoints, tls: await issue('client', ['zkl:app']), timeoutMs: 60_000 });
   await client.set('/top/app', 'mine');
   await expect(client.set('/top/apple', 'theirs')).rejects.toMatchObject({ code: 'NO_AUTH', outcome: 'rejected' });
 });
 
-it('tells the SDK when the certificate of the server expires, and what was not reloaded', async () => {
+it("the status reports the expiry of the server's certificate, and failed reloads", async () => {
   await using client = createSdk({
     endpoints: [guarded.baseUrl],
     credentials: { token: tokenOf('ops') },
@@ -78,7 +78,7 @@ it('tells the SDK when the certificate of the server expires, and what was not r
   expect(security?.certificateExpiresAtMs).toBeGreaterThan(Date.now());
 });
 
-it('takes no page that came in clear text for its own over TLS', async () => {
+it('a server with TLS does not treat its http origin as its own origin', async () => {
   for (const transport of await transportsOf('zkl:app')) {
     const from = (origin: string) => codeOf(createClient(AuthService, transport).whoAmI({}, { headers: { origin } }));
     expect(await from(guarded.baseUrl.replace('http', 'https'))).toBe('OK');
@@ -86,7 +86,7 @@ it('takes no page that came in clear text for its own over TLS', async () => {
   }
 });
 
-it('ends the watches of a certificate whose name leaves the policy', async () => {
+it('watches end when the name of their certificate is removed from the policy', async () => {
   const watches = await Promise.all((await transportsOf('zkl:app')).map((transport) => watchOf(transport, '/top/app')));
   await guarded.setPolicy(POLICY.replace('zkl:app', 'zkl:new'));
   for (const { end } of watches) expect(await end).toBe('CREDENTIALS_REFUSED');

@@ -1,4 +1,4 @@
-// A client id belongs to one caller, on every server of a cluster.
+// Tests that a client id belongs to one caller, on every server of a cluster.
 import { writeFile } from 'node:fs/promises';
 import { createClient } from '@connectrpc/connect';
 import { createClient as createSdk } from '@zkl/client-sdk';
@@ -36,7 +36,7 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it('rises to level 2 once the policy is enforced, and applies each write under way once', async () => {
+it('enforcing a policy raises the feature level to 2, and applies each write in flight once', async () => {
   const calls = createClient(ClusterService, as('ops'));
   await using client = sdkOf('ops');
   await client.create('/count');
@@ -53,26 +53,31 @@ it('rises to level 2 once the policy is enforced, and applies each write under w
   expect((await client.get('/count')).stat.version).toBe(writes);
 });
 
-it.each(WAYS)('gives the second caller of a write id neither answer nor data, by %s', async (way) => {
-  const clientId = way.padEnd(22, '.');
-  const request = {
-    writeId: { clientId, requestId: 1n },
-    then: [{ kind: { case: 'get' as const, value: { path: '/' } } }],
-  };
-  const owner = createClient(ZnodeService, as('ops', 1, way));
-  const first = await owner.transact(request);
-  for (const id of IDS) {
-    const thief = as('other', id, way);
-    expect(await codeOf(createClient(ZnodeService, thief).transact({ ...request, then: [] }))).toBe('CLIENT_FORGOTTEN');
-    const tags = { writeId: { clientId, requestId: 1, answeredThrough: 0 } };
-    expect(
-      await exchange(thief, [{ command: { kind: 'transaction', compares: [], then: [], else: [] }, tags }]),
-    ).toMatchObject([{ code: 'CLIENT_FORGOTTEN' }]);
-  }
-  expect((await owner.transact(request)).header?.zxid).toBe(first.header?.zxid);
-});
+it.each(WAYS)(
+  "a caller that reuses another's write id gets neither its response nor its data, over %s",
+  async (way) => {
+    const clientId = way.padEnd(22, '.');
+    const request = {
+      writeId: { clientId, requestId: 1n },
+      then: [{ kind: { case: 'get' as const, value: { path: '/' } } }],
+    };
+    const owner = createClient(ZnodeService, as('ops', 1, way));
+    const first = await owner.transact(request);
+    for (const id of IDS) {
+      const thief = as('other', id, way);
+      expect(await codeOf(createClient(ZnodeService, thief).transact({ ...request, then: [] }))).toBe(
+        'CLIENT_FORGOTTEN',
+      );
+      const tags = { writeId: { clientId, requestId: 1, answeredThrough: 0 } };
+      expect(
+        await exchange(thief, [{ command: { kind: 'transaction', compares: [], then: [], else: [] }, tags }]),
+      ).toMatchObject([{ code: 'CLIENT_FORGOTTEN' }]);
+    }
+    expect((await owner.transact(request)).header?.zxid).toBe(first.header?.zxid);
+  },
+);
 
-it('lets no client say who it is', async () => {
+it('a write in which the client names its own caller is rejected', async () => {
   const stream = await StreamClient.open(as('ops'));
   const writeId = { clientId: 'x'.repeat(22), requestId: 1, answeredThrough: 0 };
   const writer = new ByteWriter();
@@ -85,7 +90,7 @@ it('lets no client say who it is', async () => {
   stream.end();
 });
 
-it('counts the name in the size of a write, on leader and followers', async () => {
+it("the caller's name counts towards the size of a write, on the leader and on followers", async () => {
   const tags = { writeId: { clientId: 'l'.repeat(22), requestId: 1, answeredThrough: 0 } };
   const setOf = (bytes: number) =>
     ({ kind: 'set', path: '/', data: new Uint8Array(bytes), expectedVersion: -1 }) as const;
@@ -94,12 +99,12 @@ it('counts the name in the size of a write, on leader and followers', async () =
   for (const id of [serverId, (serverId % 3) + 1]) {
     const send = (bytes: number) => exchange(as('ops', id, 'frames'), [{ command: setOf(bytes), tags }]);
     expect(await send(room + 1)).toMatchObject([{ kind: 'refused', code: 'MESSAGE_TOO_LARGE' }]);
-    // This answer comes from the log.
+    // This error comes from the state machine, so the write has reached the log.
     expect(await send(room)).toMatchObject([{ kind: 'error', code: 'VALUE_TOO_LARGE' }]);
   }
 });
 
-it('still ends a large session in steps', async () => {
+it('a session with many ephemeral znodes still ends in several steps under a policy', async () => {
   await using client = sdkOf('ops');
   const session = await client.session({ timeoutMs: 60_000 });
   for (const name of 'abcdef') await session.create(`/ephemeral-${name}`, '', { mode: 'ephemeral' });
@@ -110,16 +115,16 @@ it('still ends a large session in steps', async () => {
   expect(await endOf('f')).toBeLessThan(await endOf('a'));
 });
 
-it('lets a program go on whose caller is renamed', async () => {
+it('a client keeps writing after the policy renames its caller', async () => {
   await using client = sdkOf('writer');
   await client.create('/renamed');
   await setPolicy(POLICY.replaceAll(' writer', ' author'));
-  // By this answer it has its next stream.
+  // Once this read has a response, the client has opened a new stream.
   await expect(client.get('/renamed')).rejects.toMatchObject({ code: 'NO_AUTH' });
   expect((await client.set('/renamed', 'a')).stat.version).toBe(1);
 });
 
-it('has the same state on a server that reads its log again', async () => {
+it('a restarted server replays its log to the same state as the others', async () => {
   await cluster.servers.get(2)!.stop();
   await (
     await cluster.start(2)

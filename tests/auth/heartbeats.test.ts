@@ -1,4 +1,4 @@
-// Who may keep a session alive. All callers here know the session's secret.
+// Tests who may keep a session alive. All callers here know the session's secret.
 import { createHash } from 'node:crypto';
 import { createClient } from '@connectrpc/connect';
 import { createClient as createSdkClient } from '@zkl/client-sdk';
@@ -54,26 +54,32 @@ async function openOnStream(name: string, timeoutMs: number): Promise<{ ref: Ses
   return { ref: { $typeName: 'zkl.v1.SessionRef', sessionId, secret, lastSeenZxid: 0n }, timeoutMs: reply.timeoutMs };
 }
 
-it.each(STREAM_WAYS)("keeps a named caller's session only for a named writer, by %s", async (way) => {
-  const sessions = [await openSession(sessionsOf('app', way), 60_000), await openOnStream('app', 60_000)];
-  expect(sessions.map(({ timeoutMs }) => timeoutMs)).toEqual([60_000, 60_000]);
-  for (const { ref } of sessions) expect(await heartbeats('reader', way, ref)).toEqual(['NO_AUTH', 'NO_AUTH']);
-  await guarded.setPolicy(ANYONE_MAY_WRITE);
-  for (const { ref } of sessions) {
-    expect(await heartbeats('anyone', way, ref)).toEqual(['NO_AUTH', 'NO_AUTH']);
-    expect(await heartbeats('app', way, ref)).toEqual([60_000, 60_000]);
-  }
-});
+it.each(STREAM_WAYS)(
+  "only a named caller with write access may keep a named caller's session alive, over %s",
+  async (way) => {
+    const sessions = [await openSession(sessionsOf('app', way), 60_000), await openOnStream('app', 60_000)];
+    expect(sessions.map(({ timeoutMs }) => timeoutMs)).toEqual([60_000, 60_000]);
+    for (const { ref } of sessions) expect(await heartbeats('reader', way, ref)).toEqual(['NO_AUTH', 'NO_AUTH']);
+    await guarded.setPolicy(ANYONE_MAY_WRITE);
+    for (const { ref } of sessions) {
+      expect(await heartbeats('anyone', way, ref)).toEqual(['NO_AUTH', 'NO_AUTH']);
+      expect(await heartbeats('app', way, ref)).toEqual([60_000, 60_000]);
+    }
+  },
+);
 
-it.each([60_000, 60_001])('keeps an anonymous session of %i ms while anyone may write', async (timeoutMs) => {
-  await guarded.setPolicy(ANYONE_MAY_WRITE);
-  const sessions = [await openSession(sessionsOf('anyone'), timeoutMs), await openOnStream('anyone', timeoutMs)];
-  for (const { ref } of sessions) expect(await heartbeats('anyone', 'gRPC', ref)).toEqual([60_000, 60_000]);
-  await guarded.setPolicy(ANYONE_MAY_WRITE.replace(/admin(?=\] }\n$)/, 'read'));
-  for (const { ref } of sessions) expect(await heartbeats('anyone', 'gRPC', ref)).toEqual(['NO_AUTH', 'NO_AUTH']);
-});
+it.each([60_000, 60_001])(
+  'an anonymous session of %i ms is kept alive only while anyone may write',
+  async (timeoutMs) => {
+    await guarded.setPolicy(ANYONE_MAY_WRITE);
+    const sessions = [await openSession(sessionsOf('anyone'), timeoutMs), await openOnStream('anyone', timeoutMs)];
+    for (const { ref } of sessions) expect(await heartbeats('anyone', 'gRPC', ref)).toEqual([60_000, 60_000]);
+    await guarded.setPolicy(ANYONE_MAY_WRITE.replace(/admin(?=\] }\n$)/, 'read'));
+    for (const { ref } of sessions) expect(await heartbeats('anyone', 'gRPC', ref)).toEqual(['NO_AUTH', 'NO_AUTH']);
+  },
+);
 
-it('refuses the next ping of an attached session whose caller has lost its grants', async () => {
+it("an attached session's next ping is refused once its caller has lost its grants", async () => {
   const { ref: session } = await openSession(sessionsOf('app'), 60_000);
   const stream = await StreamClient.open(guarded.as('app'), { session, attachment: 1n });
   await guarded.setPolicy(POLICY.replace(APP_GRANT, ''));
@@ -82,7 +88,7 @@ it('refuses the next ping of an attached session whose caller has lost its grant
   expect([stream.goodbye?.code, stream.pong]).toEqual(['NO_AUTH', 0n]);
 });
 
-it('knows who opened a session on every server, after a restart and a change of leader', async () => {
+it('every server knows who opened a session, even after a restart and a leader change', async () => {
   await using own = new Cleanup();
   const cluster = await startCluster(own, 3, { auth: { policyFile: await fileWith(own, ANYONE_MAY_WRITE) } });
   const at = (id: number, token?: string) =>
@@ -102,7 +108,7 @@ it('knows who opened a session on every server, after a restart and a change of 
 it.each([
   ['all its grants', ''],
   ['the right to write', APP_GRANT.replace(', write', '')],
-])('keeps the session of an SDK client that has lost %s, if the policy is fixed in time', async (_name, grant) => {
+])('an SDK client that has lost %s keeps its session if the policy is fixed in time', async (_name, grant) => {
   await using own = new Cleanup();
   const { baseUrl, setPolicy, events } = await startGuarded(own);
   await using client = createSdkClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });

@@ -1,4 +1,4 @@
-// What InspectService leaves out for a caller, and what it writes to the audit log.
+// Tests what InspectService hides from a caller, and what it writes to the audit log.
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { createClient } from '@connectrpc/connect';
@@ -20,7 +20,7 @@ function as(caller: string, create: typeof createWebClient = createSdkClient, na
   return cleanup.use(create({ endpoints, credentials: { token: tokenOf(caller) }, name, timeoutMs: PATIENCE_MS }));
 }
 
-it('shows paths only with read, and clients only with observe', async () => {
+it('InspectService shows paths only with `read`, and clients only with `observe`', async () => {
   await using session = await as('ops').session({ timeoutMs: 60_000 });
   for (const path of ['/top/app/lock', '/top/app-secret', '/top/app/lock2']) await new Lock(session, path).acquire();
   const app = new Inspector(as('app'));
@@ -32,7 +32,7 @@ it('shows paths only with read, and clients only with observe', async () => {
       holders: [{ sessionId: session.id, session: undefined }],
     })),
   );
-  // A cursor cannot lead out of the path.
+  // A pagination cursor cannot reach znodes outside the requested path.
   expect((await app.listLocks('/top/app', { cursor: '/top/app-secret/' })).locks).toHaveLength(2);
   await expect(app.listLocks('/top')).rejects.toMatchObject({ code: 'NO_AUTH' });
 
@@ -44,7 +44,7 @@ it('shows paths only with read, and clients only with observe', async () => {
   expect((await ops.listLocks('/top/app')).locks[0]?.holders[0]?.session).toMatchObject(seen);
 });
 
-it('audits the end of a session once, however often the request is repeated', async () => {
+it('ending a session is audited once, however often the request is repeated', async () => {
   const session = await as('app', createWebClient, 'tab').session({ timeoutMs: 60_000 });
   await session.create('/top/app/tab', '', { mode: 'ephemeral' });
   const service = createClient(InspectService, guarded.as('ops'));
@@ -62,7 +62,7 @@ it('audits the end of a session once, however often the request is repeated', as
   ]);
 });
 
-it('describes containers and TTL znodes to a caller that may read them', async () => {
+it('describeZnode reports containers and TTLs to a caller that may read them', async () => {
   const client = as('app');
   await client.create('/top/app/box', null, { mode: 'container' });
   await client.create('/top/app/lease', null, { ttlMs: 2 ** 39 + 1 });

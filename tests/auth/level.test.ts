@@ -1,4 +1,4 @@
-// The way to level 2, which a cluster of release 0.2 takes only for an enforced policy.
+// Tests the raise to feature level 2, which release 0.2 makes only for an enforced policy.
 import { rm } from 'node:fs/promises';
 import { createClient } from '@connectrpc/connect';
 import { openDataFolder } from '@zkl/log-store';
@@ -9,7 +9,9 @@ import { Cleanup } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
 import { fileWith, POLICY, startGuarded, tokenOf, transportOf, untilRisen } from './support.js';
 
-/** Three servers at level 1. The last one has no policy, and knows levels up to `levelMax`. */
+/**
+ * Starts three servers at feature level 1. The last has no policy, and supports up to `levelMax`.
+ */
 async function startThree(cleanup: Cleanup, auth: { policyFile?: string }, levelMax: number) {
   const cluster = await planCluster(cleanup, 3, { timing: { leaderGraceMs: 30_000 } });
   const start = (id: number, knows = 2): Promise<ZklServer> =>
@@ -21,7 +23,7 @@ async function startThree(cleanup: Cleanup, auth: { policyFile?: string }, level
   return { start, opsAt, last, calls, lastFolder: cluster.path(3) };
 }
 
-it('waits for a server that does not know the level', async () => {
+it('the raise to feature level 2 waits for a server that does not support it', async () => {
   await using cleanup = new Cleanup();
   const { start, opsAt, last, calls } = await startThree(cleanup, { policyFile: await fileWith(cleanup, POLICY) }, 1);
   await last.stop();
@@ -30,11 +32,11 @@ it('waits for a server that does not know the level', async () => {
   await untilRisen(opsAt(await start(3)));
 });
 
-it('is finished by a leader without a policy once a folder is prepared, and takes an empty server in', async () => {
+it('a leader without a policy completes a prepared raise to feature level 2, and an empty server can join', async () => {
   await using cleanup = new Cleanup();
   const { start, opsAt, last, lastFolder } = await startThree(cleanup, {}, 2);
   await last.stop();
-  // As a leader with a policy leaves it that dies before the raise.
+  // Prepare the data directory as a leader with a policy does that dies before the raise.
   const store = await openDataFolder(lastFolder, { serverId: 3, clusterId: 'zkl' });
   await store.open();
   await store.raiseFormat(3);
@@ -46,7 +48,7 @@ it('is finished by a leader without a policy once a folder is prepared, and take
   await untilRisen(opsAt(await start(3)));
 });
 
-it('can be held', async () => {
+it('an operator can hold back the raise to feature level 2', async () => {
   await using cleanup = new Cleanup();
   const { as, setPolicy } = await startGuarded(cleanup, { dependencies: { levelMax: 2 } }, `enforce: false\n${POLICY}`);
   const calls = createClient(ClusterService, as('ops'));

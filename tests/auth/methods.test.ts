@@ -1,4 +1,4 @@
-// Every method of every service, by every way in, for callers with all kinds of grants.
+// Tests the authorization of every method, over every protocol, for all kinds of grants.
 import { Readable } from 'node:stream';
 import type { DescMethod, DescService } from '@bufbuild/protobuf';
 import { createClient, type Transport } from '@connectrpc/connect';
@@ -23,7 +23,7 @@ const READERS = 'ops app reader';
 const WRITERS = 'ops app writer';
 const at = { path: '/top/app/n' };
 
-/** A request of each method, and who may send it: written down apart from the server's table. */
+/** A request for each method, and who may send it. It is independent of the server's own table. */
 const CASES: Readonly<Record<string, readonly [request: object, allowed: string]>> = {
   Create: [at, WRITERS],
   Put: [at, WRITERS],
@@ -69,7 +69,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   Health: [{}, ALL],
 };
 
-/** What an allowed call of the cases may still come to. */
+/** The results that an authorized call in these cases may have. */
 const SERVED = ['OK', 'NO_NODE', 'NODE_EXISTS', 'BAD_ARGUMENTS'];
 
 const cleanup = new Cleanup();
@@ -79,7 +79,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 type Answer = Partial<Pick<protocol.AttachResponse, 'goodbye'> & Pick<protocol.MultiReadResponse, 'results'>>;
 
-/** The code of a call, or of the refusal within its first answer. */
+/** Returns the error code of a call, or of a refusal in its first response. */
 async function outcomeOf(transport: Transport, method: DescMethod, request: object): Promise<string> {
   type Call = (input: unknown, options: object) => Promise<Answer> | AsyncIterable<Answer>;
   const call = (createClient(method.parent, transport) as Record<string, Call>)[method.localName]!;
@@ -107,12 +107,12 @@ function carries(way: Way, method: DescMethod): boolean {
   return method.methodKind !== 'bidi_streaming' || STREAM_WAYS.includes(way);
 }
 
-it('has a line in the table of needs for each method of the protocol, and for no other', () => {
+it('the table of required grants lists exactly the methods of the protocol', () => {
   expect([...METHOD_NEEDS.keys()].sort()).toEqual([...METHODS.map(pathOf), '/metrics'].sort());
 });
 
-describe.each(WAYS)('by %s', (way) => {
-  it('serves each method to those who have its grant, and refuses all others', async () => {
+describe.each(WAYS)('authorization over %s', (way) => {
+  it('each method serves the callers that have its grant, and refuses all others', async () => {
     const callers = ALL.split(' ').map((name) => ({ name, transport: guarded.as(name, way) }));
     for (const method of METHODS.filter((one) => carries(way, one))) {
       const [request, allowed] = CASES[method.parent.name] ?? CASES[method.name]!;
@@ -126,7 +126,7 @@ describe.each(WAYS)('by %s', (way) => {
     }
   });
 
-  it('answers the same for a forbidden node, whether it is there or not', async () => {
+  it('a forbidden znode gives the same error whether or not it exists', async () => {
     const znodes = createClient(ZnodeService, guarded.as('other', way));
     for (const call of [znodes.get, znodes.exists, znodes.create, znodes.delete]) {
       const there = await detailOf(call({ path: '/top/app/a' }));
@@ -140,14 +140,14 @@ describe.each(WAYS)('by %s', (way) => {
     }
   });
 
-  it('refuses a watch of which only a part is granted, also from the past', async () => {
+  it('a watch is refused if only part of its scope is granted, even from a past zxid', async () => {
     for (const scope of [protocol.WatchScope.CHILDREN, protocol.WatchScope.SUBTREE]) {
       const request = { path: '/top', scope, fromZxid: 0n };
       expect(await outcomeOf(guarded.as('app', way), protocol.WatchService.method.watch, request)).toBe('NO_AUTH');
     }
   });
 
-  it('closes a session by its secret alone, and lets no ended one open the log', async () => {
+  it('the secret alone may close a session, but closing an ended one writes nothing to the log', async () => {
     const { ref: session } = await openSession(createClient(SessionService, guarded.as('app', way)), 60_000);
     const sessions = createClient(SessionService, guarded.as('idle', way));
     expect(await codeOf(sessions.keepAlive({ session: { ...session, secret: new Uint8Array(16) } }))).toBe(
@@ -159,14 +159,14 @@ describe.each(WAYS)('by %s', (way) => {
     expect(await detailOf(again)).toMatchObject({ code: 'SESSION_EXPIRED', zxid: 0n });
   });
 
-  it('takes a token for the whole connection only when that is a direct one', async () => {
+  it('Authenticate sets the caller of a whole connection only on a direct connection', async () => {
     const auth = createClient(AuthService, guarded.as('anyone', way));
     const outcome = [await codeOf(auth.authenticate({ token: tokenOf('ops') })), (await auth.whoAmI({})).caller];
     expect(outcome).toEqual(way === 'frames' ? ['OK', 'ops'] : ['UNIMPLEMENTED', 'anyone']);
   });
 });
 
-it('gives each caller on a shared HTTP/2 connection its own rights', async () => {
+it('each caller on a shared HTTP/2 connection has its own rights', async () => {
   const znodes = createClient(ZnodeService, guarded.as('anyone'));
   const get = (authorization?: string) =>
     codeOf(znodes.get({ path: '/top' }, { headers: authorization === undefined ? {} : { authorization } }));
@@ -176,7 +176,7 @@ it('gives each caller on a shared HTTP/2 connection its own rights', async () =>
   expect(await get(`Basic ${tokenOf('ops')}`)).toBe('CREDENTIALS_REFUSED');
 });
 
-it('shows metrics to those who may observe, and audits the address of the socket', async () => {
+it('/metrics requires `observe`, and the audit log ignores forwarded-for headers', async () => {
   const statuses = [];
   for (const name of ['monitor', 'app', 'wrong']) {
     const headers = {
@@ -194,7 +194,7 @@ it('shows metrics to those who may observe, and audits the address of the socket
   expect(await guarded.metrics()).toMatch(/zkl_auth_refused_total\{caller="app",code="NO_AUTH".*\} [1-9]/);
 });
 
-it('answers a preflight without credentials, and no GET that another site has caused', async () => {
+it('the server answers a CORS preflight without credentials, and refuses cross-site GET requests', async () => {
   const url = `${guarded.baseUrl}/zkl.v1.AuthService/WhoAmI?encoding=json&message=%7B%7D`;
   const headers = { origin: 'http://localhost:3000', 'access-control-request-headers': 'authorization' };
   const preflight = await fetch(url, { method: 'OPTIONS', headers });

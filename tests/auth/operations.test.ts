@@ -1,4 +1,4 @@
-// Every command, step of a transaction, query and watch of a stream, by every way in.
+// Tests the authorization of every command, query and watch on a stream, over every protocol.
 import { createClient } from '@connectrpc/connect';
 import { Relation, ZnodeService } from '@zkl/protocol';
 import type { Command, Compare, Query, Reply, TransactionCommand, TransactionOperation } from '@zkl/wire';
@@ -100,7 +100,7 @@ let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it.each(STREAM_WAYS)('judges each operation of a stream by %s', async (way) => {
+it.each(STREAM_WAYS)('each operation on a stream is authorized separately, over %s', async (way) => {
   for (const name of CALLERS) {
     const stream = await StreamClient.open(guarded.as(name, way));
     for (const [one] of CASES) {
@@ -112,8 +112,8 @@ it.each(STREAM_WAYS)('judges each operation of a stream by %s', async (way) => {
   }
 });
 
-describe.each(WAYS)('by %s', (way) => {
-  it('judges each operation of an exchange', async () => {
+describe.each(WAYS)('authorization over %s', (way) => {
+  it('each operation of an Exchange call is authorized separately', async () => {
     for (const name of CALLERS)
       expectVerdicts(
         name,
@@ -124,7 +124,7 @@ describe.each(WAYS)('by %s', (way) => {
       );
   });
 
-  it('applies nothing of a transaction with one forbidden step, in whichever branch', async () => {
+  it('a transaction with one forbidden operation in either branch applies nothing', async () => {
     const znodes = createClient(ZnodeService, guarded.as('app', way));
     const allowed = { kind: { case: 'create', value: { path: '/top/app/never' } } } as const;
     const kinds = ['create', 'set', 'delete', 'deleteRecursive', 'check', 'checkAbsent', 'get', 'exists'] as const;
@@ -138,7 +138,7 @@ describe.each(WAYS)('by %s', (way) => {
     expect(await codeOf(znodes.get({ path: '/top/app/never' }))).toBe('NO_NODE');
   });
 
-  it('takes no client id that could be guessed', async () => {
+  it('a client id that is short enough to guess is rejected', async () => {
     const transport = guarded.as('app', way);
     const clientId = 'é'.repeat(21);
     expect(
@@ -151,7 +151,7 @@ describe.each(WAYS)('by %s', (way) => {
   });
 });
 
-it('takes from no caller what only servers propose', async () => {
+it('no caller may send the commands that only servers propose', async () => {
   const history = { id: new Uint8Array(16), parent: undefined };
   const commands: Command[] = [
     { kind: 'reap', nodes: [] },
@@ -166,7 +166,7 @@ it('takes from no caller what only servers propose', async () => {
   expect(replies.map(({ kind }) => kind)).toEqual(commands.map(() => 'refused'));
 });
 
-it('lets no odd path lead out of a grant', async () => {
+it('malformed paths such as /a/../b cannot escape a grant', async () => {
   const paths = [
     '/top/app/../apple',
     '/top/app/..',

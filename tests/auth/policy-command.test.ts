@@ -10,7 +10,7 @@ const EXAMPLE = /```yaml\n([^`]*)```/.exec(PAGE)![1]!;
 const run = (...args: string[]) =>
   spawnSync(process.execPath, [process.env['ZKL_SERVER_PROGRAM']!, ...args], { encoding: 'utf8' });
 
-it('checks and explains the policy of the manual as the manual says', async () => {
+it('`policy check` and `policy explain` print what the manual shows', async () => {
   await using cleanup = new Cleanup();
   const file = await fileWith(cleanup, EXAMPLE);
   expect(run('policy', 'check', file).stdout).toMatch(/^the policy is valid/);
@@ -19,7 +19,7 @@ it('checks and explains the policy of the manual as the manual says', async () =
   expect(PAGE).toContain(`--path /payments/eu\n${stdout}\`\`\``);
 });
 
-it('names the line of each mistake, also in a check of the options', async () => {
+it('`policy check` and `config check` name the line of each error in a policy', async () => {
   await using cleanup = new Cleanup();
   const file = await fileWith(cleanup, 'enforce: maybe\ngrants:\n  - { to: bob, path: /, allow: [read] }');
   const config = await fileWith(cleanup, JSON.stringify({ auth: { policyFile: file } }));

@@ -7,11 +7,11 @@ import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
 
 const PATH = '/top/app/lock';
 
-it('frees a lock whose holder and waiter had no grant for a moment', async () => {
+it('a lock becomes free again after its holder and its waiter briefly lost their grant', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl, setPolicy } = await startGuarded(cleanup);
   await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
-  // The timeout is long, so that no heartbeat falls into that moment and suspends a session.
+  // The timeout is long, so that no heartbeat is refused meanwhile and suspends a session.
   const options = { timeoutMs: 120_000 };
   const [holder, waiter] = await Promise.all([client.session(options), client.session(options)]);
   const held = await new Lock(holder, PATH).acquire();
@@ -30,13 +30,13 @@ it('frees a lock whose holder and waiter had no grant for a moment', async () =>
   expect(holder.signal.aborted).toBe(false);
 });
 
-it('leaves no place of a waiter whose watches are refused', async () => {
+it('a lock waiter whose watch is refused removes its queue entry', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } });
   await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
   const [holder, waiter] = await Promise.all([client.session(), client.session()]);
   await new Lock(holder, PATH).acquire();
-  // This leaves a gap in the numbers of the places.
+  // This leaves a gap in the sequence numbers of the queue entries.
   await new Lock(waiter, PATH).tryAcquire();
   await waiter.watch('/top/app/a').ready();
 

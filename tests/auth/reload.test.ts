@@ -1,4 +1,4 @@
-// What becomes of connections, watches and sessions when the policy changes.
+// Tests what happens to connections, watches and sessions when the policy changes.
 import { createClient } from '@connectrpc/connect';
 import { AuthService, ClusterService, Consistency, SessionService, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
@@ -31,7 +31,7 @@ const watchAll = (name: string, path: string) => Promise.all(WAYS.map((way) => w
 const streamsOf = (name: string) => Promise.all(STREAM_WAYS.map((way) => StreamClient.open(guarded.as(name, way))));
 const goodbyeOf = async (stream: StreamClient) => (await until('a goodbye', () => stream.goodbye)).code;
 
-it('ends the watches that have lost their grant, and no others', async () => {
+it('a policy reload ends exactly the watches that have lost their grant', async () => {
   const [lost, kept, streams] = [
     await watchAll('app', '/top/app'),
     await watchAll('app', '/top/app/a'),
@@ -56,14 +56,14 @@ it('ends the watches that have lost their grant, and no others', async () => {
   }
 });
 
-it('ends all that a replaced token holds open, though its caller stays', async () => {
+it('replacing a token ends its watches and streams, even if its caller remains', async () => {
   const [watches, streams] = [await watchAll('app', '/top/app'), await streamsOf('app')];
   await guarded.setPolicy(NEW_TOKEN);
   for (const { end } of watches) expect(await end).toBe('CREDENTIALS_REFUSED');
   for (const stream of streams) expect(await goodbyeOf(stream)).toBe('CREDENTIALS_REFUSED');
 });
 
-it('ends no session by a change of the policy, not even one that ends with its connection', async () => {
+it('a policy reload ends no session, not even one that ends with its connection', async () => {
   const transport = frameTransport(cleanup, guarded.server.address.port, tokenOf('app'));
   const { ref: session } = await openSession(createClient(SessionService, transport), 60_000);
   const stream = await StreamClient.open(transport, { session, attachment: 1n, endsWithConnection: true });
@@ -75,7 +75,7 @@ it('ends no session by a change of the policy, not even one that ends with its c
   await until('a pong', () => stream.pong === ping);
   await guarded.setPolicy(NEW_TOKEN);
   await until('the end of the connection', () => transport.raw.closed);
-  // A session whose client does go later has ended by the time that this one would have.
+  // Wait for a later session to end with its connection. The first would have ended by then.
   const later = frameTransport(cleanup, guarded.server.address.port, 'new');
   const { ref } = await openSession(createClient(SessionService, later), 60_000);
   await StreamClient.open(later, { session: ref, attachment: 1n, endsWithConnection: true });
@@ -86,7 +86,7 @@ it('ends no session by a change of the policy, not even one that ends with its c
   await sessions.close({ session });
 });
 
-it('gives all writes of a stream one name, so that none is applied behind a refused one', async () => {
+it('a stream keeps one caller name, so that no write is applied after a refused one', async () => {
   const writeOf = (requestId: number) => ({
     command: { kind: 'set', path: '/top/app', data: null, expectedVersion: -1 } as const,
     tags: { writeId: { clientId: 'n'.repeat(22), requestId, answeredThrough: 0 } },
@@ -102,7 +102,7 @@ it('gives all writes of a stream one name, so that none is applied behind a refu
   expect(await goodbyeOf(stream)).toBe('CONNECTION_LOSS');
 });
 
-it('judges a read that has waited by the policy at its answer', async () => {
+it('a read that has waited is authorized by the policy at the time of its response', async () => {
   const atLeastZxid = (await guarded.ops.set({ path: '/top/app' })).header!.zxid + 1n;
   const request = { path: '/top/app', read: { consistency: Consistency.LOCAL, atLeastZxid } };
   const reads = WAYS.map((way) => codeOf(createClient(ZnodeService, guarded.as('app', way)).get(request)));
@@ -114,7 +114,7 @@ it('judges a read that has waited by the policy at its answer', async () => {
   expect(await Promise.all(reads)).toEqual(WAYS.map(() => 'NO_AUTH'));
 });
 
-it('keeps the policy when the file is broken or empty, and reads one that Windows has saved', async () => {
+it('a reload keeps the old policy if the file is invalid or empty, and accepts UTF-16 with CRLF', async () => {
   const cluster = createClient(ClusterService, guarded.as('ops'));
   const policyDigest = hashOf(POLICY).slice(7, 15);
   for (const broken of ['', `${POLICY}  - { to: nobody }`]) {
@@ -133,7 +133,7 @@ it('keeps the policy when the file is broken or empty, and reads one that Window
   });
 });
 
-it('refuses nothing with "enforce: false", tells what it would, and enforces without a restart', async () => {
+it('with "enforce: false" the server only logs what it would refuse, and can enforce without a restart', async () => {
   await guarded.setPolicy(`enforce: false\n${POLICY}`);
   const [forbidden, wrong] = [await watchAll('other', '/top/app'), await watchAll('wrong', '/top/app')];
   const told = guarded.events('would_refuse');
@@ -153,7 +153,7 @@ it('refuses nothing with "enforce: false", tells what it would, and enforces wit
   for (const { end } of wrong) expect(await end).toBe('CREDENTIALS_REFUSED');
 });
 
-it('audits writes and policies, without data or client ids', async () => {
+it('the audit log records writes and policy reloads, without data or client ids', async () => {
   guarded.log.length = 0;
   const [clientId, data] = ['private-id-of-22-chars', Buffer.from('private')];
   await createClient(ZnodeService, guarded.as('app')).set({

@@ -23,7 +23,7 @@ function unsigned(header: object, claims: object = {}): string {
   return [header, payload].map((part) => Buffer.from(JSON.stringify(part)).toString('base64url')).join('.');
 }
 
-/** Signed by node:crypto, and so not by the library that checks it. */
+/** Signs a JWT with node:crypto, independently of the library that verifies it. */
 function jwt(claims: object = {}, { alg, privateKey: key } = first, header: object = {}): string {
   const text = unsigned({ alg, ...header }, claims);
   return `${text}.${sign(alg === 'EdDSA' ? null : 'sha256', Buffer.from(text), { key, dsaEncoding: 'ieee-p1363' }).toString('base64url')}`;
@@ -38,17 +38,17 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it.each(WAYS)('takes a signed token for its subject, and not for its groups, by %s', async (way) => {
+it.each(WAYS)('a JWT authenticates its subject, and its groups claim is ignored, over %s', async (way) => {
   for (const key of [second, rsa, edwards]) {
     const auth = createClient(AuthService, guarded.withToken(jwt({ groups: ['ops'], jti: way }, key), way));
-    // The second call finds the signature remembered.
+    // The second call uses the cached result of the signature check.
     for (const answer of [await auth.whoAmI({}), await auth.whoAmI({})]) {
       expect(answer).toMatchObject({ caller: 'app', by: 'jwt', groups: [], grants: [{ path: '/top/app' }] });
     }
   }
 });
 
-it.each(WAYS)('refuses wrong tokens and says why, by %s', async (way) => {
+it.each(WAYS)('invalid JWTs are refused with the reason, over %s', async (way) => {
   const shared = unsigned({ alg: 'HS256' });
   const publicPem = rsa.publicKey.export({ type: 'spki', format: 'pem' });
   const cases = [
@@ -78,8 +78,8 @@ it.each(WAYS)('refuses wrong tokens and says why, by %s', async (way) => {
   }
 });
 
-it('ends streams and watches when their token runs out, unless it was renewed', async () => {
-  // The wall clock stands still until all is open, 200 ms before the end of the tolerance.
+it('streams and watches end when their JWT expires, unless it was renewed', async () => {
+  // Freeze the wall clock 200 ms before the token's tolerance ends, until everything is open.
   const exp = inSeconds(-29);
   await using stack = new Cleanup();
   vi.useFakeTimers({ toFake: ['Date'], now: exp * 1000 + 29_800 });
@@ -102,7 +102,7 @@ it('ends streams and watches when their token runs out, unless it was renewed', 
   await until('the event', () => kept.paths.length > 0);
 });
 
-it('goes on after a renewal that is refused, and ends at the token of another caller', async () => {
+it("a connection survives a refused token renewal, but closes on another caller's token", async () => {
   const transport = frameTransport(cleanup, guarded.server.address.port, jwt());
   const auth = createClient(AuthService, transport);
   expect(await codeOf(auth.authenticate({ token: jwt({}, foreign) }))).toBe('CREDENTIALS_REFUSED');
@@ -111,7 +111,7 @@ it('goes on after a renewal that is refused, and ends at the token of another ca
   await until('the end of the connection', () => transport.raw.closed);
 });
 
-it('ends what a key has signed when the key is taken out, and nothing else', async () => {
+it('removing a signing key ends only the watches whose tokens it signed', async () => {
   const token = jwt({}, second);
   const lost = await Promise.all(WAYS.map((way) => watchOf(guarded.withToken(token, way), '/top/app')));
   const kept = await watchOf(guarded.withToken(jwt()), '/top/app');
@@ -125,7 +125,7 @@ it('ends what a key has signed when the key is taken out, and nothing else', asy
   await until('the event', () => kept.paths.length > 0);
 });
 
-it('withdraws a key whatever else the new set contains', async () => {
+it('a removed signing key stops working even if the new key set has unsupported keys', async () => {
   const callersWith = async (...keys: object[]): Promise<string[]> => {
     await writeFile(jwksFile, JSON.stringify({ keys }));
     await guarded.server.reload();

@@ -1,4 +1,4 @@
-// Requests that wait for something their client controls must not keep other callers out.
+// Tests that requests stalled by their client do not keep other callers out.
 import { createClient } from '@connectrpc/connect';
 import { Consistency, SessionService, ZnodeService } from '@zkl/protocol';
 import { afterAll, afterEach, beforeAll, expect, it } from 'vitest';
@@ -28,7 +28,7 @@ it.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
   ['a read', (signal) => createClient(ZnodeService, guarded.as('reader')).get({ path: '/', read }, { signal })],
   ['a heartbeat', (signal) => createClient(SessionService, guarded.as('anyone')).keepAlive({ session }, { signal })],
   ['a close', (signal) => createClient(SessionService, guarded.as('anyone')).close({ session }, { signal })],
-])('evicts %s that waits for a future zxid', async (_name, call) => {
+])('a full server evicts %s that waits for a future zxid', async (_name, call) => {
   const abort = new AbortController();
   const waiting = Array.from({ length: LIMIT }, () => codeOf(call(abort.signal)));
   await untilInFlight(LIMIT);
@@ -40,7 +40,7 @@ it.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
 it.each([
   ['a future zxid', { epoch: 1_000, counter: 1 }],
   ['its client to read', undefined],
-])('evicts a stream that waits for %s', async (_name, atLeast) => {
+])('a full server evicts a stream that waits for %s', async (_name, atLeast) => {
   expect(await write()).toBe('OK');
   const stream = await StreamClient.open(guarded.as('reader'));
   stream.paused = true;

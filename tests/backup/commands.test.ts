@@ -1,4 +1,4 @@
-// `zkl backup` and three servers, each a process of its own.
+// Tests `zkl backup` against three server processes.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
@@ -32,7 +32,7 @@ beforeAll(async () => {
 beforeEach(async () => void (folder = await temporaryDirectory(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-/** Runs a line of bash in the folder, in which `"$@"` is `zkl backup`. */
+/** Runs a bash command line in the test's directory. `"$@"` stands for `zkl backup`. */
 async function inShell(line: string) {
   const { command, args, options } = startZkl.commandLine(backup);
   const child = spawn('bash', ['-o', 'pipefail', '-c', line, 'bash', command, ...args], { ...options, cwd: folder });
@@ -40,7 +40,7 @@ async function inShell(line: string) {
   return { code: child.exitCode, stdout, stderr };
 }
 
-it('saves into a folder, verifies, and refuses a flipped bit', async () => {
+it('`backup save` writes into a directory, and `backup verify` detects a flipped bit', async () => {
   const [saved] = (await zkl([...backup, 'save', `${folder}/new/`, '--keep', '7', '--fresh', '--json'])).json();
   const path = saved?.['path'] as string;
   expect((await zkl(['backup', 'verify', `${folder}/new`])).stdout).toContain(`${path} is intact`);
@@ -52,7 +52,7 @@ it('saves into a folder, verifies, and refuses a flipped bit', async () => {
   expect(refused.stderr).toMatch(/BACKUP_DAMAGED.*bytes 10\d{5} to 11\d{5}/);
 });
 
-it('saves to a pipe, and fails when that is closed or the disk takes no more', async () => {
+it('`backup save` writes to a pipe, and fails if the pipe closes or the disk is full', async () => {
   expect((await inShell('"$@" save - | "$@" verify -')).stdout).toContain('22 znodes');
   const full = await inShell('echo old > a.zklb; ulimit -f 512; "$@" save a.zklb');
   expect(full).toMatchObject({ code: 1, stderr: expect.stringContaining('writing to a.zklb failed') as string });
@@ -61,11 +61,11 @@ it('saves to a pipe, and fails when that is closed or the disk takes no more', a
   expect(await inShell(`"$@" save - --server ${leaderId} | head -c 4`)).toMatchObject({ code: 1, stdout: 'ZKLB' });
 });
 
-it('begins again elsewhere when the server that is read from is killed', async () => {
+it('a backup restarts on another server if its source is killed', async () => {
   const { leaderId } = await client.cluster.members();
   const asked = leaderId === 1 ? 2 : 1;
   const file = join(folder, 'a.zklb');
-  // Of two followers it would take either.
+  // Give the client only one follower, so that the backup is read from that one.
   await using ofTwo = createClient({ endpoints: [asked, leaderId].map((id) => cluster.members[id]!), discover: false });
   const saving = saveBackup(ofTwo, file);
   await until('the first page', async () => {
@@ -78,7 +78,7 @@ it('begins again elsewhere when the server that is read from is killed', async (
   await cluster.serve([asked], ...SLOW);
 });
 
-it('follows without a gap across its own kill, dead followers and a new leader', async () => {
+it('`backup follow` leaves no gap when it, the followers or the leader are killed', async () => {
   const words = [...backup, 'follow', folder, '--json'];
   const written = new Map<string, bigint>();
   const write = async (value: string) =>

@@ -27,7 +27,7 @@ async function start(limits = {}) {
   return { server, client, dataFolder };
 }
 
-/** Resolves when it has caught up. */
+/** Starts a continuous backup, and resolves when it has caught up. */
 async function follow(client: Client, options: Partial<FollowOptions> = {}) {
   const abort = new AbortController();
   const events: FollowEvent[] = [];
@@ -53,7 +53,7 @@ const catchUp = async (client: Client) => (await follow(client)).stop();
 const filesOf = async (ending: string) =>
   (await readdir(folder)).sort().flatMap((name) => (name.endsWith(ending) ? join(folder, name) : []));
 
-it('goes back to each write by its zxid, also within a block, and by time', async () => {
+it('a continuous backup can be loaded at any zxid, even within a block, or at a time', async () => {
   const { client } = await start();
   await catchUp(client);
   const writes = await Promise.all(['0', '1', '2', '3'].map((text) => client.set('/a', text)));
@@ -70,7 +70,7 @@ it('goes back to each write by its zxid, also within a block, and by time', asyn
   for (const file of await filesOf('')) expect((await stat(file)).mode & 0o777).toBe(0o600);
 });
 
-it('fetches again what a crash has cut off, and begins anew after damage', async () => {
+it('a continuous backup refetches a truncated log, and starts a new backup after corruption', async () => {
   const { client } = await start();
   await catchUp(client);
   await client.set('/a', 'second');
@@ -88,7 +88,7 @@ it('fetches again what a crash has cut off, and begins anew after damage', async
   await expect(verifyBackup(folder)).rejects.toThrow(`${log} is damaged in bytes`);
 });
 
-it('says what is left of a log whose last write a loss of power has torn', async () => {
+it('loading a continuous backup with a torn last write names the last intact zxid', async () => {
   const { client } = await start();
   await catchUp(client);
   const { zxid } = await client.set('/a', 'synced');
@@ -101,7 +101,7 @@ it('says what is left of a log whose last write a loss of power has torn', async
   expect(await textIn(folder, '/a', { zxid: zxidOf(zxid) })).toBe('synced');
 });
 
-it('goes on after the log was purged, and does not hide the gap', async () => {
+it('a continuous backup resumes after the server purged its log, and reports the gap', async () => {
   const { client, dataFolder } = await start(SHORT_LOG);
   await catchUp(client);
   const { zxid } = await client.set('/a', 'missed');
@@ -116,7 +116,7 @@ it('goes on after the log was purged, and does not hide the gap', async () => {
   await expect(loadBackup(folder, { zxid: zxidOf(zxid) })).rejects.toThrow('has no log between');
 });
 
-it('keeps so many backups with an unbroken log, and notices a file that is missing', async () => {
+it('a continuous backup keeps `keep` backups with a gapless log, and a missing file is detected', async () => {
   const { client, server } = await start();
   const follower = await follow(client, { keep: 3, everyBytes: 4_096 });
   await until('six backups', async () => {
@@ -133,7 +133,7 @@ it('keeps so many backups with an unbroken log, and notices a file that is missi
   await expect(verifyBackup(folder)).rejects.toThrow(/the log between .* is missing/);
 });
 
-it('goes on with a cluster that is restored, also a second time from the same moment', async () => {
+it('a continuous backup continues after the cluster is restored, even twice from the same backup', async () => {
   const { client, dataFolder, ...first } = await start();
   let { server } = first;
   const options = { dataFolder, port: server.address.port };
@@ -156,7 +156,7 @@ it('goes on with a cluster that is restored, also a second time from the same mo
   expect(await textIn(folder, '/a', { zxid: zxidOf(undone) })).toBe('undone');
 });
 
-it('takes the largest value that a cluster can have', async () => {
+it('a continuous backup handles the largest value that a cluster allows', async () => {
   const { client } = await start({ valueBytesMax: 16 << 20, historyBytesMax: 64 << 20 });
   await catchUp(client);
   await client.set('/a', new Uint8Array(16 << 20));
@@ -164,7 +164,7 @@ it('takes the largest value that a cluster can have', async () => {
   expect((await textIn(folder, '/a')).length).toBe(16 << 20);
 });
 
-it('refuses a folder that is in use, of another cluster, or of other files', async () => {
+it("a continuous backup refuses a directory that is in use, or has another cluster's or unrelated files", async () => {
   const { client, dataFolder } = await start();
   const follower = await follow(client);
   await expect(follow(client)).rejects.toThrow('another process is already writing backups');

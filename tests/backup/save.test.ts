@@ -20,30 +20,33 @@ beforeEach(async () => {
 });
 afterEach(() => cleanup[Symbol.asyncDispose]());
 
-describe('a backup', () => {
-  it.each([0, 1])('of level %i has the last write, with no snapshot, a fresh one or an old one', async (levelMax) => {
-    const limits = { valueBytesMax: 2_048 };
-    await using cluster = await startTestCluster({
-      servers: 1,
-      server: { limits },
-      surroundings: () => ({ levelMax }),
-    });
-    const client = cluster.client();
-    await until('the level', async () => (await client.cluster.level()).level === levelMax);
-    await client.create('/a', '');
-    for (const [round, fresh] of [false, true, false].entries()) {
-      await client.set('/a', `${round}`);
-      const saved = await saveBackup(client, file, { fresh });
-      const { digest, history } = cluster.server(1).status!;
-      expect(saved).toMatchObject({ hasLog: !fresh, digest });
-      expect(await textIn(file, '/a')).toBe(`${round}`);
-      const { rules } = (await loadBackup(file)).state;
-      expect(rules).toMatchObject({ level: levelMax, limits, historyId: Uint8Array.from(history.id!) });
-    }
-    expect((await stat(file)).mode & 0o777).toBe(0o600);
-  });
+describe('saving a backup', () => {
+  it.each([0, 1])(
+    'a backup at feature level %i has the last write, with no snapshot, a new one or an old one',
+    async (levelMax) => {
+      const limits = { valueBytesMax: 2_048 };
+      await using cluster = await startTestCluster({
+        servers: 1,
+        server: { limits },
+        surroundings: () => ({ levelMax }),
+      });
+      const client = cluster.client();
+      await until('the level', async () => (await client.cluster.level()).level === levelMax);
+      await client.create('/a', '');
+      for (const [round, fresh] of [false, true, false].entries()) {
+        await client.set('/a', `${round}`);
+        const saved = await saveBackup(client, file, { fresh });
+        const { digest, history } = cluster.server(1).status!;
+        expect(saved).toMatchObject({ hasLog: !fresh, digest });
+        expect(await textIn(file, '/a')).toBe(`${round}`);
+        const { rules } = (await loadBackup(file)).state;
+        expect(rules).toMatchObject({ level: levelMax, limits, historyId: Uint8Array.from(history.id!) });
+      }
+      expect((await stat(file)).mode & 0o777).toBe(0o600);
+    },
+  );
 
-  it('comes from a follower, but never from one that is cut off', async () => {
+  it('a backup is read from a follower, but never from one that is cut off', async () => {
     await using cluster = await startTestCluster({ server: { timing: { electionTimeoutMs: 1_500 } } });
     const client = cluster.client();
     const { serverId } = await saveBackup(client, file);
@@ -60,7 +63,7 @@ describe('a backup', () => {
     expect(await readdir(folder)).toEqual(['orders.zklb']);
   });
 
-  it('is made by a server whose disk is full', async () => {
+  it('a server with a full disk can still serve a backup', async () => {
     await using cluster = await startTestCluster({ servers: 1, surroundings: () => ({ levelMax: 0 }) });
     const client = cluster.client();
     await client.create('/a', 'kept');
@@ -69,7 +72,7 @@ describe('a backup', () => {
     expect(await textIn(file, '/a')).toBe('kept');
   });
 
-  it('is whole or fails when the server replaces its snapshot and purges its log meanwhile', async () => {
+  it('a backup is complete or fails if the server replaces its snapshot and purges its log meanwhile', async () => {
     const dataFolder = join(folder, 'data');
     const { server } = await startServer(cleanup, { dataFolder, limits: SHORT_LOG });
     const client = clientOf(cleanup, server.address.port);
@@ -93,7 +96,7 @@ describe('a backup', () => {
     await expect(saveBackup(client, stallingStream(replaceAll))).rejects.toThrow('the log was purged');
   });
 
-  it('takes a fresh snapshot when that of the server is damaged in its first page', async () => {
+  it("a backup takes a new snapshot if the first page of the server's is damaged", async () => {
     const dataFolder = join(folder, 'data');
     const { server } = await startServer(cleanup, { dataFolder });
     const client = clientOf(cleanup, server.address.port);
@@ -108,7 +111,7 @@ describe('a backup', () => {
     expect(await textIn(file, '/a')).toBe('rotten');
   });
 
-  it('has the server to itself, and leaves it when it fails or is aborted', async () => {
+  it('a server serves one backup at a time, and is free again after a failure or an abort', async () => {
     await using cluster = await startTestCluster({ servers: 1 });
     const client = cluster.client();
     await addBulk(client, 2);
@@ -121,7 +124,7 @@ describe('a backup', () => {
     expect(await saveBackup(client, file, { timeoutMs: 3_000 })).toMatchObject({ znodes: 3 });
   });
 
-  it('needs its grants up to the last page, and is told in log and metrics', async () => {
+  it('a backup needs its grants until the last page, and appears in the log and the metrics', async () => {
     const guarded = await startGuarded(cleanup);
     const client = clientOf(cleanup, guarded.server.address.port, { credentials: { token: tokenOf('ops') } });
     const sentAt = async () => Number(/^zkl_backup_sent_timestamp_seconds\S* (.*)/m.exec(await guarded.metrics())?.[1]);
@@ -139,8 +142,8 @@ describe('a backup', () => {
   });
 });
 
-describe('the place of a backup', () => {
-  it('is rid of its own older backups and abandoned parts, and of nothing else', async () => {
+describe('the destination of a backup', () => {
+  it("saving with `keep` prunes only the cluster's own old backups and `.part` files", async () => {
     await using cluster = await startTestCluster({ servers: 1 });
     await using namesake = await startTestCluster({ servers: 1 });
     const client = cluster.client();
@@ -161,7 +164,7 @@ describe('the place of a backup', () => {
     expect(await readdir(folder)).toHaveLength(6);
   });
 
-  it('stays a link, and is refused when it does not fit the options', async () => {
+  it('saving a backup keeps a symlink, and rejects a destination that does not fit the options', async () => {
     await using cluster = await startTestCluster({ servers: 1 });
     const client = cluster.client();
     const link = join(folder, 'link');

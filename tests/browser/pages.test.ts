@@ -24,7 +24,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
 
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
-  it('creates, reads and sets a znode, and tells why it cannot', async () => {
+  it('a browser client creates, reads and sets a znode, and gets typed errors', async () => {
     const told = await page.evaluate(async () => {
       await client.create('/page', 'one');
       const first = (await client.get('/page')).text();
@@ -37,7 +37,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual({ first: 'one', second: 'two', code: 'BAD_VERSION', outcome: 'rejected', path: '/page' });
   });
 
-  it('shows a token to servers of another origin, and has its grants', async () => {
+  it('a browser client sends its token to servers of another origin, and has its grants', async () => {
     await using own = new Cleanup();
     const given = { addresses: (await startGuardedCluster(own)).endpoints, token: TOKENS.app };
     const told = await page.evaluate(async ({ addresses, token }) => {
@@ -51,7 +51,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual(['app', 'NO_AUTH']);
   });
 
-  it('reads what a znode held before', async () => {
+  it('a browser client reads earlier versions of a znode', async () => {
     const told = await page.evaluate(async () => {
       const { zxid } = await client.create('/earlier', 'one');
       await client.set('/earlier', 'two');
@@ -62,7 +62,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual({ versions: ['two', 'one'], first: 'one' });
   });
 
-  it('applies all of a transaction, or nothing', async () => {
+  it("a browser client's transaction is atomic", async () => {
     const told = await page.evaluate(async () => {
       await client.transaction().create('/both', '1').create('/both/below', '2').commit();
       const failed: unknown = await client
@@ -81,7 +81,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual({ code: 'NODE_EXISTS', both: '1', below: '2' });
   });
 
-  it('is told of every change by a watch, and keeps a mirror', async () => {
+  it('a browser client receives every change through a watch, and keeps a mirror', async () => {
     const told = await page.evaluate(async () => {
       await client.create('/watched', '0');
       const watch = client.watch('/watched', { data: true });
@@ -102,7 +102,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual({ values: ['1', '2', '3', '4', '5'], mirrored: '5' });
   });
 
-  it('holds a session with what it owns, and a lock that another page waits for', async () => {
+  it('a browser client holds a session with an ephemeral znode, and a lock that another page waits for', async () => {
     const other = await browser.open(endpoints());
     await page.evaluate(async () => {
       const session = await client.session({ timeoutMs: 5_000 });
@@ -130,7 +130,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     await other.close();
   });
 
-  it('goes on when the leader is killed, and writes everything once', async () => {
+  it("a browser client survives the leader's death, and applies each write once", async () => {
     const writing = page.evaluate(async () => {
       await client.create('/log');
       for (let at = 0; at < 80; at += 1) {
@@ -151,7 +151,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     ).ready;
   });
 
-  it('sends what is asked for at once together', async () => {
+  it('a browser client batches concurrent calls into few requests', async () => {
     const told = await page.evaluate(async () => {
       await client.create('/many');
       const before = performance.getEntriesByType('resource').length;
@@ -163,7 +163,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told.requests).toBeLessThan(10);
   });
 
-  it('serves calls beside any number of watches', async () => {
+  it("a browser client's calls succeed while it has more watches than connections", async () => {
     const told = await page.evaluate(async () => {
       const paths = ['/w1', '/w2', '/w3', '/w4', '/w5', '/w6', '/w7'];
       const events: string[] = [];
@@ -179,7 +179,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual(Array.from({ length: 7 }, () => 'created'));
   });
 
-  it('serves nine pages that watch, when no more than five of them are visible', async () => {
+  it('nine pages can watch one server if at most five of them are visible', async () => {
     const pages = await Promise.all(
       Array.from({ length: 9 }, (_, at) => browser.open(endpoints().slice(0, 1), { isHidden: at >= 5 })),
     );

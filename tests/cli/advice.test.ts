@@ -12,7 +12,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const stderrOf = async (...words: string[]): Promise<string> => (await site.run(words)).stderr;
 
-test('only create and set advise creating a missing znode', async () => {
+test('only `create` and `set` advise creating a missing znode', async () => {
   for (const command of ['rm', 'get', 'ls', 'tree', 'count', 'export']) {
     expect(await stderrOf(command, '/typo')).toMatch(
       /no znode \/typo\.?\n(.*effect.*\n)?.*Check the path with `ls`\.\n$/,
@@ -24,7 +24,7 @@ test('only create and set advise creating a missing znode', async () => {
   for (const command of ['create', 'set']) expect(await stderrOf(command, '/typo/a', '1')).toContain('`create -p`');
 });
 
-test('rm of a parent advises rm -r, and no function of the SDK', async () => {
+test('`rm` of a parent advises `rm -r`, and not a function of the SDK', async () => {
   const root = await site.tree({ a: '' });
   for (const paths of [[root], [root, `${root}/a`]]) {
     const stderr = await stderrOf('rm', ...paths);
@@ -33,21 +33,21 @@ test('rm of a parent advises rm -r, and no function of the SDK', async () => {
   }
 });
 
-test('--from-file notes a byte-order mark and CRLF in text, and get shows them', async () => {
+test('--from-file warns of a byte-order mark and CRLF in text, and `get` shows them', async () => {
   const [directory, path] = [await site.files({ windows: '\ufeffa\r\n', binary: '\0\r\n' }), site.newPath()];
   expect(await stderrOf('put', path, '--from-file', join(directory, 'binary'))).toBe('');
   expect(await stderrOf('put', path, '--from-file', join(directory, 'windows'))).toContain('byte-order mark and CRLF');
   expect((await site.run(['get', path])).stdout).toContain(String.raw`"\u{feff}a\r\n"`);
 });
 
-test('the shell and txn note that JSON has lost its quotes', async () => {
+test('the shell and `txn` warn if JSON data has lost its quotes', async () => {
   const { stderr } = await zkl(['--endpoints', site.endpoint], { stdin: 'put /json {"a":1}\n' });
   expect(stderr).toContain('leaves {a:1}');
   expect(await site.dump('/json')).toEqual({ '.': '{a:1}' });
   expect(await stderrOf('txn', 'set /json {"a":2}')).toContain('leaves {a:2}');
 });
 
-test('a new secret in a git repository gets a note', async () => {
+test('writing a new token into a git repository prints a warning', async () => {
   const directory = await site.files({});
   await mkdir(join(directory, '.git'));
   expect(await stderrOf('auth', 'token', 'app', '--out', join(directory, 'app.token'))).toContain('git ignores it');

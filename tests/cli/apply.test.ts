@@ -12,7 +12,7 @@ let site: Site;
 beforeAll(async () => void (site = await startSite(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-test('a dry run prints a diff and writes nothing; --check exits with 4 until it is applied', async () => {
+test('`apply --dry-run` prints a diff and writes nothing, and --check exits with 4 until it is applied', async () => {
   const root = await site.tree({ file: 'a\nb\nc\n', old: '\x1b[2J', port: '80', same: '' });
   const directory = await site.files({ file: 'a\nB\r\nc\n', 'new\u202e': Buffer.from([0xff]), port: '80\n', same: '' });
   const before = await site.dump(root);
@@ -55,7 +55,7 @@ test.each([
   ['new', 'was created', (path: string) => site.client.create(path, 'theirs')],
   ['old', 'was set', (path: string) => site.client.set(path, 'theirs')],
   ['old', 'has a new child', (path: string) => site.client.create(`${path}/theirs`)],
-])('nothing is written if %s %s the diff, in the same run or since --base', async (name, what, change) => {
+])('`apply` writes nothing if %s %s after the diff, in the same run or since --base', async (name, what, change) => {
   const directory = await site.files({ a: '2', b: '2', new: '2' });
   for (const isOneRun of [true, false]) {
     const root = await site.tree({ a: '1', b: '1', old: '1' });
@@ -73,7 +73,7 @@ test.each([
   }
 });
 
-test('hidden files and backups are skipped, and such znodes are not pruned', async () => {
+test('`apply` skips hidden and backup files, and does not prune znodes with such names', async () => {
   const files = { a: '1', '.git/HEAD': 'x', '.env': 'x', 'a~': 'x', '#a#': 'x', 'a.bak': 'x', 'Thumbs.db': 'x' };
   const [directory, root] = [await site.files(files), await site.tree({ a: '0', '.own': null, '.own/child': 'kept' })];
   expect((await site.run(['apply', directory, root, '--prune'])).stderr).toContain('Skipped 5 hidden or backup files');
@@ -82,7 +82,7 @@ test('hidden files and backups are skipped, and such znodes are not pruned', asy
   expect(await site.dump(root)).toEqual({ ...files, '.': null, '.git/HEAD': undefined });
 });
 
-test('a directory without .value keeps the data of its znode, unless pruning', async () => {
+test('`apply` keeps the data of a znode whose directory has no .value file, unless it prunes', async () => {
   const [directory, root] = [await site.files({ 'a/b': '1' }), await site.tree({ a: 'own' })];
   await site.run(['apply', directory, root]);
   expect(await site.dump(root)).toEqual({ '.': null, a: 'own', 'a/b': '1' });
@@ -90,7 +90,7 @@ test('a directory without .value keeps the data of its znode, unless pruning', a
   expect(await site.dump(root)).toEqual({ '.': null, a: null, 'a/b': '1' });
 });
 
-test('files are stored byte for byte, and --text gives the same value for every editor', async () => {
+test('`apply` stores files byte for byte, and --text normalizes encodings and line ends', async () => {
   const binary = Buffer.from('a\0\r\n');
   const files = { unix: 'a\nb\n', windows: '\ufeffa\r\nb\r\n', wide: Buffer.from('\ufeffa\r\nb', 'utf16le'), binary };
   const [directory, root] = [await site.files(files), site.newPath()];
@@ -101,7 +101,7 @@ test('files are stored byte for byte, and --text gives the same value for every 
   expect(await site.dump(root)).toEqual({ '.': null, unix: 'a\nb', windows: 'a\nb', wide: 'a\nb', binary: 'a\0\r\n' });
 });
 
-test('a mounted ConfigMap is read through its links', async () => {
+test('`apply` follows the symlinks of a mounted ConfigMap', async () => {
   const [directory, root] = [await site.files({ '..2026_01_01/key': 'value' }), site.newPath()];
   await symlink('..2026_01_01', join(directory, '..data'));
   await symlink('..data/key', join(directory, 'key'));
@@ -110,7 +110,7 @@ test('a mounted ConfigMap is read through its links', async () => {
   expect(await site.dump(root)).toEqual({ '.': null, key: 'value', alias: 'value' });
 });
 
-test('a directory that cannot be applied changes nothing, and the error names the file', async () => {
+test('`apply` of an invalid directory changes nothing, and the error names the file', async () => {
   const linked = async (target: string): Promise<string> => {
     const directory = await site.files({ a: '1' });
     await symlink(target, join(directory, 'link'));
@@ -132,7 +132,7 @@ test('a directory that cannot be applied changes nothing, and the error names th
   expect(await site.client.exists(root)).toBeUndefined();
 });
 
-test('a link does not publish a skipped file', async () => {
+test('`apply` refuses a symlink to a file that it skips', async () => {
   const root = site.newPath();
   for (const [name, target, ...options] of [
     ['link', '.env'],
@@ -155,7 +155,7 @@ test('a link does not publish a skipped file', async () => {
   expect(await site.dump(root)).toMatchObject({ link: 'wanted', top: 'top', 'volume/key': 'value' });
 });
 
-test('an interrupted run with --base asks for a new zxid, because it conflicts with its own writes', async () => {
+test('an interrupted `apply --base` asks for a new zxid, because it conflicts with its own writes', async () => {
   const root = await site.tree({ a: '1', ...numbered(600) });
   const words = ['apply', await site.files({ a: '2' }), root, '--prune', '--base'];
   const base = async (): Promise<string> => `0x${(await site.client.get(root)).zxid.toString(16)}`;
@@ -166,7 +166,7 @@ test('an interrupted run with --base asks for a new zxid, because it conflicts w
   expect(await site.dump(root)).toEqual({ '.': null, a: '2' });
 });
 
-test('pruning with an empty or unrelated directory, or at the root, requires --force', async () => {
+test('`apply --prune` requires --force for an empty or unrelated directory, or at the root', async () => {
   const root = await site.tree({ a: '1' });
   const empty = await site.files({});
   for (const [directory, path] of [
@@ -180,7 +180,7 @@ test('pruning with an empty or unrelated directory, or at the root, requires --f
   expect(await site.dump(root)).toEqual({ '.': null });
 });
 
-test('ephemeral znodes and their parents are neither pruned nor overwritten', async () => {
+test('`apply` neither prunes nor overwrites ephemeral znodes and their parents', async () => {
   const root = await site.tree({ a: '1', locks: null, 'locks/free': null, 'locks/held': null });
   await using session = await site.client.session();
   await session.create(`${root}/locks/held/me`, 'x', { mode: 'ephemeral' });
@@ -192,7 +192,7 @@ test('ephemeral znodes and their parents are neither pruned nor overwritten', as
   expect(await site.dump(root)).toEqual(expected);
 });
 
-test('a closed pipe never makes unfinished work look like success', async () => {
+test('a closed pipe never makes an unfinished `apply` or `cp` exit with 0', async () => {
   const withClosedPipe = async (...words: string[]): Promise<unknown> => {
     const { command, args, options } = startZkl.commandLine([...words, '--endpoints', site.endpoint]);
     const child = spawn(command, args, { ...options, stdio: ['ignore', 'pipe', 'ignore'] });

@@ -8,7 +8,7 @@ async function traces(client: Client): Promise<string[]> {
   return children.map(({ name }) => name).filter((name) => name.startsWith('zkl-bench-'));
 }
 
-test('bench tells rates and durations of each kind of call, and leaves nothing behind, also after Ctrl-C', async () => {
+test('`bench` reports throughput and latency for each kind of call, and cleans up even after Ctrl-C', async () => {
   await using folder = await temporaryFolder();
   await using cluster = await startLocalCluster({ size: 1, folder: folder.path });
   await using client = createClient({ endpoints: cluster.endpoints });

@@ -7,8 +7,8 @@ import { temporaryFolder, zkl } from './run-zkl.js';
 
 type Folder = Awaited<ReturnType<typeof temporaryFolder>>;
 
-/** What `cluster restart` tells of the log that a server comes back with. */
-describe('a server that comes back', () => {
+/** Tests what `cluster restart` reports about the log of a restarted server. */
+describe('restarting a server of a local cluster', () => {
   let folder: Folder;
   let cluster: ProcessCluster;
   let client: Client;
@@ -34,7 +34,7 @@ describe('a server that comes back', () => {
     return cluster.members.find((member) => member.id !== id)!.id;
   };
 
-  /** Kills a follower once its disk has all that the leader has. @returns Where its log ends. */
+  /** Kills a follower once it has stored the leader's whole log. Returns its last zxid. */
   const killWithEnd = async (id: number): Promise<bigint> => {
     let end = 0n;
     const isDurable = async (): Promise<boolean> => {
@@ -47,7 +47,7 @@ describe('a server that comes back', () => {
     return end;
   };
 
-  test('the end of its log is told, whether the command or the shell starts it', async () => {
+  test("`cluster restart` reports the server's last zxid, as a command and in the shell", async () => {
     for (const how of ['command', 'shell']) {
       const id = await follower();
       await write(5);
@@ -63,7 +63,7 @@ describe('a server that comes back', () => {
     }
   });
 
-  test('in words: how many writes it has missed', async () => {
+  test('`cluster restart` says how many writes the server has missed', async () => {
     const id = await follower();
     const end = await killWithEnd(id);
     await write(4);
@@ -72,7 +72,7 @@ describe('a server that comes back', () => {
     expect(stdout).toContain('the leader sends it the 4 writes that it missed');
   });
 
-  test('one that completes a majority is reported as serving', async () => {
+  test('`cluster restart` reports a server that completes a majority as serving', async () => {
     await cluster.serving();
     for (const id of [1, 2]) await cluster.kill(id);
     await expect.poll(async () => (await cluster.status()).some(({ status }) => status?.serving)).toBe(false);
@@ -81,7 +81,7 @@ describe('a server that comes back', () => {
     expect(stdout.match(/caught up/g)).toHaveLength(2);
   });
 
-  test('one that lost its disk begins with nothing', async () => {
+  test('`cluster restart` reports an empty log for a server that lost its disk', async () => {
     const id = await follower();
     await killWithEnd(id);
     await rm(cluster.member(id).dataFolder, { recursive: true });

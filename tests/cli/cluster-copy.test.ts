@@ -4,14 +4,14 @@ import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
 import { temporaryFolder, zkl } from './run-zkl.js';
 
-test("a copied folder is a cluster of its own: nothing that is done in it reaches the original's server", async () => {
+test("a copy of a local cluster's directory is a separate cluster, and never affects the original", async () => {
   await using original = await temporaryFolder();
   await using copy = await temporaryFolder();
   const inCopy = ['--folder', copy.path, '--json'];
   const inOriginal = ['--folder', original.path, '--json'];
   expect((await zkl(['cluster', 'start', '--size', '1', ...inOriginal])).code).toBe(0);
   expect((await zkl(['write', 'kept', ...inOriginal])).code).toBe(0);
-  // As people do it: with the socket that locks the data folder of a running server.
+  // Copy as a user would, including the socket that locks a running server's data directory.
   await promisify(execFile)('cp', ['-a', original.path, copy.path]);
 
   const write = await zkl(['write', 'astray', ...inCopy]);
@@ -32,7 +32,7 @@ test("a copied folder is a cluster of its own: nothing that is done in it reache
   expect((await zkl(['write', 'of the copy', ...inCopy])).code).toBe(0);
   expect((await zkl(['read', ...inOriginal])).json()[0]).toMatchObject({ value: 'kept' });
 
-  // A folder that is moved keeps its server.
+  // A cluster's directory that is moved still controls its running server.
   const moved = `${original.path}-moved`;
   await rename(original.path, moved);
   expect((await zkl(['cluster', 'stop', '--folder', moved, '--json'])).json()[0]).toMatchObject({ stopped: [1] });

@@ -7,10 +7,11 @@ import { expect, test } from 'vitest';
 import { temporaryFolder, zkl } from './run-zkl.js';
 
 /**
- * One story, told in one-shot commands against three real processes: start, use, kill the leader, bring it back, stop, start again, destroy. Each
- * command is a process of its own, so nothing but the cluster file and the servers carries over.
+ * Runs one-shot commands against three real processes: start, use, kill the leader, restart it,
+ * stop, start again, destroy. Each command is a separate process, so only the cluster file and the
+ * servers carry over.
  */
-test('the life of a local cluster', async () => {
+test('a local cluster can be started, used, killed, restarted, stopped and destroyed', async () => {
   await using folder = await temporaryFolder();
   const at = ['--folder', folder.path];
 
@@ -94,7 +95,7 @@ test('the life of a local cluster', async () => {
   expect((await zkl(['cluster', 'status', ...at])).stderr).toMatch(/^NO_CLUSTER /);
 });
 
-test('a port that is in use is named', async () => {
+test('`cluster start` names a port that is in use', async () => {
   await using folder = await temporaryFolder();
   const occupant = createServer().listen(0, '127.0.0.1');
   await once(occupant, 'listening');
@@ -124,7 +125,7 @@ test('a port that is in use is named', async () => {
   ]);
 });
 
-test('a configuration that the servers refuse stops the start, with the reason, and leaves no process', async () => {
+test('`cluster start` reports why the servers reject a configuration, and leaves no process', async () => {
   await using folder = await temporaryFolder();
   const config = `${folder.path}.yaml`;
   await writeFile(config, 'timing:\n  tickMs: 1000000\n');
@@ -138,7 +139,7 @@ test('a configuration that the servers refuse stops the start, with the reason, 
   expect(file.members.map(({ process }) => process)).toEqual([null]);
 });
 
-test('a cluster file that is none is refused with what to do', async () => {
+test('`cluster` commands reject an invalid cluster file, and say what to do', async () => {
   await using folder = await temporaryFolder();
   await using other = await temporaryFolder();
   await mkdir(folder.path, { recursive: true });

@@ -7,7 +7,7 @@ import { NameServer } from '../sdk/name-server.js';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { zkl } from './run-zkl.js';
 
-test('the command line finds a cluster by its name, also from the environment', async () => {
+test('the CLI finds a cluster by its DNS SRV name, from a flag or the environment', async () => {
   await using names = await NameServer.start();
   const folder = await mkdtemp(join(tmpdir(), 'zkl-name-'));
   {
@@ -16,7 +16,7 @@ test('the command line finds a cluster by its name, also from the environment', 
       '_zkl._tcp.crew.test',
       cluster.endpoints.map((endpoint) => Number(endpoint.split(':')[1])),
     );
-    // The program asks nobody but the name server of this test.
+    // Make the CLI use only this test's name server.
     const preload = join(folder, 'use-names.mjs');
     await writeFile(preload, `import dns from 'node:dns';\ndns.setServers(['${names.address}']);\n`);
     const environment = { NODE_OPTIONS: `--import ${pathToFileURL(preload).href}` };

@@ -24,7 +24,7 @@ test('a local cluster keeps serving ZooKeeper clients after a resize and a resta
   expect(String(data)).toBe('kept');
 });
 
-test('with TLS, it names the CA, and whoami explains the right "zookeeper"', async () => {
+test('`cluster start --zookeeper --tls` names the CA, and `whoami` explains the right "zookeeper"', async () => {
   await using folder = await temporaryFolder();
   await using cleanup = new Cleanup();
   const grants = 'grants: [{ to: anyone, path: /, allow: [zookeeper] }]';

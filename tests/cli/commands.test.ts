@@ -38,7 +38,7 @@ describe('one-shot commands', () => {
     expect([none.code, none.stderr.startsWith('NO_CLUSTER ')]).toEqual([1, true]);
   });
 
-  test('every answer tells where it stands in the order, the version, the leader, and the time that it took', async () => {
+  test('every response shows its zxid, the version, the leader and the duration', async () => {
     const leader = await cluster.leader();
     const [written] = (await one(['write', 'two words', '--json'])).json();
     expect(written).toMatchObject({
@@ -62,7 +62,7 @@ describe('one-shot commands', () => {
     expect(stderr).toContain("missing required argument 'data'");
   });
 
-  test('an error tells what happened, that nothing was written, and what to do; the exit code is not 0', async () => {
+  test('an error says what happened, that nothing was written and what to do, with a nonzero exit code', async () => {
     const missing = await one(['get', '/nowhere']);
     expect([missing.code, missing.stdout]).toEqual([1, '']);
     expect(missing.stderr).toMatch(/^NO_NODE {2}.*\n {2}to do /);
@@ -77,12 +77,12 @@ describe('one-shot commands', () => {
     ]);
   });
 
-  test('--raw gives the bytes and nothing else', async () => {
+  test('`get --raw` prints only the bytes of the value', async () => {
     await one(['create', '/raw', 'a\nb']);
     expect((await one(['get', '/raw', '--raw'])).stdout).toBe('a\nb');
   });
 
-  test('a majority that is not there: a clear error within the deadline, and nothing is written', async () => {
+  test('a write without a majority fails with a clear error within its deadline', async () => {
     const leader = await cluster.leader();
     const others = cluster.members.filter(({ id }) => id !== leader.id);
     await Promise.all(others.map(({ id }) => cluster.kill(id)));
@@ -102,7 +102,7 @@ describe('one-shot commands', () => {
 });
 
 describe('the shell, with lines piped in', () => {
-  test('runs the lab: connect, write, guess, read, help', async () => {
+  test('the shell runs connect, write, guess, read and help, and stops at exit', async () => {
     const run = await shell([
       'connect 2',
       'write 42',
@@ -126,7 +126,7 @@ describe('the shell, with lines piped in', () => {
     expect(run.stdout).not.toContain('written "43"');
   });
 
-  test('runs the tree, with --json for all lines', async () => {
+  test('the shell runs znode commands, and --json applies to every line', async () => {
     const lines = [
       'create /t "" # a comment',
       'create "/t/a b" "x y"',
@@ -172,14 +172,14 @@ describe('the shell, with lines piped in', () => {
     ]);
   });
 
-  test('a line that is wrong does not end it; the exit code tells that one failed', async () => {
+  test('the shell continues after an invalid line, and then exits with 1', async () => {
     const run = await shell(['wriet 1', 'write "open', 'ls / --bar', 'read --json']);
     expect(run.code).toBe(1);
     expect(run.stderr.match(/USAGE/g)).toHaveLength(3);
     expect(run.json()).toEqual([expect.objectContaining({ command: 'read' })]);
   });
 
-  test('a follower answers with what its client has just written through it', async () => {
+  test('a local read on a follower sees the write that the client has just made through it', async () => {
     const leader = await cluster.leader();
     const follower = cluster.members.find(({ id }) => id !== leader.id)!;
     const lines = [`connect ${follower.id}`, 'write through-a-follower', 'read --consistency local'];
@@ -193,10 +193,10 @@ describe('the shell, with lines piped in', () => {
     });
   });
 
-  test('a shell that is connected to one server says when that is dead, and uses another', async () => {
+  test('a shell that is pinned to a server reports its death, and uses another', async () => {
     const { id } = await cluster.leader();
     const lines = [`connect ${id}`, 'cluster kill-leader', 'read', `connect ${id}`, 'read', 'cluster restart'];
-    // A shell that waited for the dead server until this timeout would be killed without an answer.
+    // If the shell waited for the dead server until this timeout, the test would time out.
     const answers = (await shell(lines, ['--json', '--timeout', '300000'])).json();
     expect(answers.find(({ down }) => down !== undefined)).toMatchObject({
       command: 'connect',
@@ -213,7 +213,7 @@ describe('the shell, with lines piped in', () => {
     ]);
   });
 
-  test('a line names a server and a deadline for itself', async () => {
+  test('--server and --timeout in the shell apply to their own line', async () => {
     const lines = ['read --server 1 --timeout 5000', 'read --server 2', 'read --at-least 0xfffffffff --timeout 100'];
     const run = await shell(lines, ['--json']);
     expect(run.json().map(({ ok, server }) => [ok, server])).toEqual([
@@ -225,7 +225,7 @@ describe('the shell, with lines piped in', () => {
   });
 });
 
-test('a server that does not exist is told at once, with the exit code of wrong usage', async () => {
+test('an unknown server id fails immediately with the exit code for usage errors', async () => {
   const endpoints = ['--endpoints', cluster.endpoints.join(',')];
   const runs = await Promise.all([
     one(['read', '--server', '9', '--timeout', '60000']),
@@ -241,7 +241,7 @@ test('a server that does not exist is told at once, with the exit code of wrong 
 });
 
 describe('files and pipes', () => {
-  test('data from a file or from standard input is stored as it is', async () => {
+  test('--from-file stores the bytes of a file or of standard input unchanged', async () => {
     const file = join(parent, 'data.bin');
     const bytes = Buffer.from([0xef, 0xbb, 0xbf, 0x61, 0x0d, 0x0a, 0xff, 0x00, 0x0a]);
     await writeFile(file, bytes);
@@ -258,7 +258,7 @@ describe('files and pipes', () => {
     for (const words of refused) expect((await one(words)).code).toBe(2);
   });
 
-  test('a list in a pipe holds the names and nothing else', async () => {
+  test('`ls` prints only the names when its output is a pipe', async () => {
     await shell(['create /listed', 'create /listed/a', 'create /listed/b']);
     const [some, none, below] = await Promise.all([
       one(['ls', '/listed']),

@@ -11,7 +11,9 @@ import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, until } from '../support/until.js';
 import { startZkl, zkl } from './run-zkl.js';
 
-/** Each starts with its own letter. A shell that evaluates one creates the file `evaluated`. */
+/**
+ * Hostile names with distinct initials. A shell that evaluates one creates the file `evaluated`.
+ */
 const NAMES = [
   'a b',
   "b'c",
@@ -55,7 +57,7 @@ const SHELLS = [
 /** The pseudo-terminal comes from util-linux's `script`; that of BSD has no `--version`. */
 const hasPrograms = ['script', 'bash', 'zsh', 'fish'].every((name) => spawnSync(name, ['--version']).status === 0);
 
-describe.skipIf(!hasPrograms).each(SHELLS)('%s', (name, program, setup) => {
+describe.skipIf(!hasPrograms).each(SHELLS)('tab completion in %s', (name, program, setup) => {
   let terminal: ReturnType<typeof spawn>;
   let screen = '';
   let runs = 0;
@@ -84,7 +86,7 @@ describe.skipIf(!hasPrograms).each(SHELLS)('%s', (name, program, setup) => {
     return existsSync(file) ? readFileSync(file, 'utf8').split('\n').slice(0, -1) : [];
   }
 
-  /** Tries again, because completion gives up after a second, which a busy machine can exceed. */
+  /** Retries, because completion gives up after a second, which a busy machine can exceed. */
   async function expectArguments(keys: string, expected: readonly string[]): Promise<void> {
     let received: string[] = [];
     for (let tries = 0; tries < 3 && received.join('\n') !== expected.join('\n'); tries += 1)
@@ -93,22 +95,25 @@ describe.skipIf(!hasPrograms).each(SHELLS)('%s', (name, program, setup) => {
     expect(existsSync(join(home, 'evaluated'))).toBe(false);
   }
 
-  test('completes commands, options and their values', async () => {
+  test('Tab completes commands, options and their values', async () => {
     await expectArguments('clu\tkill-\t--js\t', ['cluster', 'kill-leader', '--json']);
     await expectArguments('watch /a --scope=su\t--server \t', ['watch', '/a', '--scope=subtree', '--server', '1']);
   });
 
-  test('completes local files and directories', async () => {
+  test('Tab completes local files and directories', async () => {
     await expectArguments('set /a --from-file ~/my\\ f\t', ['set', '/a', '--from-file', join(home, 'my file')]);
     await expectArguments('set /a --from-file=my\\ f\t', ['set', '/a', '--from-file=my file']);
     await expectArguments('--data-dir my\tx', ['--data-dir', 'my dir/x']);
   });
 
-  test.each(['', "'", '"'])('inserts znode names as text after /n/ or %s/n/', async (quote) => {
-    for (const znode of NAMES) await expectArguments(`get ${quote}/n/${znode[0]}\t`, ['get', `/n/${znode}`]);
-  });
+  test.each(['', "'", '"'])(
+    'Tab inserts znode names with shell metacharacters literally, after %s/n/',
+    async (quote) => {
+      for (const znode of NAMES) await expectArguments(`get ${quote}/n/${znode[0]}\t`, ['get', `/n/${znode}`]);
+    },
+  );
 
-  test('continues below such names, and after a common prefix', async () => {
+  test('Tab completes below names with shell metacharacters, and after a common prefix', async () => {
     for (const znode of NAMES) await expectArguments(`get /deep/${znode[0]}\tl\t`, ['get', `/deep/${znode}/leaf`]);
     await expectArguments('get \tn/a\t', ['get', '/n/a b']);
     await expectArguments('get /deep/i\tnone\t', ['get', `/deep/${NAMES[8]}/none`]);
@@ -116,7 +121,7 @@ describe.skipIf(!hasPrograms).each(SHELLS)('%s', (name, program, setup) => {
     await expectArguments('get /tw\tx\\$\t', ['get', '/two/x$z']);
   });
 
-  test('uses the endpoints on the line, also after the cursor', async () => {
+  test('completion uses the endpoints on the command line, even after the cursor', async () => {
     const endpoints = cluster.endpoints.join();
     await enter('export ZKL_ENDPOINTS=');
     await expectArguments(`--endpoints ${endpoints} get /n/a\t`, ['--endpoints', endpoints, 'get', '/n/a b']);
@@ -129,7 +134,7 @@ describe.skipIf(!hasPrograms).each(SHELLS)('%s', (name, program, setup) => {
   });
 });
 
-test('a server that never responds yields no output and no error', async () => {
+test('completion prints nothing if the server never responds', async () => {
   const silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
   await once(silent, 'listening');
   const line = `zkl --endpoints 127.0.0.1:${(silent.address() as AddressInfo).port} get /a`;
@@ -138,7 +143,7 @@ test('a server that never responds yields no output and no error', async () => {
   expect(run).toMatchObject({ code: 0, stdout: '', stderr: '' });
 });
 
-test('a file that blocks its reader does not block the shell', async () => {
+test('completion does not hang on a token or cluster file that is a FIFO', async () => {
   const pipe = join(home, CLUSTER_FILE);
   execFileSync('mkfifo', [pipe]);
   for (const flags of [`--endpoints ${cluster.endpoints.join()} --token-file ${pipe}`, `--data-dir ${home}`]) {

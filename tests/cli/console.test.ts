@@ -43,7 +43,7 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it('a secured server serves the files to anybody, but only under its own host names', async () => {
+it("a server with a policy serves the console's files to anybody, but only under its own host names", async () => {
   expect(await statusOf(cluster.url(1), 'GET', '/', { 'sec-fetch-site': 'cross-site' })).toBe(302);
   expect(await statusOf(cluster.url(1), 'GET', '/console/')).toBe(200);
   expect(await statusOf(cluster.url(1), 'GET', '/console/', { host: 'rebound.example.org' })).toBe(403);
@@ -56,14 +56,14 @@ it('an embedded server has no console by default, and names the option', async (
   expect([response.status, await response.text()]).toEqual([404, expect.stringContaining('--console on')]);
 });
 
-it('accepts each link once, and prints the next', async () => {
+it('`zkl console` accepts each login link once, and prints the next', async () => {
   expect((await logIn(link)).status).toBe(403);
   const next = new URL((await proxy.line(({ url }) => url !== link.href))['url'] as string);
   expect(await statusOf(link.origin, 'POST', WHO_AM_I, bearer(codeOf(next)))).toBe(403);
   expect(await (await logIn(next)).text()).toBe(secret);
 });
 
-it('passes on only known calls, with the secret, from its own host and origin', async () => {
+it('`zkl console` forwards only known calls that have its secret, host and origin', async () => {
   const post = (path: string, headers: OutgoingHttpHeaders = {}) =>
     statusOf(link.origin, 'POST', path, { ...bearer(secret), ...headers });
   expect(await post(WHO_AM_I, { origin: link.origin })).toBe(200);
@@ -77,7 +77,7 @@ it('passes on only known calls, with the secret, from its own host and origin', 
     expect(await post(path), path).toBe(404);
 });
 
-it('reports refused credentials and a port in use before it prints a link', async () => {
+it('`zkl console` reports refused credentials or a port in use before it prints a link', async () => {
   const run = (token: string, ...words: string[]) =>
     zkl(['console', '--endpoints', cluster.endpoints[0]!, ...words], { environment: { ZKL_TOKEN: token } });
   expect(await run('wrong')).toMatchObject({ stdout: '', stderr: expect.stringContaining('refused') as string });
@@ -87,7 +87,7 @@ it('reports refused credentials and a port in use before it prints a link', asyn
   });
 });
 
-it("acts as the command line's caller, and keeps a watch through the loss of its server", async () => {
+it("`zkl console` uses the CLI's credentials, and keeps a watch through the loss of its server", async () => {
   await using client = createClient({ endpoints: [link.origin], credentials: { token: secret }, timeoutMs: 60_000 });
   expect((await client.cluster.whoami()).caller).toBe('ops');
   await expect(client.cluster.transferLeadership(9)).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });

@@ -25,8 +25,8 @@ const shell = (lines: readonly string[], words: readonly string[] = ['--json']):
   zkl([...words, ...at()], { stdin: `${lines.join('\n')}\n` });
 const client = () => createClient({ endpoints: cluster.endpoints });
 
-describe('znodes that go by themselves', () => {
-  test('the shell opens a session for the first ephemeral znode, and takes it along when it ends', async () => {
+describe('ephemeral, container and TTL znodes in the CLI', () => {
+  test('the shell opens a session for its first ephemeral znode, and closes it on exit', async () => {
     const lines = [
       'session',
       'create /eph',
@@ -51,7 +51,7 @@ describe('znodes that go by themselves', () => {
     expect((await reader.listChildren('/eph')).children).toEqual([]);
   });
 
-  test('outside a shell an ephemeral znode stays until Ctrl-C', async () => {
+  test('`create -e` outside the shell keeps the ephemeral znode until Ctrl-C', async () => {
     await using held = startZkl(['create', '/held', 'x', '-e', '--session-timeout', '2s', '--json', ...at()]);
     const created = await held.line((line) => line.command === 'create');
     expect(created).toMatchObject({ ok: true, path: '/held', created: true });
@@ -61,7 +61,7 @@ describe('znodes that go by themselves', () => {
     expect(await reader.exists('/held')).toBeUndefined();
   });
 
-  test('containers, times to live, and creation if there is none', async () => {
+  test('`create` supports containers, TTLs and --if-absent', async () => {
     const lines = [
       'create /kinds',
       'create /kinds/c -c',
@@ -76,7 +76,7 @@ describe('znodes that go by themselves', () => {
 });
 
 describe('subtrees', () => {
-  test('ls -R, count and delete -R', async () => {
+  test('`ls -R`, `count` and `delete -R` work on a whole subtree', async () => {
     const made = ['create /s', 'create /s/a', 'create /s/a/b', 'create /s/a/b/c x', 'create /s/d'];
     const answers = (await shell([...made, 'ls -R /s', 'count /s', 'delete /s/a', 'delete -R /s', 'count /s'])).json();
     expect(answers.slice(5, 10).map(({ path, descendants }) => descendants ?? path)).toEqual([
@@ -88,12 +88,12 @@ describe('subtrees', () => {
     expect(answers[12]).toMatchObject({ command: 'delete', deleted: 5 });
     expect(answers[13]).toMatchObject({ ok: false, error: { code: 'NO_NODE' } });
     const text = await shell(['create /s2', 'create /s2/x', 'ls -R /s2', 'delete -R /s2'], []);
-    // What is no terminal gets the names alone.
+    // Output that is not a terminal has only the names.
     expect(text.stdout).toMatch(/^\/s2\/x\ndeleted/m);
     expect(text.stdout).toContain('deleted /s2: 2 znodes\n');
   });
 
-  test('a quota is set, shown, kept, and taken away', async () => {
+  test('`quota` sets, shows and removes a quota, which is enforced', async () => {
     const lines = [
       'create /q',
       'quota /q',
@@ -111,7 +111,7 @@ describe('subtrees', () => {
 });
 
 describe('transactions', () => {
-  test('from words, from quoted statements and from standard input; what fails leaves no trace', async () => {
+  test('`txn` reads statements from arguments or standard input, and a failed one changes nothing', async () => {
     const [first] = (await one(['txn', 'create', '/t', 'x', ';', 'create', '/t/a', '--json'])).json();
     expect(first).toMatchObject({ ok: true, branch: 'then', committed: true });
     expect((first?.results as { kind: string }[]).map(({ kind }) => kind)).toEqual(['created', 'created']);
@@ -132,7 +132,7 @@ describe('transactions', () => {
     expect((await one(['get', '/t', '--raw'])).stdout).toBe('x');
   });
 
-  test('an ephemeral znode of a transaction belongs to the shell', async () => {
+  test("an ephemeral znode created by `txn` belongs to the shell's session", async () => {
     const run = await shell(['txn create /te ; create /te/me x -e', 'stat /te/me', 'session']);
     const [, stat, session] = run.json();
     expect((stat?.stat as { ephemeralOwner: string }).ephemeralOwner).toBe(session?.id);
@@ -140,7 +140,7 @@ describe('transactions', () => {
 });
 
 describe('watches', () => {
-  test('in the shell they go on behind the prompt: nothing after the line is missed, until it is stopped', async () => {
+  test('a watch in the shell runs in the background, and misses nothing until it is stopped', async () => {
     const lines = [
       'create /w',
       'watch /w --scope subtree --data',
@@ -168,7 +168,7 @@ describe('watches', () => {
     ]);
   });
 
-  test('get -w goes on from the state that it showed, until Ctrl-C', async () => {
+  test('`get -w` watches from the state that it showed, until Ctrl-C', async () => {
     await using writer = client();
     await writer.create('/gw', 'one');
     await using running = startZkl(['get', '/gw', '-w', '--json', ...at()]);
@@ -178,7 +178,7 @@ describe('watches', () => {
     expect(await running.stop()).toBe(0);
   });
 
-  test('from a zxid: what has happened since is told; --count ends it', async () => {
+  test('`watch --from` prints the changes since a zxid, and --count ends it', async () => {
     await using writer = client();
     const { zxid } = await writer.create('/from');
     await writer.create('/from/a');
@@ -193,7 +193,7 @@ describe('watches', () => {
   });
 });
 
-test('a reader that has seen enough ends a watch without an error', async () => {
+test('`watch` exits without an error when its reader closes the pipe', async () => {
   await using writer = client();
   await writer.create('/pipe');
   const { command, args, options } = startZkl.commandLine(['watch', '/pipe', '--from', '0x0', ...at()]);
@@ -203,7 +203,7 @@ test('a reader that has seen enough ends a watch without an error', async () => 
   const ended = new Promise((resolve) => shown.once('exit', (code, signal) => resolve(code ?? signal)));
   await new Promise((resolve) => shown.stdout.once('data', resolve));
   shown.stdout.destroy();
-  // It notices when it writes the next time.
+  // The command notices the closed pipe at its next output.
   const write = async (): Promise<number | null> => {
     await writer.set('/pipe', 'x');
     return shown.exitCode;

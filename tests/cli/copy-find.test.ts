@@ -9,7 +9,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const CONTENTS = { '.': 'top', a: '', 'a/b': null, c: '3' };
 
-test('cp and mv create missing parents, and a small mv is one transaction', async () => {
+test('`cp` and `mv` create missing parents, and a small `mv` is one transaction', async () => {
   const [from, copy, moved] = [await site.tree(CONTENTS), `${site.newPath()}/x/y`, site.newPath()];
   expect((await site.run(['cp', from, copy])).stdout).toContain(`copied 4 znodes from ${from} to ${copy}`);
   expect((await site.run(['cp', from, copy])).stdout).toContain('no changes: 4 znodes up to date');
@@ -23,7 +23,7 @@ test('cp and mv create missing parents, and a small mv is one transaction', asyn
   ]);
 });
 
-test('overlapping paths, a missing source and an occupied destination are refused', async () => {
+test('`cp` and `mv` refuse overlapping paths, a missing source and an occupied destination', async () => {
   const [from, other, differing] = [
     await site.tree({ a: '1' }),
     await site.tree({ z: '' }),
@@ -48,7 +48,7 @@ test('overlapping paths, a missing source and an occupied destination are refuse
   ]);
 });
 
-test('an empty znode is not taken for a copy of its intended parent', async () => {
+test('`cp` and `mv` do not mistake an existing parent for the copy of an empty znode', async () => {
   const root = await site.tree({ job: null, done: null, 'done/other': null });
   for (const command of ['cp', 'mv']) {
     const { code, stderr } = await site.run([command, `${root}/job`, `${root}/done`]);
@@ -96,7 +96,7 @@ test.each([
   expect(await site.client.exists(from)).toBeUndefined();
 });
 
-test.each([2, 3])('a mv that is interrupted before transaction %i can be repeated as it is', async (stop) => {
+test.each([2, 3])('`mv` can be repeated after it was interrupted before transaction %i', async (stop) => {
   const [from, to] = [await site.tree(numbered(1_100)), site.newPath()];
   expect(
     (await site.run(['mv', from, to], { beforeCommit: (count, interrupt) => count === stop && interrupt() })).code,
@@ -105,7 +105,7 @@ test.each([2, 3])('a mv that is interrupted before transaction %i can be repeate
   expect([await site.dump(to), await site.client.exists(from)]).toEqual([{ '.': null, ...numbered(1_100) }, undefined]);
 });
 
-test('du adds up subtrees, largest first', async () => {
+test('`du` sums the sizes of subtrees, largest first', async () => {
   const root = await site.tree({ a: 'x', 'a/b': 'x'.repeat(2_000), 'a/b/c': 'x', 'a-b': 'xx', z: null, 'z/y': null });
   const rows = async (...options: string[]) => (await site.run(['du', root, '--json', ...options])).lines();
   expect(await rows()).toMatchObject([

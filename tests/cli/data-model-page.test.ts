@@ -4,7 +4,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { blocksOf, Project, readPage } from './follow-page.js';
 import { runSnippet } from './run-zkl.js';
 
-test('the page on the data model: the commands, and then the JavaScript, do what they say', async () => {
+test('the commands and the JavaScript in docs/data-model.md do what the page says', async () => {
   await using cleanup = new Cleanup();
   const project = await Project.create(cleanup);
   await project.linkPackages();

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { run } from './run-zkl.js';
 
-test('npm run demo: the whole story, every step of it checked', async () => {
+test('`npm run demo` runs to its end, and all of its checks pass', async () => {
   const demo = await run('packages/cli/src/demo.ts', [], { timeoutMs: 230_000 });
   expect(demo.stderr).toBe('');
   expect(demo.code).toBe(0);

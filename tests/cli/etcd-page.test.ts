@@ -14,7 +14,7 @@ const [comparison = '', migration = ''] = page.split('## Move your data');
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-describe.skipIf(!hasEtcd)('the page on etcd', () => {
+describe.skipIf(!hasEtcd)('docs/from-etcd.md', () => {
   let project: Project;
   let client: Client;
 
@@ -33,12 +33,12 @@ describe.skipIf(!hasEtcd)('the page on etcd', () => {
     client = cleanup.use(createClient({ endpoints, timeoutMs: PATIENCE_MS }));
   });
 
-  test('every command does what it says', async () => {
+  test('every command on the etcd page does what the page says', async () => {
     await project.follow(comparison, { edit: pasteTokens });
     await project.run('zkl-server policy check policy.yaml');
   });
 
-  test('versions, prefixes and compaction differ as it says', async () => {
+  test('versions, prefixes and compaction differ from etcd as the page says', async () => {
     for (const key of ['/one/a', '/ones'])
       for (const tool of ['etcdctl', 'zkl']) await project.run(`${tool} put ${key} x`);
     await project.run('etcdctl get /ones -w json # prints: "version":1');
@@ -49,7 +49,7 @@ describe.skipIf(!hasEtcd)('the page on etcd', () => {
     await project.run('! etcdctl watch /ones --rev 1 # prints: has been compacted');
   });
 
-  test('the data arrive byte for byte, without the keys that have a lease', async () => {
+  test('the migration from etcd copies data byte for byte, and skips keys with a lease', async () => {
     await project.run("printf '\\x00\\xff\\n' | etcdctl put /moved/deep/binary");
     await project.run("etcdctl put moved/grüße 'ü \"x\"' && etcdctl put /moved/empty '' && etcdctl put /moved root");
     await project.run('LEASE=$(etcdctl lease grant 600 | cut -d " " -f 2)');
@@ -62,7 +62,7 @@ describe.skipIf(!hasEtcd)('the page on etcd', () => {
     expect(await client.exists('/moved/leased')).toBeUndefined();
   });
 
-  test.each(['a//b', 'a/', 'a\\xff'])('the key %s stops the import before it changes anything', async (key) => {
+  test.each(['a//b', 'a/', 'a\\xff'])('the etcd key %s stops the import before it changes anything', async (key) => {
     await project.run(`etcdctl del '' --prefix && etcdctl put /Valid x && etcdctl put $'${key}' x`);
     const line = "! etcdctl get '' --prefix -w json | jq -f from-etcd.jq | zkl import /";
     await project.run(`${line} # prints: the path "${key.replace('\\xff', '')}`);

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { run } from './run-zkl.js';
 
-/** Every example is a program that ends; its README shows what it prints, and that is what is expected here, line by line. */
+/** Runs every example, and compares its output line by line with what its README shows. */
 const folder = new URL('../../examples/', import.meta.url);
 const examples = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isDirectory());
 
@@ -27,7 +27,7 @@ afterAll(async () => {
 
 const page = (name: string): Promise<string> => readFile(new URL(`${name}/README.md`, folder), 'utf8');
 
-/** What the page shows; a line `...` stands for any number of lines, and `<...>` within one for anything. */
+/** A pattern for a README's output: a line `...` matches any lines, and `<...>` any text. */
 function shown(text: string): RegExp {
   const block = /^```text\n(.*?)^```/ms.exec(text)?.[1] ?? '';
   expect(block).not.toBe('');
@@ -44,12 +44,12 @@ function shown(text: string): RegExp {
   return new RegExp(`^${patterns.join('')}$`);
 }
 
-describe.each(examples.map(({ name }) => name))('%s', async (name) => {
+describe.each(examples.map(({ name }) => name))('the example %s', async (name) => {
   // Some examples embed their servers and cannot use another cluster.
   const runsOnAnyCluster = (await page(name)).includes('ZKL_ENDPOINTS');
 
   if (runsOnAnyCluster)
-    test('on three servers: prints what its page shows, and leaves nothing behind', async () => {
+    test('the example prints what its README shows on three servers, and leaves no znode behind', async () => {
       const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(',') };
       const done = await run(`examples/${name}/main.ts`, [], { environment, timeoutMs });
       expect([done.code, done.stderr]).toEqual([0, '']);
@@ -58,7 +58,7 @@ describe.each(examples.map(({ name }) => name))('%s', async (name) => {
       expect((await client.listChildren('/')).children).toEqual([]);
     });
 
-  test('with a server of its own: prints the same', async () => {
+  test('the example prints what its README shows with an embedded server', async () => {
     const done = await run(`examples/${name}/main.ts`, [], { timeoutMs });
     expect([done.code, done.stderr]).toEqual([0, '']);
     expect(done.stdout).toMatch(shown(await page(name)));

@@ -54,7 +54,7 @@ const randomTree = fc
     return Object.fromEntries(contents);
   });
 
-test('export then import is an identity on random trees, also over another tree with --prune', async () => {
+test('`export` and `import` reproduce random trees, even over another tree with --prune', async () => {
   await fc.assert(
     fc.asyncProperty(randomTree, fc.option(randomTree), async (contents, other) => {
       const [from, to] = [await site.tree(contents), other ? await site.tree(other) : site.newPath()];
@@ -89,7 +89,7 @@ test('apply makes a random tree equal to a random directory, and a second apply 
   );
 });
 
-test('an export shows one zxid, whatever is written between its pages', async () => {
+test('`export` shows the tree at one zxid, whatever is written between its pages', async () => {
   const { client } = site;
   const contents = { a: 'a', 'a/x': '1', 'a/x/y': '2', b: 'b', 'b/x': '3', 'b/x/y': '4', c: null, d: '' };
   const changes: ((root: string) => Promise<unknown>)[] = [
@@ -114,7 +114,7 @@ test('an export shows one zxid, whatever is written between its pages', async ()
   }
 });
 
-test('--at fails clearly before the znode existed, in the future, and once the history is gone', async () => {
+test('`export --at` fails clearly before the znode existed, in the future, or beyond the change history', async () => {
   await using own = new Cleanup();
   const short = await startSite(own, { limits: { historyChangesMax: 100 } });
   const { zxid: early } = await short.client.create('/quiet', 'same');
@@ -129,11 +129,11 @@ test('--at fails clearly before the znode existed, in the future, and once the h
     ['kept.json'],
     'kept',
   ]);
-  // A subtree that has not changed since needs no history.
+  // A subtree that has not changed since that zxid needs no change history.
   expect((await short.run(['export', '/quiet', '--at', hex(zxid)])).stdout).toContain('"same"');
 });
 
-test('containers and TTLs are copied; ephemeral znodes and quotas are left out with a note', async () => {
+test('`export` includes containers and TTLs, and omits ephemeral znodes and quotas with a note', async () => {
   const [root, copy] = [await site.tree({}), site.newPath()];
   await using session = await site.client.session();
   await session.create(`${root}/lock`, null, { mode: 'container' });
@@ -151,7 +151,7 @@ test('containers and TTLs are copied; ephemeral znodes and quotas are left out w
   ]);
 });
 
-test('a znode with a ZooKeeper ACL is never copied without it, unless that is asked for', async () => {
+test('a znode with a ZooKeeper ACL is copied without it only with --drop-acls', async () => {
   const [root, copy] = [await site.tree({}), site.newPath()];
   const { client: zookeeper } = await openSession(cleanup, site.endpoint);
   await zookeeper.call(
@@ -172,7 +172,7 @@ test('a znode with a ZooKeeper ACL is never copied without it, unless that is as
   expect((await site.run(['import', copy, '--from-file', file, '--drop-acls'])).code).toBe(0);
 });
 
-test('a large import from a pipe changes nothing if its end is missing, and says that it is not atomic', async () => {
+test('a large `import` from a pipe changes nothing if it is truncated, and warns that it is not atomic', async () => {
   const [from, to] = [await site.tree(numbered(1_500)), site.newPath()];
   const { stdout } = await site.run(['export', from]);
   const words = ['import', `${to}/deep/er`, '--endpoints', site.endpoint];
@@ -209,7 +209,7 @@ test('an export that does not fit into its output file fails, even in its last w
   await expect(run).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('is incomplete') as unknown });
 });
 
-test('a transaction is split if the servers have a lower size limit', async () => {
+test('`apply` splits its transaction if the servers have a lower size limit', async () => {
   await using own = new Cleanup();
   const small = await startSite(own, { limits: { valueBytesMax: 500_000, pendingBytesMax: 1_048_576 } });
   const large = 'x'.repeat(400_000);
@@ -218,7 +218,7 @@ test('a transaction is split if the servers have a lower size limit', async () =
   expect((await small.client.count('/large')).count).toBe(3);
 });
 
-test('a grant for the subtree is enough for every command', async () => {
+test('a grant for the subtree is enough for `apply`, `export`, `import`, `cp` and `mv`', async () => {
   await using own = new Cleanup();
   const { server } = await startGuarded(own);
   const tokenFile = await fileWith(own, tokenOf('app'));

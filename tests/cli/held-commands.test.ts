@@ -25,8 +25,8 @@ const start = (command: string, path: string, words: readonly string[]) =>
   startZkl([command, path, '--json', '--session-timeout', '1s', '--folder', cluster.folder, '--', ...words]);
 
 /**
- * A command of a user's: notes when it works, with a process that it started itself. When it is
- * asked to end it notes by what, and takes its time.
+ * A command to run under a lock. It starts a child process, and writes both pids to a file. On a
+ * signal, it writes the signal's name and exits slowly.
  */
 const work = (file: string): string[] => [
   'node',
@@ -48,7 +48,7 @@ async function linesOf(file: string): Promise<string[]> {
   return (await readFile(file, 'utf8').catch(() => '')).split('\n').filter((line) => line !== '');
 }
 
-/** The ids of the processes that a command consists of, once it works. */
+/** Waits until the command has started, and returns the pids of it and its child. */
 async function pidsIn(file: string): Promise<number[]> {
   const pids = async () =>
     ((await linesOf(file)).find((line) => line.startsWith('pids')) ?? '').split(' ').slice(1).map(Number);
@@ -56,7 +56,7 @@ async function pidsIn(file: string): Promise<number[]> {
   return pids();
 }
 
-/** Whether it does anything: one that is dead stays in the list until its new parent looks. */
+/** Whether a process still runs. A zombie, which waits to be reaped, does not count. */
 async function isAlive(pid: number): Promise<boolean> {
   const state = await run('ps', ['-o', 'stat=', '-p', String(pid)]).catch(() => ({ stdout: '' }));
   return /^[^Z]/.test(state.stdout);
@@ -66,16 +66,16 @@ async function alive(pids: readonly number[]): Promise<number> {
   return (await Promise.all(pids.map(isAlive))).filter(Boolean).length;
 }
 
-/** Both run it in the same way, so one signal will do for the second. */
+/** `lock` and `elect` share the code that runs the command, so one signal is enough for `elect`. */
 const told: readonly (readonly [string, readonly NodeJS.Signals[]])[] = [
   ['lock', ['SIGHUP', 'SIGTERM', 'SIGINT', 'SIGQUIT']],
   ['elect', ['SIGHUP']],
 ];
 
-describe.each(told)('the command of %s', (command, signals) => {
+describe.each(told)('the command that `zkl %s` runs', (command, signals) => {
   const isHeld = ({ event }: Record<string, unknown>): boolean => event === 'acquired' || event === 'elected';
 
-  test.each(signals)('is told of %s, and what is held is held until it has ended', async (name) => {
+  test.each(signals)('the command receives %s, and the lock or leadership is held until it exits', async (name) => {
     const file = join(parent, `${command}-${name}`);
     await using first = start(command, `/told/${command}-${name}`, work(file));
     const pids = await pidsIn(file);
@@ -84,12 +84,12 @@ describe.each(told)('the command of %s', (command, signals) => {
     expect(await first.ended).toBe(9);
     expect(await alive(pids)).toBe(0);
     await next.line(isHeld);
-    // What the next command found when it began.
+    // The next holder's command printed the file, so it shows what had happened before it started.
     expect(await next.ended).toBe(0);
     expect(next.stderr().split('\n').slice(1, 3)).toEqual([name, 'done']);
   });
 
-  test('does not outlive a holder that is killed, nor does what it has started', async () => {
+  test('the command and its children die when the zkl process that holds the lock is killed', async () => {
     const file = join(parent, `${command}-killed`);
     await using first = start(command, `/killed/${command}`, work(file));
     const pids = await pidsIn(file);

@@ -20,7 +20,7 @@ afterAll(async () => {
 
 const one = (...words: string[]) => zkl([...words, '--folder', cluster.folder]);
 
-test('earlier values are listed, read byte for byte, and put back', async () => {
+test('`history` lists earlier values, which can be read byte for byte and restored', async () => {
   const bytes = Buffer.from([0xff, 0, 0x0a]);
   const file = join(parent, 'bytes');
   await writeFile(file, bytes);
@@ -47,7 +47,7 @@ test('earlier values are listed, read byte for byte, and put back', async () => 
   );
 });
 
-test('wrong questions are refused', async () => {
+test('invalid uses of `history`, --at and --from-zxid are rejected', async () => {
   const [watching, twice, neither, gone] = await Promise.all([
     one('get', '/', '--at', '1:1', '--watch'),
     one('set', '/', 'x', '--from-zxid', '1:1'),

@@ -3,7 +3,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { blocksOf, Project, readPage } from './follow-page.js';
 
-test('the page on import and export: every command does what it says', async () => {
+test('every command in docs/import-export.md does what the page says', async () => {
   await using cleanup = new Cleanup();
   const { server } = await startServer(cleanup);
   const project = await Project.create(cleanup);

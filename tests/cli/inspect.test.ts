@@ -15,7 +15,7 @@ const run = (...words: string[]) => zkl([...words, '--endpoints', cluster.endpoi
 const open = (name: string, timeoutMs: number) =>
   cluster.client({ name, timeoutMs: PATIENCE_MS }).session({ timeoutMs });
 
-test('shows who blocks a lock, with names as text, and frees it', async () => {
+test('`locks` shows who blocks a lock, with names escaped, and `sessions end` frees it', async () => {
   const [ann, bob] = [await open('ann\u001b[2J\u202e', 4_000), await open('bob', 120_000)];
   const id = `0x${ann.id.toString(16)}`;
   const held = await new Lock(ann, '/locks/a').acquire();

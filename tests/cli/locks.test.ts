@@ -34,7 +34,7 @@ const start = (words: readonly string[]) => {
 const client = () => createClient({ endpoints: cluster.endpoints });
 /** A program that prints its fencing token. */
 const printToken = ['node', '-e', 'console.log(`token=${process.env.ZKL_FENCING_TOKEN}`)'];
-/** A program that writes its process id into a file, and lives on. */
+/** A program that writes its process id to a file, and keeps running. */
 const liveOn = (file: string): string[] => [
   'node',
   '-e',
@@ -65,7 +65,7 @@ function isAlive(pid: number): boolean {
 }
 
 describe('lock', () => {
-  test('runs a command with its fencing token, ends with its exit code, and gives the lock back', async () => {
+  test('`lock` runs a command with its fencing token, exits with its code, and releases the lock', async () => {
     const first = await one(['lock', '/l/a', '--', ...printToken]);
     const second = await one(['lock', '/l/a', '--', ...printToken]);
     const token = ({ stdout }: Run): bigint => BigInt(/^token=(\d+)$/m.exec(stdout)![1]!);
@@ -81,7 +81,7 @@ describe('lock', () => {
     expect((await reader.exists('/l/a'))?.numChildren ?? 0).toBe(0);
   });
 
-  test('with --json only answers stand on the output stream: that of the command goes to the error stream', async () => {
+  test("`lock --json` prints only JSON on stdout, and sends the command's output to stderr", async () => {
     const run = await one(['lock', '/l/json', '--json', '--', ...printToken]);
     expect(run.json()).toEqual([expect.objectContaining({ command: 'lock', event: 'acquired', path: '/l/json' })]);
     expect(run.stderr).toBe(`token=${String(run.json()[0]?.fencingToken)}\n`);
@@ -90,14 +90,14 @@ describe('lock', () => {
   test.each([
     { closed: 'stdout', flags: ['--json'], job: ['sleep', '600'], code: 1 },
     { closed: 'stderr', flags: [], job: ['sh', '-c', 'exit 7'], code: 7 },
-  ] as const)('exits with $code, not with 0, if its $closed is closed', async ({ closed, flags, job, code }) => {
+  ] as const)('`lock` exits with $code, not with 0, if its $closed is closed', async ({ closed, flags, job, code }) => {
     const { command, args, options } = startZkl.commandLine(['lock', `/l/${closed}`, ...flags, ...at(), '--', ...job]);
     const child = spawn(command, args, options);
     child[closed].destroy();
     expect(await once(child, 'exit')).toEqual([code, null]);
   });
 
-  test('excludes the recipe of the client, and is excluded by it; --wait gives up', async () => {
+  test("`lock` and the SDK's Lock exclude each other, and --wait gives up", async () => {
     await using writer = client();
     await using session = await writer.session();
     const held = await new Lock(session, '/l/b').acquire();
@@ -113,14 +113,14 @@ describe('lock', () => {
   });
 
   test.each([['0'], ['1ms', '--shared']])(
-    'takes a free lock with --wait %s, silently with --quiet',
+    '`lock --wait %s` takes a free lock, silently with --quiet',
     async (...flags) => {
       const run = await one(['lock', `/l/free/${flags[0]}`, '--quiet', '--wait', ...flags, '--', 'echo', 'ran']);
       expect(run).toMatchObject({ code: 0, stdout: 'ran\n', stderr: '' });
     },
   );
 
-  test('-E is the exit code for a taken lock only, and --quiet keeps errors', async () => {
+  test('`lock -E` sets the exit code only for a taken lock, and --quiet still prints errors', async () => {
     await using other = client();
     await using session = await other.session();
     await using _held = await new Lock(session, '/l/cron').acquire();
@@ -139,7 +139,7 @@ describe('lock', () => {
     expect((await other.exists('/l/cron'))?.numChildren).toBe(1);
   });
 
-  test('shared holders hold it together, and keep the others out', async () => {
+  test('`lock --shared` admits several holders, and excludes exclusive ones', async () => {
     await using one1 = start(['lock', '/l/s', '--shared']);
     await one1.line(({ event }) => event === 'acquired');
     await using two = start(['lock', '/l/s', '--shared']);
@@ -152,7 +152,7 @@ describe('lock', () => {
     expect([await one1.stop(), await two.stop()]).toEqual([0, 0]);
   });
 
-  test('a holder that stood still loses the lock: when it goes on its command is killed', async () => {
+  test('a suspended `lock` process loses the lock, and kills its command when it resumes', async () => {
     const file = join(parent, 'stood-still');
     await using holder = start(['lock', '/l/c', '--', ...liveOn(file)]);
     await holder.line(({ event }) => event === 'acquired');
@@ -180,7 +180,7 @@ describe('lock', () => {
     await waiter.line(({ event }) => event === 'acquired');
   });
 
-  test('in the shell it is held behind the prompt until it is stopped', async () => {
+  test('`lock` in the shell holds the lock in the background until it is stopped', async () => {
     const lines = ['lock /l/d', 'jobs', 'ls /l/d', 'stop 1', 'lock /l/d --wait 5s'];
     const answers = (await zkl(['--json', ...at()], { stdin: `${lines.join('\n')}\n` })).json();
     expect(answers.filter(({ ok }) => ok !== true)).toEqual([]);
@@ -194,14 +194,14 @@ describe('lock', () => {
   });
 });
 
-test('elect: one leads; when it is killed another one leads, with a higher token; the end of the command resigns', async () => {
+test('`elect` fails over with a higher fencing token, and resigns when its command exits', async () => {
   const [first, second] = [join(parent, 'first'), join(parent, 'second')];
   await using leader = start(['elect', '/e', '--', ...liveOn(first)]);
   const term = await leader.line(({ event }) => event === 'elected');
   const pid = await pidIn(first);
   await using candidate = start(['elect', '/e', '--', ...liveOn(second)]);
   leader.kill('SIGKILL');
-  // Nobody can end what a killed program has started: that is what the token is for.
+  // A killed zkl process cannot stop its command, so the test does.
   process.kill(-pid, 'SIGKILL');
   const nextTerm = await candidate.line(({ event }) => event === 'elected');
   expect(BigInt(String(nextTerm.fencingToken))).toBeGreaterThan(BigInt(String(term.fencingToken)));

@@ -40,7 +40,7 @@ async function interrupt(command: Command): Promise<void> {
   expect(await command.exited, command.output()).toBe(0);
 }
 
-describe.skipIf(!hasTools)('the page on other languages', () => {
+describe.skipIf(!hasTools)('docs/other-languages.md', () => {
   let project: Project;
   let cluster: Cluster;
   let client: Client;
@@ -65,18 +65,18 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
     }
   }
 
-  test('the Go code is formatted', async () => {
+  test('the Go example is formatted with gofmt', async () => {
     expect(await project.run('gofmt -d *.go')).toBe('');
   });
 
   describe.each([
     ['python', 'python3 main.py'],
     ['go', './app'],
-  ])('%s', (name, program) => {
+  ])('the example in %s', (name, program) => {
     const start = (words: string, endpoints: readonly string[] = cluster.endpoints): Command =>
       project.start(`ZKL_ENDPOINTS=${endpoints.join(',')} exec ${program} ${words}`);
 
-    test("the lock and the SDK's exclude each other while each server is killed", async () => {
+    test("the example's lock and the SDK's exclude each other while each server is killed", async () => {
       const path = `/${name}/locks/shared`;
       await using session = await client.session({ timeoutMs: PATIENCE_MS });
       const first = await new Lock(session, path).acquire();
@@ -104,7 +104,7 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
       expect((await third).token).toBeGreaterThan(token);
     });
 
-    test('a create whose response is lost queues once', async () => {
+    test("the example's lock creates one queue entry even if the create's response is lost", async () => {
       const path = `/${name}/locks/lost`;
       await using proxy = await CutProxy.start(cluster.endpoints[0]!);
       proxy.muteAfter = `${path}/lock-`;
@@ -130,7 +130,7 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
       expect(waiter.output()).not.toContain(HOLDING);
     });
 
-    test('a holder that is cut off gives up without any response', async () => {
+    test('a lock holder that is cut off gives up without any response from the cluster', async () => {
       await using proxy = await CutProxy.start(cluster.endpoints[0]!);
       const holder = start(`lock /${name}/locks/cut-off`, [proxy.address]);
       await tokenOf(holder);
@@ -138,7 +138,7 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
       await holder.printed('lost the lock');
     });
 
-    test('an error that is not retryable ends the program', async () => {
+    test('the example exits on an error that is not retryable', async () => {
       for (const command of ['lock', 'watch']) {
         const failing = start(`${command} no-slash`);
         expect(await failing.exited).toBe(1);
@@ -146,7 +146,7 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
       }
     });
 
-    test('the watch reports every change once while each server is killed', async () => {
+    test("the example's watch reports every change once while each server is killed", async () => {
       const path = `/${name}/watched`;
       await client.put(`${path}/n`, '0');
       const watcher = start(`watch ${path}`);
@@ -166,7 +166,7 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
       await interrupt(watcher);
     });
 
-    test('the watch leaves a server that hangs, and starts over if the change history is gone', async () => {
+    test("the example's watch leaves a hanging server, and restarts if the change history is gone", async () => {
       const path = `/${name}/reset`;
       await client.put(`${path}/old`, 'x');
       await using proxy = await CutProxy.start(cluster.endpoints[0]!);
@@ -183,7 +183,7 @@ describe.skipIf(!hasTools)('the page on other languages', () => {
     });
   });
 
-  test('both connect with TLS and a token', async () => {
+  test('the Python and Go examples connect with TLS and a token', async () => {
     await project.run('npx zkl cluster start --tls --size 1');
     const caller = /app: \{ token.*/.exec(await project.run('npx zkl auth token app --out app.token'))![0];
     await project.run('npx zkl cluster stop');

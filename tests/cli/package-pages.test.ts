@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { runSnippet } from './run-zkl.js';
 
-/** On npm a package has its page alone, so the programs there are the first that people try. */
+/** Runs the programs in each package's README, which are the first that npm users try. */
 const root = new URL('../../', import.meta.url);
 const programs = async (name: string): Promise<string[]> => {
   const page = await readFile(new URL(`packages/${name}/README.md`, root), 'utf8');
@@ -34,7 +34,7 @@ test.each([
   ['server', /^\d+ \w+\n$/],
   ['state-machine', /kind: 'created'.*ephemeralOwner/s],
   ['wire', /^6 bytes\n.*kind: 'create'/s],
-])('the programs on the page of @zkl/%s run', async (name, printed) => {
+])('the programs in the README of @zkl/%s run', async (name, printed) => {
   let stdout = '';
   for (const [index, program] of (await programs(name)).entries()) {
     const file = join(parent, `${name}-${index}.mjs`);

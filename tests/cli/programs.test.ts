@@ -28,7 +28,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Runs `start` in a folder of its own, as `npm start` does in the repository's. */
+/** Runs the program behind `npm start` in a temporary directory. */
 function start(): {
   readonly child: ChildProcess;
   line(pattern: RegExp): Promise<RegExpExecArray>;
@@ -52,7 +52,7 @@ function start(): {
   return { child: started, line, lines };
 }
 
-test('npm start without a terminal: serves, and stops its servers at SIGTERM; the data is there the next time', async () => {
+test('`npm start` without a terminal serves until SIGTERM, and keeps its data for the next start', async () => {
   const first = start();
   child = first.child;
   const endpoints = (await first.line(/^endpoints (.+)$/))[1]!.split(',');
@@ -65,7 +65,7 @@ test('npm start without a terminal: serves, and stops its servers at SIGTERM; th
     await client.register.write('kept');
   }
 
-  // A second one finds the cluster, uses it, and leaves it alone when it ends.
+  // A second `npm start` uses the running cluster, and does not stop it when it exits.
   const second = start();
   await second.line(/the servers are already running/);
   await second.line(/serving until SIGTERM/);

@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { runSnippet, zkl } from './run-zkl.js';
 
-/** The front page and the tour are programs that people run by hand: here they are run by a machine, word for word. */
+/** Runs the commands and programs of the README and the tour exactly as they are written. */
 const root = new URL('../../', import.meta.url);
 const page = (name: string): Promise<string> => readFile(new URL(name, root), 'utf8');
 const typed = (text: string): string[] => [...text.matchAll(/^zkl> (.+)$/gm)].map((match) => match[1]!);
@@ -29,7 +29,7 @@ afterAll(async () => {
 const shell = (lines: readonly string[]) =>
   zkl(['--json', '--folder', cluster.folder], { stdin: `${lines.join('\n')}\n` });
 
-/** What the watches told. */
+/** The events that the shell's watches printed. */
 const watched = (answers: readonly Record<string, unknown>[]): string[] =>
   answers.filter(({ command }) => command === 'watch').map(({ event, path }) => `${String(event)} ${String(path)}`);
 
@@ -60,7 +60,7 @@ test('the five-minute selection of the tour runs without an error', async () => 
   expect(answers.find(({ command }) => command === 'lock')).toMatchObject({ event: 'acquired', path: '/locks/galley' });
 });
 
-test('the guided tour, word for word and in one go: its lines do what it says, those that are to be refused included', async () => {
+test('every command of the guided tour does what the tour says, including the expected errors', async () => {
   const done = await shell(typed(await page('docs/tour.md')));
   const answers = done.json();
   const refused = answers.filter(({ ok }) => ok !== true) as { command: string; error: { code: string } }[];
@@ -72,7 +72,7 @@ test('the guided tour, word for word and in one go: its lines do what it says, t
   expect(of('guess').map(({ matched }) => matched)).toEqual([false, true]);
   expect(of('read').map(({ value }) => value)).toEqual(['two', 'two', 'two', 'two']);
   expect(of('cluster restart').map(({ serving }) => serving)).toHaveLength(2);
-  // All are back, and equal.
+  // All servers serve again, and have the same digest.
   const last = of('status').slice(-3);
   expect(last.map(({ serving }) => serving)).toEqual([true, true, true]);
   expect(new Set(last.map(({ comparedDigest }) => comparedDigest)).size).toBe(1);
@@ -104,7 +104,7 @@ test.each([
   expect(done.stdout).toMatch(printed);
 });
 
-test('the request that needs no SDK is answered', async () => {
+test("the tour's curl request gets a response", async () => {
   const line = (await page('docs/tour.md')).split('\n').find((text) => text.startsWith('curl '))!;
   const path = /127\.0\.0\.1:7001(\S+)/.exec(line)![1]!;
   const body = /-d '([^']+)'/.exec(line)![1]!;

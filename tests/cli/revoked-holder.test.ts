@@ -6,7 +6,7 @@ import { startZkl } from './run-zkl.js';
 test.each([
   ['with a command', ['--', 'sleep', '600']],
   ['without a command', []],
-])('a revoked holder learns why it lost the lock, %s', async (_name, command) => {
+])('`zkl lock` reports that a revoked token cost it the lock, %s', async (_name, command) => {
   await using cleanup = new Cleanup();
   const { baseUrl, setPolicy } = await startGuarded(cleanup);
   const access = ['--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf('app'))];

@@ -6,7 +6,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { pasteTokens, Project, readPage } from './follow-page.js';
 
-/** In the place of `sleep 10`: has the servers read the policy now. */
+/** Replaces the page's `sleep 10`: makes the servers reload the policy now. */
 async function reloadPolicy(project: Project): Promise<void> {
   await using cluster = await project.openCluster();
   for (const { pid } of await cluster.status()) process.kill(pid!, 'SIGHUP');
@@ -17,7 +17,7 @@ async function reloadPolicy(project: Project): Promise<void> {
   }
 }
 
-test('the page on security: every command does what it says, on free ports', async () => {
+test('every command in docs/security.md does what the page says', async () => {
   await using cleanup = new Cleanup();
   const project = await Project.create(cleanup);
   await project.linkPackages();

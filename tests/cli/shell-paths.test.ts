@@ -46,7 +46,7 @@ async function create(...paths: string[]): Promise<void> {
 
 const below = async (path: string): Promise<string[]> => (await one('ls', '-R', path)).stdout.split('\n').slice(0, -1);
 
-test('watch says that it is established only on a terminal', async () => {
+test('`watch` announces that it is established only on a terminal', async () => {
   const { czxid } = (await client.create('/watched')).stat;
   await client.set('/watched', 'changed');
   const words = ['watch', '/watched', '--from', `0x${czxid.toString(16)}`, '--count', '1'];
@@ -56,7 +56,7 @@ test('watch says that it is established only on a terminal', async () => {
 });
 
 describe('cd', () => {
-  test('makes the paths of commands and transactions relative, but not their data', async () => {
+  test('`cd` makes the paths of commands and transactions relative, but not their data', async () => {
     await create('/cd', '/cd/a', '/cd/q');
     const run = await script(
       ...['cd cd/a', 'create x ../data', 'create ../q/ -s', 'cd ../q/'],
@@ -71,14 +71,14 @@ describe('cd', () => {
     expect((await one('get', 'cd')).code).toBe(2);
   });
 
-  test('that fails in a script disables relative paths', async () => {
+  test('a failed `cd` in a script disables relative paths', async () => {
     await create('/kept', '/kept/a');
     const run = await script('cd /typo', 'rm -r kept', 'ls', 'ls /kept', 'cd /kept', 'ls');
     expect([run.code, run.stdout]).toEqual([1, 'a\na\n']);
     expect(run.stderr).toMatch(/^NO_NODE .*the last cd failed/s);
   });
 
-  test('shows in the prompt, and leaves a background job its path', async () => {
+  test('`cd` changes the prompt, but not the path of a background job', async () => {
     await create('/job', '/job/a', '/job/a/x', '/job/b');
     const { stdin, printed, ended } = start([], true);
     stdin.write('cd /job/a\rwatch x\rrm ../b/\rcd ..\r');
@@ -91,7 +91,7 @@ describe('cd', () => {
 });
 
 describe('rm', () => {
-  test('deletes all of its paths or none', async () => {
+  test('`rm` deletes all of its paths or none', async () => {
     await create('/rm', '/rm/a', '/rm/a/x', '/rm/b', '/rm/c', '/rm/d');
     expect((await one('rm', '/rm/b', '/rm/a')).stderr).toMatch(/^NOT_EMPTY/);
     expect((await one('rm', '-R', '/rm/b', '/rm/typo')).stderr).toMatch(/^NO_NODE/);
@@ -103,7 +103,7 @@ describe('rm', () => {
     expect(await below('/rm')).toEqual(['/rm/d']);
   });
 
-  test('refuses the usual slips', async () => {
+  test('`rm -r` refuses dangerous paths such as /, . and ..', async () => {
     await create('/slip', '/slip/a', '/slip/a/x');
     const slips = ['rm -rf /', 'rm -rf x /', 'rm -r .', 'rm -r ../', 'rm -rf ""', 'rm -rf /slip/', 'rm -rf /slip//a'];
     for (const slip of [...slips, 'delete -R ..', 'txn delete . -R']) {
@@ -114,7 +114,7 @@ describe('rm', () => {
     expect(await below('/slip/')).toEqual(['/slip/a', '/slip/a/x']);
   });
 
-  test('warns of held locks and other ephemeral znodes', async () => {
+  test('`rm -r` warns that it deleted held locks and other ephemeral znodes', async () => {
     await create('/live', '/live/workers');
     await using session = await client.session();
     await session.create('/live/workers/w1', null, { mode: 'ephemeral' });
@@ -125,7 +125,7 @@ describe('rm', () => {
   });
 });
 
-test('tree draws a subtree within its limits, and escapes names', async () => {
+test('`tree` draws a subtree within its limits, and escapes names', async () => {
   await create('/t', '/t/a', '/t/a/x', '/t/a/y', '/t/b\u202e', '/t/b\u202e/z');
   const drawn = async (...words: string[]) => (await one('tree', '/t', ...words)).stdout.split('\n').slice(0, -2);
   expect(await drawn()).toEqual(['/t', '├── a', '│   ├── x', '│   └── y', '└── b\\u{202e}', '    └── z', '5 znodes']);
@@ -137,7 +137,7 @@ test('tree draws a subtree within its limits, and escapes names', async () => {
   expect(await one('tree', '/typo')).toMatchObject({ code: 1, stdout: '' });
 });
 
-test('version prints what --version does', async () => {
+test('`version` prints the same as --version', async () => {
   expect(await one('version')).toEqual(await one('--version'));
 });
 
@@ -149,7 +149,7 @@ describe('completion in the shell', () => {
       return found.length > 0 && found;
     });
 
-  test('follows the working directory', async () => {
+  test("completion is relative to the shell's working directory", async () => {
     await create('/tab', '/tab/a b', '/tab/a b/c', '/tab/-rf', '/tab/.d');
     expect(await candidates('rm ', '/tab')).toEqual(['./-rf ', '.d ', 'a\\ b/']);
     expect(await candidates('get .', '/tab')).toEqual(['.d ']);
@@ -157,7 +157,7 @@ describe('completion in the shell', () => {
     expect(await candidates('cd /tab/a\\ b/c', '/elsewhere')).toEqual(['/tab/a\\ b/c ']);
   });
 
-  test('truncates a long list without lengthening its common prefix', async () => {
+  test('completion truncates a long list without lengthening its common prefix', async () => {
     await create(
       '/big',
       '/big/ab',

@@ -5,7 +5,7 @@ import { Output } from '../../packages/cli/src/output/output.js';
 import type { Context } from '../../packages/cli/src/framework/context.js';
 import { sessionCommands } from '../../packages/cli/src/commands/cluster/session-commands.js';
 
-it('shows the status of all servers if only one can be reached', async () => {
+it('`status` shows all servers even if only one can be reached', async () => {
   await using cluster = await startTestCluster({ timeoutMs: 60_000 });
   const id = ((await cluster.leader()).id % 3) + 1;
   cluster.partition([[1, 2, 3]], { clients: [id] });

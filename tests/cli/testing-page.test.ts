@@ -18,7 +18,7 @@ async function packSinglePackage(project: Project): Promise<void> {
   await project.run(steps.join(' && '));
 }
 
-test('the page on testing: vitest, Jest and the steps of the workflow pass', { timeout: 900_000 }, async () => {
+test('the vitest, Jest and workflow examples in docs/testing-your-app.md pass', { timeout: 900_000 }, async () => {
   await using cleanup = new Cleanup();
   const project = await Project.create(cleanup);
   const { devDependencies } = JSON.parse(await readPage('package.json')) as { devDependencies: { vitest: string } };

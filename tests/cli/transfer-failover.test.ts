@@ -44,7 +44,7 @@ function killDuring(transaction: number, moment: 'sent' | 'applied') {
 
 const NESTED = { a: 'a', 'a/x': '1', 'a/x/y': '2', b: 'b', 'b/x': '3', 'b/x/y': '4' };
 
-test('an export shows one zxid, although the leader dies and both leaders accept writes', async () => {
+test('`export` shows one zxid although the leader dies and both leaders accept writes', async () => {
   const root = await site.tree(NESTED);
   const expected = (await site.run(['export', root])).stdout;
   const change = async (): Promise<void> => {

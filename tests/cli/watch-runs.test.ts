@@ -25,10 +25,7 @@ const words = (
   command: readonly string[],
   { folder } = cluster,
 ): string[] => ['watch', path, '--json', '--folder', folder, ...options, '--', ...command];
-/**
- * A program that notes what it is told in a file, a line of JSON for each run, and then does as the
- * code says.
- */
+/** A program that appends its environment and input to a file as JSON, and then runs `then`. */
 const noteIn = (file: string, then = ''): string[] => [
   'node',
   '-e',
@@ -50,8 +47,8 @@ async function notesIn(file: string, count: number): Promise<Record<string, unkn
   return notes();
 }
 
-describe('a command that is run for changes', () => {
-  test('gets the value as it is, in its environment and on its input, and its exit code is told', async () => {
+describe('`zkl watch` with a command', () => {
+  test('`watch` passes the value to its command in the environment and on stdin, and reports its exit code', async () => {
     await using writer = client();
     const text = '$(touch /tmp/x) "`\'; é';
     await writer.create('/value', text);
@@ -70,7 +67,7 @@ describe('a command that is run for changes', () => {
     expect(await running.stop()).toBe(0);
   });
 
-  test('is never run twice at a time: what changes meanwhile leads to one more run', async () => {
+  test('`watch` never runs its command twice at a time, and coalesces changes into one more run', async () => {
     await using writer = client();
     await writer.create('/once', 'a');
     const [file, go] = [join(parent, 'once'), join(parent, 'go')];
@@ -84,7 +81,7 @@ describe('a command that is run for changes', () => {
     expect((await notesIn(file, 2)).map(({ value }) => value)).toEqual(['a', 'f']);
   });
 
-  test('of a subtree gets the paths to look at: all at first, then those that changed', async () => {
+  test('`watch` of a subtree passes all paths to its command at first, and then the changed ones', async () => {
     await using writer = client();
     await writer.create('/many');
     await writer.create('/many/a b');
@@ -98,7 +95,7 @@ describe('a command that is run for changes', () => {
     expect(inputs).toEqual(['/many\n/many/a b\n', '/many/c\n/many/a b\n']);
   });
 
-  test('is run for what changed while no server was there', async () => {
+  test('`watch` runs its command for a change after the server has restarted', async () => {
     await using other = await startLocalCluster({ size: 1, folder: join(parent, 'other', '.zkl') });
     await using writer = createClient({ endpoints: other.endpoints });
     await writer.create('/lost', '1');
@@ -112,7 +109,7 @@ describe('a command that is run for changes', () => {
     expect((await notesIn(file, 2)).map(({ value }) => value)).toEqual(['1', '2']);
   });
 
-  test('gets the signals that ask zkl to end, and is waited for', async () => {
+  test('`watch` forwards SIGTERM to its command, and waits for it', async () => {
     await using writer = client();
     await writer.create('/told');
     const file = join(parent, 'told');
@@ -126,7 +123,7 @@ describe('a command that is run for changes', () => {
     expect(await running.line(({ event }) => event === 'ended')).toMatchObject({ exitCode: 4 });
   });
 
-  test('with --restart is ended when something changes, and begins anew', async () => {
+  test('`watch --restart` stops and restarts its command on each change', async () => {
     await using writer = client();
     await writer.create('/again', '1');
     const file = join(parent, 'again');
@@ -138,7 +135,7 @@ describe('a command that is run for changes', () => {
     expect(await running.stop()).toBe(0);
   });
 
-  test('as in the help keeps its file while the znode is missing', async () => {
+  test('the example in the help of `watch` keeps its file while the znode is missing', async () => {
     const help = await zkl(['help', 'watch']);
     const script = /sh -c '(.*app\.conf.*)'/.exec(help.stdout)![1]!;
     const file = join(parent, 'app.conf');
@@ -153,13 +150,13 @@ describe('a command that is run for changes', () => {
     expect(await readFile(file, 'utf8')).toBe('new');
   });
 
-  test('that cannot be started ends it with an error', async () => {
+  test('`watch` exits with an error if its command cannot be started', async () => {
     const run = await zkl(words('/', [], ['./there is none']));
     expect(run.code).toBe(1);
     expect(run.json().at(-1)).toMatchObject({ ok: false, error: { code: 'COMMAND_NOT_STARTED' } });
   });
 
-  test('is needed for --restart, and does not go with --data', async () => {
+  test('`watch --restart` requires a command, and --data excludes one', async () => {
     const at = ['--folder', cluster.folder];
     const [none, both] = await Promise.all([
       zkl(['watch', '/', '--restart', ...at]),

@@ -21,14 +21,14 @@ async function follow(cleanup: Cleanup, page: string, replacements: Record<strin
   });
 }
 
-describe.skipIf(!hasZooKeeper)('every command does what it says, on free ports', () => {
-  test('in the README', async () => {
+describe.skipIf(!hasZooKeeper)('the documentation on replacing ZooKeeper', () => {
+  test("the README's commands for replacing ZooKeeper do what it says", async () => {
     await using cleanup = new Cleanup();
     const section = /^## Replace ZooKeeper\n.*?^## /ms.exec(await readPage('README.md'))![0];
     expect(await follow(cleanup, section)).toContain('Created /greeting');
   });
 
-  test('on the page about switching', async () => {
+  test('every command in docs/from-zookeeper.md does what the page says', async () => {
     await using cleanup = new Cleanup();
     const zookeeper = await startZooKeeper(cleanup);
     await (await openSession(cleanup, zookeeper.connectString)).client.call(requests.create('/app'));

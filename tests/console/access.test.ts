@@ -27,7 +27,7 @@ const pagesOf = (page: Page) => async () =>
 describe.skipIf(!hasChromium)('access to the console', () => {
   const open = useChromium();
 
-  it('shows each caller only its own pages and paths, and stores a token only on request', async () => {
+  it('the console shows each caller only its own pages and paths, and stores a token only on request', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startGuarded(cleanup, { console: 'auto' });
     const credentials = { token: tokenOf('ops') };
@@ -63,7 +63,7 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     await page.getByText('allows idle neither').waitFor();
   });
 
-  it('asks for a new token of the same caller when one expires, and keeps what was typed', async () => {
+  it('the console asks for a new token when one expires, and keeps what was typed', async () => {
     await using cleanup = new Cleanup();
     const jwksFile = await fileWith(cleanup, JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }));
     const auth = { jwksFile, jwtIssuer: 'issuer', jwtAudience: 'zkl' };
@@ -90,23 +90,26 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     expect(await page.getByRole('searchbox').inputValue()).toBe('typed');
   });
 
-  it.skipIf(nginxPath === undefined)('works below a path prefix, with the nginx settings of the docs', async () => {
-    await using cleanup = new Cleanup();
-    const { baseUrl } = await startGuarded(cleanup, { console: 'auto', corsAllowedOrigins: [] });
-    const docs = readFileSync(new URL('../../docs/console.md', import.meta.url), 'utf8');
-    const location = /```nginx\n(.*?)```/s.exec(docs)![1]!.replace('http://10.0.0.1:7001', baseUrl);
-    const url = await startNginx(cleanup, location + location.replace('/ops/zkl/', '/ops/other/'));
-    const page = await open(`${url}/ops/zkl`);
-    await page.goto(`${url}/ops/zkl/`);
-    await page.getByLabel('Remember').check();
-    await signIn(page, tokenOf('ops'));
-    await page.getByRole('link', { name: 'Sessions' }).click();
-    await page.getByText('No session is open').waitFor();
-    expect(page.url()).toBe(`${url}/ops/zkl/console/#/sessions`);
-    // Another prefix may be another cluster, which must not receive the token.
-    await page.goto(`${url}/ops/other/`);
-    await page.getByRole('heading', { name: 'Sign in' }).waitFor();
-  });
+  it.skipIf(nginxPath === undefined)(
+    'the console works below a path prefix, with the nginx settings of the docs',
+    async () => {
+      await using cleanup = new Cleanup();
+      const { baseUrl } = await startGuarded(cleanup, { console: 'auto', corsAllowedOrigins: [] });
+      const docs = readFileSync(new URL('../../docs/console.md', import.meta.url), 'utf8');
+      const location = /```nginx\n(.*?)```/s.exec(docs)![1]!.replace('http://10.0.0.1:7001', baseUrl);
+      const url = await startNginx(cleanup, location + location.replace('/ops/zkl/', '/ops/other/'));
+      const page = await open(`${url}/ops/zkl`);
+      await page.goto(`${url}/ops/zkl/`);
+      await page.getByLabel('Remember').check();
+      await signIn(page, tokenOf('ops'));
+      await page.getByRole('link', { name: 'Sessions' }).click();
+      await page.getByText('No session is open').waitFor();
+      expect(page.url()).toBe(`${url}/ops/zkl/console/#/sessions`);
+      // Another prefix may be another cluster, which must not receive the token.
+      await page.goto(`${url}/ops/other/`);
+      await page.getByRole('heading', { name: 'Sign in' }).waitFor();
+    },
+  );
 
   it('zkl console continues by itself when its token file is renewed', async () => {
     await using cleanup = new Cleanup();
@@ -123,7 +126,7 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     await page.getByRole('heading', { name: 'The only server is up.' }).waitFor();
   });
 
-  it('zkl console uses the certificate of a local cluster, and outlives the leader', async () => {
+  it("`zkl console` uses the certificate of a local cluster, and survives the leader's death", async () => {
     await using folder = await temporaryFolder();
     const local = ['--data-dir', folder.path];
     expect((await zkl(['cluster', 'start', '--tls', ...local])).stderr).toContain('web console: run `zkl console`');

@@ -16,7 +16,7 @@ async function untilWatching(page: Page, client: Client, path: string): Promise<
 describe.skipIf(!hasChromium)("the console's changes page", () => {
   const open = useChromium();
 
-  it('lists changes with their values, and can be paused', async () => {
+  it('the changes page lists changes with their values, and can be paused', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     const long = `/shop/${'long'.repeat(50)}`;
@@ -60,7 +60,7 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
     await page.getByRole('heading', { name: '/shop/while-paused', exact: true }).waitFor();
   });
 
-  it('marks where changes are missing, and reports an invalid path', async () => {
+  it('the changes page marks gaps, and reports an invalid path', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup, { limits: { historyChangesMax: 100 } });
     await client.create('/a');

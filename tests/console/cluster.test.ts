@@ -18,7 +18,7 @@ const roles = (page: Page) => () => page.locator('.members .role').allTextConten
 describe.skipIf(!hasChromium)('the cluster page', () => {
   const open = useChromium();
 
-  it('follows an election, the loss of the quorum, and the loss of its own server', async () => {
+  it('the cluster page shows an election, the loss of the quorum, and the loss of its own server', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { console: 'on' });
     const first = await cluster.untilLeader();
@@ -49,7 +49,7 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await page.getByRole('alert').waitFor({ state: 'hidden' });
   });
 
-  it('shows an observer join, and transfers leadership and removes it by keyboard', async () => {
+  it('the cluster page shows a new observer, and can transfer leadership and remove it by keyboard', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3, { console: 'on' });
     const { cluster } = changing;
@@ -79,7 +79,7 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await changing.untilMembers([1, 2, 3]);
   });
 
-  it('has room for fifteen servers', async () => {
+  it('the cluster page fits fifteen servers', async () => {
     await using cleanup = new Cleanup();
     const timing = { heartbeatMs: 1_000, electionTimeoutMs: 5_000, tickMs: 100 };
     const cluster = await startCluster(cleanup, 15, { console: 'on', timing });

@@ -15,7 +15,7 @@ async function startTyping(page: Page, text: string): Promise<void> {
 describe.skipIf(!hasChromium)('a draft in the console', () => {
   const open = useChromium();
 
-  it('survives navigation, a reload and Discard', async () => {
+  it('an unsaved draft survives navigation, a reload and Discard', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await client.create('/a', 'one\r\n');
@@ -38,7 +38,7 @@ describe.skipIf(!hasChromium)('a draft in the console', () => {
     await page.getByRole('link', { name: '1 unsaved draft' }).waitFor({ state: 'detached' });
   });
 
-  it("survives the loss of the leader, of the quorum and of the page's server", async () => {
+  it("an unsaved draft survives the loss of the leader, the quorum and the page's server", async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { console: 'on' });
     const client = cluster.client();
@@ -76,7 +76,7 @@ describe.skipIf(!hasChromium)('a draft in the console', () => {
     await page.getByText('Live ·').waitFor();
   });
 
-  it('is kept while the outcome of its write is unknown, and dropped when the write is seen', async () => {
+  it('a draft is kept while the outcome of its write is unknown, and dropped once the write is seen', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await client.create('/a', 'old');
@@ -102,7 +102,7 @@ describe.skipIf(!hasChromium)('a draft in the console', () => {
     expect((await client.get('/a')).stat.version).toBe(1);
   });
 
-  it('survives a token that stops being valid', async () => {
+  it('an unsaved draft survives a token that stops being valid', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, setPolicy } = await startGuarded(cleanup, { console: 'on' });
     const ops = cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('ops') } }));

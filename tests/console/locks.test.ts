@@ -13,7 +13,7 @@ const MARKUP = '<img src=x onerror=alert(1)>';
 describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
   const open = useChromium();
 
-  it('finds a deadlock, which ending a session by keyboard resolves', async () => {
+  it('the locks page finds a deadlock, which ending a session by keyboard resolves', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
     const page = await open(baseUrl, '#/locks');
@@ -45,7 +45,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await page.getByRole('heading', { name: '2 locks, 0 waiters.' }).waitFor();
   });
 
-  it('shows the locks of Curator and kazoo, and counts down for a holder that is silent', async () => {
+  it('the locks page shows Curator and kazoo locks, and counts down for a silent holder', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, address } = await startZklServer(cleanup, { console: 'on' });
     const page = await open(baseUrl, '#/locks');
@@ -66,7 +66,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await row.getByText('ends in').waitFor();
   });
 
-  it('keeps markup, control characters and long names as text', async () => {
+  it('the locks page shows markup, control characters and long names as text', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
     const named = (name: string) => openSession(cleanup, { endpoints: [baseUrl], name });
@@ -99,7 +99,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await expectNoOverflow(page);
   });
 
-  it('pages through many locks and sessions, and filters them', async () => {
+  it('the console pages through many locks and sessions, and filters them', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
     const open60 = Array.from({ length: 60 }, async (_, n) => {

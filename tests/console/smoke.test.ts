@@ -8,7 +8,7 @@ import { hasChromium, screenshot, useChromium } from './harness.js';
 describe.skipIf(!hasChromium)('the console', () => {
   const open = useChromium();
 
-  it('shows the cluster, and leads from a lock to its holder and to its znode', async () => {
+  it('the console shows the cluster, and links from a lock to its holder and its znode', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
     const session = await openSession(cleanup, { endpoints: [baseUrl], name: 'billing-1' });

@@ -32,7 +32,7 @@ async function tabTo(page: Page, name: string): Promise<void> {
 describe.skipIf(!hasChromium)("the console's tree", () => {
   const open = useChromium();
 
-  it('starts empty, follows changes, and filters names', async () => {
+  it('the tree page starts empty, follows changes, and filters names', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     for await (const { path } of client.children('/')) await client.deleteRecursive(path);
@@ -68,7 +68,7 @@ describe.skipIf(!hasChromium)("the console's tree", () => {
     await page.getByText('Live · 3 rows').waitFor();
   });
 
-  it('can be browsed, edited and reverted with the keyboard alone', async () => {
+  it('znodes can be browsed, edited and reverted with the keyboard alone', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await createAll(client, { '/a/x': 'one', '/a/y': 'two' });
@@ -107,7 +107,7 @@ describe.skipIf(!hasChromium)("the console's tree", () => {
     await expect.poll(() => page.evaluate('document.activeElement.tagName')).toBe('H1');
   });
 
-  it('lists a range of a very long list, and continues from a typed name', async () => {
+  it('the tree page shows part of a very long list of children, and continues from a typed name', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await createChildren(client, '/big', NAMES_MAX + 1_000);
@@ -137,7 +137,7 @@ describe.skipIf(!hasChromium)("the console's tree", () => {
     await expectNoOverflow(page, 'tree-continued');
   });
 
-  it('holds no watch while it is hidden, and polls without the focus', async () => {
+  it('the tree page has no watch while it is hidden, and polls while it lacks the focus', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     const watches = async (): Promise<number> =>
@@ -158,7 +158,7 @@ describe.skipIf(!hasChromium)("the console's tree", () => {
     await expect.poll(watches).toBe(0);
   });
 
-  it('shows a caller the tree from its grants down, and no write to a reader', async () => {
+  it('the tree page shows a caller only its granted subtrees, and offers a reader no writes', async () => {
     await using cleanup = new Cleanup();
     const policy = `${POLICY}  - { to: app, path: /shared/docs, allow: [read] }\n`;
     const { baseUrl, log } = await startGuarded(cleanup, { console: 'on' }, policy);

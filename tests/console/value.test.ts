@@ -22,7 +22,7 @@ const config = (timeoutMs: number, ...currencies: string[]): string =>
 describe.skipIf(!hasChromium)("the console's value page", () => {
   const open = useChromium();
 
-  it('reverts a value with five clicks, and restores a deleted znode', async () => {
+  it('the value page reverts a value with five clicks, and restores a deleted znode', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     const path = '/config/payments.json';
@@ -60,7 +60,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect((await client.get(path)).text()).toBe(config(25, 'EUR', 'GBP'));
   });
 
-  it('says since when the server has kept the history', async () => {
+  it("the value page says how far back the server's change history goes", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup, { limits: { historyChangesMax: 100 } });
     await client.create('/a', 'first', { ttlMs: 7_200_000 });
@@ -75,7 +75,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect((await client.get('/a')).text()).toBe('first');
   });
 
-  it('changes no byte but those that are typed', async () => {
+  it('the editor changes only the bytes that are typed', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     // Each value gets "X" and a line end at the end of its first line.
@@ -120,7 +120,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     await confirm(page, 'Save anyway');
   });
 
-  it('uploads and downloads bytes that are not text', async () => {
+  it('the value page uploads and downloads binary data', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup, { limits: { valueBytesMax: 1_000 } });
     const before = Buffer.from(Array.from({ length: 256 }, (_, byte) => byte));
@@ -148,7 +148,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect(Buffer.from((await client.get('/table.bin')).data!)).toEqual(after);
   });
 
-  it('writes only over the value that its diff shows', async () => {
+  it('saving overwrites only the value that the diff has shown', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await client.create('/a', 'first');
@@ -180,7 +180,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect((await client.get('/a')).text()).toBe('first mine');
   });
 
-  it('creates TTL, container and sequential znodes, and sets a quota', async () => {
+  it('the value page creates TTL, container and sequential znodes, and sets a quota', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup, { timing: { emptyContainerMs: 100 } });
     await client.create('/app');
@@ -234,7 +234,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect((await client.quota('/app')).quota).toEqual({ countHard: 1_000 });
   });
 
-  it("warns before it deletes a lock holder's znode, alone or with its subtree", async () => {
+  it("the console warns before it deletes a lock holder's znode, alone or with its subtree", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     await createAll(client, { '/locks/orders': null });
@@ -262,7 +262,7 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     expect(await client.exists('/locks')).toBeUndefined();
   });
 
-  it('shows markup, control characters and long names as text', async () => {
+  it('the value page shows markup, control characters and long names as text', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup);
     const name = `<img src=x onerror=alert(1)>'$(id)\u202egpj.${'long'.repeat(41)}`;

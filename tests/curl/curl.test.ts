@@ -11,7 +11,7 @@ let baseUrl = '';
 beforeAll(async () => void ({ baseUrl } = await startServer(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-/** Runs curl; answers with the HTTP version, the status and the body. */
+/** Runs curl, and returns the HTTP version, the status and the body. */
 async function curl(...args: string[]): Promise<{ version: string; status: number; body: string }> {
   const { stdout } = await run('curl', ['-sS', '--max-time', '60', '-w', '\n%{http_version} %{http_code}', ...args]);
   const at = stdout.lastIndexOf('\n');
@@ -25,7 +25,7 @@ describe('curl', () => {
   it.each([
     ['HTTP/1.1', '--http1.1', '1.1'],
     ['HTTP/2 without TLS', '--http2-prior-knowledge', '2'],
-  ])('writes and reads with JSON over %s', async (_name, flag, version) => {
+  ])('curl writes and reads with JSON over %s', async (_name, flag, version) => {
     const path = `/curl-${version}`;
     const created = await curl(
       flag,
@@ -40,14 +40,14 @@ describe('curl', () => {
     expect(JSON.parse(got.body)).toMatchObject({ data: 'b25l' });
   });
 
-  it('reads with GET', async () => {
+  it('curl reads a znode with a GET request', async () => {
     const message = encodeURIComponent(JSON.stringify({ path: '/' }));
     const got = await curl(`${baseUrl}/zkl.v1.ZnodeService/Get?connect=v1&encoding=json&message=${message}`);
     expect(got.status).toBe(200);
     expect(JSON.parse(got.body)).toHaveProperty('stat');
   });
 
-  it('scrapes the metrics', async () => {
+  it('curl scrapes the metrics', async () => {
     await curl(...JSON_TYPE, '-d', '{"path": "/nothing"}', `${baseUrl}/zkl.v1.ZnodeService/Get`);
     const { status, body } = await curl(`${baseUrl}/metrics`);
     expect(status).toBe(200);

@@ -1,4 +1,4 @@
-/** What can be told of the files in deploy/ by reading them. */
+/** Checks the files in deploy/ statically, without running them. */
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
@@ -12,7 +12,7 @@ import { blocksOf, imageSettings, readSource, ROOT, run } from './support.js';
 const MANIFESTS = ['cluster/servers', 'cluster/backup', 'restore/job'].map((name) => `deploy/kubernetes/${name}.yaml`);
 const objects = MANIFESTS.map(readSource).flatMap(parseManifests);
 
-/** The validators of the models let unknown keys pass. The compiler finds them in a literal. */
+/** Type-checks the manifests as literals, because the models' validators accept unknown keys. */
 function mistakesIn(manifests: readonly Manifest[]): string[] {
   const file = join(ROOT, 'tests/deploy/literals.ts');
   const literals = manifests.map((one) => {
@@ -32,7 +32,7 @@ it('the manifests fit the schema of Kubernetes, and a misspelt key does not', ()
   expect(mistakesIn([...objects, ...misspelt])).toEqual([expect.stringContaining('"periodSecond"')]);
 });
 
-it('service, budget, members and image fit the StatefulSet', () => {
+it('the Service, the disruption budget, the members and the image match the StatefulSet', () => {
   const { serviceName, replicas, template, podManagementPolicy } = find(objects, 'StatefulSet')!.spec!;
   const selector = template.metadata!.labels;
   const headless = { clusterIP: 'None', publishNotReadyAddresses: true, selector };
@@ -48,7 +48,7 @@ it('service, budget, members and image fit the StatefulSet', () => {
   expect(`${securityContext?.runAsUser}:${securityContext?.fsGroup}`).toBe(imageSettings().user);
 });
 
-it('the hook gives up in time for the server to stop, and may only read its StatefulSet', () => {
+it('the preStop hook times out early enough for the server to stop, and may only read its StatefulSet', () => {
   const { containers, terminationGracePeriodSeconds } = find(objects, 'StatefulSet')!.spec!.template.spec!;
   const wait = /--wait (\d+)s$/.exec(containers[0]!.lifecycle!.preStop!.exec!.command!.join(' '))![1];
   expect(terminationGracePeriodSeconds! - Number(wait)).toBeGreaterThanOrEqual(30);
@@ -90,7 +90,7 @@ it.each([...MANIFESTS, 'deploy/image/Dockerfile', 'deploy/systemd/backup.env', '
   },
 );
 
-it('the options for systemd are valid, and name the machines of the backup and the certificate', () => {
+it('the systemd options are valid, and list the same machines as the backup and the certificate', () => {
   const file = 'deploy/systemd/zkl.yaml';
   const { options } = loadOptions({ flags: new Map([['serverId', '1']]), environment: {}, file: join(ROOT, file) });
   const writable = /^StateDirectory=(.*)/m.exec(readSource('deploy/systemd/zkl.service'))?.[1];

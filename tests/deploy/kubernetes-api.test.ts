@@ -1,4 +1,4 @@
-/** How the preStop hook reads its StatefulSet, with the Role of the manifests. */
+/** Tests how the preStop hook reads its StatefulSet, with the Role of the manifests. */
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { AccessDenied, apiOfPod, readOrdinals } from '../../packages/cli/src/kubernetes/kubernetes-api.js';
 import { Cleanup } from '../support/cleanup.js';
@@ -28,7 +28,7 @@ it("the pods' service account reads its own StatefulSet, and no other", async ()
 it.each([
   [404, '{}', { start: 0, replicas: 0 }],
   [200, '{"spec":{"replicas":3,"ordinals":{"start":2}}}', { start: 2, replicas: 3 }],
-])('HTTP %d with %s gives the ordinals %j', async (status, body, ordinals) => {
+])('a Kubernetes API response of HTTP %d with %s gives the ordinals %j', async (status, body, ordinals) => {
   standIn.fault = [status, body];
   expect(await read()).toEqual(ordinals);
 });
@@ -38,19 +38,19 @@ it.each([
   [200, '<html>', 'no valid spec.replicas'],
   [200, '{"spec":{}}', 'no valid spec.replicas'],
   [200, '{"spec":{"replicas":-1}}', 'no valid spec.replicas'],
-])('HTTP %d with %s is an error', async (status, body, message) => {
+])('a Kubernetes API response of HTTP %d with %s is an error', async (status, body, message) => {
   standIn.fault = [status, body];
   await expect(read()).rejects.toThrow(message);
 });
 
-it('sends no token to a server with a certificate of another CA', async () => {
+it('the preStop hook sends no token to an API server with a certificate of another CA', async () => {
   const other = await startApiStandIn(cleanup, { namespace: 'shop', objects });
   const requests = standIn.statuses.length;
   await expect(read('zkl', other.credentialsOf(account))).rejects.toThrow('certificate');
   expect(standIn.statuses).toHaveLength(requests);
 });
 
-it('has no default for the address or the credentials', async () => {
+it("the preStop hook has no default for the API's address or credentials", async () => {
   const directory = standIn.credentialsOf(account);
   for (const name of Object.keys(variables()))
     await expect(apiOfPod({ ...variables(), [name]: undefined }, directory)).rejects.toThrow('do not give the address');

@@ -1,4 +1,4 @@
-/** One cluster, from the manifests as kustomize makes them. Each test goes on from the last. */
+/** Runs one cluster from the output of kustomize. Each test continues from the previous one. */
 import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
@@ -17,7 +17,7 @@ let pods: Pods;
 let api: ApiStandIn;
 
 const namespace: Namespace = {
-  // Not the one of the files: its name must stand in one place only.
+  // Differs from the manifests' namespace, to check that it is configured in only one place.
   name: 'other-name',
   secret: (name) => {
     if (name !== 'coord') return undefined;
@@ -41,7 +41,7 @@ async function apply(name: string): Promise<Manifest[]> {
   return made;
 }
 
-/** Makes a pod as the controller of a StatefulSet does. */
+/** Creates a pod as the StatefulSet controller does. */
 function startServer(ordinal: number): Promise<Pod> {
   const { metadata, spec } = find(objects, 'StatefulSet')!;
   const { template, serviceName, volumeClaimTemplates = [] } = spec!;
@@ -132,7 +132,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
   beforeEach(({ onTestFailed }) => onTestFailed(() => report(servers.map(({ log }) => log()).join('\n'))));
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
-  it('one alone is alive and not ready; three serve ops, and refuse anyone', async () => {
+  it('one pod alone is live but not ready, and three serve `ops` but refuse anonymous callers', async () => {
     const first = await startServer(0);
     servers.push(first);
     await expect.poll(() => first.probe('livenessProbe'), PATIENTLY).toBe(200);
@@ -169,7 +169,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     expect(await zkl(0, 'ls', '/')).toContain('survived');
   });
 
-  it('scales to five voters', async () => {
+  it('scaling the StatefulSet to five gives five voters', async () => {
     await scale(5);
     await expectVoters(5);
   });
@@ -184,7 +184,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     expect((await members()).members.map(identityOf)).toEqual(before);
   });
 
-  it('scales from five to three, although the leader leaves', async () => {
+  it('the StatefulSet scales from five to three, although the leader leaves', async () => {
     await zkl(0, 'lead', String(await idOf(4)));
     expect(await scale(3)).not.toContain(STAYS);
     await expectVoters(3);
@@ -202,7 +202,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     expect((await members()).membersZxid).toBe(membersZxid);
   });
 
-  it('scales from three to one, and the pods wait while the API is down', async () => {
+  it('the StatefulSet scales from three to one, and the pods wait while the API is down', async () => {
     api.fault = [503, '{}'];
     const scaled = scale(1);
     await expect.poll(() => api.statuses.filter((status) => status === 503).length, PATIENTLY).toBeGreaterThan(3);
@@ -213,7 +213,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     await zkl(0, 'create', '/while-one');
   });
 
-  it('scales back up, with kept volumes and with a deleted one', async () => {
+  it('the StatefulSet scales back up, with kept volumes and with a deleted one', async () => {
     loseVolume(1);
     await scale(4);
     const counting = async () => (await members()).members.filter(({ counts }) => counts).map(({ role }) => role);

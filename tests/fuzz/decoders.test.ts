@@ -6,14 +6,11 @@ import { allTargets } from './all-targets.js';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 
-/**
- * What only decoders do: read numbers from bytes, take text for JSON or YAML, make messages or
- * texts of bytes; and what they are called.
- */
+/** Recognizes a decoder's source by its name, or by calls that parse bytes, JSON or YAML. */
 const DECODES =
   /\bJSON\.parse\(|\bfromBinary\(|\bfromJson(?:String)?\(|\bparseDocument\(|\.readUInt|\.getUint(?:8|16|32)\(|new (?:ByteReader|Cursor|TextDecoder|BinaryReader)\(|^export (?:async )?function (?:decode|parse|scan)[A-Z]/m;
 
-/** Those that nothing from outside reaches, or that a target reaches in another way, and why. */
+/** Decoders that need no fuzz target of their own, each with the reason. */
 const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/bin/inspect-command.ts': 'reads what it has made itself, to print it',
   'packages/server/src/bin/config-command.ts': 'reads what it has made itself, to print it',
@@ -43,7 +40,7 @@ function sources(folder: string): string[] {
   });
 }
 
-/** Published packages: the simulator reads nothing but its own. */
+/** The published packages. The simulator is omitted, because it reads only its own data. */
 const PACKAGES = [
   'wire',
   'consensus',
@@ -61,17 +58,17 @@ const files = PACKAGES.flatMap((name) => sources(join(ROOT, 'packages', name, 's
 const decoders = files.filter((path) => DECODES.test(readFileSync(join(ROOT, path), 'utf8')));
 const covered = new Set(allTargets.flatMap(({ covers }) => covers));
 
-describe('every decoder', () => {
-  it('has a fuzz target, or a reason why not', () => {
+describe('the list of fuzz targets', () => {
+  it('every decoder has a fuzz target, or a reason to be exempt', () => {
     expect(decoders.length).toBeGreaterThan(50);
     expect(decoders.filter((path) => !covered.has(path) && !Object.hasOwn(EXEMPT, path))).toEqual([]);
   });
 
-  it('that a target names, or that is exempt, is there', () => {
+  it('every file that a fuzz target covers, or that is exempt, exists', () => {
     expect([...covered, ...Object.keys(EXEMPT)].filter((path) => !files.includes(path))).toEqual([]);
   });
 
-  it('has targets with names of their own', () => {
+  it('fuzz targets have unique names', () => {
     expect(new Set(allTargets.map(({ name }) => name)).size).toBe(allTargets.length);
   });
 });

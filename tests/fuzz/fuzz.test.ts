@@ -4,17 +4,19 @@ import { allTargets } from './all-targets.js';
 import { fuzz } from './engine/fuzz.js';
 
 const base = seedBase();
-/** A few inputs may all end alike by chance. Ten times as many do not. */
+/** The most seeds to try until a target's inputs have at least two different outcomes. */
 const SEEDS_MAX = 10;
 
 afterAll(async () => {
   for (const target of allTargets) await target.close?.();
 });
 
-/** `ZKL_SIM_SEED=<seed> npx vitest run tests/fuzz` plays a failure again; `npm run fuzz` looks longer. */
-describe('hostile bytes', () => {
+/**
+ * `ZKL_SIM_SEED=<seed> npx vitest run tests/fuzz` replays a failure. `npm run fuzz` runs longer.
+ */
+describe('fuzzing', () => {
   it.each(allTargets.map((target) => [target.name, target] as const))(
-    '%s: typed errors only, in bounded time and memory, and what is decoded means the same when it is encoded again',
+    '%s throws only typed errors, stays within time and memory limits, and round-trips what it decodes',
     async (_, target) => {
       const seen = new Set<string>();
       for (let seed = base; seed < base + SEEDS_MAX && seen.size < 2; seed += 1) {
@@ -25,7 +27,7 @@ describe('hostile bytes', () => {
         }
         for (const outcome of outcomes.keys()) seen.add(outcome);
       }
-      // A target all of whose inputs are refused tests nothing.
+      // A target that rejects all of its inputs tests nothing.
       expect(seen.size).toBeGreaterThan(1);
     },
   );

@@ -1,5 +1,5 @@
-// Input that is cheap to send and costly to keep, from a client without a grant or with `read`
-// only. Each input has a fixed size, and the server must keep serving within a small heap.
+// Tests input that is cheap to send and costly to keep, from a client with at most `read` access.
+// Each input has a fixed size, and the server must keep serving within a small heap.
 import { connect, type Socket } from 'node:net';
 import { gzipSync } from 'node:zlib';
 import { create, toBinary } from '@bufbuild/protobuf';
@@ -76,25 +76,25 @@ function requests(count: number, headers: Buffer, body: Buffer): Buffer[] {
 it.each([
   ['ZnodeService/MultiRead', 'application/grpc'],
   ['SessionService/Attach', 'application/grpc'],
-])('survives a body in one-byte frames to %s', async (method, contentType) => {
+])('the server survives a body in one-byte frames to %s', async (method, contentType) => {
   await sendFrames(...byteByByte(2, h2.grpcHeaders(`/zkl.v1.${method}`, contentType, tokenOf('reader')), 700_000));
   await expectServing();
 });
 
-it('survives one-byte frames on streams that it does not read', async () => {
+it('the server survives one-byte frames on streams that it does not read', async () => {
   // A flow-control window of 0 keeps the refusal from being sent, and so the stream open.
   const noWindow = h2.frame(h2.SETTINGS, 0, 0, Buffer.of(0, 4, 0, 0, 0, 0));
   await sendFrames(noWindow, ...byteByByte(3, h2.grpcHeaders('/metrics'), 700_000));
   await expectServing();
 });
 
-it('survives thousands of health watches without a grant', async () => {
+it('the server survives thousands of health watches from a client without a grant', async () => {
   const watches = requests(1_000, h2.grpcHeaders('/grpc.health.v1.Health/Watch'), h2.message(Buffer.alloc(0)));
   await Promise.all(Array.from({ length: 4 }, () => sendFrames(...watches)));
   await expectServing();
 });
 
-it('survives pipelined HTTP/1.1 requests behind one that never ends', async () => {
+it('the server survives pipelined HTTP/1.1 requests behind one that never ends', async () => {
   const head = 'POST /grpc.health.v1.Health/Watch HTTP/1.1\r\nhost: a\r\ncontent-type: application/connect+proto';
   const watch = `${head}\r\ncontent-length: 5\r\n\r\n\0\0\0\0\0`;
   const connections = Array.from({ length: 20 }, () => send(Buffer.from(watch.repeat(400))));
@@ -105,7 +105,7 @@ it('survives pipelined HTTP/1.1 requests behind one that never ends', async () =
 it.each([
   ['many reads', Array.from({ length: 1_024 }, () => '/'), 600],
   ['a long path', ['/'.repeat(5_000_000)], 40],
-])('survives compressed multi-reads of %s that wait for a future zxid', async (_name, paths, count) => {
+])('the server survives compressed multi-reads of %s that wait for a future zxid', async (_name, paths, count) => {
   const request = create(MultiReadRequestSchema, {
     reads: paths.map((path) => ({ kind: { case: 'get' as const, value: { path } } })),
     read: { consistency: Consistency.LOCAL, atLeastZxid: 1n << 60n },

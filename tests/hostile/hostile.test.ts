@@ -12,8 +12,8 @@ import { until } from '../support/until.js';
 import { attacks } from './attacks.js';
 
 /**
- * `ZKL_HOSTILE_SECONDS=20 ZKL_HOSTILE_SCALE=10 npx vitest run tests/hostile`: longer, with 10,000
- * idle connections and 2,000 slow readers; the figures are in reports/hostile.json.
+ * `ZKL_HOSTILE_SECONDS=20 ZKL_HOSTILE_SCALE=10 npx vitest run tests/hostile` attacks for longer,
+ * with 10,000 idle connections and 2,000 slow readers. The figures go to reports/hostile.json.
  */
 const ATTACK_MS = Number(process.env['ZKL_HOSTILE_SECONDS'] ?? 0.5) * 1_000;
 const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
@@ -67,7 +67,7 @@ afterAll(async () => {
   await cleanup[Symbol.asyncDispose]();
 });
 
-/** Memory of the server's process now, in MiB; 0 where there is no /proc. */
+/** The server's resident memory in MiB; 0 on systems without /proc. */
 function rssMiB(): number {
   try {
     return Math.round(Number(/VmRSS:\s+(\d+)/.exec(readFileSync(`/proc/${server.pid}/status`, 'utf8'))?.[1]) / 1_024);
@@ -76,9 +76,7 @@ function rssMiB(): number {
   }
 }
 
-/**
- * Another client, on a connection of its own: reads and writes, one after the other, until told.
- */
+/** A well-behaved client that alternates reads and writes until the signal is aborted. */
 async function bystander(
   signal: AbortSignal,
   onServed?: () => void,
@@ -116,13 +114,13 @@ async function watched(ms: number, onServed?: () => void): ReturnType<typeof bys
   }
 }
 
-describe('while a hostile client does its worst, another is served and memory stays bounded', () => {
-  it('is fast when undisturbed', async () => {
+describe('a server under attack keeps serving another client, with bounded memory', () => {
+  it('the server serves a client before any attack, as a baseline', async () => {
     figures['undisturbed'] = await watched(ATTACK_MS);
     expect((figures['undisturbed'] as { calls: number }).calls).toBeGreaterThanOrEqual(20);
   });
 
-  it.each(Object.keys(attacks))('%s', async (name) => {
+  it.each(Object.keys(attacks))('the server withstands the attack: %s', async (name) => {
     const before = rssMiB();
     const attacked = once(attacker, 'message') as Promise<[{ count: number }]>;
     attacker.send({ name, port, ms: ATTACK_MS, scale: SCALE });
@@ -137,7 +135,7 @@ describe('while a hostile client does its worst, another is served and memory st
     expect(output).not.toMatch(/"event":"(?:defect|failed)"/);
   });
 
-  it('lets go of what the hostile held', async () => {
+  it("the server frees an attacker's connections and memory afterwards", async () => {
     const connections = async (): Promise<number> =>
       Number(/^zkl_connections\{.*\} (\d+)/m.exec(await (await fetch(`http://127.0.0.1:${port}/metrics`)).text())?.[1]);
     await until('the connections to be gone', async () => (await connections()) < 10);

@@ -14,7 +14,7 @@ const CANCEL = 8;
 const INTERNAL_ERROR = 2;
 const PING_DATA = Buffer.from('are-you?');
 
-test('a call that is cancelled in the first packet of its connection does not end the server', async () => {
+test('a call that is cancelled in the first packet of its connection does not crash the server', async () => {
   await using cleanup = new Cleanup();
   const { server, baseUrl } = await startServer(cleanup);
   const thrown: unknown[] = [];

@@ -10,10 +10,10 @@ import { planCluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { answerTo, GET_METRICS, handshake, newAuthority, outcomeOf } from '../tls/support.js';
 
-/** `ZKL_HOSTILE_SCALE=10` sends 10,000 half hellos. */
+/** `ZKL_HOSTILE_SCALE=10` sends 10,000 incomplete TLS ClientHello messages. */
 const SCALE = Number(process.env['ZKL_HOSTILE_SCALE'] ?? 1);
 
-// The servers run in this process, so an error that nobody handles fails the run.
+// The servers run in this process, so an unhandled error fails the run.
 const cleanup = new Cleanup();
 const files = await (await newAuthority(cleanup)).server();
 const options = { tls: { ...files, mode: 'required', peers: 'required' } } as const;
@@ -56,7 +56,7 @@ async function sendOnEach(connections: number, bytes: Buffer): Promise<void> {
     await Promise.all(Array.from({ length: 100 }, async () => (await open()).resume().write(bytes)));
 }
 
-/** A connection on which `send` decides how the bytes of TLS go out. */
+/** Wraps a socket so that `send` controls how the TLS bytes are written. */
 function through(raw: Socket, send: (bytes: Buffer) => unknown): Duplex {
   const write = (bytes: Buffer, _: unknown, done: () => void): void =>
     void Promise.resolve(send(bytes)).then(() => done());
@@ -65,7 +65,7 @@ function through(raw: Socket, send: (bytes: Buffer) => unknown): Duplex {
   return stream;
 }
 
-it('half hellos hold up neither a client nor a server that restarts, and are closed', async () => {
+it('incomplete TLS hellos delay neither a client nor a restarting peer, and are closed', async () => {
   await sendOnEach(1_000 * SCALE, hello.subarray(0, 100));
   await cluster.start(2, options);
   await cluster.untilUp();
@@ -74,7 +74,7 @@ it('half hellos hold up neither a client nor a server that restarts, and are clo
   expect(cluster.log.messages('tls_failed').length).toBeLessThan(10);
 });
 
-it('whole hellos with nothing behind them give way', async () => {
+it('connections that stall after their TLS hello are evicted for new ones', async () => {
   await sendOnEach(200, hello);
   await cluster.start(2, options);
   await cluster.untilUp();
@@ -82,7 +82,7 @@ it('whole hellos with nothing behind them give way', async () => {
   expect(sockets.some(({ destroyed }) => destroyed)).toBe(true);
 });
 
-it('a hello in pieces of one byte is served', async () => {
+it('a TLS hello that arrives byte by byte is served', async () => {
   const raw = await open();
   const socket = through(raw, async (bytes) => {
     for (const byte of bytes) await nextTurn(raw.write(Buffer.of(byte)));
@@ -95,7 +95,7 @@ it.each([
   ['a record that is too long', Buffer.of(0x16, 3, 1, 0xff, 0xff)],
   ['a record that is no hello', Buffer.of(0x16, 3, 1, 0, 4, 9, 0, 0, 0)],
   ['garbage behind a hello', Buffer.concat([hello, Buffer.alloc(500, 7)])],
-])('%s ends the connection', async (_, bytes) => {
+])('the server closes a TLS connection on %s', async (_, bytes) => {
   await sendOnEach(100, bytes);
   await until('all to be closed', () => sockets.every(({ destroyed }) => destroyed));
 });
@@ -107,7 +107,7 @@ const OPENINGS = [
 ] as const;
 
 it.each([...OPENINGS, ['zkl', ''] as const])(
-  'a forged record within %s ends the connection (%#)',
+  'a forged TLS record closes a %s connection (%#)',
   async (protocol, opening) => {
     const raw = await open();
     const secure = await handshake(port, files, {
@@ -121,7 +121,7 @@ it.each([...OPENINGS, ['zkl', ''] as const])(
   },
 );
 
-it.each(OPENINGS)('a renegotiation within %s ends the connection', async (protocol, opening) => {
+it.each(OPENINGS)('a TLS renegotiation closes a %s connection', async (protocol, opening) => {
   const secure = await handshake(port, files, { maxVersion: 'TLSv1.2', ALPNProtocols: [protocol] });
   secure.resume().write(opening, 'latin1');
   await once(secure, 'data');
@@ -133,7 +133,7 @@ it.each(OPENINGS)('a renegotiation within %s ends the connection', async (protoc
   expect(isRenegotiated).toBe(false);
 });
 
-it('a client that asks for 2 GB and never reads takes little memory', async () => {
+it('a client that requests 2 GB and never reads costs the server little memory', async () => {
   await using client = createClient({ endpoints: [`127.0.0.1:${port}`], tls: files, timeoutMs: PATIENCE_MS });
   await client.create('/large', Buffer.alloc(1_000_000));
   const raw = await open();

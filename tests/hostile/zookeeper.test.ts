@@ -1,4 +1,4 @@
-// ZooKeeper clients that hold memory on a real server. Another client must still be served.
+// Tests ZooKeeper clients that tie up a server's memory. Another client must still be served.
 import { JuteWriter, requests as r } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -13,7 +13,7 @@ afterEach(async () => {
   cleanup = new Cleanup();
 });
 
-it('closes connections whose incomplete frames exceed the memory limit', async () => {
+it('the server closes ZooKeeper connections whose incomplete frames exceed the memory limit', async () => {
   const { address } = await startZklServer(cleanup, { limits: { requestBytesInFlightMax: 4 * MIB } });
   const { client } = await openSession(cleanup, address);
   const halfFrame = new JuteWriter()
@@ -26,7 +26,7 @@ it('closes connections whose incomplete frames exceed the memory limit', async (
   expect(await client.call(r.create('/served'))).toBe('/served');
 });
 
-it('stops reading from a client that never reads', async () => {
+it('the server stops reading from a ZooKeeper client that never reads', async () => {
   const { address } = await startZklServer(cleanup);
   const { client } = await openSession(cleanup, address);
   await client.call(r.create('/large', Buffer.alloc(MIB / 2)));
@@ -42,7 +42,7 @@ it('stops reading from a client that never reads', async () => {
   expect(await client.call(r.create('/served'))).toBe('/served');
 });
 
-it('closes a client that never reads and lets writes force its reads to run', async () => {
+it('the server closes a ZooKeeper client that never reads, but forces its reads to run with writes', async () => {
   const { address, log } = await startZklServer(cleanup);
   const { client } = await openSession(cleanup, address);
   await client.call(r.create('/large', Buffer.alloc(MIB / 2)));

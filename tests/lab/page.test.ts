@@ -16,7 +16,9 @@ let browser: Browser;
 let url: string;
 let page: Page;
 
-/** Time stands still unless a test asks for motion, so that a busy machine plays the same run. */
+/**
+ * Opens the lab, paused unless a test asks for motion, so that a busy machine sees the same run.
+ */
 async function open(link = '', options: BrowserContextOptions = {}): Promise<void> {
   page = await browser.newPage({ reducedMotion: 'reduce', ...options });
   page.setDefaultTimeout(PATIENCE.timeout);
@@ -45,7 +47,7 @@ async function tabTo(name: string): Promise<void> {
   expect(await focused.count()).toBe(1);
 }
 
-/** As WCAG defines it, for colours like `#1c1e22`. */
+/** The WCAG contrast ratio of two colours such as `#1c1e22`. */
 function contrast(...colours: [string, string]): number {
   const light = colours.map((colour) =>
     [0.2126, 0.7152, 0.0722].reduce((sum, weight, index) => {
@@ -69,7 +71,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     return () => browser.close();
   });
 
-  it('is one file of at most 70 KB, in which messages fly at once', async () => {
+  it('the lab is one file of at most 70 KB, and animates messages on load', async () => {
     expect(gzipSync(await (await fetch(url)).text()).length).toBeLessThan(70_000);
     await open('', { reducedMotion: 'no-preference' });
     await headline(DARE);
@@ -79,14 +81,14 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await page.evaluate(`performance.getEntriesByType('resource').length`)).toBe(0);
   });
 
-  it('has the trace hashes of this Node.js for 100 seeds', async () => {
+  it('the lab has the same trace hashes as Node.js for 100 seeds', async () => {
     await open();
     expect(await hashesInPage(page, 100)).toEqual(
       Array.from({ length: 100 }, (_, index) => runSeed(index + 1).traceHash),
     );
   });
 
-  it('by mouse: kills the leader, copies the moment, goes back and does otherwise', async () => {
+  it('a mouse user can kill the leader, copy a link, rewind and inject other faults', async () => {
     await open('', { permissions: ['clipboard-read', 'clipboard-write'] });
     await hurry();
     await button('Kill the leader').click();
@@ -110,7 +112,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await moment()).toBeLessThan(1_000);
   });
 
-  it('by keyboard alone: all three hands, a line, time and a mistake', async () => {
+  it('a keyboard user can inject all three faults, cut a connection, step, and enable a bug', async () => {
     await open();
     await type('1', 'c', '2', 'f', '3');
     for (const name of ['Server 1, dead', 'Server 2, follower, cut off', 'Server 3, frozen'])
@@ -132,7 +134,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await page.locator(':focus').textContent()).toBe('Continue, and see the damage');
   });
 
-  it('tells a screen reader the headline, each log and the tale, and stands still for less motion', async () => {
+  it('the lab exposes its headline, logs and events to screen readers, and respects reduced motion', async () => {
     await open();
     const session = await page.context().newCDPSession(page);
     const { nodes } = await session.send('Accessibility.getFullAXTree');
@@ -151,7 +153,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await moment()).toBe(2_130);
   });
 
-  it('shows what a mistake costs', async () => {
+  it('the lab shows the write that a bug loses', async () => {
     await open();
     await button('Do it for me: The leader does not wait').click();
     await button('Continue, and see the damage').click();
@@ -162,7 +164,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await button('Play').waitFor();
   });
 
-  it('lets chance find the seed that vopr finds, and opens the link that vopr prints', async () => {
+  it("the lab's random runs find the same failing seed as vopr, and vopr's link opens it", async () => {
     await open('#seed=4&do=2130:bugs.ack-before-durable&at=2130');
     await button('Try 1,000 random runs').click();
     await button('Watch how').click();
@@ -175,9 +177,9 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await headline('Stop! That was committed too early.');
   });
 
-  it('leads through all lessons, and through a story', async () => {
+  it('a user can go through all lessons and a story', async () => {
     await open();
-    // Without pictures no time passes, so no lesson can end before it is skipped.
+    // Without animation frames no time passes, so no lesson can end before it is skipped.
     await page.evaluate('void (requestAnimationFrame = () => 0)');
     await page.getByRole('link', { name: 'Lessons' }).click();
     for (const { question, answers, right, until } of LESSONS) {
@@ -196,13 +198,13 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await page.getByText('read 3 is answered at 0x100000001').waitFor();
   });
 
-  it('says what is wrong with a link, as text', async () => {
+  it('the lab reports an invalid link as plain text', async () => {
     await open('#seed=4&do=<b>bold</b>');
     expect(await page.getByRole('alert').textContent()).toContain('"<b>bold</b>" is not an action');
     await headline(DARE);
   });
 
-  it('has readable colours in light and dark', async () => {
+  it("the lab's colours have enough contrast in light and dark mode", async () => {
     await open();
     const colour = (name: string): Promise<string> =>
       page.evaluate(`getComputedStyle(document.body).getPropertyValue('--${name}')`);
@@ -219,7 +221,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     }
   });
 
-  it('shows all five logs in every lesson on a short phone', async () => {
+  it('the lab shows all five logs in every lesson on a short phone screen', async () => {
     await open('', { viewport: { width: 375, height: 667 } });
     for (const [index, { question }] of LESSONS.entries()) {
       await page.goto(`${url}#lesson=${index + 1}`);
@@ -232,7 +234,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
   it.each([
     ['a phone', { width: 360, height: 740 }, '.logs'],
     ['a laptop at 200 % zoom', { width: 640, height: 360 }, '.ring'],
-  ])('fits %s', async (_, viewport, lowest) => {
+  ])('the lab fits the screen of %s', async (_, viewport, lowest) => {
     await open('', { viewport, deviceScaleFactor: 2, hasTouch: true });
     const [part, time] = [(await page.locator(lowest).boundingBox())!, (await page.locator('.time').boundingBox())!];
     expect(part.y + part.height).toBeLessThanOrEqual(time.y);

@@ -43,11 +43,11 @@ beforeAll(async () => {
   };
 }, 900_000);
 
-it('keeps other files in the directory of --out', () => {
+it('the site build keeps other files in the directory of --out', () => {
   expect(read('CNAME')).toBe('example.org');
 });
 
-it('gives every page a link preview', () => {
+it('every page of the site has a link preview', () => {
   for (const path of ['index.html', ...pagesIn('docs', 'api', 'examples')]) {
     const html = read(path);
     const property = (name: string) => new RegExp(`<meta property="og:${name}" content="([^"]+)"`).exec(html)?.[1];
@@ -59,7 +59,7 @@ it('gives every page a link preview', () => {
   expect(read('docs/console.html')).toContain(`content="${PUBLIC_URL}/docs/console.png"`);
 });
 
-it('renders placeholders and braces as text', async () => {
+it('the site renders placeholders and braces as text', async () => {
   const script = `
     import { markdown } from './markdown.ts';
     const { createMarkdownRenderer } = await import(import.meta.resolve('vitepress'));
@@ -69,11 +69,11 @@ it('renders placeholders and braces as text', async () => {
   expect(stdout).toBe('<p>&lt;path&gt; is <em>not</em> HTML: &lt;b&gt; :x: &#123;&#123; x }} {.a}</p>\n');
 });
 
-it('has no type errors in the files that `npm run typecheck` cannot check without VitePress', async () => {
+it('the VitePress project, which `npm run typecheck` skips, has no type errors', async () => {
   await expect(node(['node_modules/typescript/bin/tsc'], PROJECT)).resolves.toMatchObject({ stdout: '' });
 });
 
-describe.skipIf(chromiumPath === undefined)('in Chromium', () => {
+describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
   let browser: Browser;
   beforeAll(async () => {
     browser = await launchChromium();
@@ -127,12 +127,12 @@ describe.skipIf(chromiumPath === undefined)('in Chromium', () => {
     expect(colors).toBeGreaterThan(3);
   });
 
-  it('shows braces as they are written', async () => {
+  it('the site shows double braces as they are written', async () => {
     const page = await open('docs/internals/lab.html', DESKTOP);
     expect(await page.getByRole('main').innerText()).toContain('<path> or {{ x }}');
   });
 
-  it('a phone gets from the front page to the lab, which runs, and on to the docs', async () => {
+  it('a phone user can go from the front page to the running lab, and on to the docs', async () => {
     const page = await open('index.html', PHONE);
     await page.getByRole('img', { name: 'Five servers' }).click();
     await page.getByRole('button', { name: 'Kill the leader' }).click();

@@ -8,7 +8,7 @@ import { until } from '../support/until.js';
 import { ChangingCluster } from './changing-cluster.js';
 
 describe('a cluster whose members change', () => {
-  it('grows from 1 to 3 to 5 and shrinks to 3, and loses no write', async () => {
+  it('a cluster grows from 1 to 3 to 5 servers and shrinks to 3, and loses no write', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 1);
     const { cluster } = changing;
@@ -55,7 +55,7 @@ describe('a cluster whose members change', () => {
     for (const path of ['/at-1', '/at-3', '/at-5']) expect(await later.exists(path)).toBeTruthy();
   });
 
-  it('keeps a removed server out until it is restarted, with its data or without', async () => {
+  it('a removed server rejoins only after a restart, with or without its data', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3);
     const { cluster } = changing;
@@ -77,7 +77,7 @@ describe('a cluster whose members change', () => {
     await cluster.untilConverged();
   });
 
-  it('takes back an empty initial member by a snapshot from a leader that it does not know', async () => {
+  it('an empty initial member rejoins with a snapshot from a leader that it does not know', async () => {
     await using cleanup = new Cleanup();
     const limits = { snapshotEveryBytes: 64 << 10, logSegmentBytes: 4096, logRetainedBytes: 0 };
     const changing = await ChangingCluster.start(cleanup, 2, { limits });
@@ -105,7 +105,7 @@ describe('a cluster whose members change', () => {
     expect(cluster.server(2).status().snapshotZxid).toBeDefined();
   });
 
-  it('follows a member to its new address, and restarts from its logs alone', async () => {
+  it('a cluster follows a member to its new address, and restarts from its logs alone', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3);
     const { cluster } = changing;
@@ -123,7 +123,7 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([1, 2, 3]);
   });
 
-  it('follows a member that moves after it has missed a change, and a leader that moves', async () => {
+  it('a cluster follows a member that moves after it has missed a change, and a leader that moves', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 1);
     const { cluster } = changing;
@@ -141,7 +141,7 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([1], [2]);
   });
 
-  it("gives a silent voter's vote to a new server, but never to an observer by choice", async () => {
+  it("a silent voter's vote goes to a new server, but never to one with the option `observer`", async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3, { timing: { replaceAfterMs: 2_000 } });
     const { cluster } = changing;
@@ -154,7 +154,7 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([1, 2, 5], [3, 4]);
   });
 
-  it('transfers leadership on a request to any server, without a member list in the log', async () => {
+  it('any server accepts a leadership transfer, even without a member list in the log', async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3, { peerSecret: undefined, audit: { level: 'changes' } });
     const { cluster } = changing;

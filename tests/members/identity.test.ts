@@ -1,4 +1,4 @@
-// Lost disks, older copies and copied configurations in a cluster whose members have changed.
+// Tests lost disks, old copies and copied configurations after the members have changed.
 import { cp, rm, writeFile, mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
@@ -25,7 +25,7 @@ async function expectDataOn({ cluster }: ChangingCluster, id: number): Promise<v
 }
 
 describe('the first server of a grown cluster that loses its disk', () => {
-  it('waits to be dialled instead of bootstrapping, and also waits with "existing"', async () => {
+  it('an emptied first server waits for its peers instead of bootstrapping, also with "existing"', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
@@ -44,7 +44,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await expectDataOn(changing, 1);
   });
 
-  it('waits with "existing" after a resync while the others are down', async () => {
+  it('a first server with "existing" waits after a resync while the others are down', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
@@ -58,7 +58,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await expectDataOn(changing, 1);
   });
 
-  it('rejects clients if it has bootstrapped while the others were down', async () => {
+  it('a first server that bootstrapped again while the others were down rejects clients once they return', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
@@ -111,7 +111,7 @@ it('a removed server returns only after the new owner of its id is removed', asy
   await expectDataOn(changing, 3);
 });
 
-it('an older copy is recognized by a leader that joined after the copy was made', async () => {
+it('an old copy of a data directory is detected by a leader that joined after the copy was made', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3);
   const { cluster } = changing;
@@ -138,7 +138,7 @@ it('an older copy is recognized by a leader that joined after the copy was made'
 });
 
 describe('a server that joins', () => {
-  it("cannot take a stopped member's id, or use a directory that is not its own", async () => {
+  it("a joining server cannot take a stopped member's id, or use a directory with other files", async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
@@ -156,7 +156,7 @@ describe('a server that joins', () => {
     await cluster.untilConverged();
   });
 
-  it('needs a trusted certificate for the address that it advertises', async () => {
+  it('a joining server needs a trusted certificate for the address that it advertises', async () => {
     await using cleanup = new Cleanup();
     const [ours, other] = [await newAuthority(cleanup), await newAuthority(cleanup)];
     const modes = { mode: 'optional', peers: 'required' } as const;

@@ -63,7 +63,7 @@ test(
       await writeFile(order, JSON.stringify({ address: members[(removed % SIZE) + 1], write }));
       leader.child.kill('SIGUSR2');
       await leader.event('armed');
-      // Only the leader gets the request, so that nobody can repeat it.
+      // Only the leader gets the request, so that the client cannot retry it elsewhere.
       const operator = createClient({ endpoints: [members[leaderId]!], discover: false, timeoutMs: PATIENCE_MS });
       const removal = operator.cluster.removeMembers([removed]).catch(() => undefined);
       await eventually('the leader to be killed', leader.ended);

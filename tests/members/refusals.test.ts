@@ -1,4 +1,4 @@
-// Membership changes that the cluster must refuse, and what it says then.
+// Tests the membership changes that the cluster must refuse, and its error messages.
 import { LevelPlan } from '@zkl/protocol';
 import { expect, it } from 'vitest';
 import { detailOf, serverDeadline } from '../server/clients.js';
@@ -7,7 +7,7 @@ import { startServer } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { ChangingCluster, PEER_SECRET } from './changing-cluster.js';
 
-it('admits nobody to a cluster without a peer secret, or with another one', async () => {
+it('no server can join a cluster that has no peer secret, or a different one', async () => {
   await using cleanup = new Cleanup();
   for (const peerSecret of [undefined, 'the secret of other servers']) {
     const changing = await ChangingCluster.start(cleanup, 1, { peerSecret });
@@ -16,7 +16,7 @@ it('admits nobody to a cluster without a peer secret, or with another one', asyn
   }
 });
 
-it('does not restart the first server of a grown cluster without the secret', async () => {
+it('the first server of a grown cluster does not restart without the peer secret', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 1);
   await changing.run(2);
@@ -26,7 +26,7 @@ it('does not restart the first server of a grown cluster without the secret', as
   );
 });
 
-it('changes no members until an upgraded cluster is at feature level 3', async () => {
+it('an upgraded cluster changes no members until it is at feature level 3', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 1, { dependencies: { levelMax: 2 } });
   const upgraded = { dependencies: {} };
@@ -40,7 +40,7 @@ it('changes no members until an upgraded cluster is at feature level 3', async (
   await changing.untilMembers([1], [2]);
 });
 
-it('admits nobody while a member has a wildcard address', async () => {
+it('no server can join while a member has a wildcard address', async () => {
   await using cleanup = new Cleanup();
   const port = await freePort();
   await startServer(cleanup, { members: { 1: `0.0.0.0:${port}` }, host: '127.0.0.1', port, peerSecret: PEER_SECRET });
@@ -48,7 +48,7 @@ it('admits nobody while a member has a wildcard address', async () => {
   await expect(joining).rejects.toThrow(`cannot connect to 0.0.0.0:${port}. Set advertise on server 1`);
 });
 
-it('refuses a removal that leaves no voter, or no majority of the remaining voters', async () => {
+it('a removal is refused if it leaves no voter, or no majority of the remaining voters', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3);
   const leader = await changing.cluster.untilLeader();

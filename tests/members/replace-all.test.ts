@@ -39,7 +39,7 @@ async function joinThrough(cleanup: Cleanup, cluster: ProcessCluster, member: st
   await zklServer(cleanup, ...flags.flatMap(([name, value]) => [`--${name}`, value])).event('serving');
 }
 
-test('clients that know only the first address notice nothing of 1, 3, 5, 3, 5 and five new servers', async () => {
+test('clients that know only the first address see no error while the cluster is resized and all servers are replaced', async () => {
   await using cleanup = new Cleanup();
   const folder = await temporaryDirectory(cleanup);
   await writeFile(join(folder, 'policy.yaml'), POLICY);

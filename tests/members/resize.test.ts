@@ -20,7 +20,7 @@ async function votersAfter(cluster: ProcessCluster, size: number): Promise<numbe
 }
 
 test(
-  'the other commands work on a resized cluster with TLS, and destroy leaves nothing',
+  "the CLI's commands work on a resized cluster with TLS, and `cluster destroy` leaves nothing",
   async () => {
     await using folder = await temporaryFolder();
     const { path } = folder;
@@ -64,7 +64,7 @@ test(
     await cluster.stop({ force: true });
     expect(await votersAfter(cluster, 3)).toEqual([1, 2, 3]);
 
-    // A shrink ends after the removal, and is then reversed; later it is repeated.
+    // A shrink is interrupted after the removal and then reversed. The next one is completed.
     await client.cluster.removeMembers([2, 3]);
     expect(await votersAfter(cluster, 3)).toEqual([1, 2, 3]);
     await client.cluster.removeMembers([2, 3]);

@@ -28,7 +28,7 @@ describe.skipIf(!isInHistory(RELEASE_0_2.commit))('a cluster of release 0.2', ()
 
   afterAll(() => source.remove());
 
-  test('is upgraded, rolled back, upgraded and grown under load, and no call fails', async () => {
+  test('a cluster of release 0.2 is upgraded, rolled back, upgraded and grown under load without a failed call', async () => {
     await using cleanup = new Cleanup();
     const current = thisRelease(NODE_ARGS[0]!);
     const cluster = cleanup.use(await MixedCluster.start(old, SECRET));
@@ -61,7 +61,7 @@ describe.skipIf(!isInHistory(RELEASE_0_2.commit))('a cluster of release 0.2', ()
     expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   }, 600_000);
 
-  test('that `zkl cluster start` created without a peer secret can be resized', async () => {
+  test('a local cluster that release 0.2 created without a peer secret can be resized', async () => {
     await using cleanup = new Cleanup();
     await using folder = await temporaryFolder();
     const at = ['--data-dir', folder.path];

@@ -10,7 +10,7 @@ import { startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { METHODS, recordedTelemetry, throwingAt } from './support.js';
 
-// For its context manager, by which a tracer finds the active span.
+// Registers the context manager, through which a tracer finds the active span.
 new NodeTracerProvider().register();
 
 const cleanup = new Cleanup();
@@ -30,7 +30,7 @@ function observed(more: TelemetryOptions = {}, create: typeof createWebClient = 
     ...recorded,
     client,
     codes: (name: string) => recorded.spans(name).map(({ attributes }) => attributes['zkl.code']),
-    /** Resolves with the names of the spans below the one in which the work was done. */
+    /** Runs `work` in a new span, and resolves to the names of that span's children. */
     childrenOf: (work: () => Promise<unknown>) =>
       recorded.telemetry.tracer.startActiveSpan('work', async (span) => {
         await work();
@@ -44,7 +44,7 @@ describe.each([
   ['Node.js', createClient],
   ['browsers', createWebClient],
 ])('calls of the client for %s', (name, create) => {
-  it('have spans and metrics that hold nothing of the data', async () => {
+  it('client calls have spans and metrics that contain no paths or data', async () => {
     const { client, spans, total, text } = observed({}, create);
     const { zxid } = await client.create(`/private-${name}`, 'private');
     await expect(client.get('/private')).rejects.toThrow('/private');
@@ -70,7 +70,7 @@ describe.each([
     expect(await text()).not.toContain('private');
   });
 
-  it('are children of their own callers, though they travel together', async () => {
+  it("each call's span is a child of its own caller's span, even if the calls are batched", async () => {
     const { client, childrenOf } = observed({}, create);
     const children = await Promise.all([
       childrenOf(() => client.get('/').then(() => client.cluster.status())),
@@ -84,7 +84,7 @@ describe.each([
 });
 
 describe('the telemetry of a client', () => {
-  it('has paths on request, on spans alone, and nothing of what keeps `state` up to date', async () => {
+  it('paths are recorded only on request and only on spans, and the polling for `state` is not traced', async () => {
     const { client, spans, metrics } = observed({ paths: true });
     await until('the state', () => client.state === 'connected');
     await client.exists('/shown');
@@ -92,13 +92,13 @@ describe('the telemetry of a client', () => {
     expect(JSON.stringify(await metrics())).not.toContain('shown');
   });
 
-  it('ends the spans of calls that get no answer', async () => {
+  it('the spans of aborted calls, and of calls on a closed client, are ended', async () => {
     const { client, codes } = observed();
     await Promise.allSettled([client.get('/', { signal: AbortSignal.abort() }), client.get('/'), client.close()]);
     expect(codes('zkl get')).toEqual(['ABORTED', 'CLIENT_CLOSED']);
   });
 
-  it('asks shouldTrace for spans, and not for metrics', async () => {
+  it('shouldTrace filters spans, but not metrics', async () => {
     const { client, spans, total, childrenOf } = observed({ shouldTrace: () => trace.getActiveSpan() !== undefined });
     await client.exists('/');
     await childrenOf(() => client.get('/'));
@@ -106,7 +106,7 @@ describe('the telemetry of a client', () => {
     expect(await total('zkl.client.operation.duration')).toBe(2);
   });
 
-  it('tells of each waiter and holder of a lock in its own trace', async () => {
+  it('each lock waiter and holder has its spans in its own trace', async () => {
     const { client, childrenOf, total } = observed();
     const work = () => childrenOf(() => withLock(client, '/turns', () => client.get('/')));
     for (const names of await Promise.all([work(), work(), work()])) {
@@ -116,7 +116,7 @@ describe('the telemetry of a client', () => {
     expect(await total('zkl.client.lock.hold.duration', { 'zkl.code': 'OK' })).toBe(3);
   });
 
-  it('tells a lock that was lost from one that was given back, and a wait that was given up', async () => {
+  it('lock spans distinguish a lost lock, a released lock and a wait that timed out', async () => {
     const { client, codes } = observed();
     const [one, other] = await Promise.all([client.session(), client.session()]);
     await new Lock(one, '/ends').acquire();
@@ -130,7 +130,7 @@ describe('the telemetry of a client', () => {
     expect(codes('lock hold')).toEqual(['LOCK_LOST', 'OK']);
   });
 
-  it('counts retries, and the time without a leader once for all calls', async () => {
+  it('the client counts retries, and counts the time without a leader once for all calls', async () => {
     const cluster = await startCluster(cleanup, 3);
     const leader = await cluster.leader();
     const { telemetry, spans, total } = recordedTelemetry();
@@ -157,7 +157,7 @@ describe('the telemetry of a client', () => {
     expect(await total('zkl.client.leaderless.time')).toBeLessThan((performance.now() - startedMs) / 1000);
   });
 
-  it.each([...METHODS, 'setStatus'])('breaks no call when %s throws', async (method) => {
+  it.each([...METHODS, 'setStatus'])("calls succeed even if the telemetry's %s throws", async (method) => {
     const { telemetry, thrown } = throwingAt(method);
     await using client = createClient({ endpoints, telemetry });
     expect(await withLock(client, '/thrown', () => client.cluster.status())).toMatchObject({ serverId: 1 });
@@ -172,7 +172,7 @@ describe('the telemetry of a client', () => {
     [{ paths: 'false' }, 'must be a boolean'],
     [{ path: true }, 'no option path'],
     [{ shouldTrace: 0.01 }, 'not a function'],
-  ])('refuses what is malformed (%#)', (telemetry, words) => {
+  ])('createClient rejects malformed telemetry options (%#)', (telemetry, words) => {
     expect(() => createClient({ endpoints, telemetry: telemetry as never })).toThrow(words);
   });
 });

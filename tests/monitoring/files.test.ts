@@ -37,7 +37,7 @@ beforeAll(async () => {
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 describe('alerts and dashboard', () => {
-  it('name only metrics that a server has, and take rates only of what grows', () => {
+  it('the alerts and the dashboard use only existing metrics, and take rates only of counters', () => {
     const types = typesOf(output);
     const named = [...(read('alerts.yaml') + read('dashboard.json')).matchAll(/(rate\()?\b((?:zkl|process)_\w+)/g)];
     expect(named.length).toBeGreaterThan(alerts.length + queries.length);
@@ -47,11 +47,11 @@ describe('alerts and dashboard', () => {
     }
   });
 
-  it('show one cluster in each panel', () => {
+  it('each dashboard panel filters by cluster', () => {
     expect(queries.filter((query) => /\b(?:zkl|process)_\w+\b(?!\{cluster_id="\$cluster")/.test(query))).toEqual([]);
   });
 
-  it('have for each alert a test in which it fires, and a row in the manual', () => {
+  it('each alert has a test in which it fires, and a row in the manual', () => {
     const names = (text: string, pattern: RegExp) => new Set([...text.matchAll(pattern)].map(([, name]) => name));
     const all = new Set(alerts.map(({ alert }) => alert));
     expect(names(read('alerts.test.yaml'), /alertname: (\w+)\s+exp_alerts/g)).toEqual(all);
@@ -60,12 +60,15 @@ describe('alerts and dashboard', () => {
 });
 
 describe.skipIf(promtool(['--version']).status !== 0)('promtool, where it is installed', () => {
-  it.each(['check config prometheus.yaml', 'check rules alerts.yaml', 'test rules alerts.test.yaml'])('%s', (words) => {
-    const { status, said } = promtool(words.split(' '));
-    expect(status, said).toBe(0);
-  });
+  it.each(['check config prometheus.yaml', 'check rules alerts.yaml', 'test rules alerts.test.yaml'])(
+    '`promtool %s` passes',
+    (words) => {
+      const { status, said } = promtool(words.split(' '));
+      expect(status, said).toBe(0);
+    },
+  );
 
-  it('takes each query of the dashboard', async () => {
+  it('promtool accepts each query of the dashboard', async () => {
     const rules = queries.map((query, at) => ({
       record: `query${at}`,
       expr: query.replaceAll('$__rate_interval', '1m'),
@@ -74,7 +77,7 @@ describe.skipIf(promtool(['--version']).status !== 0)('promtool, where it is ins
     expect(promtool(['check', 'rules', file]).said).toContain(`SUCCESS: ${queries.length} rules found`);
   });
 
-  it("takes a server's output, but for two deprecated names that have a successor", () => {
+  it("promtool accepts a server's metrics, except two deprecated names that have successors", () => {
     for (const kind of ['applied', 'committed']) {
       const valueOf = (name: string): number => Number(new RegExp(`^${name}\\{.*\\} (.*)`, 'm').exec(output)?.[1]);
       expect(valueOf(`zkl_${kind}_position`)).toBeGreaterThan(0);

@@ -15,7 +15,7 @@ const cleanup = new Cleanup();
 let cluster: Cluster;
 let ids: { leader: number; follower: number };
 beforeAll(async () => {
-  // An election would have operations sent, and counted, twice.
+  // A long election timeout, because after an election operations are resent and counted twice.
   cluster = await startCluster(cleanup, 3, { timing: { electionTimeoutMs: 2_000 } });
   const leader = (await cluster.leader()).status().serverId;
   ids = { leader, follower: (leader % 3) + 1 };
@@ -27,7 +27,7 @@ const portOf = (id: number): number => cluster.servers.get(id)!.address.port;
 const SET = { command: { kind: 'set', path: '/none', data: null, expectedVersion: -1 } } as const;
 const GET = { kind: 'read', query: { kind: 'get', path: '/' }, linearizable: false } as const;
 
-/** The operations that are counted during some work, by kind and code. */
+/** The operations that the metrics count during `work`, by kind and code. */
 async function counted(read: () => Promise<string>, work: () => Promise<unknown>): Promise<Record<string, number>> {
   const before = await read();
   await work();
@@ -46,7 +46,7 @@ describe.each(['leader', 'follower'] as const)('operations on the %s', (role) =>
     ['a stream', createClient, true],
     ['requests', createClient, false],
     ['fetch', createWebClient, false],
-  ])('of the SDK over %s have their kinds and codes', async (_, create, stream) => {
+  ])("the SDK's operations over %s are counted by kind and code", async (_, create, stream) => {
     await using client = create({
       endpoints: [cluster.url(ids[role])],
       discover: false,
@@ -69,7 +69,7 @@ describe.each(['leader', 'follower'] as const)('operations on the %s', (role) =>
     });
   });
 
-  it.each(STREAM_WAYS)('over %s are counted, also when the client leaves before the answer', async (way) => {
+  it.each(STREAM_WAYS)('operations over %s are counted even if the client leaves before the response', async (way) => {
     const work = async (): Promise<void> => {
       const stream = await StreamClient.open(transportOf(cleanup, portOf(ids[role]), way));
       stream.write(SET, { command: { kind: 'reap', nodes: [] } });
@@ -89,7 +89,7 @@ describe.each(['leader', 'follower'] as const)('operations on the %s', (role) =>
 });
 
 describe('the metrics of a server', () => {
-  it('count what a policy refuses', async () => {
+  it('the metrics count operations that the policy refuses', async () => {
     const { as, metrics } = await startGuarded(cleanup);
     const stream = await StreamClient.open(as('app'));
     const work = (): Promise<unknown> => {
@@ -100,7 +100,7 @@ describe('the metrics of a server', () => {
     expect(await counted(metrics, work)).toEqual({ 'set NO_AUTH': 1, 'get NO_AUTH': 1 });
   });
 
-  it('time one operation in 16, commits on the leader, and syncs everywhere', async () => {
+  it('the metrics time one operation in 16, commits on the leader, and syncs on every server', async () => {
     await using client = createClient({ endpoints: [cluster.url(ids.follower)], discover: false });
     const commits = await valueOf(ids.leader, 'zkl_commit_seconds_count');
     const startedMs = performance.now();
@@ -116,7 +116,7 @@ describe('the metrics of a server', () => {
     for (const id of [1, 2, 3]) expect(await valueOf(id, 'zkl_log_sync_seconds_sum')).toBeGreaterThan(0);
   });
 
-  it('tell disk, level and refused connections', async () => {
+  it('the metrics report disk space, the feature level and refused connections', async () => {
     const free = await valueOf(1, 'zkl_disk_free_bytes');
     expect(free).toBeGreaterThan(0);
     expect(await valueOf(1, 'zkl_disk_size_bytes')).toBeGreaterThan(free);
@@ -129,12 +129,12 @@ describe('the metrics of a server', () => {
     );
   });
 
-  it('count the calls by which an alert knows that the log is followed', async () => {
+  it('the metrics count ReadLog calls, which the alert for continuous backups uses', async () => {
     await createRpcClient(BackupService, transportOf(cleanup, portOf(1), 'frames')).readLog({});
     expect(await valueOf(1, 'zkl_requests_total', 'method="ReadLog",code="OK"')).toBe(1);
   });
 
-  it('tell on the leader how many servers count', async () => {
+  it("the leader's metrics report how many servers count towards the quorum", async () => {
     const untilCounting = (count: number) =>
       until(`${count} servers`, async () => (await valueOf(ids.leader, 'zkl_members_counting')) === count);
     await untilCounting(3);

@@ -28,34 +28,37 @@ describe('the spans of a server', () => {
     guarded = await startGuarded(cleanup, { telemetry });
   });
 
-  it.each(WAYS.slice(1))('over %s go on with the trace of the caller, and hold nothing of its data', async (way) => {
-    const call = { headers: { traceparent, tracestate: 'shop=1' } };
-    const request = { path: '/top/app/a', data: Buffer.from('secret-of-data') };
-    const { header } = await createClient(ZnodeService, guarded.as('app', way)).set(request, call);
-    const span = spans().at(-1)!;
-    expect(span).toMatchObject({
-      name: 'zkl.v1.ZnodeService/Set',
-      kind: SpanKind.SERVER,
-      parentSpanContext: { traceId, spanId },
-    });
-    expect(span.spanContext().traceState?.get('shop')).toBe('1');
-    expect(span.attributes).toEqual({
-      'rpc.system.name': way.startsWith('gRPC') ? 'grpc' : 'connectrpc',
-      'rpc.system': way.startsWith('gRPC') ? 'grpc' : 'connect_rpc',
-      'rpc.service': 'zkl.v1.ZnodeService',
-      'rpc.method': 'Set',
-      'zkl.cluster.id': 'zkl',
-      'zkl.server.id': 1,
-      'zkl.code': 'OK',
-      'zkl.zxid': `0x${header?.zxid.toString(16)}`,
-    });
-    await expect(createClient(ZnodeService, guarded.as('idle', way)).get(request, call)).rejects.toThrow('NO_AUTH');
-    expect(spans().at(-1)).toMatchObject({
-      attributes: { 'zkl.code': 'NO_AUTH' },
-      status: { code: SpanStatusCode.UNSET },
-    });
-    expect(await text()).not.toMatch(/secret-of|\/top/);
-  });
+  it.each(WAYS.slice(1))(
+    "a server's spans over %s continue the caller's trace, and contain none of its data",
+    async (way) => {
+      const call = { headers: { traceparent, tracestate: 'shop=1' } };
+      const request = { path: '/top/app/a', data: Buffer.from('secret-of-data') };
+      const { header } = await createClient(ZnodeService, guarded.as('app', way)).set(request, call);
+      const span = spans().at(-1)!;
+      expect(span).toMatchObject({
+        name: 'zkl.v1.ZnodeService/Set',
+        kind: SpanKind.SERVER,
+        parentSpanContext: { traceId, spanId },
+      });
+      expect(span.spanContext().traceState?.get('shop')).toBe('1');
+      expect(span.attributes).toEqual({
+        'rpc.system.name': way.startsWith('gRPC') ? 'grpc' : 'connectrpc',
+        'rpc.system': way.startsWith('gRPC') ? 'grpc' : 'connect_rpc',
+        'rpc.service': 'zkl.v1.ZnodeService',
+        'rpc.method': 'Set',
+        'zkl.cluster.id': 'zkl',
+        'zkl.server.id': 1,
+        'zkl.code': 'OK',
+        'zkl.zxid': `0x${header?.zxid.toString(16)}`,
+      });
+      await expect(createClient(ZnodeService, guarded.as('idle', way)).get(request, call)).rejects.toThrow('NO_AUTH');
+      expect(spans().at(-1)).toMatchObject({
+        attributes: { 'zkl.code': 'NO_AUTH' },
+        status: { code: SpanStatusCode.UNSET },
+      });
+      expect(await text()).not.toMatch(/secret-of|\/top/);
+    },
+  );
 
   it.each([
     ['is not sampled', `00-${traceId}-${spanId}-00`, []],
@@ -63,7 +66,7 @@ describe('the spans of a server', () => {
     ['is too long', `${traceparent}-more`, [undefined]],
     ['has an id of zeros', `00-${'0'.repeat(32)}-${spanId}-01`, [undefined]],
     ['is empty', '', [undefined]],
-  ])('follow a traceparent that %s as the standard says', async (_, header, parents) => {
+  ])('a traceparent header that %s is handled as the W3C standard says', async (_, header, parents) => {
     const before = spans().length;
     await guarded.ops.get({ path: '/' }, { headers: { traceparent: header } });
     expect(
@@ -73,7 +76,7 @@ describe('the spans of a server', () => {
     ).toEqual(parents);
   });
 
-  it('have paths on request, and are errors when the server fails', async () => {
+  it("a server's spans have paths on request, and an error status when the server fails", async () => {
     const { baseUrl } = await startServer(cleanup, {
       telemetry: { tracer: telemetry.tracer, paths: true },
       timing: { requestTimeoutMs: 100 },
@@ -88,7 +91,7 @@ describe('the spans of a server', () => {
 });
 
 describe('the telemetry of a server', () => {
-  it('gives the meter every metric that has a value, and a last reading when it stops', async () => {
+  it('a server exports every metric to the OpenTelemetry meter, with a last reading when it stops', async () => {
     const { telemetry, metrics, total } = recordedTelemetry();
     const { server, baseUrl } = await startServer(cleanup, { telemetry });
     await using client = createSdkClient({ endpoints: [baseUrl] });
@@ -107,7 +110,7 @@ describe('the telemetry of a server', () => {
     expect(removed).toHaveBeenCalledOnce();
   });
 
-  it('does so with /metrics switched off, too', async () => {
+  it('a server exports metrics to the meter even with /metrics switched off', async () => {
     const { telemetry, total } = recordedTelemetry();
     const dataFolder = await temporaryDirectory(cleanup);
     await using server = await createServer({ port: 0, dataFolder, logger: false, telemetry, metrics: false });
@@ -117,17 +120,20 @@ describe('the telemetry of a server', () => {
     expect((await fetch(`${baseUrl}/metrics`)).status).toBe(404);
   });
 
-  it.each([...METHODS, 'addBatchObservableCallback'])('breaks nothing when %s throws', async (method) => {
-    const { telemetry, thrown } = throwingAt(method);
-    const { server, baseUrl } = await startServer(cleanup, { telemetry });
-    const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
-    await znodes.create({ path: '/a' });
-    await expect(znodes.create({ path: '/a' })).rejects.toThrow('NODE_EXISTS');
-    await server.stop();
-    expect(thrown()).toBeGreaterThan(0);
-  });
+  it.each([...METHODS, 'addBatchObservableCallback'])(
+    "a server keeps working if the telemetry's %s throws",
+    async (method) => {
+      const { telemetry, thrown } = throwingAt(method);
+      const { server, baseUrl } = await startServer(cleanup, { telemetry });
+      const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
+      await znodes.create({ path: '/a' });
+      await expect(znodes.create({ path: '/a' })).rejects.toThrow('NODE_EXISTS');
+      await server.stop();
+      expect(thrown()).toBeGreaterThan(0);
+    },
+  );
 
-  it('is refused when it is malformed', async () => {
+  it('createServer rejects malformed telemetry options', async () => {
     const options = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
     await expect(createServer({ ...options, telemetry: { tracer: {} as never } })).rejects.toThrow('getTracer');
     await expect(createServer({ ...options, telemetryModule: 'a.mjs' })).rejects.toThrow(
@@ -139,7 +145,7 @@ describe('the telemetry of a server', () => {
 describe('zkl-server --telemetry-module', () => {
   let folder = '';
   beforeAll(async () => {
-    // Beside the built server, from where the packages are found.
+    // The directory is next to the built server, so that the module's imports resolve.
     folder = await mkdtemp(join(dirname(NODE_ARGS[0]!), 'with space #'));
     cleanup.add(() => rm(folder, { recursive: true }));
   });
@@ -150,7 +156,7 @@ describe('zkl-server --telemetry-module', () => {
     return zklServer(cleanup, '--port', '0', '--data-folder', dataFolder, '--telemetry-module', join(folder, name));
   }
 
-  it('runs the example of the manual, and sends the last spans when it stops', async () => {
+  it("the manual's telemetry module runs, and the last spans are sent when the server stops", async () => {
     const page = await readFile(new URL('../../docs/operating/telemetry.md', import.meta.url), 'utf8');
     const [setup = '', app = ''] = [...page.matchAll(/^```js\n(.*?)^```/gms)].map(([, code]) => code);
     const server = await startWith('telemetry.mjs', setup);
@@ -172,7 +178,7 @@ describe('zkl-server --telemetry-module', () => {
     expect(server.stdout).not.toContain('unknown_service');
   });
 
-  it('takes CommonJS, and does not wait long for a shutdown that hangs', async () => {
+  it('a telemetry module may be CommonJS, and a shutdown that hangs does not block the exit', async () => {
     const code = 'module.exports = { tracer: { startSpan() {} }, shutdown: () => new Promise(() => {}) };';
     const server = await startWith('hangs.cjs', code);
     await server.event('serving');
@@ -184,7 +190,7 @@ describe('zkl-server --telemetry-module', () => {
   it.each([
     ['throw new Error("no collector");', 'cannot be loaded: Error: no collector'],
     ['export const tracers = 1;', 'exports neither tracer nor meter'],
-  ])('refuses %s', async (code, words) => {
+  ])('the server rejects the telemetry module `%s`', async (code, words) => {
     const { code: exitCode, stderr } = await endOf(await startWith('wrong.mjs', code));
     expect(stderr).toContain(words);
     expect(exitCode).toBe(2);

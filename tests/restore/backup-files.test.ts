@@ -1,4 +1,4 @@
-// Backups that reach a restore through other tools. These tests start no server.
+// Tests backups that other tools have copied or piped. These tests start no server.
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { chown, mkdir, rm, writeFile } from 'node:fs/promises';
@@ -22,7 +22,7 @@ async function fed(input: Buffer, args: readonly string[]): Promise<{ code: numb
   return { code: child.exitCode, output: stdout + stderr };
 }
 
-it('verifies and restores a backup from a standard input that is a socket', async () => {
+it('`backup verify` and `restore` read a backup from a standard input that is a socket', async () => {
   await using cleanup = new Cleanup();
   const site = await Site.of(cleanup, 1);
   const verified = await fed(BACKUP, startZkl.commandLine(['backup', 'verify', '-']).args);
@@ -42,7 +42,7 @@ it('verifies and restores a backup from a standard input that is a socket', asyn
   expect(await fed(BACKUP, restore)).toEqual({ code: 0, output: expect.stringContaining('Restored') as string });
 });
 
-it("does not read a backup from the input of zkl's shell", async () => {
+it('the shell refuses to read a backup from its own standard input', async () => {
   await using cleanup = new Cleanup();
   const { members } = await Site.of(cleanup, 1);
   const { stdout, stderr } = await zkl(['--endpoints', members[1]!], { stdin: 'backup verify -\n' });
@@ -58,7 +58,7 @@ async function directoryOfBackups(site: Site): Promise<(day: number, prefix?: st
   return pathOf;
 }
 
-it('ignores the ._ files of macOS in a directory of backups', async () => {
+it('`verify` and `restore` ignore the ._ files of macOS in a directory of backups', async () => {
   await using cleanup = new Cleanup();
   const site = await Site.of(cleanup, 1);
   const pathOf = await directoryOfBackups(site);
@@ -67,7 +67,7 @@ it('ignores the ._ files of macOS in a directory of backups', async () => {
   expect((await site.restore(1, site.path('backups'), { copy: true })).source.path).toBe(pathOf(15));
 });
 
-it('skips an unreadable backup only if its name shows that it is older', async () => {
+it('`restore` skips an unreadable backup only if its name shows that it is older', async () => {
   await using cleanup = new Cleanup();
   const site = await Site.of(cleanup, 1);
   const pathOf = await directoryOfBackups(site);
@@ -83,7 +83,7 @@ it('skips an unreadable backup only if its name shows that it is older', async (
   }
 });
 
-it("warns if root restores into or below another user's directory", async ({ skip }) => {
+it("`restore` warns if root restores into or below another user's directory", async ({ skip }) => {
   skip(process.getuid?.() !== 0, 'only root can make files of two users');
   await using cleanup = new Cleanup();
   const site = await Site.of(cleanup, 1);

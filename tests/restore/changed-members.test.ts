@@ -10,7 +10,7 @@ import { endOf, zklServer } from '../support/server-process.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 
 describe.concurrent('after a membership change', () => {
-  it('backups continue, and a restore finds the new members', async ({ expect }) => {
+  it('continuous backups survive a membership change, and a restore finds the new members', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 1);
     const { cluster } = changing;

@@ -1,4 +1,4 @@
-// What the clients of a cluster see when it is restored.
+// Tests what the clients of a cluster see when it is restored.
 import { createClient, type HistoryChange } from '@zkl/client-sdk';
 import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
@@ -11,7 +11,9 @@ import { isInHistory, RELEASE_0_1 } from '../upgrade/release-source.js';
 import { Site } from './support.js';
 
 describe.concurrent('clients across a restore', () => {
-  it('a restore to yesterday while a client believes in its lock', async ({ expect }) => {
+  it('a restore waits until a cut-off lock holder has given up, and later fencing tokens are higher', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const timeoutMs = 6_000;
     const site = await Site.of(cleanup, 1, { timing: { maxSessionTimeoutMs: timeoutMs } });
@@ -22,7 +24,7 @@ describe.concurrent('clients across a restore', () => {
     await yesterday.release();
     await site.kill();
     await site.serve([1]);
-    // Today's holder hears nothing of the restore: only its own clock ends its belief.
+    // This holder is cut off, so only its own clock can tell it that its session has expired.
     await using proxy = await CutProxy.start(site.members[1]!);
     const cutOff = site.client({ endpoints: [proxy.address], discover: false });
     const today = await new Lock(await cutOff.session({ timeoutMs }), '/lock').acquire();
@@ -31,7 +33,7 @@ describe.concurrent('clients across a restore', () => {
     await site.wipe([1]);
     expect(today.signal.aborted).toBe(false);
 
-    // The backup tells how long sessions were, whatever the options are now.
+    // The wait uses the session timeout limit in the backup, not the one in the current options.
     const report = await site.restore(1, file, { wait: true, timing: { maxSessionTimeoutMs: 500 } });
     expect(today.signal.aborted).toBe(true);
     expect(report.sessionsEnded).toBe(1);
@@ -42,33 +44,36 @@ describe.concurrent('clients across a restore', () => {
     expect(() => storage.admit(today.token)).toThrow('out of date');
   });
 
-  it.for([true, false])('sessions end and mirrors go back, twice (stream: %s)', async (stream, { expect }) => {
-    await using cleanup = new Cleanup();
-    const site = await Site.of(cleanup, 1);
-    await site.serve([1]);
-    const client = site.client({ stream });
-    const changes: HistoryChange['kind'][] = [];
-    client.onHistory(({ kind }) => changes.push(kind));
-    await client.create('/app', 'saved');
-    const mirror = await client.mirror('/app');
-    const file = await site.backup();
-    for (let round = 1; round <= 2; round++) {
-      const session = await client.session({ timeoutMs: PATIENCE_MS });
-      await client.set('/app', 'undone');
-      const held = await new Lock(session, '/app/lock').acquire();
-      await mirror.reached(held.token);
-      await site.kill();
-      await site.restore(1, file);
+  it.for([true, false])(
+    'each of two restores ends the sessions and rolls mirrors back (stream: %s)',
+    async (stream, { expect }) => {
+      await using cleanup = new Cleanup();
+      const site = await Site.of(cleanup, 1);
       await site.serve([1]);
-      await until('the saved state', () => mirror.get('/app')?.text() === 'saved');
-      expect([mirror.size, session.state, held.signal.aborted]).toEqual([1, 'expired', true]);
-      expect((await client.create('/after')).stat.czxid).toBeGreaterThan(held.token);
-    }
-    // The second history is a sibling of the first, and no copy of it.
-    expect(changes).toEqual(['restored', 'replaced']);
-  });
+      const client = site.client({ stream });
+      const changes: HistoryChange['kind'][] = [];
+      client.onHistory(({ kind }) => changes.push(kind));
+      await client.create('/app', 'saved');
+      const mirror = await client.mirror('/app');
+      const file = await site.backup();
+      for (let round = 1; round <= 2; round++) {
+        const session = await client.session({ timeoutMs: PATIENCE_MS });
+        await client.set('/app', 'undone');
+        const held = await new Lock(session, '/app/lock').acquire();
+        await mirror.reached(held.token);
+        await site.kill();
+        await site.restore(1, file);
+        await site.serve([1]);
+        await until('the saved state', () => mirror.get('/app')?.text() === 'saved');
+        expect([mirror.size, session.state, held.signal.aborted]).toEqual([1, 'expired', true]);
+        expect((await client.create('/after')).stat.czxid).toBeGreaterThan(held.token);
+      }
+      // The second restore comes from the same backup, so it is not a descendant of the first.
+      expect(changes).toEqual(['restored', 'replaced']);
+    },
+  );
 
-  it('a write without an answer is applied once, or reported', async ({ expect }) => {
+  it('a write whose response was lost before a restore is applied once, or fails with an error', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1);
     await site.serve([1]);
@@ -107,14 +112,14 @@ describe.concurrent('clients across a restore', () => {
     await stranger.client.set('/stranger', 'goes on', { version: 0 });
   });
 
-  it('an old server that comes back alone does not hold clients back', async ({ expect }) => {
+  it('an old server that returns alone does not keep clients from the restored cluster', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 2);
     await site.serve([1, 2]);
     const client = site.client();
     await client.create('/kept');
     await site.kill();
-    // Server 2 is no member any more, so nothing ends it.
+    // Server 2 is no longer a member, so the restored cluster does not make it exit.
     const members = { 1: site.members[1]! };
     const { warnings } = await site.restore(1, site.path(1), { members });
     expect(warnings).toContainEqual(expect.stringContaining('former members could not be checked: 2.'));
@@ -124,7 +129,7 @@ describe.concurrent('clients across a restore', () => {
     expect((await client.create('/new')).stat.czxid).toBeGreaterThan(65_536n << 32n);
   });
 
-  it('a client does not take a copy for its cluster', async ({ expect }) => {
+  it('a client does not mistake a restored copy for its own cluster', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const [site, beside] = [await Site.of(cleanup, 1), await Site.of(cleanup, 1, { clusterId: 'staging' })];
     await site.serve([1]);
@@ -141,25 +146,28 @@ describe.concurrent('clients across a restore', () => {
     expect(await beside.list()).toEqual(['/kept']);
   });
 
-  it.skipIf(!isInHistory(RELEASE_0_1.commit))('a client that knows no histories goes on', async ({ expect }) => {
-    await using cleanup = new Cleanup();
-    const release = await BuiltRelease.build(RELEASE_0_1);
-    cleanup.add(() => release.remove());
-    const site = await Site.of(cleanup, 1);
-    await site.serve([1]);
-    await using client = release.sdk.createClient({ endpoints: [site.members[1]!], timeoutMs: PATIENCE_MS });
-    await client.create('/app', 'saved');
-    const mirror = await client.mirror('/app');
-    const session = await client.session({ timeoutMs: PATIENCE_MS });
-    const file = await site.backup();
-    const held = await new release.sdk.Lock(session, '/app/lock').acquire();
-    await mirror.reached(held.token);
-    await site.kill();
-    await site.restore(1, file);
-    await site.serve([1]);
-    await until('the saved state', () => mirror.size === 1 && held.signal.aborted);
-    await client.set('/app', 'goes on', { version: 0 });
-    const next = await new release.sdk.Lock(await client.session(), '/app/lock').acquire();
-    expect(next.token).toBeGreaterThan(held.token);
-  });
+  it.skipIf(!isInHistory(RELEASE_0_1.commit))(
+    'a client of a release without cluster UUIDs keeps working after a restore',
+    async ({ expect }) => {
+      await using cleanup = new Cleanup();
+      const release = await BuiltRelease.build(RELEASE_0_1);
+      cleanup.add(() => release.remove());
+      const site = await Site.of(cleanup, 1);
+      await site.serve([1]);
+      await using client = release.sdk.createClient({ endpoints: [site.members[1]!], timeoutMs: PATIENCE_MS });
+      await client.create('/app', 'saved');
+      const mirror = await client.mirror('/app');
+      const session = await client.session({ timeoutMs: PATIENCE_MS });
+      const file = await site.backup();
+      const held = await new release.sdk.Lock(session, '/app/lock').acquire();
+      await mirror.reached(held.token);
+      await site.kill();
+      await site.restore(1, file);
+      await site.serve([1]);
+      await until('the saved state', () => mirror.size === 1 && held.signal.aborted);
+      await client.set('/app', 'goes on', { version: 0 });
+      const next = await new release.sdk.Lock(await client.session(), '/app/lock').acquire();
+      expect(next.token).toBeGreaterThan(held.token);
+    },
+  );
 });

@@ -1,4 +1,4 @@
-// Restores that are refused, or cut off.
+// Tests restores that are refused or interrupted.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { describe, it } from 'vitest';
@@ -29,7 +29,7 @@ function flipped(bytes: Buffer, at: number): Buffer {
 }
 
 describe.concurrent('a restore', () => {
-  it("into another server's folder is refused, and changes nothing", async ({ expect }) => {
+  it("a restore into another server's data directory is refused, and changes nothing", async ({ expect }) => {
     await using cleanup = new Cleanup();
     const { site, file, restore, before } = await stoppedServer(cleanup);
     const { code, stderr } = await endOf(restore(file, '--server-id', '2', '--members', `2=${site.members[1]}`));
@@ -48,7 +48,7 @@ describe.concurrent('a restore', () => {
     expect(await contentsOf(site.path(1))).toEqual(before);
   });
 
-  it('refuses a flipped bit anywhere in a backup, and names the place', async ({ expect }) => {
+  it('a restore detects a flipped bit anywhere in a backup, and names its offset', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const { site, file, before } = await stoppedServer(cleanup);
     const bytes = await readFile(file);
@@ -60,7 +60,7 @@ describe.concurrent('a restore', () => {
     expect(await contentsOf(site.path(1))).toEqual(before);
   });
 
-  it('takes the readable part of a damaged folder only when it is told to', async ({ expect }) => {
+  it('a restore uses the readable part of a damaged data directory only with --until', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const { site } = await stoppedServer(cleanup);
     const segment = join(
@@ -76,7 +76,7 @@ describe.concurrent('a restore', () => {
     expect(await site.list()).toEqual(['/saved']);
   });
 
-  it('is refused while a member serves, whom it asks with TLS and the secret', async ({ expect }) => {
+  it('a restore is refused while a member serves, which it checks with TLS and the peer secret', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const files = await (await newAuthority(cleanup)).server();
     const tls = { ...files, mode: 'required', peers: 'required', clientCertificates: 'required' } as const;
@@ -94,7 +94,9 @@ describe.concurrent('a restore', () => {
     await expect(site.restore(1, site.path(2))).rejects.toMatchObject({ code: 'DATA_FOLDER_IN_USE' });
   });
 
-  it('that is killed while it waits lets no server start, and can be run again', async ({ expect }) => {
+  it('a restore that is killed while it waits keeps the server from starting, and can be repeated', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const { site, file, restore } = await stoppedServer(cleanup);
     await site.wipe([1]);
@@ -114,7 +116,7 @@ describe.concurrent('a restore', () => {
     expect(await site.list()).toEqual(['/saved']);
   });
 
-  it('in place loses nothing when it is given up, or cut off while files move', async ({ expect }) => {
+  it('an in-place restore loses nothing if it is aborted, or interrupted while it moves files', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const { site, before } = await stoppedServer(cleanup);
     const giveUp = new AbortController();
@@ -133,7 +135,7 @@ describe.concurrent('a restore', () => {
     expect(await site.list()).toEqual(['/later', '/saved']);
   });
 
-  it('that was killed at its last step is not undone once the server has run', async ({ expect }) => {
+  it('a restore that was killed at its last step is not undone once the server has run', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const { site, file } = await stoppedServer(cleanup);
     await site.restore(1, file);

@@ -1,4 +1,4 @@
-// Servers of a restored cluster fail while the empty ones get their data.
+// Tests server failures while the empty servers of a restored cluster receive their data.
 import { setTimeout as delay } from 'node:timers/promises';
 import type { CreateServerOptions, ZklServer } from '@zkl/server';
 import { describe, it } from 'vitest';
@@ -7,10 +7,12 @@ import { until } from '../support/until.js';
 import { Site } from './support.js';
 
 const EXISTING = { initialClusterState: 'existing' } as const;
-/** Time for a dial and an election. On a busy machine a wrong leader may be missed. */
+/** Enough time to connect and elect. On a busy machine, the test may miss a wrong leader. */
 const ELECTION_MS = 4_000;
 
-/** Server 1 of three is restored with `/kept`, and so many MB below it. Nothing runs. */
+/**
+ * Three stopped servers, of which server 1 is restored with `/kept` and `megabytes` of children.
+ */
 async function restoredSite(cleanup: Cleanup, megabytes = 0): Promise<Site> {
   const [alone, site] = [await Site.of(cleanup, 1), await Site.of(cleanup, 3)];
   await alone.serve([1]);
@@ -22,7 +24,7 @@ async function restoredSite(cleanup: Cleanup, megabytes = 0): Promise<Site> {
   return site;
 }
 
-/** Starts server 3, and resolves when it was killed: with the snapshot, and no adopted epoch. */
+/** Starts server 3, and kills it after it has received the snapshot, before it adopts an epoch. */
 function killWithSnapshot(site: Site): Promise<void> {
   return new Promise((resolve, reject) => {
     const logger = site.log.on('snapshot_received', () => resolve(site.kill([3])));
@@ -33,7 +35,7 @@ function killWithSnapshot(site: Site): Promise<void> {
 // The tests with large transfers run one at a time. All servers share one thread, and on a busy
 // machine concurrent transfers would take longer than the tests wait for them.
 describe('the first transfer of restored data', () => {
-  it('is cut off, and those that wait for it begin nothing', async ({ expect }) => {
+  it('servers whose transfer of restored data is interrupted do not start an empty cluster', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await restoredSite(cleanup, 24);
     const others = await Promise.all([2, 3].map((id) => site.start(id, EXISTING)));
@@ -52,7 +54,7 @@ describe('the first transfer of restored data', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it.for([1, 3])('goes on when server %i, one of two that began it, is back', async (id, { expect }) => {
+  it.for([1, 3])('an interrupted transfer of restored data resumes when server %i is back', async (id, { expect }) => {
     await using cleanup = new Cleanup();
     const site = await restoredSite(cleanup, 12);
     await site.start(1, { limits: { snapshotBytesPerSecond: 4 * 1024 * 1024 } });
@@ -66,7 +68,7 @@ describe('the first transfer of restored data', () => {
   });
 
   it.concurrent.for(['before', 'after'])(
-    'does not let a lost disk elect a server that stopped %s the promotion',
+    'a server with a lost disk does not elect one that stopped %s the promotion',
     async (when, { expect }) => {
       await using cleanup = new Cleanup();
       const site = await restoredSite(cleanup);

@@ -1,11 +1,11 @@
-// A cluster that has lost its majority waits for a restore, and does not go on with older data.
+// Tests that a cluster without a majority waits for a restore instead of serving older data.
 import { setTimeout as delay } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { Site } from './support.js';
 
-it('does not let a lost disk elect a guest that was never admitted', async () => {
+it('a server with a lost disk does not elect a recovering member that never became a voter', async () => {
   await using cleanup = new Cleanup();
   const site = await Site.of(cleanup, 3);
   await site.serve([1, 2]);

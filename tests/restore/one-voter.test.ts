@@ -15,7 +15,9 @@ async function lastListOf(site: Site, id: number) {
 }
 
 describe.concurrent('a restore of several members', () => {
-  it('rejects clients without a majority, and survives a lost disk meanwhile', async ({ expect }) => {
+  it('a restored cluster rejects clients until it has a majority, and survives a lost disk meanwhile', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 4, { clusterId: 'orders', ...EXISTING });
     const first = await site.restore(1, join(TESTDATA, 'backups/format-1'));
@@ -48,7 +50,7 @@ describe.concurrent('a restore of several members', () => {
     expect((await lastListOf(site, 2))?.voters).toEqual([[1, 2, 3, 4]]);
   });
 
-  it('does not serve from a directory that release 0.2 restored, and restores it again', async ({ expect }) => {
+  it('a data directory that release 0.2 restored does not serve until it is restored again', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 3, { clusterId: 'orders', ...EXISTING });
     await cp(join(TESTDATA, 'restored-by-0.2'), site.path(1), { recursive: true });

@@ -1,4 +1,4 @@
-// What the servers of a cluster make of a restored one.
+// Tests how the other servers of a cluster react to a restored one.
 import { openDataFolder } from '@zkl/log-store';
 import { createServerIn } from '@zkl/server/testing';
 import { describe, it, vi } from 'vitest';
@@ -21,7 +21,7 @@ async function threeWithData(cleanup: Cleanup, options?: TestServerOptions): Pro
 }
 
 describe.concurrent('a restored cluster', () => {
-  it('two of three servers are lost, and the cluster comes back from the third', async ({ expect }) => {
+  it('a cluster that lost two of three servers is restored from the third', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup);
     const client = site.client();
@@ -46,7 +46,9 @@ describe.concurrent('a restored cluster', () => {
     expect(await site.list()).toEqual(['/kept', '/last', '/new']);
   });
 
-  it('refuses an old server that comes back, even ahead of the restored one', async ({ expect }) => {
+  it('a restored cluster refuses an old server, even one that starts before the restored server', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup, quickExit());
     const file = await site.backup();
@@ -69,7 +71,7 @@ describe.concurrent('a restored cluster', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it('keeps an empty server whose transfer failed from electing an old one', async ({ expect }) => {
+  it('an empty server whose transfer of restored data failed does not elect an old server', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup);
     await site.kill();
@@ -104,7 +106,7 @@ describe.concurrent('a restored cluster', () => {
     await site.untilConverged([1, 2]);
   });
 
-  it('is not joined by a second survivor that somebody else has restored', async ({ expect }) => {
+  it('of two survivors that were restored separately, one exits instead of joining', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup, quickExit());
     await site.kill();
@@ -119,7 +121,7 @@ describe.concurrent('a restored cluster', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it('may have more members, which wait for it and begin nothing', async ({ expect }) => {
+  it('a restored cluster may have more members, which wait for the restored server', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const alone = await Site.of(cleanup, 1);
     await alone.serve([1]);
@@ -139,7 +141,7 @@ describe.concurrent('a restored cluster', () => {
     expect(await site.list()).toEqual(['/kept']);
   });
 
-  it('is not made when an old server starts during the wait', async ({ expect }) => {
+  it('a restore is aborted if an old server starts during its wait', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup);
     await site.kill();

@@ -1,4 +1,4 @@
-// What can be restored from, and up to where.
+// Tests the sources of a restore, and restores up to a zxid or a time.
 import { cp, mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -18,7 +18,7 @@ import { contentsOf, Site } from './support.js';
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 
 describe.concurrent('a restore', () => {
-  it('from the folder of release 0.1 has all that no session owned', async ({ expect }) => {
+  it('a restore from a data directory of release 0.1 keeps all znodes but the ephemeral ones', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1, { clusterId: 'recorded' });
     await cp(join(packages, 'log-store/testdata/releases/0.1/data'), site.path(1), { recursive: true });
@@ -46,7 +46,7 @@ describe.concurrent('a restore', () => {
   it.for([
     { size: 1, level: 2 },
     { size: 2, level: 3 },
-  ])('from level 2 into a cluster of $size has level $level', async ({ size, level }, { expect }) => {
+  ])('a restore from feature level 2 into a cluster of $size has level $level', async ({ size, level }, { expect }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, size);
     const { server } = await startGuarded(cleanup, { dataFolder: site.path('old'), dependencies: { levelMax: 2 } });
@@ -76,50 +76,63 @@ describe.concurrent('a restore', () => {
     }
   });
 
-  it.for(['followFolder', 'dataFolder'])('from a %s ends at a zxid or a time', async (kind, { expect }) => {
-    await using cleanup = new Cleanup();
-    const site = await Site.of(cleanup, 1, { limits: { snapshotEveryBytes: 65_536 } });
-    const from = site.path('source');
-    const holds = async (suffix: RegExp) => (await readdir(from).catch(() => [])).filter((name) => suffix.test(name));
-    await site.serve([1], kind === 'dataFolder' ? { dataFolder: from } : {});
-    const command = [process.env['CLI_PROGRAM_UNDER_TEST']!, '--endpoints', site.members[1]!, 'backup', 'follow', from];
-    const follower = kind === 'followFolder' ? new ServerProcess(cleanup, [process.execPath, ...command]) : undefined;
-    if (follower) await until('its first backup', async () => (await holds(/\.zklb$/)).length > 0);
-    const client = site.client();
-    // Sent together, these two are one block.
-    const [a, b] = await Promise.all([client.create('/a'), client.create('/b')]);
-    await until('a later time', () => Date.now() > b.stat.ctime);
-    await client.create('/c', 'c'.repeat(100_000));
-    if (!follower) await until('a snapshot', async () => (await holds(/^snapshot.*zkl$/)).length > 0);
-    await client.create('/d', 'the very last');
-    const isFollowed = async (): Promise<boolean> => {
-      const files = await Promise.all((await holds(/./)).map((name) => readFile(join(from, name)).catch(() => '')));
-      return files.some((bytes) => bytes.includes('the very last'));
-    };
-    await until('the last write', isFollowed);
-    follower?.child.kill('SIGKILL');
-    await follower?.ended;
-    await site.kill();
-
-    const before = await contentsOf(from);
-    const { stdout } = await endOf(zklServer(cleanup, 'inspect', '--records', from));
-    expect(stdout).toMatch(new RegExp(`0x${a.stat.czxid.toString(16)}  20.*create  "/a"`));
-    const found: string[] = [];
-    for (const end of [a.stat.czxid, new Date(b.stat.ctime), new Date()]) {
-      const onProgress = (step: string): void => void (step.includes('--until has no effect') && found.push('warned'));
-      expect((await site.restore(1, from, { until: end, onProgress })).source.kind).toBe(kind);
-      await site.serve([1]);
-      found.push((await site.list()).join(' '));
+  it.for(['followFolder', 'dataFolder'])(
+    'a restore from a %s can stop at a zxid or a time',
+    async (kind, { expect }) => {
+      await using cleanup = new Cleanup();
+      const site = await Site.of(cleanup, 1, { limits: { snapshotEveryBytes: 65_536 } });
+      const from = site.path('source');
+      const holds = async (suffix: RegExp) => (await readdir(from).catch(() => [])).filter((name) => suffix.test(name));
+      await site.serve([1], kind === 'dataFolder' ? { dataFolder: from } : {});
+      const command = [
+        process.env['CLI_PROGRAM_UNDER_TEST']!,
+        '--endpoints',
+        site.members[1]!,
+        'backup',
+        'follow',
+        from,
+      ];
+      const follower = kind === 'followFolder' ? new ServerProcess(cleanup, [process.execPath, ...command]) : undefined;
+      if (follower) await until('its first backup', async () => (await holds(/\.zklb$/)).length > 0);
+      const client = site.client();
+      // These two writes are sent together, so they are in one block.
+      const [a, b] = await Promise.all([client.create('/a'), client.create('/b')]);
+      await until('a later time', () => Date.now() > b.stat.ctime);
+      await client.create('/c', 'c'.repeat(100_000));
+      if (!follower) await until('a snapshot', async () => (await holds(/^snapshot.*zkl$/)).length > 0);
+      await client.create('/d', 'the very last');
+      const isFollowed = async (): Promise<boolean> => {
+        const files = await Promise.all((await holds(/./)).map((name) => readFile(join(from, name)).catch(() => '')));
+        return files.some((bytes) => bytes.includes('the very last'));
+      };
+      await until('the last write', isFollowed);
+      follower?.child.kill('SIGKILL');
+      await follower?.ended;
       await site.kill();
-    }
-    expect(found).toEqual(['/a', '/a /b', 'warned', '/a /b /c /d']);
-    for (const end of ['0x900000001', '2001-01-01T00:00Z']) {
-      await expect(site.restore(1, from, { until: end })).rejects.toMatchObject({ code: 'CONFIGURATION' });
-    }
-    expect(await contentsOf(from)).toEqual(before);
-  });
 
-  it('from a folder takes the newest backup, and raises the epoch above all that it finds', async ({ expect }) => {
+      const before = await contentsOf(from);
+      const { stdout } = await endOf(zklServer(cleanup, 'inspect', '--records', from));
+      expect(stdout).toMatch(new RegExp(`0x${a.stat.czxid.toString(16)}  20.*create  "/a"`));
+      const found: string[] = [];
+      for (const end of [a.stat.czxid, new Date(b.stat.ctime), new Date()]) {
+        const onProgress = (step: string): void =>
+          void (step.includes('--until has no effect') && found.push('warned'));
+        expect((await site.restore(1, from, { until: end, onProgress })).source.kind).toBe(kind);
+        await site.serve([1]);
+        found.push((await site.list()).join(' '));
+        await site.kill();
+      }
+      expect(found).toEqual(['/a', '/a /b', 'warned', '/a /b /c /d']);
+      for (const end of ['0x900000001', '2001-01-01T00:00Z']) {
+        await expect(site.restore(1, from, { until: end })).rejects.toMatchObject({ code: 'CONFIGURATION' });
+      }
+      expect(await contentsOf(from)).toEqual(before);
+    },
+  );
+
+  it('a restore from a directory takes the newest backup, and picks an epoch above all that it finds', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1);
     await mkdir(site.path('backups/lost+found'), { recursive: true });
@@ -152,7 +165,9 @@ describe.concurrent('a restore', () => {
     expect((await site.restore(1, older)).warnings).toEqual([]);
   });
 
-  it('ends hundreds of sessions, and keeps the parent when it is repeated in place', async ({ expect }) => {
+  it('a restore ends hundreds of sessions, and keeps the parent UUID when it is repeated in place', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1);
     await site.serve([1]);

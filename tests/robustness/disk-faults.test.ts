@@ -4,7 +4,7 @@ import { countEvents } from './faults/server-events.js';
 import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
 import { Trial } from './faults/trial.js';
 
-describe('the disk of one of three servers', () => {
+describe('disk faults on one of three servers', () => {
   let servers: TrialCluster;
   let failed = false;
 
@@ -21,20 +21,23 @@ describe('the disk of one of three servers', () => {
     return servers.cluster.members.find((member) => member.id !== id)?.id ?? 0;
   };
 
-  test.each([1, 20, 200])('lost the last %i bytes of the log: the server starts, and gets them back', async (bytes) => {
-    await using trial = await Trial.start(servers, `torn-${bytes}`);
-    await trial.acknowledgedWrites(30);
-    const id = await follower();
-    await servers.cluster.kill(id);
-    const { path, offset } = await endOfLog(servers.cluster.member(id).dataFolder);
-    await tearAt({ path, offset: offset - bytes });
-    await servers.cluster.restart(id);
-    await trial.acknowledgedWrites(30);
-    await trial.conclude();
-    expect(trial.unserved()).toEqual([]);
-  });
+  test.each([1, 20, 200])(
+    'a server that lost the last %i bytes of its log starts, and gets them back from the leader',
+    async (bytes) => {
+      await using trial = await Trial.start(servers, `torn-${bytes}`);
+      await trial.acknowledgedWrites(30);
+      const id = await follower();
+      await servers.cluster.kill(id);
+      const { path, offset } = await endOfLog(servers.cluster.member(id).dataFolder);
+      await tearAt({ path, offset: offset - bytes });
+      await servers.cluster.restart(id);
+      await trial.acknowledgedWrites(30);
+      await trial.conclude();
+      expect(trial.unserved()).toEqual([]);
+    },
+  );
 
-  test('flipped a bit in the middle of the log: it is noticed, never served, and repaired by the others', async () => {
+  test("a flipped bit in a server's log is detected, never served, and repaired from its peers", async () => {
     await using trial = await Trial.start(servers, 'flipped');
     await trial.acknowledgedWrites(50);
     const marker = 'the bytes in which a bit flips';
@@ -43,7 +46,7 @@ describe('the disk of one of three servers', () => {
     await trial.acknowledgedWrites(100);
     const id = await follower();
     const { dataFolder, logFile } = servers.cluster.member(id);
-    // The same server may have lost the end of its log before.
+    // An earlier test may have damaged the same server's log.
     const damagesBefore = await countEvents(logFile, 'log_damaged');
     await servers.cluster.kill(id);
     const [zxidNumber] = await findInLog(dataFolder, marker);
@@ -57,7 +60,7 @@ describe('the disk of one of three servers', () => {
     await trial.conclude();
     expect((await caller.client.get('/flipped/marked', { consistency: 'local' })).text()).toBe(marker);
 
-    // Repaired on the disk too: the next start finds nothing.
+    // The repair is on disk too, so the next start finds no damage.
     await servers.cluster.kill(id);
     await servers.cluster.restart(id);
     expect(await countEvents(logFile, 'log_damaged')).toBe(damagesBefore + 1);

@@ -11,7 +11,9 @@ import { PATIENCE_MS } from '../support/until.js';
 const HOLDERS = 25;
 const SESSION_TIMEOUT_MS = 5_000;
 
-/** `responses`: the heartbeats still reach the leader, so only EndSession can end the sessions. */
+/**
+ * What is lost. With `responses`, heartbeats still arrive, so only EndSession ends the sessions.
+ */
 type Cut = 'everything' | 'responses';
 
 async function endHolders(cluster: Cluster, cut: Cut, killsLeader: boolean): Promise<void> {
@@ -61,7 +63,7 @@ test.each<[Cut, boolean]>([
   ['everything', true],
   ['responses', true],
 ])(
-  `${HOLDERS} locks never have two holders (lost: %s, leader killed: %s)`,
+  `EndSession on ${HOLDERS} cut-off holders never gives a lock two holders (lost: %s, leader killed: %s)`,
   async (cut, killsLeader) => {
     await using cleanup = new Cleanup();
     await endHolders(await startCluster(cleanup, 3), cut, killsLeader);

@@ -20,7 +20,7 @@ describe('three servers whose disks and clocks fail on demand', () => {
   });
   afterAll(() => servers.end({ keep: failed }));
 
-  test('a leader whose sync fails ends at once, with the exit code for disks, and never acknowledges what it did not write', async () => {
+  test('a leader whose fsync fails exits immediately with code 3, and acknowledges no unwritten write', async () => {
     await using trial = await Trial.start(servers, 'sync');
     const { id } = await servers.cluster.leader();
     await injector.set(id, { disk: { fail: { calls: ['sync'], code: 'EIO' } } });
@@ -33,7 +33,7 @@ describe('three servers whose disks and clocks fail on demand', () => {
     expect(trial.unserved()).toEqual([]);
   });
 
-  test('wall clocks that jump by an hour, one and all, end no session early', async () => {
+  test('wall clocks that jump by an hour expire no session early', async () => {
     await using trial = await Trial.start(servers, 'clocks');
     for (const wallOffsetMs of [HOUR_MS, -HOUR_MS, 0]) {
       for (const { id } of servers.cluster.members) await injector.set(id, { clock: { wallOffsetMs } });
@@ -41,7 +41,7 @@ describe('three servers whose disks and clocks fail on demand', () => {
     }
     await trial.conclude();
     const sessions = trial.history.filter((record) => record.kind === 'session');
-    // Whether any ended before its client said so: it stands in the history.
+    // The history check has verified that none expired early. Make sure that it had sessions.
     expect(sessions.filter(({ event }) => event === 'opened').length).toBeGreaterThan(0);
   });
 });

@@ -25,7 +25,7 @@ describe('the leader of three servers, under load', () => {
   });
   afterAll(() => servers.end({ keep: failed }));
 
-  test('is killed three times: nothing acknowledged is lost or doubled, and no client sees an error', async () => {
+  test('killing the leader three times loses or duplicates no write, and no client sees an error', async () => {
     await using trial = await Trial.start(servers, 'killed-leader');
     for (let round = 1; round <= 3; round += 1) {
       await trial.acknowledgedWrites(50);
@@ -38,7 +38,7 @@ describe('the leader of three servers, under load', () => {
     expect(trial.acknowledgements).toBeGreaterThan(150);
   });
 
-  test('is stopped in the middle of its work: others elect, and when it wakes it answers nothing old', async () => {
+  test('a paused leader is replaced, and serves no stale read when it resumes', async () => {
     await using trial = await Trial.start(servers, 'paused-leader');
     const { busyKey } = trial.workload;
     const { id } = await servers.cluster.leader();
@@ -47,19 +47,19 @@ describe('the leader of three servers, under load', () => {
     const { leader, gapMs } = await failOver(trial, 'SIGSTOP');
     expect(leader).toBe(id);
     expect(gapMs).toBeLessThan(GAP_MS_MAX);
-    // Questions that the sleeper finds in its socket when it wakes, before it can hear that it leads no more.
+    // The paused leader finds these reads in its socket before it learns that it was deposed.
     const asked = Array.from({ length: 50 }, () => caller.get(busyKey));
     await trial.acknowledgedWrites(20);
     await servers.cluster.kill(id, 'SIGCONT');
     const answers = await Promise.all(asked);
     await trial.acknowledgedWrites(20);
     expect(answers.filter(isDone).length).toBeGreaterThan(0);
-    // Whether any of them was old: they stand in the history.
+    // The history check fails if any of these reads was stale.
     await trial.conclude();
     expect(trial.unserved()).toEqual([]);
   });
 
-  test('is frozen under a client that has its stream on it: the others tell the client', async () => {
+  test('a client whose leader is frozen finds the new leader through the other servers', async () => {
     // Calls time out before the client gives up on a silent server, so it must ask the others.
     await using client = createClient({ endpoints: servers.cluster.endpoints, attemptTimeoutMs: 60_000 });
     await client.create('/frozen-leader');
@@ -76,7 +76,7 @@ describe('the leader of three servers, under load', () => {
     }
   });
 
-  test('is stopped in good order: it hands over, and no client sees an error', async () => {
+  test('a leader that is stopped gracefully hands over, and no client sees an error', async () => {
     await using trial = await Trial.start(servers, 'stopped-leader');
     await trial.acknowledgedWrites(50);
     const { leader, gapMs } = await failOver(trial, 'SIGTERM');

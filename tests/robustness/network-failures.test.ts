@@ -4,7 +4,7 @@ import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js'
 import { Trial } from './faults/trial.js';
 import type { Network } from './network/network.js';
 
-describe('the network of three servers', () => {
+describe('network faults between three servers', () => {
   let servers: TrialCluster;
   let network: Network;
   let failed = false;
@@ -19,19 +19,21 @@ describe('the network of three servers', () => {
   });
   afterAll(() => servers.end({ keep: failed }));
 
-  /** Waits for writes that were acknowledged in a later epoch, with the leader of the earlier one still cut off. */
+  /**
+   * Waits until writes are acknowledged in a later epoch, while the old leader is still cut off.
+   */
   const othersServe = async (trial: Trial, epoch: number): Promise<void> => {
     await trial.next((record) => record.kind === 'create' && epochOf(record.zxid ?? 0) > epoch);
     await trial.acknowledgedWrites(50);
   };
 
-  test('cuts the leader off from everybody: the others serve, and it shows nothing old', async () => {
+  test('an isolated leader is replaced, and serves no stale read', async () => {
     await using trial = await Trial.start(servers, 'alone');
     await trial.acknowledgedWrites(50);
     const { id } = await servers.cluster.leader();
     const others = network.ids.filter((other) => other !== id);
     const epoch = epochOf(trial.acknowledged);
-    // Clients that talk to it alone go on asking it: what it answers stands in the history.
+    // Clients that are pinned to the leader keep calling it, and the history records its responses.
     network.partition([id], others);
     await othersServe(trial, epoch);
     network.heal({ cut: true });
@@ -41,7 +43,7 @@ describe('the network of three servers', () => {
     expect(trial.unserved()).toEqual([]);
   });
 
-  test('lets the leader speak and not hear: another leads, and what was held comes too late to matter', async () => {
+  test('a leader that can send but not receive is replaced, and the delayed messages do no harm', async () => {
     await using trial = await Trial.start(servers, 'deaf');
     await trial.acknowledgedWrites(50);
     const { id } = await servers.cluster.leader();

@@ -6,7 +6,7 @@ import { Trial } from './faults/trial.js';
 import { PATIENCE_MS } from '../support/until.js';
 import { within } from './faults/within.js';
 
-describe('three servers', () => {
+describe('server failures in a cluster of three', () => {
   let servers: TrialCluster;
   let failed = false;
 
@@ -23,7 +23,7 @@ describe('three servers', () => {
     return servers.cluster.members.map((member) => member.id).filter((other) => other !== id);
   };
 
-  test('go on when a follower is stopped, and it catches up when it wakes', async () => {
+  test('the cluster keeps serving while a follower is paused, and the follower catches up afterwards', async () => {
     await using trial = await Trial.start(servers, 'paused-follower');
     const [follower = 0] = await followers();
     await servers.cluster.kill(follower, 'SIGSTOP');
@@ -34,7 +34,7 @@ describe('three servers', () => {
     expect(trial.unserved()).toEqual([]);
   });
 
-  test('are all killed at once: everything acknowledged is there when they are back', async () => {
+  test('no acknowledged write is lost when all servers are killed at once', async () => {
     await using trial = await Trial.start(servers, 'killed-all');
     await trial.acknowledgedWrites(100);
     await servers.cluster.stop({ force: true });
@@ -44,7 +44,7 @@ describe('three servers', () => {
     expect(trial.acknowledgements).toBeGreaterThan(150);
   });
 
-  test('refuse in time and say why when two of them are down, and local reads are still answered', async () => {
+  test('with two of three servers down, calls fail in time with NO_QUORUM, and local reads succeed', async () => {
     const timeoutMs = 8_000;
     await using client = createClient({ endpoints: servers.cluster.endpoints, timeoutMs });
     await client.create('/alone', 'before');
@@ -66,23 +66,23 @@ describe('three servers', () => {
     await servers.cluster.spawn();
     await servers.cluster.serving(undefined, { timeoutMs: PATIENCE_MS });
     const { stat } = await client.set('/alone', 'after');
-    // The refused one did not take effect late.
+    // The rejected write has not taken effect later.
     expect(stat.version).toBe(1);
   });
 
-  test('do not let one that lost its disk vote, and give it everything back', async () => {
+  test('a server that lost its disk does not vote, and gets all data back', async () => {
     await using trial = await Trial.start(servers, 'wiped');
     await trial.acknowledgedWrites(100);
     const [wiped = 0, other = 0] = await followers();
     const { id: leader } = await servers.cluster.leader();
     await Promise.all([wiped, other].map((id) => servers.cluster.kill(id)));
-    // It would still bring the empty one up, which is safe: it holds everything of its epoch. A leader that was replaced must not be.
+    // Wait for the leader to step down. While it leads, it may safely resync the empty server.
     await statusOf(servers.cluster, leader, ({ serving, role }) => !serving && role === 'looking', 'to step down');
     await wipe(servers.cluster.member(wiped).dataFolder);
     await servers.cluster.spawn([wiped]);
     const met = await statusOf(servers.cluster, wiped, ({ role }) => role === 'looking', 'to look for a leader');
     expect(met.lastLoggedZxid).toBe(0n);
-    // Well above how long a server that has just started waits for a leader: an answer that it still owes leaves the outcome open.
+    // The timeout is well above a new server's wait for a leader, so that the outcome is known.
     await using client = createClient({ endpoints: servers.cluster.endpoints, timeoutMs: 8_000 });
     await expect(client.create('/elected-by-an-empty-disk')).rejects.toMatchObject({ outcome: 'rejected' });
 

@@ -4,7 +4,7 @@ import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js'
 import { Trial } from './faults/trial.js';
 
 const MIB = 1024 * 1024;
-/** More than a leader keeps in memory for learners that are a little behind, so that only the disk could help. */
+/** More than a leader keeps in memory for lagging followers, so that it needs its disk. */
 const AWAY_BYTES = 40 * MIB;
 const VALUE_BYTES = MIB / 2;
 
@@ -26,7 +26,7 @@ afterEach(({ task }) => {
 });
 afterAll(() => servers.end({ keep: failed }));
 
-test('a server that was away for longer than the log is kept comes back by snapshot', async () => {
+test('a server that was down for longer than the log is kept catches up from a snapshot', async () => {
   const { cluster } = servers;
   await using trial = await Trial.start(servers, 'away');
   const { id: leader } = await cluster.leader();
@@ -45,7 +45,7 @@ test('a server that was away for longer than the log is kept comes back by snaps
   expect(await countEvents(logFile, 'snapshot_received')).toBe(1);
   await trial.acknowledgedWrites(50);
 
-  // What it was given is on its disk: it comes back from that alone.
+  // The snapshot is on the server's disk, so a second restart needs no new one.
   await cluster.kill(away);
   await cluster.restart(away);
   expect(await countEvents(logFile, 'snapshot_received')).toBe(1);

@@ -16,8 +16,8 @@ beforeAll(async () => {
 });
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-describe('a claim', () => {
-  it('is given to one of all that ask, and makes the folders that it needs', async () => {
+describe('claim()', () => {
+  it('claim() succeeds for exactly one of several clients, and creates missing parents', async () => {
     const path = '/claims/a/b/c';
     const answers = await Promise.all(clients.map((client) => claim(client, path, { data: 'me' })));
     expect(answers.filter((isMine) => isMine)).toHaveLength(1);
@@ -25,13 +25,13 @@ describe('a claim', () => {
     expect(await claim(clients[0]!, path)).toBe(false);
   });
 
-  it('may be claimed again when it was kept for its time', async () => {
+  it('a claim can be made again after its `keepMs` has passed', async () => {
     const path = '/claims/short';
     expect(await claim(clients[0]!, path, { keepMs: 1 })).toBe(true);
     await until(() => claim(clients[1]!, path));
   });
 
-  it('is told to whoever has it, though the first answer was lost with the leader', async () => {
+  it('claim() returns true to the winner even if its first response was lost with the leader', async () => {
     const { id } = await cluster.leader();
     const [other] = cluster.servers.filter((server) => server.id !== id);
     const witness = cluster.client({ of: [other!.id], discover: false });
@@ -51,7 +51,7 @@ describe('a claim', () => {
     [{ keepMs: 0 }, 'Invalid keepMs: 0'],
     [{ keepMs: 1.5 }, 'Invalid keepMs: 1.5'],
     [{ keep: 5 }, 'claim has no option "keep"'],
-  ])('is refused with %o', async (options, message) => {
+  ])('claim() rejects the options %o', async (options, message) => {
     await expect(claim(clients[0]!, '/claims/bad', options as object)).rejects.toMatchObject({
       code: 'BAD_ARGUMENTS',
       message: expect.stringContaining(message) as string,
@@ -59,8 +59,8 @@ describe('a claim', () => {
   });
 });
 
-describe('a job that only one machine runs', () => {
-  it('runs once at each time that three schedulers of different make have for it', async () => {
+describe('onlyOne()', () => {
+  it('an onlyOne() job runs once per scheduled time across three different schedulers', async () => {
     const ran: string[] = [];
     const settled: unknown[] = [];
     const jobs = ['croner', 'cron', 'node-schedule'].map((name, index) => {
@@ -82,7 +82,7 @@ describe('a job that only one machine runs', () => {
     expect(settled.filter((value) => value !== undefined)).toEqual([1, 2]);
   });
 
-  it('runs at its next time, also while the cluster still knows of the last one', async () => {
+  it('an onlyOne() job runs again after `quietMs`, even if the last claim still exists', async () => {
     await claim(clients[0]!, '/only-one/slow', { keepMs: 600_000 });
     const jobs = clients.map((client) => onlyOne(client, 'slow', { quietMs: 200 }, () => 'ran'));
     const all = (): Promise<unknown[]> => Promise.all(jobs.map((job) => job()));
@@ -93,7 +93,7 @@ describe('a job that only one machine runs', () => {
     await until(async () => (await jobs[0]!()) === 'ran');
   });
 
-  it('gets what its scheduler gives it, and tells it how it fails', async () => {
+  it("an onlyOne() job receives its scheduler's arguments, and propagates its errors", async () => {
     const context = { name: 'a' };
     const job = onlyOne(
       clients[0]!,
@@ -117,7 +117,7 @@ describe('a job that only one machine runs', () => {
     ['a', { quietMs: 0 }, work, 'Invalid quietMs: 0'],
     ['a', { quietMs: 1, quiet: 2 }, work, 'onlyOne has no option "quiet"'],
     ['a', { quietMs: 1 }, undefined, 'Invalid function for the job "a": undefined'],
-  ])('is refused before it is scheduled: %s, %o, %o', (name, options, fn, message) => {
+  ])('onlyOne() rejects invalid arguments before scheduling: %s, %o, %o', (name, options, fn, message) => {
     expect(() => onlyOne(clients[0]!, name as string, options as { quietMs: number }, fn!)).toThrow(message);
   });
 });

@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 
-it.concurrent.each([true, false])('a client tells whether the cluster serves (stream: %s)', async (stream) => {
+it.concurrent.each([true, false])('client.state shows whether the cluster serves (stream: %s)', async (stream) => {
   await using cluster = await Cluster.start(3);
   await using client = createClient({ endpoints: cluster.endpoints, stream });
   const states: ClientState[] = [];
@@ -14,7 +14,7 @@ it.concurrent.each([true, false])('a client tells whether the cluster serves (st
   await cluster.kill([leader]);
   await cluster.untilLeader();
   await until(() => client.state === 'connected');
-  // One that is left answers, and is no majority.
+  // The remaining server responds, but is not a majority.
   const [other = 0, last = 0] = [1, 2, 3].filter((id) => id !== leader);
   await cluster.kill([other]);
   await until(() => client.state === 'suspended');
@@ -28,7 +28,7 @@ it.concurrent.each([true, false])('a client tells whether the cluster serves (st
   expect([client.state, states.at(-1)]).toEqual(['closed', 'closed']);
 });
 
-it.concurrent('a client tells that its only connection died in silence', async () => {
+it.concurrent('client.state becomes suspended when the only connection dies silently', async () => {
   await using cluster = await Cluster.start(1);
   await using proxy = await CutProxy.start(cluster.endpoints[0] ?? '');
   await using client = createClient({ endpoints: [proxy.address], discover: false });

@@ -19,8 +19,8 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-describe('against three real servers', () => {
-  it('keeps a tree', async () => {
+describe('a client of three real servers', () => {
+  it('the client creates, reads, sets and deletes znodes', async () => {
     const created = await client.create('/tree', 'root');
     expect(created.stat).toMatchObject({ version: 0, cversion: 0, dataLength: 4, ephemeralOwner: 0n });
     expect(created.stat.czxid).toBe(created.zxid);
@@ -44,7 +44,7 @@ describe('against three real servers', () => {
     expect((await client.exists('/tree'))?.numChildren).toBe(1);
   });
 
-  it('keeps a register', async () => {
+  it('the client writes, guesses and reads the register', async () => {
     expect((await client.register.read()).version).toBe(0);
     const { version, leaderId } = await client.register.write('hello');
     expect([version, leaderId]).toEqual([1, cluster.leaderId]);
@@ -54,7 +54,7 @@ describe('against three real servers', () => {
     expect([read.text(), read.guesses, read.hits]).toEqual(['hello', 2n, 1n]);
   });
 
-  it('reads its own writes on every server, and those of others by their zxid', async () => {
+  it('a local read with `atLeast` sees the write at that zxid on every server', async () => {
     await client.create('/seen', '0');
     for (const serverId of [1, 2, 3]) {
       await using pinned = createClient({ endpoints: cluster.endpoints, server: serverId });
@@ -67,7 +67,7 @@ describe('against three real servers', () => {
     }
   });
 
-  it('never goes back in time with local reads, whichever server it moves to', async () => {
+  it('local reads never return older data, whichever server the client moves to', async () => {
     await using moving = createClient({ endpoints: cluster.endpoints });
     await moving.create('/moving', '0');
     for (let i = 1; i <= 30; i += 1) {
@@ -78,10 +78,10 @@ describe('against three real servers', () => {
     }
   });
 
-  it('lists 5,000 children in pages, in order, each once', async () => {
+  it('the client lists 5,000 children in pages, in order, each once', async () => {
     await client.create('/many');
     const names = Array.from({ length: 5_000 }, (_, i) => `child-${String(i).padStart(5, '0')}`);
-    // As long as a slow machine needs.
+    // The long timeout is for slow machines.
     await Promise.all(names.map((name) => client.create(`/many/${name}`, name, { timeoutMs: 200_000 })));
     const met: string[] = [];
     for await (const child of client.children('/many', { withData: true, withStat: true })) {
@@ -94,20 +94,20 @@ describe('against three real servers', () => {
     expect([page.children[0]?.name, page.children.length, page.more]).toEqual(['child-00005', 10, true]);
   });
 
-  it('tells a value that is too large from everything else', async () => {
+  it('a value over the size limit fails with VALUE_TOO_LARGE, and the largest one is accepted', async () => {
     const error = await failure(client.create('/large', new Uint8Array(1_048_577)));
     expect(error).toMatchObject({ code: 'VALUE_TOO_LARGE', outcome: 'rejected', retryable: false });
     expect((await client.create('/largest', new Uint8Array(1_048_576))).stat.dataLength).toBe(1_048_576);
     expect((await client.get('/largest')).data?.byteLength).toBe(1_048_576);
   });
 
-  it('aborts and times out', async () => {
+  it('calls can be aborted, and can time out', async () => {
     await client.create('/abort', '0');
     const controller = new AbortController();
     const setting = failure(client.set('/abort', '1', { signal: controller.signal }));
     controller.abort();
     expect(await setting).toMatchObject({ code: 'ABORTED', path: '/abort' });
-    // A zxid that no server has applied: the read waits for it until the deadline.
+    // No server has applied this zxid, so the read waits for it until its deadline.
     const { zxid } = await client.set('/abort', '2');
     await using patient = createClient({
       endpoints: cluster.endpoints,
@@ -120,7 +120,7 @@ describe('against three real servers', () => {
     expect(late.outcome).toBe('rejected');
   });
 
-  it('tells of the cluster', async () => {
+  it("client.cluster reports the members, the leader and each server's status", async () => {
     const { members, leaderId } = await client.cluster.members();
     expect(members.map(({ serverId }) => serverId)).toEqual([1, 2, 3]);
     expect(members.map(({ address }) => address)).toEqual(cluster.endpoints);
@@ -136,7 +136,7 @@ describe('against three real servers', () => {
   });
 });
 
-it('writes go on after the death of the leader; after that of a majority an error says so', async () => {
+it('writes continue after the leader dies, and fail with a clear error after a majority dies', async () => {
   await using own = await Cluster.start(3);
   // The write must move to the next leader without waiting for any timeout.
   await using writer = createClient({ endpoints: own.endpoints, timeoutMs: NEVER_MS, attemptTimeoutMs: NEVER_MS });
@@ -162,7 +162,7 @@ it('writes go on after the death of the leader; after that of a majority an erro
   expect((await writer.get('/a')).text()).toBe('together');
 });
 
-it('a client that stays on one server is told of every leader that follows', async () => {
+it('a client that is pinned to one server learns of each new leader', async () => {
   await using own = await Cluster.start(3);
   const first = await own.untilLeader();
   const [here, there] = [1, 2, 3].filter((id) => id !== first);
@@ -185,6 +185,6 @@ it('a client that stays on one server is told of every leader that follows', asy
   }
 });
 
-it('the client knows every code that the cluster has', () => {
+it('the SDK knows every error code of the servers', () => {
   expect([...SERVER_ERROR_CODES].sort()).toEqual([...ERROR_CODE_NAMES].sort());
 });

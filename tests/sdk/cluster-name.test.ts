@@ -17,12 +17,12 @@ afterEach(() => names[Symbol.asyncDispose]());
 
 const portsOf = ({ endpoints }: Cluster): number[] => endpoints.map((endpoint) => Number(endpoint.split(':')[1]));
 
-describe('a cluster that has a name', () => {
-  test('is found by it, also when its servers have moved', async () => {
+describe('a cluster with a DNS SRV name', () => {
+  test('the client finds a cluster by its SRV name, even after its servers have moved', async () => {
     await using cluster = await Cluster.start(3);
     const [first = 0, ...others] = portsOf(cluster);
     names.records.set(NAME, [first]);
-    // Without discovery it knows of no server but those that DNS tells.
+    // Without discovery, the client knows only the servers that DNS returns.
     await using client = createClient('zkl+srv://crew.test/?discover=false&timeoutMs=30000');
     await client.create('/a', '1');
     const before = names.asked.length;
@@ -33,7 +33,7 @@ describe('a cluster that has a name', () => {
     expect(new Set(names.asked)).toEqual(new Set([NAME]));
   });
 
-  test('is found past a server that takes connections and says nothing', async () => {
+  test('the client skips a server in the SRV records that accepts connections but never responds', async () => {
     await using cluster = await Cluster.start(1);
     const silent = createServer().listen(0, '127.0.0.1');
     await new Promise((resolve) => silent.once('listening', resolve));
@@ -46,7 +46,7 @@ describe('a cluster that has a name', () => {
     silent.close();
   });
 
-  test('counts no server twice, and one can be chosen', async () => {
+  test('servers found by SRV name are listed once each, and can be selected by id', async () => {
     await using cluster = await Cluster.start(3);
     names.records.set(NAME, portsOf(cluster));
     await using client = createClient('zkl+srv://crew.test');
@@ -55,7 +55,7 @@ describe('a cluster that has a name', () => {
     for (const serverId of [3, 1, 2]) expect((await client.connect({ serverId })).serverId).toBe(serverId);
   });
 
-  test('that DNS does not know is told as that', async () => {
+  test('an unknown SRV name fails with an error that names the missing records', async () => {
     await using client = createClient('zkl+srv://nobody.test/?timeoutMs=300');
     // On a busy machine a call may time out before DNS has responded.
     await expect

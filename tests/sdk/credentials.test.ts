@@ -10,9 +10,9 @@ import { until } from '../support/until.js';
 import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from './guarded-cluster.js';
 import { failure } from './support.js';
 
-/** Servers take a signed token for this long after its end, since clocks differ. */
+/** Servers accept a JWT for this long after it expires, because clocks differ. */
 const TOLERANCE_MS = 30_000;
-/** How many tokens of 2 s a lock is held through; 14 take 20 s. */
+/** The number of 2 s tokens across which a lock is held. 14 take 20 s. */
 const TOKENS_USED = Number(process.env['TOKENS_USED'] ?? 4);
 
 const cleanup = new Cleanup();
@@ -21,8 +21,8 @@ beforeAll(async () => void (cluster = await startGuardedCluster(cleanup)), 60_00
 afterEach(() => cluster.setRights({}));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-describe.each(CHANNELS)('over %s', (channel) => {
-  it('is the caller of its token', async () => {
+describe.each(CHANNELS)('credentials over %s', (channel) => {
+  it('a client has the identity and the grants of its token', async () => {
     await using client = cluster.client(channel);
     const grants = [{ path: '/team/app', allow: ['read', 'write'], to: 'app' }];
     expect(await client.cluster.whoami()).toMatchObject({ caller: 'app', by: 'token', grants });
@@ -35,7 +35,7 @@ describe.each(CHANNELS)('over %s', (channel) => {
     expect((await failure(client.cluster.status())).code).toBe('NO_AUTH');
   });
 
-  it('is the caller of a signed token', async () => {
+  it('a client has the identity of its JWT', async () => {
     await using client = cluster.client(channel, { credentials: { token: cluster.signed(600_000) } });
     expect(await client.cluster.whoami()).toMatchObject({ caller: 'app', by: 'jwt' });
   });
@@ -44,7 +44,7 @@ describe.each(CHANNELS)('over %s', (channel) => {
     ['a wrong token', { token: 'a-wrong-one' }, /^CREDENTIALS_REFUSED.*token/],
     ['no token', undefined, /^NO_AUTH/],
     ['an issuer that fails', { token: () => Promise.reject(new Error('sealed')) }, /^CREDENTIALS_REFUSED.*sealed/],
-  ])('tells calls and watches of %s, and does not wait for the deadline', async (_, credentials, words) => {
+  ])('calls and watches with %s fail without waiting for their deadline', async (_, credentials, words) => {
     await using client = cluster.client(channel, { credentials, timeoutMs: 3_600_000 });
     await using pinned = cluster.client(channel, { credentials, timeoutMs: 3_600_000, discover: true, server: 2 });
     const calls = [
@@ -60,7 +60,7 @@ describe.each(CHANNELS)('over %s', (channel) => {
     }
   });
 
-  it('keeps its lock while the policy has lost its token, and goes on when that is mended', async () => {
+  it('a client keeps its lock while its token is missing from the policy, and resumes once it is back', async () => {
     await using client = cluster.client(channel);
     await using session = await client.session({ timeoutMs: 60_000 });
     await using held = await new Lock(session, '/team/app/mended').acquire();
@@ -77,12 +77,12 @@ describe.each(CHANNELS)('over %s', (channel) => {
   });
 });
 
-/** Writes under a lock and a watch, through several tokens. Returns the states that it met. */
+/** Writes with a lock and a watch across several tokens. Returns the session's state changes. */
 async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs: number): Promise<Session['state'][]> {
   let asked = 0;
   const token = (): string => cluster.signed((asked += 1) === 1 ? 2000 : expiresInMs);
   await using client = cluster.client(channel, { credentials: { token } });
-  // It learns the members first: a later move to the leader would suspend the session.
+  // Discover the members first, because a later move to the leader would suspend the session.
   await client.cluster.statusAll({ timeoutMs: 30_000 });
   await using session = await client.session({ timeoutMs: 30_000 });
   await using held = await new Lock(session, `${path}-lock`).acquire();
@@ -101,7 +101,7 @@ async function holdThroughTokens(channel: ChannelName, path: string, expiresInMs
 }
 
 it(
-  'holds a lock through tokens of 2 s on every channel, and no call fails',
+  'a client holds a lock across tokens of 2 s on every channel, and no call fails',
   { tags: 'variant', timeout: 120_000 },
   async () => {
     const onAll = (name: string, expiresInMs: number) =>
@@ -113,7 +113,7 @@ it(
   },
 );
 
-it('goes on with the old token while servers refuse the new ones', { timeout: 120_000 }, async () => {
+it('a client keeps using its old token while the servers refuse the new ones', { timeout: 120_000 }, async () => {
   const trials = CHANNELS.map(async (channel) => {
     let asked = 0;
     const token = (): string => ((asked += 1) === 1 ? cluster.signed(1500) : `not-known-yet-${asked}`);
@@ -124,7 +124,7 @@ it('goes on with the old token while servers refuse the new ones', { timeout: 12
   await Promise.all(trials);
 });
 
-it('names the refusal when watches and sessions end after a revocation', async () => {
+it('watches and sessions that end after a revocation name the refusal as the reason', async () => {
   await using client = cluster.client('frames', { timeoutMs: 500 });
   await using other = cluster.client('frames');
   await using session = await other.session({ timeoutMs: 4000 });
@@ -136,7 +136,7 @@ it('names the refusal when watches and sessions end after a revocation', async (
   expect(String(session.signal.reason)).toContain('refused with CREDENTIALS_REFUSED');
 });
 
-it('ends `zkl watch` and `zkl elect` when the token is wrong', { tags: 'variant' }, async () => {
+it('`zkl watch` and `zkl elect` exit if the token is wrong', { tags: 'variant' }, async () => {
   const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(), ZKL_TOKEN: 'a-wrong-one' };
   for (const command of ['watch', 'elect']) {
     const { code, stderr } = await zkl([command, '/team/app', '--', 'true'], { environment, timeoutMs: 30_000 });
@@ -144,7 +144,7 @@ it('ends `zkl watch` and `zkl elect` when the token is wrong', { tags: 'variant'
   }
 });
 
-it('reads a token file of Windows, and reads it again when its token is replaced', async () => {
+it('the client reads a UTF-16 token file, and reads it again when its token is replaced', async () => {
   const file = join(cluster.folder, 'app.token');
   await writeFile(file, `\ufeff${TOKENS.app}\r\n`, 'utf16le');
   await using client = createClient(`zkl://${cluster.endpoints.join()}/team/app?tokenFile=${encodeURIComponent(file)}`);
@@ -155,7 +155,7 @@ it('reads a token file of Windows, and reads it again when its token is replaced
   expect((await cluster.ops.get('/team/app')).text()).toBe('second');
 });
 
-it('finds the leader without `observe`, but sends it no token in clear text unless told to', async () => {
+it('the client finds the leader without `observe`, but sends it a token in clear text only on request', async () => {
   const { serverId } = (await cluster.leader()).status();
   const endpoints = [cluster.endpoints[serverId % 3]!];
   await using inMesh = cluster.client('frames', { endpoints, credentials: { token: TOKENS.app, clearText: true } });

@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.js';
 import { CutProxy } from './cut-proxy.js';
 import { sequenceOf } from './support.js';
 
-it('a write whose replies are lost on the way is applied once', async () => {
+it('a write whose responses are lost is applied once', async () => {
   await using cluster = await Cluster.start(1);
   await using proxy = await CutProxy.start(cluster.endpoints[0]!);
   await using client = createClient({ endpoints: [proxy.address], discover: false });
@@ -23,7 +23,7 @@ it('a write whose replies are lost on the way is applied once', async () => {
 });
 
 it(
-  '1,000 pipelined writes survive the death of the leader: none lost, none doubled',
+  "1,000 pipelined writes survive the leader's death, and none is lost or duplicated",
   { timeout: 120_000 },
   async () => {
     await using cluster = await Cluster.start(3);
@@ -48,7 +48,7 @@ it(
   },
 );
 
-it('increments by compare-and-set keep count through the death of a leader', async () => {
+it("compare-and-set increments keep an exact count through the leader's death", async () => {
   await using cluster = await Cluster.start(3);
   await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });
   await client.create('/count', '0');
