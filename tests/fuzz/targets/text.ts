@@ -33,7 +33,7 @@ const texts = (...examples: string[]): fc.Arbitrary<Uint8Array> => fc.constantFr
 
 const connectionString: FuzzTarget = {
   name: 'client-connection-string',
-  covers: ['options/connection-string', 'options/resolve-options', 'cluster/endpoint-address'].map(
+  covers: ['base/options/connection-string', 'engine/shared/resolve-options', 'base/options/endpoint-address'].map(
     (file) => `packages/client-sdk/src/${file}.ts`,
   ),
   valid: texts(
@@ -163,7 +163,7 @@ const USAGE = { version: '1.2.3', colors: false } as const;
 
 const commandLine: FuzzTarget = {
   name: 'cli-line',
-  covers: ['commands/program', 'shell/split-words', 'commands/option-parsers', 'completion/word-role'].map(
+  covers: ['framework/program', 'input/split-words', 'framework/option-parsers', 'completion/word-role'].map(
     (file) => `packages/cli/src/${file}.ts`,
   ),
   valid: texts(
@@ -211,9 +211,7 @@ const SINK = new Proxy({}, { get: () => () => undefined });
 
 const transaction: FuzzTarget = {
   name: 'cli-transaction',
-  covers: ['commands/transaction/transaction-text', 'commands/transaction/statement'].map(
-    (file) => `packages/cli/src/${file}.ts`,
-  ),
+  covers: ['framework/transaction-text', 'framework/statement'].map((file) => `packages/cli/src/${file}.ts`),
   valid: texts(
     'create /a x -e\nset /b y --if-version 3\nelse\nget /c',
     'compare version /a = 3\ncheck /a 2',
@@ -307,7 +305,7 @@ const LINES = 'get /a\r\nset /a "é 中"\n\nread\r';
 
 const textFiles: FuzzTarget = {
   name: 'cli-text-lines',
-  covers: ['decode-text', 'text-lines'].map((file) => `packages/cli/src/input/${file}.ts`),
+  covers: ['base/decode-text', 'input/text-lines'].map((file) => `packages/cli/src/${file}.ts`),
   valid: fc.constantFrom(
     Buffer.from(LINES),
     Buffer.from(`\ufeff${LINES}`),
