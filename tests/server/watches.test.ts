@@ -297,7 +297,7 @@ describe('watches of a cluster', () => {
     expect(told.map(({ path }) => path).sort()).toEqual([...acknowledged].sort());
   });
 
-  it('that were told everything are reset when their server takes a snapshot from the leader', async () => {
+  it('are reset if they resume on a server that has caught up from the leader’s snapshot', async () => {
     await using cleanup = new Cleanup();
     const limits = { snapshotEveryBytes: 64 * 1024, logSegmentBytes: 64 * 1024, logRetainedBytes: 0 };
     const cluster = await startCluster(cleanup, 3, { limits });
@@ -309,7 +309,9 @@ describe('watches of a cluster', () => {
     const value = new Uint8Array(10_000);
     let last = 0n;
     for (let i = 0; i < 300; i += 1) last = (await znodes.create({ path: `/n${i}`, data: value })).header!.zxid;
-    await cluster.start(laggard);
+    await (
+      await cluster.start(laggard)
+    ).ready;
     const transport = connectTo(cleanup, cluster.url(laggard));
     // It asks for what this server never had as changes.
     const watch = await TestWatch.start(cleanup, transport, { ...SUBTREE, fromZxid: header!.zxid });

@@ -56,6 +56,7 @@ export function composeReplica(context: RunContext): Replica {
     // The UUID is the log's first write, so it is applied before any client write is answered.
     clusterUuids: () => ({ id: state.rules.historyId, parent: state.rules.parentId }),
     obstacle: () => identity.obstacle,
+    leaderGraceMs: options.timing.leaderGraceMs,
   });
 
   const levelMax = dependencies.levelMax ?? LEVEL_MAX;

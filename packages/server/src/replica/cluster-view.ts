@@ -11,7 +11,15 @@ export interface ClusterViewSources {
   readonly clusterUuids?: () => ClusterUuids;
   /** Why this server has not served yet, if the reason is known. */
   readonly obstacle?: () => string | undefined;
+  /** How long the server may be without a leader before it is `stale`. Default: for ever. */
+  readonly leaderGraceMs?: number;
 }
+
+/**
+ * Why a running server rejects all clients. With `foreign` and `unprotected` it also hides its
+ * cluster UUID and its members: see `ClusterView.barred`.
+ */
+type WithholdCause = 'conflict' | 'membership' | 'mismatch' | 'foreign' | 'unprotected';
 
 const STARTING = 'This server is starting and still loading its data. Retry in a moment, or try another server.';
 const STOPPING = rejected('SHUTTING_DOWN');
@@ -26,7 +34,7 @@ export class ClusterView {
   #recovering = true;
   #stopping = false;
   #divergedIn: number | undefined;
-  readonly #withheldFor = new Map<string, string>();
+  readonly #withheldFor = new Map<WithholdCause, string>();
   #withheld: Failure | undefined;
   #membersZxid = 0n;
   /** When this server lost its quorum. Undefined while it has one. */
@@ -34,6 +42,8 @@ export class ClusterView {
   readonly #waiters = new Set<() => void>();
   readonly #sources: ClusterViewSources;
   #hasServed = false;
+  #isStale = false;
+  #staleTimer: NodeJS.Timeout | undefined;
 
   constructor(sources: ClusterViewSources = {}) {
     this.#sources = sources;
@@ -57,8 +67,35 @@ export class ClusterView {
 
   /** The error for reads while this server has no usable data, or undefined if it has. */
   get empty(): Failure | undefined {
-    if (!this.#recovering) return this.#stopping ? undefined : this.#withheld;
+    if (!this.#recovering) return this.#stopping ? this.barred : this.#withheld;
     return this.#stopping ? STOPPING : rejected('NOT_SYNCED', { message: this.obstacle ?? STARTING });
+  }
+
+  /**
+   * The error for calls that need no data, such as those about the members. A client must not learn
+   * its cluster UUID from another cluster's data, nor manage the cluster past its access control.
+   */
+  get barred(): Failure | undefined {
+    const reason = this.#withheldFor.get('foreign') ?? this.#withheldFor.get('unprotected');
+    return reason === undefined ? undefined : rejected('NOT_SYNCED', { message: `${reason}.` });
+  }
+
+  /** Whether this server has caught up with a leader at any time in this run. */
+  get hasServed(): boolean {
+    return this.#hasServed;
+  }
+
+  /**
+   * Whether this server has lost its leader, and has not caught up with one for `leaderGraceMs`.
+   * The others may be committing writes, so its open watches would be wrong without any sign.
+   */
+  get stale(): boolean {
+    return this.#isStale;
+  }
+
+  /** Whether a watch on this server receives every committed change, at worst after an election. */
+  get isCurrent(): boolean {
+    return this.#hasServed && !this.#isStale && !this.stopping;
   }
 
   /**
@@ -151,6 +188,7 @@ export class ClusterView {
     this.#hasServed ||= status.caughtUp === true;
     if (status.serving) this.#noQuorumSinceMs = undefined;
     else this.#noQuorumSinceMs ??= performance.now();
+    this.#updateStaleTimer(status.serving && status.caughtUp === true);
     const same =
       before.role === status.role &&
       before.serving === status.serving &&
@@ -158,6 +196,20 @@ export class ClusterView {
       before.leader === status.leader &&
       before.epoch === status.epoch;
     if (!same) this.#wake();
+  }
+
+  #updateStaleTimer(isCaughtUp: boolean): void {
+    const { leaderGraceMs } = this.#sources;
+    if (isCaughtUp) {
+      clearTimeout(this.#staleTimer);
+      this.#staleTimer = undefined;
+      this.#isStale = false;
+    } else if (this.#hasServed && !this.#stopping && leaderGraceMs !== undefined) {
+      this.#staleTimer ??= setTimeout(() => {
+        this.#isStale = true;
+        this.#wake();
+      }, leaderGraceMs);
+    }
   }
 
   /** Marks log recovery as finished, so that requests may be served from the state. */
@@ -180,7 +232,7 @@ export class ClusterView {
   }
 
   /** Rejects all clients with `reason`, or drops the reason of that `cause` if it is undefined. */
-  withhold(cause: 'conflict' | 'membership', reason: string | undefined): void {
+  withhold(cause: WithholdCause, reason: string | undefined): void {
     if (reason === this.#withheldFor.get(cause)) return;
     if (reason === undefined) this.#withheldFor.delete(cause);
     else this.#withheldFor.set(cause, reason);
@@ -200,6 +252,7 @@ export class ClusterView {
    */
   stop(): void {
     this.#stopping = true;
+    clearTimeout(this.#staleTimer);
     this.#wake();
   }
 

@@ -90,8 +90,9 @@ export class StreamWatches {
     wire.stands = false;
     const request = wire.begin();
     if (request === undefined) return;
-    this.#dependencies.send({ kind: 'watch', watch: { ...request, id: wire.id } }, ({ zxid }) => {
-      if (this.#wires.get(wire.id) === wire) wire.onStanding(toBigint(zxid));
+    this.#dependencies.send({ kind: 'watch', watch: { ...request, id: wire.id } }, ({ kind, zxid }) => {
+      // A server without a leader replies `done`, answers the local reads, and closes the stream.
+      if (kind === 'watching' && this.#wires.get(wire.id) === wire) wire.onStanding(toBigint(zxid));
     });
   }
 

@@ -46,7 +46,7 @@ export function serveWatch(
       clearTimeout(timer);
       const request = decode(bytes);
       if (request === undefined || watcher !== undefined) return sink.end(rejected('MARSHALLING_ERROR'));
-      const start = unary.closedTo(request.history) ?? watchStartOf(request);
+      const start = unary.closedToWatch(request.history) ?? watchStartOf(request);
       if ('code' in start) return sink.end(start);
       const opened = openWatch(hub, { ...start, sink }, permit, (_watcher, failure) => sink.end(failure));
       if ('code' in opened) return sink.end(opened);

@@ -11,8 +11,8 @@ const ServingStatus = grpcHealthV1.HealthCheckResponse_ServingStatus;
 export interface HealthServices {
   /** Services that need a quorum. */
   readonly withQuorum: readonly string[];
-  /** Services that need only this server's local data. */
-  readonly withData: readonly string[];
+  /** Services that continue through an election of up to `timing.leaderGraceMs`. */
+  readonly withGrace: readonly string[];
   /** Services that work even while the server is still loading its data. */
   readonly always: readonly string[];
 }
@@ -22,11 +22,11 @@ export interface HealthServices {
  * empty name stands for the whole server, which is SERVING while it can answer a linearizable read.
  */
 export function healthService(view: ClusterView, services: HealthServices): ServiceImpl<typeof grpcHealthV1.Health> {
-  const { withQuorum, withData, always } = services;
-  const known = ['', ...withQuorum, ...withData, ...always];
+  const { withQuorum, withGrace, always } = services;
+  const known = ['', ...withQuorum, ...withGrace, ...always];
   const serves = (service: string): boolean => {
     if (always.includes(service)) return !view.ending;
-    return withData.includes(service) ? view.closed === undefined : view.ready;
+    return withGrace.includes(service) ? view.isCurrent : view.ready;
   };
   const statusOf = (service: string): ServingStatus => {
     if (!known.includes(service)) return ServingStatus.SERVICE_UNKNOWN;

@@ -80,7 +80,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
   const needQuorum = [ZnodeService, HistoryService, RegisterService, SessionService, BackupService];
   const health = healthService(view, {
     withQuorum: needQuorum.map(({ typeName }) => typeName),
-    withData: [WatchService.typeName],
+    withGrace: [WatchService.typeName],
     always: [ClusterService.typeName, InspectService.typeName],
   });
   router.service(grpcHealthV1.Health, health, { shutdownSignal });

@@ -26,6 +26,7 @@ import { admitWrite, type WriteRules } from '../../coordination/request/admit-wr
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { resultOfParents } from '../../coordination/request/parents.js';
+import { noLeader } from '../../coordination/request/leader-wait.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
 import {
   submitWrite,
@@ -96,6 +97,11 @@ export class UnaryRequests {
   closedTo(history: Uint8Array): Failure | undefined {
     const { view } = this.#dependencies;
     return view.closed ?? view.otherThan(history);
+  }
+
+  /** Like `closedTo`, for a watch, which also needs a server that has a leader. */
+  closedToWatch(history: Uint8Array): Failure | undefined {
+    return this.closedTo(history) ?? (this.#dependencies.view.isCurrent ? undefined : noLeader(this.#dependencies));
   }
 
   get writeBytesMax(): number {

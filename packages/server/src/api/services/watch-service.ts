@@ -50,7 +50,7 @@ async function* watch(
   context: HandlerContext,
 ): AsyncGenerator<WatchResponse> {
   const queue = new WatchQueue();
-  const start = unary.closedTo(request.history) ?? watchStartOf(request);
+  const start = unary.closedToWatch(request.history) ?? watchStartOf(request);
   const onRevoked = (revoked: Watcher, { code }: Failure): void => queue.fail(revoked, code);
   const watcher = 'code' in start ? start : openWatch(hub, { ...start, sink: queue }, permitOf(context), onRevoked);
   if ('code' in watcher) throw toConnectError(watcher, unary.leaderId);

@@ -1,4 +1,4 @@
-import type { ErrorCode } from '@zkl/wire';
+import { CLASS_READ, CLASS_WATCH, type ErrorCode } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import { queuedBytes } from './stream-limits.js';
@@ -29,6 +29,12 @@ export class OperationQueue {
   /** The oldest operation. */
   get first(): StreamOperation | undefined {
     return this.#operations[this.#head];
+  }
+
+  /** Whether the oldest operation other than a watch request is a read that needs no leader. */
+  get isLocalReadNext(): boolean {
+    const next = this.#operations.find((one) => one && (one.kind !== 'other' || one.operationClass !== CLASS_WATCH));
+    return next?.kind === 'other' && next.operationClass === CLASS_READ && next.barrier === 0;
   }
 
   /** The number of client messages that have an operation in the queue. */

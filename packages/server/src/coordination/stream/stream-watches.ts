@@ -18,6 +18,8 @@ type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'turns' | 'state' | 
 export class StreamWatches {
   /** Created for the first lock waiter, because most streams never have one. */
   turns: StreamTurns | undefined;
+  /** True once a watch was requested while this server had no leader. The stream must close. */
+  hasUnconfirmed = false;
   readonly #dependencies: Dependencies;
   readonly #output: StreamOutput;
   readonly #permit: Permit | undefined;
@@ -66,10 +68,16 @@ export class StreamWatches {
     }
   }
 
-  /** Runs a watch operation. */
+  /**
+   * Runs a watch operation. Without a leader the reply is `done` instead of `watching`, and only a
+   * watch that resumes is opened, so that the local reads behind it do not overtake its events.
+   */
   open(reader: OperationReader): Reply {
     const { hub, state, view } = this.#dependencies;
     const start = watchStartOf(reader);
+    this.hasUnconfirmed ||= !view.isCurrent;
+    const reply = { kind: this.hasUnconfirmed ? 'done' : 'watching', zxid: state.appliedZxid } as const;
+    if (this.hasUnconfirmed && (start?.from === undefined || start.withSnapshot)) return reply;
     const known = this.#watchers.get(reader.watchId);
     if (known?.state === 'ended') this.#watchers.delete(reader.watchId);
     const watcher =
@@ -80,7 +88,7 @@ export class StreamWatches {
     this.#watchers.set(watcher.id, watcher);
     if (watcher.state !== 'synced') this.#behind.add(watcher);
     this.#watchesCaughtUp = false;
-    return { kind: 'watching', zxid: state.appliedZxid };
+    return reply;
   }
 
   /** Runs a cancel or progress operation. */

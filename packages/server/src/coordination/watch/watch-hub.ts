@@ -1,5 +1,6 @@
 import { compareZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { ChangeView } from '@zkl/state-machine';
+import type { ErrorCode } from '@zkl/wire';
 import { DeadlineWheel } from '../session/deadline-wheel.js';
 import { CatchUp } from './catch-up.js';
 import type { ChangeSource } from './change-source.js';
@@ -186,6 +187,14 @@ export class WatchHub {
     clearInterval(this.#timer);
     this.#timer = undefined;
     this.#progress.clear();
+  }
+
+  /** Closes all watches, and reports this error to their clients. */
+  failAll(code: ErrorCode): void {
+    for (const watcher of [...this.#all]) {
+      this.remove(watcher);
+      watcher.sink.fail(watcher, code);
+    }
   }
 
   /**
