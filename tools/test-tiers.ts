@@ -17,6 +17,7 @@ export type Project = 'unit' | 'integration' | 'isolated' | 'mocking';
 export const NIGHTLY_FILES: readonly string[] = [
   'benchmarks/src/interrupted.test.ts',
   'packages/simulator/src/world/rollback.test.ts',
+  'packages/simulator/src/world/stale-watch.test.ts',
   'packages/simulator/src/world/zookeeper/client.test.ts',
   'tests/auth/bodies.test.ts',
   'tests/cli/cluster-copy.test.ts',

@@ -110,6 +110,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'id-told-before-it-is-committed':
     'A server adopts the cluster UUID when it is logged instead of when it is committed.',
   'rollback-is-not-checked': 'Servers do not check the zxid that a client has seen against their log.',
+  'cut-off-server-keeps-watches': 'A server that has lost its leader keeps its watches open.',
   'marks-without-time': 'Epoch marks identify an epoch only by its leader, without its start time.',
   'copy-is-a-witness': "A state from another server's snapshot counts as a second witness for that state.",
   'restore-ignores-the-clock': 'A restore derives its epoch only from the epochs that it finds.',

@@ -7,6 +7,7 @@ import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
 import { rollBack } from './rollback.js';
 import type { WorldSettings } from './settings.js';
+import { cutOffWatch } from './stale-watch.js';
 
 /** With storage limits below this sum, a few dozen writes purge the log. */
 const PURGED_SOON_BYTES = 20_000;
@@ -20,7 +21,10 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   if (upgrades || settings.members !== undefined) return undefined;
   // A server that catches up from a snapshot cannot see the end of the old epoch.
   const rollback = logRetainedBytes >= 1 << 20 ? settings.rollback : undefined;
-  const otherwise = rollback && ((scenario: ScenarioContext): Events => rollBack(scenario, rollback));
+  const staleWatch = settings.servers >= 3 ? settings.staleWatch : undefined;
+  const otherwise = rollback
+    ? (scenario: ScenarioContext): Events => rollBack(scenario, rollback)
+    : staleWatch && ((scenario: ScenarioContext): Events => cutOffWatch(scenario, staleWatch));
   if (settings.servers !== 3) return otherwise;
   // Servers compare only epochs whose beginning is not purged.
   if (reusesEpoch && logRetainedBytes > 0) return reuseEpoch;

@@ -261,6 +261,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     const context = { ...this.#clientContext, settings: { ...this.settings, pinnedShare: 0 } };
     yield* run({
       servers: this.servers,
+      network: this.network,
       settings: this.settings,
       random: new Random(this.settings.seed, 29),
       makeClient: (slot = 0, makeHooks = undefined) => {

@@ -4,6 +4,7 @@ import type { Random } from '../shared/random.js';
 import type { Events } from '../shared/run-events.js';
 import type { ChannelHooks } from './channel-hooks.js';
 import type { WorldClient } from './client.js';
+import type { WorldNetwork } from './network.js';
 import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';
 
@@ -13,6 +14,7 @@ import type { WorldSettings } from './settings.js';
  */
 export interface ScenarioContext {
   readonly servers: readonly WorldServer[];
+  readonly network: WorldNetwork;
   readonly settings: WorldSettings;
   readonly random: Random;
   makeClient(slot?: number, makeHooks?: () => ChannelHooks): WorldClient;
@@ -57,5 +59,26 @@ export function* asClient<T>(
   );
   yield* scenario.runUntil(() => results.length > 0, 'a step of the final scenario does not finish');
   client.kill();
+  return results[0]!;
+}
+
+/** Runs a call in the client's process, and repeats it after a timeout or an outage. */
+export function* run<T>(
+  scenario: ScenarioContext,
+  client: WorldClient,
+  call: () => Promise<T>,
+): Generator<Promise<void> | undefined, T, void> {
+  const results: T[] = [];
+  const repeat = async (): Promise<void> => {
+    while (results.length === 0) {
+      try {
+        results.push(await call());
+      } catch (error) {
+        if (!isZklError(error) || !(error.retryable || error.outcome === 'unknown')) throw error;
+      }
+    }
+  };
+  client.process.soon(() => client.background('final scenario', repeat));
+  yield* scenario.runUntil(() => results.length > 0, `${client.name} is not served in the final scenario`);
   return results[0]!;
 }

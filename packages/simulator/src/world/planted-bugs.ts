@@ -289,6 +289,10 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     rollback: { isCold: false, isOlderSdk: false, downMs: 0, idleMs: 0 },
     logRetainedBytes: 1 << 20,
   }),
+  bug('cut-off-server-keeps-watches', 5, ['watch-is-current'], {
+    ...QUIET,
+    staleWatch: { fault: 'isolated', isNoticed: true, readsLocally: false, idleMs: 0, observedMs: 200 },
+  }),
   bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once', 'liveness'], {
     ...WITH_OPERATOR_ERRORS,
     operatorErrors: ['alone'],

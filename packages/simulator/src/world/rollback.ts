@@ -1,8 +1,7 @@
-import { isZklError, type Mirror } from '@zkl/client-sdk';
+import type { Mirror } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Events } from '../shared/run-events.js';
-import type { WorldClient } from './client.js';
-import { UNCHECKED, type ScenarioContext } from './final-scenario.js';
+import { run, UNCHECKED, type ScenarioContext } from './final-scenario.js';
 import { WithoutFields } from './planted-identity.js';
 import type { RollbackSettings } from './settings.js';
 
@@ -63,25 +62,4 @@ export function* rollBack(scenario: ScenarioContext, { isCold, isOlderSdk, downM
 
 function textOf(mirror: Mirror): string | undefined {
   return mirror.get(PATH)?.text();
-}
-
-/** Runs a call in the client's process, and repeats it after a timeout or an outage. */
-function* run<T>(
-  scenario: ScenarioContext,
-  client: WorldClient,
-  call: () => Promise<T>,
-): Generator<Promise<void> | undefined, T, void> {
-  const results: T[] = [];
-  const repeat = async (): Promise<void> => {
-    while (results.length === 0) {
-      try {
-        results.push(await call());
-      } catch (error) {
-        if (!isZklError(error) || !(error.retryable || error.outcome === 'unknown')) throw error;
-      }
-    }
-  };
-  client.process.soon(() => client.background('rollback', repeat));
-  yield* scenario.runUntil(() => results.length > 0, `${client.name} is not served around a rollback`);
-  return results[0]!;
 }

@@ -34,6 +34,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
       upgradeDelayMs,
       heartbeatMs,
       electionTimeoutMs,
+      leaderGraceMs: settings.plantedBugs.has('cut-off-server-keeps-watches') ? 60_000 : settings.leaderGraceMs,
       minSessionTimeoutMs: 100,
       ...(members && { replaceAfterMs: members.replaceAfterMs }),
     },

@@ -7,6 +7,7 @@ import { drawWorldMembers, type WorldMemberSettings } from './members/settings.j
 import type { WorldNetworkSettings } from './network.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
 import { FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
+import { drawStaleWatch, type StaleWatchSettings } from './stale-watch.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 
 /** The relative probability of each kind of fault at the world level. */
@@ -94,6 +95,7 @@ export interface WorldSettings {
   readonly clients: number;
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
+  readonly leaderGraceMs: number;
   /** The largest relative clock drift. It is below the drift that sessions must tolerate. */
   readonly skew: number;
   /** The longest delay of timers and event loop iterations. */
@@ -161,6 +163,8 @@ export interface WorldSettings {
   readonly finalScenario: 'copiedState' | 'restoredTwice' | 'deadSession' | 'replacedDirectory' | undefined;
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
+  /** How the server of a watch is cut off in the end, if no other final scenario applies. */
+  readonly staleWatch: StaleWatchSettings | undefined;
   readonly plantedBugs: ReadonlySet<string>;
 }
 
@@ -175,6 +179,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
   const later = new Random(seed, 22);
   const servers = random.pick(SIZES);
   const electionTimeoutMs = random.pick([200, 300, 500]);
+  const hasBugs = (options.plantedBugs?.size ?? 0) > 0;
   const drawn: WorldSettings = {
     seed,
     servers: options.servers ?? servers,
@@ -184,6 +189,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     clients: random.between(1, 4),
     heartbeatMs: random.between(25, Math.floor(electionTimeoutMs / 4)),
     electionTimeoutMs,
+    leaderGraceMs: hasBugs ? 1_500 : new Random(seed, 4_002).pick([50, 300, 1_500, 1_500]),
     skew: random.pick([0, 0.01, 0.02]),
     lateMax: random.pick([1, 1, 4, 20]),
     network: drawNetwork(random),
@@ -206,7 +212,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     leaderAfterCalls: new Random(seed, 3_301).pick([0, 0, 0, 0, 0, 0, 4, 32]),
     ttls: later.chance(0.3),
     // Planted bugs name the seeds that find them, which another actor would change.
-    parents: new Random(seed, 3_202).chance(0.2) && (options.plantedBugs?.size ?? 0) === 0,
+    parents: new Random(seed, 3_202).chance(0.2) && !hasBugs,
     ephemeralsTogether: later.pick([1, 2, 4, 10_000]),
     operatorErrors: later.chance(0.2) ? [later.pick(OPERATOR_ERRORS), later.pick(OPERATOR_ERRORS)] : [],
     operatorErrorEvery: UNITS_PER_TICK * later.pick([10, 30]),
@@ -239,6 +245,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
       undefined,
     ] as const),
     rollback: drawRollback(seed),
+    staleWatch: hasBugs ? undefined : drawStaleWatch(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
   };
   const special = options.mixed === true ? drawMixed(seed, options.servers) : drawWorldMembers(drawn, options);

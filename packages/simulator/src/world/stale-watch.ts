@@ -1,0 +1,95 @@
+import { Random } from '../shared/random.js';
+import type { Events } from '../shared/run-events.js';
+import { run, write, type ScenarioContext } from './final-scenario.js';
+import type { WorldServer } from './server.js';
+
+/** How the server of a watch stops receiving the cluster's writes. */
+export interface StaleWatchSettings {
+  /** `minority` cuts it off with as many others as leave a quorum. `split` leaves no quorum. */
+  readonly fault: 'isolated' | 'minority' | 'split' | 'paused';
+  /** Whether the connections break at once, or only fall silent. */
+  readonly isNoticed: boolean;
+  /** Whether the watch's client also makes local reads, which need no leader. */
+  readonly readsLocally: boolean;
+  /** How long the watch is idle before the fault, and how long it is observed after the bound. */
+  readonly idleMs: number;
+  readonly observedMs: number;
+}
+
+/** A client that only listens pings its server after 12 s, and waits 5 s for the response. */
+const CLIENT_NOTICES_MS = 17_000;
+/** For clock skew, late timers and message delays. */
+const SLACK_MS = 600;
+const STEP_MS = 20;
+
+export function drawStaleWatch(seed: number): StaleWatchSettings | undefined {
+  const random = new Random(seed, 4_001);
+  if (!random.chance(0.4)) return undefined;
+  return {
+    fault: random.pick([
+      'isolated',
+      'isolated',
+      'isolated',
+      'minority',
+      'minority',
+      'split',
+      'split',
+      'paused',
+    ] as const),
+    isNoticed: random.chance(0.5),
+    readsLocally: random.chance(0.3),
+    idleMs: random.pick([0, 100, 1_000]),
+    observedMs: random.pick([200, 1_000]),
+  };
+}
+
+/**
+ * Ends a run by cutting off the server of a mirror for longer than any fault lasts. After a bound,
+ * the mirror must have the writes of the other servers or report that it is not current. It must
+ * then become current by itself, on another server.
+ */
+export function* cutOffWatch(scenario: ScenarioContext, stale: StaleWatchSettings): Events {
+  const { servers, settings, network } = scenario;
+  const [watcher, writer] = [scenario.makeClient(0), scenario.makeClient(1)];
+  const mirror = yield* run(scenario, watcher, () => watcher.client.mirror('/'));
+  yield* scenario.runFor(stale.idleMs);
+  const holders = (): WorldServer[] => servers.filter(({ status }) => (status?.watches ?? 0) > 0);
+  yield* scenario.runUntil(() => mirror.isCurrent && holders().length === 1, 'a mirror settles on no server');
+  const victim = holders()[0]!;
+
+  const count = stale.fault === 'minority' ? Math.floor((servers.length - 1) / 2) : 1;
+  const minority = [victim, ...servers.filter((server) => server !== victim)].slice(0, count);
+  const isCut = (a: WorldServer, b: WorldServer): boolean =>
+    stale.fault === 'split' ? a !== b : minority.includes(a) !== minority.includes(b);
+  const links = servers.flatMap((a) => servers.filter((b) => isCut(a, b)).map((b) => [a.id, b.id] as const));
+  if (stale.fault === 'paused') victim.pause();
+  else network.cut(links, stale.isNoticed);
+  scenario.count(`watch cut off: ${stale.fault}`);
+
+  let zxid = stale.fault === 'split' ? undefined : 0n;
+  const writeOnce = async (): Promise<void> => void (zxid = await write(writer, 1, 'after the fault'));
+  if (zxid !== undefined) writer.process.soon(() => writer.background('a write', writeOnce));
+  const readLocally = async (): Promise<void> => {
+    for (; ; await watcher.sleep(100)) await watcher.client.get('/', { consistency: 'local' }).catch(() => undefined);
+  };
+  if (stale.readsLocally) watcher.process.soon(() => watcher.background('local reads', readLocally));
+
+  // A leader can take two election timeouts to notice that it has lost its quorum.
+  const noticeMs =
+    stale.fault === 'paused' ? CLIENT_NOTICES_MS : 2 * settings.electionTimeoutMs + settings.leaderGraceMs;
+  yield* scenario.runFor(noticeMs + SLACK_MS);
+  yield* scenario.runUntil(() => zxid !== 0n, 'the majority accepts no write');
+  const hasWrite = (): boolean => zxid !== undefined && mirror.zxid >= zxid;
+  // A mirror that has just moved, or whose writer was answered first, needs a moment to catch up.
+  for (let ms = 0, wrongMs = 0; ms < stale.observedMs + SLACK_MS; ms += STEP_MS) {
+    wrongMs += mirror.isCurrent && !hasWrite() ? STEP_MS : 0;
+    if (wrongMs > (zxid === undefined ? 0 : SLACK_MS))
+      return scenario.violate(
+        'watch-is-current',
+        `${watcher.name} calls its mirror current, although server ${victim.id} is ${stale.fault}`,
+      );
+    yield* scenario.runFor(STEP_MS);
+  }
+  if (zxid === undefined) network.heal(links);
+  yield* scenario.runUntil(() => mirror.isCurrent && (zxid === undefined || hasWrite()), 'a mirror does not move on');
+}
