@@ -103,7 +103,10 @@ export function composeApi(
     handleStream: (stream, headers) => grpc.take(stream, headers),
     direct: { services: grpc, readMaxBytes, partialRequests, accessControl },
     zookeeper,
-    admin: { whyNotReady: () => whyNotReady(view, node.status.standing), metrics: renderMetrics },
+    admin: {
+      whyNotReady: () => whyNotReady(view, node.status.standing) ?? layers.replica.awaitsFirstLevel(),
+      metrics: renderMetrics,
+    },
     closeStreams: () => {
       zookeeper.stop();
       shutdown.abort(toConnectError(rejected('SHUTTING_DOWN'), view.leaderId));

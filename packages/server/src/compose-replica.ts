@@ -14,11 +14,14 @@ import { Witness } from './replica/digests/witness.js';
 import { handshakeHooks } from './replica/handshake-hooks.js';
 import type { ClusterIdentity } from './replica/identity/cluster-identity.js';
 import { composeIdentity, composeUuidAssigner } from './replica/identity/compose-identity.js';
+import { ForeignData } from './replica/identity/foreign-data.js';
 import { composeLevels } from './replica/levels/compose-levels.js';
 import type { FeatureLevels } from './replica/levels/feature-levels.js';
+import { awaitsFirstLevel } from './replica/levels/first-level.js';
 import { LevelGate } from './replica/levels/level-gate.js';
 import { composeMembers, recallMembers, type MemberComponents } from './replica/members/compose-members.js';
 import { Membership } from './replica/membership.js';
+import { Protections } from './replica/protections.js';
 import type { ReplicaCore } from './replica/replica-core.js';
 import type { Replica } from './replica/replica.js';
 import type { RunContext } from './server-context.js';
@@ -35,7 +38,15 @@ export function composeReplica(context: RunContext): Replica {
   const digested = new DigestedState(state);
   const witness = new Witness(logStore);
   const dataBytesMax = dataLimitOf(options);
-  const hooks = handshakeHooks(() => ({ identity, levels, digests, transport, incarnations: members.incarnations }));
+  const hooks = handshakeHooks(() => ({
+    identity,
+    foreign,
+    protections,
+    levels,
+    digests,
+    transport,
+    incarnations: members.incarnations,
+  }));
   const transport: TcpPeerTransport = createTransport(context, membership, { hooks, dataBytesMax });
   const node = new ConsensusNode<Result>({
     ...nodeOptionsOf(context),
@@ -44,11 +55,13 @@ export function composeReplica(context: RunContext): Replica {
     mayAdmit: (id): boolean => members.incarnations.mayAdmit(id),
     transport,
     stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
-    beforeVoting: (found) => {
+    beforeVoting: async (found) => {
       recallMembers(core);
       levels.recall();
       witness.recall(found);
-      return identity.beforeVoting(found);
+      const damage = await identity.beforeVoting(found);
+      foreign.recall();
+      return damage;
     },
     firstWrite: () => identity.firstWrite(),
   });
@@ -68,8 +81,11 @@ export function composeReplica(context: RunContext): Replica {
     onConflict: (reason) => view.withhold('conflict', reason),
     onFatal,
   });
+  const foreign: ForeignData = new ForeignData(core, identity, view);
+  const isEnforcing = (): boolean => context.accessControl.status.enforced;
+  const protections: Protections = new Protections(core, view, isEnforcing);
   const uuidAssigner = composeUuidAssigner(core, identity, dependencies.aroundUuidAssigner);
-  const levels: FeatureLevels = composeLevels(core, () => context.accessControl.status.enforced, onFatal);
+  const levels: FeatureLevels = composeLevels(core, isEnforcing, onFatal);
   const digests: DigestChecker = composeDigests(core, {
     ring: digested.ring,
     witness: dependencies.aroundWitness?.(witness) ?? witness,
@@ -80,6 +96,7 @@ export function composeReplica(context: RunContext): Replica {
   const members: MemberComponents = composeMembers(core, {
     identity,
     levels,
+    protections,
     view,
     memory: context.announcement,
     resync: context.resync,
@@ -90,13 +107,14 @@ export function composeReplica(context: RunContext): Replica {
 
   return {
     ...core,
-    ...{ members, history, digested, view, identity, levels, dataBytesMax },
+    ...{ members, history, digested, view, identity, protections, levels, dataBytesMax },
     levelGate: new LevelGate({
       level: () => state.rules.level,
       members: () => levels.allMembers,
       uuid: () => state.rules.historyId,
     }),
     leaderTasks: [uuidAssigner, levels, members.controller, members.incarnations],
+    awaitsFirstLevel: awaitsFirstLevel(core, levels),
     quorumReachable: () => membership.isQuorum((id) => id === options.serverId || transport.isConnected(id)),
   };
 }

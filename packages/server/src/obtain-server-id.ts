@@ -1,39 +1,46 @@
 import type { ServerId } from '@zkl/consensus';
 import { LEVEL_MAX } from '@zkl/wire';
+import { AdminPort } from './api/admin/admin-port.js';
 import { listenOnePort, type OnePort } from './api/port/one-port.js';
 import { waitForAddress } from './api/port/wait-for-address.js';
-import type { Logger } from './base/logger.js';
+import { silentLogger, type Logger } from './base/logger.js';
 import { ServerError } from './base/server-error.js';
 import { toServerError } from './base/to-server-error.js';
 import { VERSION } from './base/version.js';
 import { WatchedFiles } from './base/watched-files.js';
-import { formatAddress } from './options/members.js';
+import { formatAddress, parseAddress } from './options/members.js';
 import { valueBytesPossible } from './options/message-sizes.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import { EMPTY_HANDSHAKE_HOOKS } from './peer/empty-handshake-hooks.js';
 import type { HandshakeHooks } from './peer/handshake.js';
+import { NO_LEADER } from './peer/member-request.js';
 import { peerSecurityOf } from './peer/peer-security.js';
 import { TcpPeerTransport } from './peer/tcp-peer-transport.js';
+import { protectionsOf } from './replica/protections.js';
+import { AccessControl } from './security/auth/access-control.js';
 import { ServerTls } from './security/tls/server-tls.js';
 import { storedServerIdOf, transportOptionsOf, type ServerDependencies } from './server-dependencies.js';
 
-/** How long a new server tries to join. It is below the minute that a liveness probe allows. */
+/** How long `createServer` tries to join. A process keeps trying, since nothing would restart it. */
 const JOIN_TIMEOUT_MS = 50_000;
+/** A cluster without a leader is taken to be in an ordinary election for this long. */
+const ELECTION_MS = 10_000;
 const RETRY_MS = 250;
+const JOINING = 'This server is waiting to join the cluster. The log event waits_to_join gives the reason.';
 
 /**
  * Returns the id of a server that `members` does not list. A data directory that has an id needs no
  * network, so a whole cluster can restart. Otherwise the leader adds this server to the member
  * list. A crash before the id is stored is harmless: the same address gets the same id again.
  *
- * @throws {@link ServerError} CONFIGURATION if the cluster refuses this server or does not respond,
+ * @throws {@link ServerError} CONFIGURATION if the cluster refuses this server or the time is over,
  *   or an error about the port or the data directory.
  */
 export async function obtainServerId(
   options: ServerOptions,
   logger: Logger,
   dependencies: ServerDependencies,
-  timeoutMs = JOIN_TIMEOUT_MS,
+  timeoutMs = dependencies.waitForAddress === true ? Infinity : JOIN_TIMEOUT_MS,
 ): Promise<ServerId> {
   const files = new WatchedFiles(logger, dependencies.reloadEveryMs);
   try {
@@ -64,7 +71,7 @@ async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
     ...transportOptionsOf(dependencies, options),
     members: new Map(),
     security: peerSecurityOf(options, logger, files, tls),
-    hooks: hooksOf(joining),
+    hooks: hooksOf(joining, new AccessControl(options, silentLogger, files)),
     logger,
   });
   const listen = (): Promise<OnePort> =>
@@ -84,9 +91,13 @@ async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
         logger.warn({ event: 'waits_for_address', host }, `${message}; retrying every second`),
       )
     : listen());
+  // A liveness probe must not end the wait. If this port cannot be opened, the start reports that.
+  const admin = new AdminPort(() => ({ whyNotReady: () => JOINING, metrics: undefined }), silentLogger);
+  if (options.adminAddress !== undefined) await admin.listen(parseAddress(options.adminAddress)).catch(() => undefined);
   try {
     return await announce(joining, transport, stopping.signal);
   } finally {
+    await admin.close();
     await transport.stop();
     await listener.close({ graceMs: 0 });
     dependencies.onAddressWait?.(undefined);
@@ -101,7 +112,7 @@ async function announce(
   const address = formatAddress(options.ownAddress);
   const targets = [...options.join, ...options.members.values()].filter((at) => formatAddress(at) !== address);
   const request = { kind: 'announce', address, wantsVote: !options.observer } as const;
-  const endMs = performance.now() + timeoutMs;
+  const startedMs = performance.now();
   let reported: string | undefined;
   for (;;) {
     const reply = await transport.askLeader(targets, request, stopped);
@@ -110,18 +121,20 @@ async function announce(
       logger.info({ event: 'joined', serverId: reply.id, address }, `joined the cluster as server ${reply.id}`);
       return reply.id;
     }
-    if (reply.kind === 'refused' || performance.now() >= endMs) {
+    if (reply.kind === 'refused' || performance.now() - startedMs >= timeoutMs) {
       const within = reply.kind === 'refused' ? '' : ` within ${timeoutMs / 1_000} s`;
       throw new ServerError('CONFIGURATION', `cannot join the cluster${within}: ${reply.message}`);
     }
-    if (reply.message !== reported) logger.warn({ event: 'waits_to_join' }, `cannot join yet: ${reply.message}`);
-    reported = reply.message;
+    const isElection = reply.message === NO_LEADER && performance.now() - startedMs < ELECTION_MS;
+    const message = `cannot join yet: ${isElection ? 'the cluster is electing a leader' : reply.message}`;
+    if (message !== reported) logger[isElection ? 'info' : 'warn']({ event: 'waits_to_join' }, message);
+    reported = message;
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
 }
 
-/** Describes a server without data, so that the leader can check its release and its limits. */
-function hooksOf({ options, dependencies }: Joining): HandshakeHooks {
+/** Describes a server without data, so that the leader can check its release and its options. */
+function hooksOf({ options, dependencies }: Joining, accessControl: AccessControl): HandshakeHooks {
   return {
     ...EMPTY_HANDSHAKE_HOOKS,
     localInfo: (to, isQuery) => ({
@@ -130,6 +143,7 @@ function hooksOf({ options, dependencies }: Joining): HandshakeHooks {
       levelMax: dependencies.levelMax ?? LEVEL_MAX,
       valueBytesPossible: valueBytesPossible(options.limits),
       address: formatAddress(options.ownAddress),
+      protections: protectionsOf(options, accessControl.status.enforced),
     }),
   };
 }

@@ -33,8 +33,8 @@ export interface ServerDependencies {
   /** Replaces the listening socket. Default: TCP. */
   readonly listen?: OnePortOptions['listen'];
   /**
-   * If `host` is not an address of this machine yet, retry until it is. A service that starts at
-   * boot needs this. Default: fail at once.
+   * If `host` is not an address of this machine yet, retry until it is, and likewise try to join
+   * without a time limit. A service that starts at boot needs this. Default: fail.
    */
   readonly waitForAddress?: boolean | undefined;
   /**

@@ -54,7 +54,9 @@ export class ServerRun {
     node.onStatus((status) => this.#onStatus(status));
     await node.start();
     this.#refuseHopelessDamage(node.status);
+    if (this.#ended === undefined) this.parts.replica.protections.start();
     view.open();
+    this.#watchBarred(view.barred !== undefined);
     if (this.#ended === undefined) members.own.start();
     // Report where the recovered log ended, since a leader may already have appended to it.
     return { ...node.status, lastLogged: node.recoveredEnd };
@@ -95,6 +97,7 @@ export class ServerRun {
     const { node, view, members } = replica;
     view.stop();
     members.own.stop();
+    replica.protections.stop();
     members.requests.stop();
     this.conditions.stop();
     // To act like a killed process, close the client connections before anything can be answered.
@@ -131,6 +134,16 @@ export class ServerRun {
     );
   }
 
+  /** A server can start to serve clients without any change of its role. */
+  #watchBarred(wasBarred: boolean): void {
+    const { view } = this.parts.replica;
+    view.onChange(() => {
+      const isBarred = view.barred !== undefined;
+      this.#watchBarred(isBarred);
+      if (wasBarred !== isBarred) queueMicrotask(() => view.ending || this.announce());
+    });
+  }
+
   #onStatus(status: NodeStatus): void {
     const { logger } = this.#context;
     const { view, transport, members } = this.parts.replica;
@@ -138,7 +151,7 @@ export class ServerRun {
     view.update(status);
     this.conditions.onStatus(status);
     const { role, caughtUp, epoch, leader, lookingBecause } = status;
-    const serving = caughtUp && !members.own.isWithheld;
+    const serving = caughtUp && !members.own.isWithheld && view.barred === undefined;
     if (leader !== undefined && leader !== this.#leader) {
       if (this.#leader !== undefined) transport.abandonForwards(this.#leader);
       this.#leader = leader;

@@ -85,6 +85,8 @@ function toMessage(own: HandshakeInfo): peerV1.About {
     life: bytesOf(own.dataIncarnation),
     recovering: own.isRecovering === true,
     listedLife: bytesOf(own.listedIncarnation),
+    protections: bytesOf(own.protections),
+    supersededBy: bytesOf(own.supersededBy),
     ...(remembered === undefined
       ? {}
       : {
@@ -123,6 +125,8 @@ function fromMessage(about: peerV1.About): HandshakeInfo {
     history: hexOf(about.history),
     parent: hexOf(about.parent),
     candidate: hexOf(about.candidate),
+    protections: hexOf(about.protections),
+    supersededBy: hexOf(about.supersededBy),
     epochs: about.epochs.map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs: numberOf(timeMs) })),
     digests: about.digests.map(statePointFromMessage),
     dataIncarnation: hexOf(about.life) ?? '',

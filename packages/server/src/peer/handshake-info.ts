@@ -81,4 +81,8 @@ export interface HandshakeInfo {
    * From that level on, limits are part of the replicated state.
    */
   readonly limits: SharedLimits;
+  /** How the sender treats clients: see `Protections`. Undefined before release 0.4. */
+  readonly protections?: string | undefined;
+  /** The UUID of a cluster that was restored from the sender's, if the sender knows of one. */
+  readonly supersededBy?: string | undefined;
 }

@@ -3,11 +3,15 @@ import { PeerError } from '../peer/peer-error.js';
 import type { DigestChecker } from './digests/digest-checker.js';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';
 import type { ClusterIdentity } from './identity/cluster-identity.js';
+import type { ForeignData } from './identity/foreign-data.js';
 import type { FeatureLevels } from './levels/feature-levels.js';
 import type { DataIncarnations } from './members/data-incarnations.js';
+import type { Protections } from './protections.js';
 
 interface HandshakeParts {
   readonly identity: ClusterIdentity;
+  readonly foreign: ForeignData;
+  readonly protections: Protections;
   readonly levels: FeatureLevels;
   readonly digests: DigestChecker;
   readonly incarnations: DataIncarnations;
@@ -22,13 +26,19 @@ interface HandshakeParts {
  */
 export function handshakeHooks(parts: () => HandshakeParts): HandshakeHooks {
   return {
-    localInfo: (to, isQuery) => parts().incarnations.localInfo(to, isQuery),
+    localInfo: (to, isQuery) => ({
+      ...parts().incarnations.localInfo(to, isQuery),
+      ...parts().foreign.localInfo,
+      protections: parts().protections.own,
+    }),
     onPeerInfo: (from, theirs, isOutgoing) => {
-      const refusal = parts().identity.onPeerInfo(from, theirs, isOutgoing);
+      const mismatch = parts().identity.onPeerInfo(from, theirs, isOutgoing);
+      const refusal = parts().foreign.onPeerInfo(from, theirs, isOutgoing, mismatch);
       // A server that may not become a peer must not make this one prepare for a feature level.
       if (refusal !== undefined || !parts().transport.admits(from, theirs)) return refusal;
       const replaced = parts().incarnations.onPeerInfo(from, theirs);
       if (replaced !== undefined) return replaced;
+      parts().protections.onReport(from, theirs.protections);
       const isEmpty = parts().identity.localInfo(from, false).empty;
       if (parts().levels.onPeerInfo(from, theirs, isEmpty)) return undefined;
       const level = Math.max(theirs.levelPrepared, parts().levels.prepared);

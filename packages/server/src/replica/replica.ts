@@ -15,6 +15,7 @@ import type { FeatureLevels } from './levels/feature-levels.js';
 import type { LevelGate } from './levels/level-gate.js';
 import type { MemberComponents } from './members/compose-members.js';
 import type { Membership } from './membership.js';
+import type { Protections } from './protections.js';
 
 /** What the replica layer offers to the layers above it. */
 export interface Replica {
@@ -28,8 +29,11 @@ export interface Replica {
   readonly node: ConsensusNode<Result>;
   readonly view: ClusterView;
   readonly identity: ClusterIdentity;
+  readonly protections: Protections;
   readonly levels: FeatureLevels;
   readonly levelGate: LevelGate;
+  /** Why a new cluster is not ready yet, if so. Ask only a server that is otherwise ready. */
+  readonly awaitsFirstLevel: () => string | undefined;
   readonly leaderTasks: readonly LeaderTask[];
   /** The bytes of znode data that this server can hold: configured, or derived from its memory. */
   readonly dataBytesMax: () => number;

@@ -43,6 +43,7 @@ export function membersService(dependencies: MembersServiceDependencies): Member
   const { options, unary, replica } = dependencies;
   const header = () => unary.header(unary.state.appliedZxid);
   const send = async (context: HandlerContext, request: MemberRequest, ids: readonly ServerId[]): Promise<ServerId> => {
+    if (replica.view.barred !== undefined) throw toConnectError(replica.view.barred, unary.leaderId);
     const isValid = ids.length <= MEMBERS_MAX && ids.every((id) => id >= 1 && id <= SERVER_ID_MAX);
     if (!isValid || (request.kind === 'remove' && ids.length === 0)) throw toConnectError(BAD_IDS, unary.leaderId);
     const deadlineMs = deadlineOf(context.timeoutMs(), options.timing.requestTimeoutMs);
@@ -68,6 +69,7 @@ export function listMembers({ options, replica, ownPort }: MembersServiceDepende
   const { membership, node, transport, view, identity } = replica;
   const { selfId, committedList: list } = membership;
   const { status } = node;
+  if (view.barred !== undefined) throw toConnectError(view.barred, view.leaderId);
   // Clients replace their endpoints with this list, and those of release 0.2 cannot check its age.
   if (list.members.length === 0 || (identity.isListBehind && !status.caughtUp))
     throw toConnectError(LIST_UNKNOWN, view.leaderId);

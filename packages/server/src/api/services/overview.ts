@@ -1,6 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { MemberReportSchema, OverviewResponseSchema, type Level, type OverviewResponse } from '@zkl/protocol';
 import type { Coordination } from '../../coordination/coordination.js';
+import { toConnectError } from '../rpc/connect-error.js';
 import { ROLES, statusToProto, type ClusterServiceDependencies } from './cluster-service.js';
 import { listMembers, type MembersServiceDependencies } from './members-service.js';
 
@@ -39,6 +40,8 @@ export function overviewCall(dependencies: OverviewDependencies): () => Promise<
 
 async function collect(dependencies: OverviewDependencies): Promise<OverviewResponse> {
   const { coordination, unary } = dependencies;
+  const { barred } = dependencies.replica.view;
+  if (barred !== undefined) throw toConnectError(barred, unary.leaderId);
   const { inspection } = coordination;
   const reports = (await inspection.queryAll({ report: true })).flatMap(({ report }) => report ?? []);
   // A deposed leader may not know it yet.

@@ -151,6 +151,9 @@ export class BootstrapGuard {
       }
       return `${lists}: no cluster is bootstrapped until server ${other[0]} reports the same member list. If that server is gone permanently, restore a backup on one of the remaining servers, or start them with new data directories to bootstrap an empty cluster`;
     }
+    // A server that joins has no members yet. Meeting an election is no reason to restore.
+    if (membership.ids.length === 0 && (isExisting === true || this.#data.size > 0))
+      return `server ${id} has joined the cluster, and is waiting for a leader to send it the data`;
     if (isExisting === true && this.#data.size === 0) {
       return `server ${id} has no data, and initialClusterState is "existing", so it is waiting for a leader that has data. If all data is lost, restore a backup on one server. To start a new cluster, remove the option`;
     }

@@ -333,11 +333,13 @@ export class ClusterIdentity implements HandshakeHooks {
    * bootstrap an empty cluster.
    */
   #disconnectEmptyPeers({ id: peer, serving, membersZxid, isRestoring }: ServerInfo): void {
-    const { logger } = this.#options;
-    // Finding a cluster that is being restored, or serves with a member list, is a normal start.
+    const { logger, options } = this.#options;
+    // It is normal to find a cluster that is being restored, that serves with a member list, or that
+    // this server has just joined.
     if (isRestoring)
       logger.info({ event: 'waits_for_restored' }, `server ${peer} has restored data; waiting for a copy`);
-    else if (!serving || membersZxid === undefined) logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
+    else if (options.isInitial && (!serving || membersZxid === undefined))
+      logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
     for (const [id, theirs] of this.#peerInfos) {
       const why = this.#bootstrap.refuse(theirs);
       if (why !== undefined) this.#options.disconnect(id, why);

@@ -18,7 +18,7 @@ export interface MemberComponents {
 /** Connects the membership components to the consensus node and the transport. */
 export function composeMembers(
   core: ReplicaCore,
-  dependencies: Pick<MembersControllerDependencies, 'levels' | 'agreeing'> & {
+  dependencies: Pick<MembersControllerDependencies, 'levels' | 'protections' | 'agreeing'> & {
     readonly identity: ClusterIdentity;
     readonly view: ClusterView;
     readonly memory: AnnouncementMemory;

@@ -53,6 +53,7 @@ function lead(input: object = {}) {
     },
     identity: facts.identity,
     incarnations: { stamp: (members: unknown) => members, refusalOf: () => undefined },
+    protections: { refusalOf: () => undefined },
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
   controller.begin();

@@ -8,6 +8,7 @@ import { NO_LEADER, type LeaderReply, type MemberRequest } from '../../peer/memb
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { FeatureLevels } from '../levels/feature-levels.js';
 import { levelNeededMessage } from '../levels/level-gate.js';
+import type { Protections } from '../protections.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { countingIds } from './counting-ids.js';
 import type { DataIncarnations } from './data-incarnations.js';
@@ -31,6 +32,7 @@ type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 /** What `MembersController` needs from the rest of the server. */
 export interface MembersControllerDependencies extends ReplicaCore {
   readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
+  readonly protections: Pick<Protections, 'refusalOf'>;
   readonly levels: Pick<FeatureLevels, 'allMembers' | 'risesInMs'>;
   readonly incarnations: Pick<DataIncarnations, 'stamp' | 'refusalOf'>;
   /** The servers that last reported the voters' state digest. None if the voters differ. */
@@ -145,6 +147,10 @@ export class MembersController {
     if (mismatch !== undefined) return refused(`The server does not belong to this cluster: ${mismatch.message}.`);
     const replaced = from?.info && this.#dependencies.incarnations.refusalOf(id, from.info);
     if (replaced !== undefined) return refused(`The id is in use: ${replaced.message}.`);
+    const unprotected = membership.members.has(id)
+      ? undefined
+      : this.#dependencies.protections.refusalOf(from?.info?.protections);
+    if (unprotected !== undefined) return refused(unprotected);
     const plan = planAnnouncement(this.#list, membership.zxid !== undefined, {
       id,
       address,

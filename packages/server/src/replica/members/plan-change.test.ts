@@ -29,6 +29,18 @@ describe('planAnnouncement', () => {
     expect(announce(5, 'localhost:7005', { connected: 'other' }).kind).toBe('retry');
   });
 
+  it('lets members swap addresses, and gives an address that is listed twice to no empty server', () => {
+    const first = announce(3, 'localhost:7002', { hasData: true });
+    if (first.kind !== 'change') throw new Error(JSON.stringify(first));
+    const list = { ...LIST, members: first.members };
+    expect(announce(3, 'localhost:7002', { hasData: true }, list)).toEqual({ kind: 'done', id: 3 });
+    expect(announce(0, 'localhost:7002', {}, list).kind).toBe('retry');
+    expect(announce(2, 'localhost:7003', { hasData: true }, list)).toMatchObject({ kind: 'change', id: 2 });
+    const connectedAs = (id: number): Connected => (id === 2 ? 'other' : 'none');
+    expect(announce(3, 'localhost:7002', { hasData: true, connectedAs }).kind).toBe('refused');
+    expect(announce(3, 'localhost:7002', { hasData: false }).kind).toBe('refused');
+  });
+
   it.each([
     { hasData: true, connected: 'none', kind: 'change' },
     { hasData: false, connected: 'applicant', kind: 'change' },

@@ -45,7 +45,12 @@ export function refused(message: string, code: ErrorCode = 'BAD_ARGUMENTS'): Lea
  */
 export function planAnnouncement(list: MemberList, isLogged: boolean, applicant: Applicant): Plan {
   const { address, wantsVote } = applicant;
-  const owner = list.members.find((member) => member.address.toLowerCase() === address.toLowerCase());
+  const owners = list.members.filter((member) => member.address.toLowerCase() === address.toLowerCase());
+  if (applicant.id === 0 && owners.length > 1)
+    return retry(
+      `Servers ${owners.map(({ id }) => id).join(' and ')} are both listed at ${address}. Start or remove the one that has left it.`,
+    );
+  const owner = owners.find((member) => member.id === applicant.id) ?? owners[0];
   const id = applicant.id || (owner?.id ?? list.highestId + 1);
   const listed = list.members.find((member) => member.id === id);
   const isUnchanged = isLogged && listed !== undefined && listed === owner && listed.wantsVote === wantsVote;
@@ -53,7 +58,11 @@ export function planAnnouncement(list: MemberList, isLogged: boolean, applicant:
   if (connected === 'other' && !(isUnchanged && applicant.id !== 0))
     return retry(`Another process is connected as server ${id}. Stop it, or start this server without an id.`);
   if (isUnchanged) return { kind: 'done', id };
-  if (owner !== undefined && owner.id !== id)
+  // Members can swap addresses, so one may take the address of another that is not connected. That
+  // one keeps its entry until it announces itself: with any other, it would be a former owner.
+  const mayTakeOver =
+    listed !== undefined && applicant.hasData && owners.every((one) => applicant.connectedAs(one.id) === 'none');
+  if (owner !== undefined && owner.id !== id && !mayTakeOver)
     return refused(`Server ${owner.id} has the address ${address}. Remove that member, or use another address.`);
   if (listed !== undefined && owner === undefined && connected === 'none' && !applicant.hasData)
     return refused(

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSL0AgoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABIjCgVxdWVyeRgQIAEoCzISLnprbC5wZWVyLnYxLlF1ZXJ5SAASNAoOcXVlcnlfcmVzcG9uc2UYESABKAsyGi56a2wucGVlci52MS5RdWVyeVJlc3BvbnNlSABCBgoEd2hhdCJICgxEaWdlc3RSZXBvcnQSJwoFc3RhdGUYASABKAsyGC56a2wucGVlci52MS5TdGF0ZURpZ2VzdBIPCgd3aXRuZXNzGAIgASgIIlUKD0Nvbm5lY3Rpb25FbmRlZBIVCg1zZXNzaW9uX2Vwb2NoGAEgASgNEhcKD3Nlc3Npb25fY291bnRlchgCIAEoDRISCgphdHRhY2htZW50GAMgASgEIkUKBVF1ZXJ5EgoKAmlkGAEgASgNEg4KBnJlcG9ydBgCIAEoCBITCgtzZXNzaW9uX2lkcxgDIAMoBBILCgNlbmQYBCABKAgiaAoNUXVlcnlSZXNwb25zZRIKCgJpZBgBIAEoDRIkCgZyZXBvcnQYAiABKAsyFC56a2wudjEuTWVtYmVyUmVwb3J0EiUKCHNlc3Npb25zGAMgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvYgZwcm90bzM", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKLAwoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABIjCgVxdWVyeRgQIAEoCzISLnprbC5wZWVyLnYxLlF1ZXJ5SAASNAoOcXVlcnlfcmVzcG9uc2UYESABKAsyGi56a2wucGVlci52MS5RdWVyeVJlc3BvbnNlSAASFQoLcHJvdGVjdGlvbnMYGCABKAxIAEIGCgR3aGF0IkgKDERpZ2VzdFJlcG9ydBInCgVzdGF0ZRgBIAEoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0Eg8KB3dpdG5lc3MYAiABKAgiVQoPQ29ubmVjdGlvbkVuZGVkEhUKDXNlc3Npb25fZXBvY2gYASABKA0SFwoPc2Vzc2lvbl9jb3VudGVyGAIgASgNEhIKCmF0dGFjaG1lbnQYAyABKAQiRQoFUXVlcnkSCgoCaWQYASABKA0SDgoGcmVwb3J0GAIgASgIEhMKC3Nlc3Npb25faWRzGAMgAygEEgsKA2VuZBgEIAEoCCJoCg1RdWVyeVJlc3BvbnNlEgoKAmlkGAEgASgNEiQKBnJlcG9ydBgCIAEoCzIULnprbC52MS5NZW1iZXJSZXBvcnQSJQoIc2Vzc2lvbnMYAyADKAsyEy56a2wudjEuU2Vzc2lvbkluZm9iBnByb3RvMw", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -100,6 +100,14 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
      */
     value: QueryResponse;
     case: "queryResponse";
+  } | {
+    /**
+     * To all members: the current value of About.protections, which a reloaded policy changes.
+     *
+     * @generated from field: bytes protections = 24;
+     */
+    value: Uint8Array;
+    case: "protections";
   } | { case: undefined; value?: undefined };
 };
 

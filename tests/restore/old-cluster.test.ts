@@ -1,0 +1,74 @@
+import { expect, test } from 'vitest';
+import { failure } from '../sdk/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { Cluster } from '../support/cluster.js';
+import { PeerLinks } from '../support/peer-links.js';
+import { until } from '../support/until.js';
+import { Site } from './support.js';
+
+async function readLocally(cluster: Cluster, id: number): Promise<unknown> {
+  await using client = cluster.client({ endpoints: [cluster.members[id]!], discover: false, timeoutMs: 300 });
+  return await client.get('/', { consistency: 'local' });
+}
+
+/** Servers 2 and 3 serve beside the restored server 1, which only server 2 reaches. */
+async function restoreBesideMajority(cleanup: Cleanup, copy: boolean) {
+  const site = await Site.of(cleanup, 3);
+  const links = new PeerLinks(site);
+  await links.start(site.ids);
+  await site.untilUp();
+  const file = await site.backup();
+  await site.wipe([1]);
+  links.cut([1], [2, 3]);
+  // The restore refuses to run while it reaches an old server.
+  await site.stop();
+  await site.restore(1, file, { copy });
+  await links.start([2, 3]);
+  await site.untilUp();
+  await links.start([1]);
+  links.heal();
+  links.cut([1], [3]);
+  return { site, links };
+}
+
+test('old servers with a quorum stop when one of them meets the restored server, and remember it', async () => {
+  await using cleanup = new Cleanup();
+  const { site, links } = await restoreBesideMajority(cleanup, false);
+  await site.log.untilLoggedBy('superseded', 2, 3);
+  await until(() => site.leaderId !== 2 && site.leaderId !== 3);
+  expect(site.log.messages('superseded')).toContainEqual(expect.stringMatching(/^server 3 .* server 2 at /));
+  await expect(failure(readLocally(site, 3))).resolves.toMatchObject({
+    message: expect.stringContaining('a restore') as string,
+  });
+
+  await site.stop();
+  site.log.clear();
+  await links.start([2, 3]);
+  await site.log.untilMessage('peer_dial_failed', 'a restore has replaced its cluster');
+  expect(site.log.events('superseded')).toHaveLength(2);
+  expect(site.running.map((server) => server.status().role)).toEqual(['looking', 'looking']);
+  await failure(readLocally(site, 2));
+});
+
+test('a copy does not stop its source', async () => {
+  await using cleanup = new Cleanup();
+  const { site } = await restoreBesideMajority(cleanup, true);
+  await until(() => site.log.events('peer_dial_failed', 2).some((line) => line['code'] === 'OTHER_HISTORY'));
+  await site.client({ endpoints: [site.members[2]!], discover: false }).create('/still-serving');
+  expect(site.log.events('superseded')).toEqual([]);
+});
+
+test('a server on the directory of another cluster gives clients neither its data nor its UUID', async () => {
+  await using cluster = await Cluster.start(3);
+  await cluster.client().create('/config', 'staging');
+  await cluster.untilConverged();
+  await cluster.kill();
+  await cluster.wipe([1, 2]);
+  await cluster.serve([1, 2], { initialClusterState: 'always' });
+  await cluster.client({ endpoints: [cluster.members[1]!] }).create('/config', 'production');
+  await cluster.start(3);
+
+  expect((await failure(readLocally(cluster, 3))).message).toContain('cluster UUID');
+  const mirrors = await Promise.all(Array.from({ length: 12 }, () => cluster.client().mirror('/config')));
+  expect(new Set(mirrors.map((mirror) => mirror.get('/config')?.text()))).toEqual(new Set(['production']));
+});
