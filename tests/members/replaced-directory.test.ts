@@ -5,7 +5,9 @@ import { startCluster, type Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
 
-/** Three servers, of which the third has a new data directory. Its old one is `path('old')`. */
+/**
+ * Starts three servers, of which the third has a new data directory. Its old one is `path('old')`.
+ */
 async function withReplacedDirectory(cleanup: Cleanup): Promise<Cluster> {
   const cluster = await startCluster(cleanup, 3, { peerSecret: 'the secret of this test' });
   await cluster.untilUp(cluster.ids, 5);
@@ -16,7 +18,7 @@ async function withReplacedDirectory(cleanup: Cleanup): Promise<Cluster> {
   return cluster;
 }
 
-it('does not let the old directory hide a write that its replacement acknowledged', async () => {
+it("a server's old data directory cannot hide a write that its replacement acknowledged", async () => {
   await using cleanup = new Cleanup();
   const cluster = await withReplacedDirectory(cleanup);
   const client = cluster.client();
@@ -36,7 +38,7 @@ it('does not let the old directory hide a write that its replacement acknowledge
   expect((await client.get('/acknowledged')).stat.version).toBe(0);
 });
 
-it('does not give the id to the old directory at another address', async () => {
+it('a replaced data directory that starts at another address does not take over the server id', async () => {
   await using cleanup = new Cleanup();
   const cluster = await withReplacedDirectory(cleanup);
   await cluster.kill();

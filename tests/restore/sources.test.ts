@@ -56,7 +56,9 @@ describe.concurrent('a restore', () => {
     expect(await site.list()).toEqual(['/top']);
   });
 
-  it('from level 5 keeps the level and the ACLs, from a log and from a snapshot', async ({ expect }) => {
+  it('a restore from feature level 5 keeps the level and the ACLs, from a log and from a snapshot', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const site = await Site.of(cleanup, 1);
     const zookeeper = { enabled: true };

@@ -106,8 +106,7 @@ it(
   async () => {
     const onAll = (name: string, expiresInMs: number) =>
       Promise.all(CHANNELS.map((channel, n) => holdThroughTokens(channel, `/team/app/${name}-${n}`, expiresInMs)));
-    // The second kind is refused after 2 s. A busy machine may miss that moment, and then
-    // reconnects.
+    // Strict tokens are refused after 2 s. A busy machine may renew too late, and then reconnects.
     const [states] = await Promise.all([onAll('tolerated', 2000), onAll('strict', 2000 - TOLERANCE_MS)]);
     expect(states.flat()).not.toContain('suspended');
   },

@@ -33,23 +33,26 @@ const WAITS: Record<string, (client: Client, signal: AbortSignal) => Promise<unk
 };
 
 describe('without a server', () => {
-  it.each(Object.keys(WAITS))('%s keeps waiting, and emits one process warning with the address', async (name) => {
-    const warn = vi.spyOn(process, 'emitWarning').mockImplementation(nothing);
-    await using client = createClient({ endpoints: [nobody], timeoutMs: 50 });
-    const stop = new AbortController();
-    const settled = vi.fn();
-    const waiting = WAITS[name]!(client, stop.signal).then(settled, settled);
-    await until(() => warn.mock.calls.length > 0);
-    for (let call = 0; call < 3; call += 1) await failure(client.exists('/'));
-    expect(warn.mock.calls).toEqual([
-      [expect.stringContaining(nobody), { type: 'ZklWarning', code: 'ZKL_STILL_WAITING' }],
-    ]);
-    expect(settled).not.toHaveBeenCalled();
-    stop.abort();
-    await waiting;
-  });
+  it.each(Object.keys(WAITS))(
+    'without a server, %s keeps waiting and emits one process warning with the address',
+    async (name) => {
+      const warn = vi.spyOn(process, 'emitWarning').mockImplementation(nothing);
+      await using client = createClient({ endpoints: [nobody], timeoutMs: 50 });
+      const stop = new AbortController();
+      const settled = vi.fn();
+      const waiting = WAITS[name]!(client, stop.signal).then(settled, settled);
+      await until(() => warn.mock.calls.length > 0);
+      for (let call = 0; call < 3; call += 1) await failure(client.exists('/'));
+      expect(warn.mock.calls).toEqual([
+        [expect.stringContaining(nobody), { type: 'ZklWarning', code: 'ZKL_STILL_WAITING' }],
+      ]);
+      expect(settled).not.toHaveBeenCalled();
+      stop.abort();
+      await waiting;
+    },
+  );
 
-  it('a logger gets the cause instead, and `false` silences the warning', async () => {
+  it('a logger receives the connection failure instead of a process warning, and `false` silences both', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(nothing);
     const { logger, find, events } = recorder();
     await using silent = createClient({ endpoints: [nobody], timeoutMs: 10, logger: false });
@@ -62,7 +65,7 @@ describe('without a server', () => {
   });
 
   it.each([{ timeoutMs: 300, ifAvailable: false }, { ifAvailable: true }])(
-    'withLock times out with the cause: %o',
+    'without a server, withLock times out and reports the cause: %o',
     async (options) => {
       await using client = createClient({ endpoints: [nobody], timeoutMs: 300, logger: false });
       const error = await rejection(withLock(client, '/a', nothing, options));
@@ -73,7 +76,7 @@ describe('without a server', () => {
 });
 
 describe('a wait that times out', () => {
-  it('has no cause if the lock is merely held', async () => {
+  it('a lock timeout has no cause if the lock is merely held', async () => {
     await using client = createClient({ endpoints: cluster.endpoints });
     const error = await withLock(client, '/held', () =>
       rejection(withLock(client, '/held', nothing, { timeoutMs: 1_500 })),
@@ -81,7 +84,7 @@ describe('a wait that times out', () => {
     expect([error.name, error.cause]).toEqual(['TimeoutError', undefined]);
   });
 
-  it('has the refusal as its cause if no session can be opened, which is also logged', async () => {
+  it("a lock timeout has the server's refusal as its cause if no session can be opened, and the refusal is logged", async () => {
     await using full = await Cluster.start(1, { limits: { sessionsMax: 1 } });
     const { logger, find } = recorder();
     await using other = createClient({ endpoints: full.endpoints });
@@ -132,7 +135,7 @@ describe('the stack of an error', () => {
     ['a refused transaction', (client) => client.transaction().delete('/missing').commit()],
     ['an aborted call', (client) => client.get('/', { signal: AbortSignal.abort() })],
     ['a lock that times out', (client) => withLock(client, '/a', nothing, { timeoutMs: 0 })],
-  ])('names the function that awaits %s', async (_, call) => {
+  ])('the stack of an error names the function that awaits %s', async (_, call) => {
     await using client = createClient({ endpoints: cluster.endpoints });
     async function applicationFunction(): Promise<void> {
       await call(client);
@@ -142,7 +145,7 @@ describe('the stack of an error', () => {
     expect((await rejection(applicationFunction())).stack).toContain('applicationFunction');
   });
 
-  it('is captured without changing the order in which calls settle', async () => {
+  it('capturing error stacks does not change the order in which calls settle', async () => {
     await using client = createClient({ endpoints: cluster.endpoints });
     await client.exists('/');
     const order: number[] = [];

@@ -14,18 +14,22 @@ import { CutProxy } from './cut-proxy.js';
 import { startProgram, type RunningProgram } from './start-program.js';
 import { failure, monotonicMs } from './support.js';
 
-/** Of the sessions of programs that die or stand still. */
+/** The session timeout of the programs that the tests kill or pause. */
 const TIMEOUT_MS = 3_000;
-/** A session is over at its client this share of the timeout before the leader may end it. */
+/**
+ * A client treats its session as expired this fraction of the timeout before the leader may expire
+ * it.
+ */
 const MARGIN = 0.05;
-/** A session whose timeout is this much longer must expire later, in milliseconds. */
+/** A session whose timeout is longer by this many milliseconds is certain to expire later. */
 const LATER_MS = 2_000;
 
 let cluster: Cluster;
 let client: Client;
 
 beforeAll(async () => {
-  // The deletion of an empty lock parent would be a write between those of a test.
+  // Keep empty containers: deleting a lock's empty parent would add a write in the middle of a
+  // test.
   cluster = await Cluster.start(3, { timing: { emptyContainerMs: NEVER_MS } });
   client = createClient({ endpoints: cluster.endpoints });
 });
@@ -35,8 +39,8 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-describe('a lock whose holder is a process', () => {
-  it('goes to its waiter after the session timeout of a holder that was killed, and not before', async () => {
+describe('a lock that another process holds', () => {
+  it('the lock of a killed holder passes to the waiter after the session timeout, and not before', async () => {
     await using holder = await startHolder('/killed');
     await using session = await client.session({ timeoutMs: PATIENCE_MS });
     const next = new Lock(session, '/killed').acquire().then((held) => ({ held, atMs: monotonicMs() }));
@@ -51,8 +55,8 @@ describe('a lock whose holder is a process', () => {
     const { held, atMs } = await next;
     const last = holder.lines.findLast(({ event }) => event === 'confirmed');
     const aliveAtMs = Number(last?.expiresAtMs) - TIMEOUT_MS * (1 - MARGIN);
-    // The lock was freed by the timeout and not by the closed connection, and before a session with
-    // a longer timeout expired.
+    // The session timeout, not the closed connection, released the lock, and did so before a
+    // session with a longer timeout expired.
     expect(atMs - aliveAtMs).toBeGreaterThanOrEqual(TIMEOUT_MS);
     await sessions.keepAlive({ session: witness.ref });
     await sessions.close({ session: witness.ref });
@@ -60,7 +64,7 @@ describe('a lock whose holder is a process', () => {
     await held.release();
   });
 
-  it('is lost by one that stood still: its signal has fired, its writes and its token are refused, the next one is served', async () => {
+  it('a holder paused past its session timeout loses the lock: its signal is aborted, and its writes and token are refused', async () => {
     await client.create('/guarded', 'of nobody');
     await using holder = await startHolder('/stopped');
     const oldToken = tokenOf(await holder.line('held'));
@@ -74,7 +78,8 @@ describe('a lock whose holder is a process', () => {
     const held = await next;
     guard.admit(held.token);
     await fencedSet(client, '/guarded', 'of the next', held.token);
-    // It waits in the socket: this is the first that the program sees when it goes on.
+    // This line waits in the socket, so it is the first input that the program sees when it
+    // resumes.
     holder.say('go on');
     holder.signal('SIGCONT');
     expect(await holder.line('went on')).toEqual({
@@ -97,7 +102,7 @@ describe('a lock whose holder is a process', () => {
   });
 });
 
-it('a lock that 50 clients contend for when the leader is killed has never two holders, and serves them all', async () => {
+it('a lock with 50 contenders never has two holders and is granted to all of them when the leader is killed', async () => {
   await using own = await Cluster.start(3);
   await using clients = new Clients(own, 50);
   const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));
@@ -122,7 +127,7 @@ it('a lock that 50 clients contend for when the leader is killed has never two h
   expect(new Set(served.map(({ token }) => token)).size).toBe(50);
 });
 
-it('a watch tells of each change once and in order across five elections', async () => {
+it('a watch delivers each change once and in order across five elections', async () => {
   await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using cleanup = new Cleanup();
@@ -130,7 +135,8 @@ it('a watch tells of each change once and in order across five elections', async
   for (const way of ways) cleanup.add(() => way[Symbol.asyncDispose]());
   await using watcher = createClient({ endpoints: ways.map(({ address }) => address), discover: false });
   await writer.create('/n', '0');
-  // Its server may lag, and would tell it that the znode was created.
+  // Do a linearizable read first. Otherwise a lagging server would report the creation of the znode
+  // to the watch.
   await watcher.get('/n');
   const watch = watcher.watch('/n', { scope: 'subtree' });
   await watch.ready();
@@ -160,8 +166,8 @@ it('a watch tells of each change once and in order across five elections', async
   const epochs = new Set<number>();
   for (let round = 0; round < 5; round += 1) {
     await untilWritten(10);
-    // What the watcher is told from here on is lost, before the election and after it, until it is
-    // cut off and goes on.
+    // Drop all events to the watcher, before and after the election, until its connection is cut
+    // and it resumes the watch.
     for (const way of ways) way.muted = true;
     await untilWritten(10);
     const leader = await own.untilLeader();
@@ -178,7 +184,7 @@ it('a watch tells of each change once and in order across five elections', async
   expect(seen).toEqual([...written, `set /n ${await writing}`]);
 });
 
-describe('a write whose reply is lost', () => {
+describe('a write whose response is lost', () => {
   let proxy: CutProxy;
   let lossy: Client;
   let session: Session;
@@ -200,11 +206,12 @@ describe('a write whose reply is lost', () => {
   const applied = async (): Promise<bigint> => (await client.cluster.status({ serverId: leader })).appliedZxid;
 
   /**
-   * Cuts the connection when the write is applied and before its reply is told. @returns What the
-   * caller got, and the zxid of the write.
+   * Cuts the connection after the write is applied and before its response is delivered.
+   *
+   * @returns The result that the caller received, and the zxid of the write.
    */
   async function loseReply<T>(write: () => Promise<T>): Promise<{ answer: T; zxid: bigint }> {
-    // A stream stands, and so does the connection for calls of their own.
+    // Establish the stream and the connection for unary calls before responses are dropped.
     await lossy.exists('/lost');
     await session.exists('/lost');
     const before = await applied();
@@ -216,29 +223,32 @@ describe('a write whose reply is lost', () => {
     return { answer: await writing, zxid };
   }
 
-  it.each(CREATE_MODES)('is applied once, and gives its first answer: create, %s', async (mode) => {
-    const ttlMs = mode.startsWith('ttl') ? 1_000_000 : undefined;
-    const { stat: parent } = await client.get('/lost');
-    const { answer, zxid } = await loseReply(() => session.create(`/lost/${mode}-`, 'x', { mode, ttlMs }));
-    const suffix = mode.endsWith('Sequential') ? String(parent.cversion).padStart(10, '0') : '';
-    expect(answer).toMatchObject({ zxid, path: `/lost/${mode}-${suffix}`, created: true });
-    const found = (await client.get(answer.path)).stat;
-    expect(found).toEqual(answer.stat);
-    expect(found).toMatchObject({ czxid: zxid, mzxid: zxid, version: 0 });
-    expect(await client.exists('/lost')).toMatchObject({
-      cversion: parent.cversion + 1,
-      numChildren: parent.numChildren + 1,
-    });
-  });
+  it.each(CREATE_MODES)(
+    'a create whose response is lost is applied once and returns its original result: %s',
+    async (mode) => {
+      const ttlMs = mode.startsWith('ttl') ? 1_000_000 : undefined;
+      const { stat: parent } = await client.get('/lost');
+      const { answer, zxid } = await loseReply(() => session.create(`/lost/${mode}-`, 'x', { mode, ttlMs }));
+      const suffix = mode.endsWith('Sequential') ? String(parent.cversion).padStart(10, '0') : '';
+      expect(answer).toMatchObject({ zxid, path: `/lost/${mode}-${suffix}`, created: true });
+      const found = (await client.get(answer.path)).stat;
+      expect(found).toEqual(answer.stat);
+      expect(found).toMatchObject({ czxid: zxid, mzxid: zxid, version: 0 });
+      expect(await client.exists('/lost')).toMatchObject({
+        cversion: parent.cversion + 1,
+        numChildren: parent.numChildren + 1,
+      });
+    },
+  );
 
-  it('is applied once, and gives its first answer: set', async () => {
+  it('a set whose response is lost is applied once and returns its original result', async () => {
     await client.create('/lost/set', '0');
     const { answer, zxid } = await loseReply(() => lossy.set('/lost/set', '1'));
     expect(answer).toMatchObject({ zxid, stat: { version: 1, mzxid: zxid } });
     expect((await client.get('/lost/set')).stat).toEqual(answer.stat);
   });
 
-  it('is applied once, and gives its first answer: put, and create with parents', async () => {
+  it('a put, or a create with parents, whose response is lost is applied once and returns its original result', async () => {
     const put = await loseReply(() => lossy.put('/lost/put/a', '0'));
     expect(put.answer).toMatchObject({ zxid: put.zxid, created: true, stat: { version: 0 } });
     const create = await loseReply(() => lossy.create('/lost/parents/', '0', { parents: true, sequential: true }));
@@ -248,13 +258,13 @@ describe('a write whose reply is lost', () => {
     ]);
   });
 
-  it('is applied once, and gives its first answer: set with a version', async () => {
+  it('a conditional set whose response is lost is applied once and returns its original result', async () => {
     await client.create('/lost/conditional', '0');
     const { answer, zxid } = await loseReply(() => lossy.set('/lost/conditional', '1', { version: 0 }));
     expect(answer).toMatchObject({ zxid, stat: { version: 1, mzxid: zxid } });
   });
 
-  it('is applied once, and gives its first answer: delete', async () => {
+  it('a delete whose response is lost is applied once and returns its original result', async () => {
     await client.create('/lost/deleted');
     const { answer, zxid } = await loseReply(() => lossy.delete('/lost/deleted'));
     expect(answer).toMatchObject({ zxid });
@@ -262,14 +272,14 @@ describe('a write whose reply is lost', () => {
     expect(await failure(lossy.delete('/lost/deleted'))).toMatchObject({ code: 'NO_NODE' });
   });
 
-  it('is applied once, and gives its first answer: recursive delete', async () => {
+  it('a recursive delete whose response is lost is applied once and returns its original result', async () => {
     await client.transaction().create('/lost/tree').create('/lost/tree/a').create('/lost/tree/a/b').commit();
     const { answer, zxid } = await loseReply(() => lossy.deleteRecursive('/lost/tree'));
     expect(answer).toMatchObject({ zxid, deleted: 3 });
     expect(await client.exists('/lost/tree')).toBeUndefined();
   });
 
-  it('is applied once, and gives its first answer: transaction', async () => {
+  it('a transaction whose response is lost is applied once and returns its original result', async () => {
     await client.create('/lost/txn', '0');
     const { answer, zxid } = await loseReply(() =>
       lossy
@@ -288,14 +298,14 @@ describe('a write whose reply is lost', () => {
     expect(await client.exists('/lost/txn')).toMatchObject({ version: 1, mzxid: zxid, numChildren: 1 });
   });
 
-  it('is applied once, and gives its first answer: quota', async () => {
+  it('a quota change whose response is lost is applied once and returns its original result', async () => {
     await client.create('/lost/bounded');
     const { answer, zxid } = await loseReply(() => lossy.setQuota('/lost/bounded', { countHard: 7 }));
     expect(answer).toMatchObject({ zxid });
     expect(await client.quota('/lost/bounded')).toMatchObject({ quota: { countHard: 7 } });
   });
 
-  it('is applied once, and gives its first answer: write and guess of the register', async () => {
+  it('a register write or guess whose response is lost is applied once and returns its original result', async () => {
     const first = await client.register.write('0');
     const written = await loseReply(() => lossy.register.write('1'));
     expect(written.answer).toMatchObject({ zxid: written.zxid, version: first.version + 1 });
@@ -305,12 +315,12 @@ describe('a write whose reply is lost', () => {
     expect(await client.register.read()).toMatchObject({ version: first.version + 1, guesses: guesses + 1n });
   });
 
-  it('is applied once, and gives its first answer: one that is refused', async () => {
+  it('a rejected write whose response is lost returns its original error', async () => {
     const { answer, zxid } = await loseReply(() => failure(lossy.create('/lost')));
     expect(answer).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', zxid });
   });
 
-  it('may have been applied, its caller is told, when the session ends before the reply comes', async () => {
+  it('a write fails with an unknown outcome if its session expires before the response arrives', async () => {
     await using own = await CutProxy.start(cluster.endpoints[leader - 1]!);
     await using cutOff = createClient({ endpoints: [own.address], discover: false });
     const sessions = cluster.server(leader).status().sessions;
@@ -323,18 +333,18 @@ describe('a write whose reply is lost', () => {
     expect(await writing).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'unknown', path: '/lost/untold' });
     expect(await client.exists('/lost/untold')).toBeDefined();
     expect(await failure(ending.create('/lost/late'))).toMatchObject({ outcome: 'rejected' });
-    // The client's clock runs out before the server's does.
+    // The session expires on the client first, so wait until the server has expired it too.
     await until(() => cluster.server(leader).status().sessions === sessions);
   });
 
-  it('is applied once, and gives its first answer: open and close of a session', async () => {
+  it('opening or closing a session is applied once and returns its original result if the response is lost', async () => {
     const sessions = (): number => cluster.server(leader).status().sessions;
     const before = sessions();
     const { answer: opened, zxid: openedAt } = await loseReply(() => lossy.session({ timeoutMs: NEVER_MS }));
     expect(opened.id).toBe(openedAt);
     expect(sessions()).toBe(before + 1);
     await opened.create('/lost/owned', null, { mode: 'ephemeral' });
-    // The client learns from the server that the session is gone, and waits for no timeout.
+    // The server reports that the session is gone, so the client does not wait for a timeout.
     const { zxid: closedAt } = await eventually(
       'the close',
       loseReply(() => opened.close()),
@@ -346,7 +356,7 @@ describe('a write whose reply is lost', () => {
   });
 });
 
-/** Clients of a cluster, closed together. */
+/** A group of clients of one cluster that are closed together. */
 class Clients implements AsyncDisposable {
   readonly all: readonly Client[];
 
@@ -359,7 +369,7 @@ class Clients implements AsyncDisposable {
   }
 }
 
-/** A process that holds a lock of the shared cluster. */
+/** Starts a process that holds a lock in the cluster that these tests share. */
 async function startHolder(path: string): Promise<RunningProgram> {
   const words = [cluster.endpoints.join(','), path, '/guarded', String(TIMEOUT_MS)];
   const holder = startProgram('lock-holder.ts', words);

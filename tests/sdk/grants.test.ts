@@ -34,7 +34,10 @@ afterEach(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-/** The client ids that are sent from now on. Each can take a row in the table of writers. */
+/**
+ * Records the client ids sent from now on. Each id can occupy a row in the servers' table for
+ * deduplicating writes.
+ */
 function sentIds(): () => string[] {
   const { mock } = vi.spyOn(WriteIdentity.prototype, 'writeId');
   return () => [...new Set(mock.results.map(({ value }) => (value as { clientId: string }).clientId))];
@@ -46,36 +49,40 @@ const endOf = (call: Promise<unknown>): Promise<string> =>
     (error: unknown) => `${(error as ZklError).code} ${(error as ZklError).outcome}`,
   );
 
-describe('forbidden writes', () => {
-  it.each(CHANNELS)('cost nothing over %s: 1,000 among allowed ones, which keep their order', async (channel) => {
-    await using client = cluster.client(channel);
-    // It learns the members first: a later move to the leader would suspend the session.
-    await client.cluster.statusAll({ timeoutMs: 30_000 });
-    await using session = await client.session({ timeoutMs: 60_000 });
-    // Also as the first write of an id.
-    const [first, { path }] = await Promise.all([
-      endOf(session.delete('/team')),
-      session.create('/team/app/n-', null, { mode: 'ephemeralSequential' }),
-    ]);
-    const [ends, states, ids] = [new Set([first]), new Set<string>(), sentIds()];
-    session.onState((state) => void states.add(state));
-    const forbidden = async (): Promise<unknown> => ends.add(await endOf(session.set('/team', 'x')));
-    for (let version = 0; version < 10; version++) await forbidden().then(() => session.set(path, 'x', { version }));
-    const together = Array.from({ length: 990 }, async (_, n) => {
-      const [, , read] = await Promise.all([
-        forbidden(),
-        session.set(path, 'x', { version: 10 + n }),
-        session.get(path),
+describe('writes that the policy forbids', () => {
+  it.each(CHANNELS)(
+    '1,000 forbidden writes do not disturb the session or the order of the allowed writes between them, over %s',
+    async (channel) => {
+      await using client = cluster.client(channel);
+      // Let the client discover the members first: a later move to the leader would suspend the
+      // session.
+      await client.cluster.statusAll({ timeoutMs: 30_000 });
+      await using session = await client.session({ timeoutMs: 60_000 });
+      // A forbidden write is also harmless as the first write of a client id.
+      const [first, { path }] = await Promise.all([
+        endOf(session.delete('/team')),
+        session.create('/team/app/n-', null, { mode: 'ephemeralSequential' }),
       ]);
-      expect(read.stat.version).toBeGreaterThan(10 + n);
-    });
-    await Promise.all(together);
-    expect([...ends]).toEqual(['NO_AUTH rejected']);
-    expect(ids()).toHaveLength(1);
-    expect([...states]).not.toContain('suspended');
-  });
+      const [ends, states, ids] = [new Set([first]), new Set<string>(), sentIds()];
+      session.onState((state) => void states.add(state));
+      const forbidden = async (): Promise<unknown> => ends.add(await endOf(session.set('/team', 'x')));
+      for (let version = 0; version < 10; version++) await forbidden().then(() => session.set(path, 'x', { version }));
+      const together = Array.from({ length: 990 }, async (_, n) => {
+        const [, , read] = await Promise.all([
+          forbidden(),
+          session.set(path, 'x', { version: 10 + n }),
+          session.get(path),
+        ]);
+        expect(read.stat.version).toBeGreaterThan(10 + n);
+      });
+      await Promise.all(together);
+      expect([...ends]).toEqual(['NO_AUTH rejected']);
+      expect(ids()).toHaveLength(1);
+      expect([...states]).not.toContain('suspended');
+    },
+  );
 
-  it('are `unknown` when they were sent under a grant before, and the next write is applied once', async () => {
+  it('a write whose grant is revoked before its retry has an unknown outcome, and the next write is applied once', async () => {
     await cluster.setRights({ paths: ['/team'] });
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using client = cluster.client('frames', { endpoints: [proxy.address], discover: false });
@@ -92,22 +99,25 @@ describe('forbidden writes', () => {
   });
 });
 
-it.each(CHANNELS)('audits changes and refusals over %s, without data, token or client id', async (channel) => {
-  const [ids, name] = [sentIds(), `audited-${CHANNELS.indexOf(channel)}`];
-  await using client = cluster.client(channel);
-  await using stranger = cluster.client(channel, { credentials: { token: 'a-wrong-one' } });
-  await client.create(`/team/app/${name}`, 'private data');
-  await Promise.all([failure(client.create(`/${name}`, 'private data')), failure(stranger.get('/team'))]);
-  const lines = cluster.log.events('audit');
-  const who = { caller: 'app', by: 'token', from: '127.0.0.1', method: 'Create' };
-  expect(lines.filter(({ path }) => String(path).endsWith(name))).toMatchObject([
-    { ...who, code: 'OK', zxid: expect.any(String) as string },
-    { ...who, code: 'NO_AUTH', count: 1 },
-  ]);
-  expect(lines.map(({ code }) => code)).toContain('CREDENTIALS_REFUSED');
-  const all = JSON.stringify(cluster.log.lines);
-  expect(['private data', 'a-wrong-one', TOKENS.app, ...ids()].filter((secret) => all.includes(secret))).toEqual([]);
-});
+it.each(CHANNELS)(
+  'the audit log records changes and refusals over %s, without data, tokens or client ids',
+  async (channel) => {
+    const [ids, name] = [sentIds(), `audited-${CHANNELS.indexOf(channel)}`];
+    await using client = cluster.client(channel);
+    await using stranger = cluster.client(channel, { credentials: { token: 'a-wrong-one' } });
+    await client.create(`/team/app/${name}`, 'private data');
+    await Promise.all([failure(client.create(`/${name}`, 'private data')), failure(stranger.get('/team'))]);
+    const lines = cluster.log.events('audit');
+    const who = { caller: 'app', by: 'token', from: '127.0.0.1', method: 'Create' };
+    expect(lines.filter(({ path }) => String(path).endsWith(name))).toMatchObject([
+      { ...who, code: 'OK', zxid: expect.any(String) as string },
+      { ...who, code: 'NO_AUTH', count: 1 },
+    ]);
+    expect(lines.map(({ code }) => code)).toContain('CREDENTIALS_REFUSED');
+    const all = JSON.stringify(cluster.log.lines);
+    expect(['private data', 'a-wrong-one', TOKENS.app, ...ids()].filter((secret) => all.includes(secret))).toEqual([]);
+  },
+);
 
 const release = (held: AsyncDisposable): PromiseLike<void> => held[Symbol.asyncDispose]();
 
@@ -156,15 +166,18 @@ const RECIPES: Record<string, (path: string, session: Session, client: Client) =
   },
 };
 
-it.each(Object.entries(RECIPES))('%s needs only read and write at its own path', async (name, use) => {
-  const path = name === 'redlock' ? '/redlock' : `/team/${name}`;
-  await cluster.setRights({ paths: [path] });
-  await using client = cluster.client('frames');
-  await using session = await client.session();
-  expect(await endOf(use(path, session, client))).toBe('applied');
-});
+it.each(Object.entries(RECIPES))(
+  'the %s recipe needs only read and write permission at its own path',
+  async (name, use) => {
+    const path = name === 'redlock' ? '/redlock' : `/team/${name}`;
+    await cluster.setRights({ paths: [path] });
+    await using client = cluster.client('frames');
+    await using session = await client.session();
+    expect(await endOf(use(path, session, client))).toBe('applied');
+  },
+);
 
-it('says so when a folder above the grant is missing', async () => {
+it('a recipe reports a missing parent znode that lies above the granted path', async () => {
   await cluster.setRights({ paths: ['/teams/shop'] });
   await using client = cluster.client('frames');
   const calls = [withLock(client, '/teams/shop/lock', () => undefined), claim(client, '/teams/shop/job')];

@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.js';
 import { failure } from './support.js';
 
 describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
-  test('earlier values are read whole, and one is put back', async () => {
+  test('earlier values of a znode can be read in full, and one can be restored', async () => {
     await using cluster = await Cluster.start(1);
     await using client = createClient({ endpoints: cluster.endpoints, ...how });
     const bytes = Uint8Array.of(0, 255, 10, 13);
@@ -34,7 +34,7 @@ describe.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   });
 });
 
-test('more than one message holds comes in one answer', async () => {
+test('a znode history larger than one message is returned by a single call', async () => {
   await using cluster = await Cluster.start(1, { limits: { historyBytesMax: 64 << 20 } });
   await using client = createClient({ endpoints: cluster.endpoints });
   await client.create('/large');
@@ -46,7 +46,7 @@ test('more than one message holds comes in one answer', async () => {
   ]);
 });
 
-test('what is forgotten is told as that, and how far back the servers remember', async () => {
+test('a read at a discarded zxid fails with HISTORY_GONE and reports how far back changes are kept', async () => {
   await using cluster = await Cluster.start(1, { limits: { historyChangesMax: 100 } });
   await using client = createClient({ endpoints: cluster.endpoints });
   const created = await client.create('/a', 'first');
@@ -60,6 +60,6 @@ test('what is forgotten is told as that, and how far back the servers remember',
   const error = await failure(client.get('/a', { at: created.zxid }));
   expect(error).toMatchObject({ code: 'HISTORY_GONE', outcome: 'rejected' });
   expect(error.message).toContain(`every change after 0x${rememberedAfter.toString(16)}`);
-  // Nothing has changed it since.
+  // A znode that has not changed since the discarded zxid can still be read at that zxid.
   expect((await client.get('/b', { at: unchanged.zxid })).text()).toBe('same');
 });

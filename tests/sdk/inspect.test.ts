@@ -19,14 +19,14 @@ const sessionOf = (cluster: TestCluster, name: string, timeoutMs = NEVER_MS): Pr
   clientOf(cluster, { name }).session({ timeoutMs });
 const start = (): Promise<TestCluster> => startTestCluster({ server, timeoutMs: PATIENCE_MS });
 
-/** Such as `/a: ann(read) bob(read) < cy(write)`, with the holders before the `<`. */
+/** Formats a lock as `/a: ann(read) bob(read) < cy(write)`: holders, then `<`, then waiters. */
 function brief({ path, holders, waiters }: LockInfo): string {
   const names = (entries: LockInfo['holders']) =>
     entries.map(({ session, mode }) => `${session?.client?.name}(${mode})`);
   return [`${path}:`, ...names(holders), '<', ...names(waiters)].join(' ');
 }
 
-describe('on a healthy cluster', () => {
+describe('the inspector on a healthy cluster', () => {
   let cluster: TestCluster;
   let inspector: Inspector;
   let ann: Session, bob: Session, cy: Session;
@@ -44,7 +44,7 @@ describe('on a healthy cluster', () => {
   const expectLocks = (path: string, expected: string[]) =>
     expect.poll(async () => (await inspector.listLocks(path)).locks.map(brief), { timeout: 20_000 }).toEqual(expected);
 
-  it('a follower reports every member, with the health that only the leader knows', async () => {
+  it("a follower's overview lists every member, including the health data that only the leader has", async () => {
     const overview = await until(async () => {
       const found = await inspector.overview();
       return (
@@ -72,7 +72,7 @@ describe('on a healthy cluster', () => {
     }
   });
 
-  it('lists the holders and waiters of each recipe, and follows their changes', async () => {
+  it('listLocks shows the holders and waiters of each recipe, and reflects changes', async () => {
     const held = await new Lock(ann, '/r/lock', { data: 'deploy' }).acquire();
     void new Lock(bob, '/r/lock').acquire().catch(ignore);
     await Promise.all([ann, bob].map((session) => new ReadWriteLock(session, '/r/rw').acquireRead()));
@@ -93,7 +93,7 @@ describe('on a healthy cluster', () => {
     await expectLocks('/r', ['/r/lock: bob(exclusive) <', ...others]);
   });
 
-  it('finds a deadlock, with paths relative to the root of the client', async () => {
+  it("findDeadlocks finds a deadlock, with paths relative to the client's chroot", async () => {
     await Promise.all([
       new Lock(ann, '/d/a').acquire(),
       new Lock(bob, '/d/b').acquire(),
@@ -112,7 +112,7 @@ describe('on a healthy cluster', () => {
     ]);
   });
 
-  it('pages through the sessions, and names a client by host and pid by default', async () => {
+  it('listSessions returns pages, and names a client by host and pid by default', async () => {
     await using unnamed = await clientOf(cluster).session({ timeoutMs: NEVER_MS });
     await unnamed.create('/unnamed', '', { mode: 'ephemeral' });
     await until(async () => (await inspector.listSessions()).sessions.filter(({ client }) => client).length === 4);
@@ -124,12 +124,12 @@ describe('on a healthy cluster', () => {
     expect(second.sessions).toMatchObject([{ ...own, client }]);
     expect((await inspector.listSessions({ sessionIds: [ann.id, ann.id, 7n] })).sessions).toHaveLength(1);
     expect((await inspector.listSessions({ sessionIds: [] })).sessions).toEqual([]);
-    // Another server orders its sessions differently.
+    // A cursor is not valid on another server, which orders its sessions differently.
     const elsewhere = new Inspector(clientOf(cluster, { of: [(await cluster.leader()).id], discover: false }));
     expect((await failure(elsewhere.listSessions({ cursor: first.next }))).message).toContain('first page');
   });
 
-  it('rejects bad arguments', async () => {
+  it('the inspector rejects invalid arguments', async () => {
     const calls = [
       inspector.listLocks('locks'),
       inspector.listLocks('/', { pageSize: 201 }),
@@ -142,7 +142,7 @@ describe('on a healthy cluster', () => {
     expect(() => new Inspector(ann as never)).toThrow('needs a zkl client');
   });
 
-  it('ends a session, whose holder has stopped before the waiter starts', async () => {
+  it('endSession ends a session, and its lock holder is aborted before the next waiter gets the lock', async () => {
     const victim = await sessionOf(cluster, 'victim', 2_000);
     const held = await new Lock(victim, '/end').acquire();
     const next = new Lock(ann, '/end').acquire().then(() => held.signal.aborted);
@@ -151,7 +151,7 @@ describe('on a healthy cluster', () => {
     expect(await inspector.endSession(victim.id)).toBe(false);
   });
 
-  it('does not end a session before its timeout, and reports an unknown outcome if aborted', async () => {
+  it('endSession waits for the session timeout, and reports an unknown outcome if it is aborted', async () => {
     const victim = await sessionOf(cluster, 'victim');
     const abort = new AbortController();
     const error = await failure(
@@ -162,7 +162,7 @@ describe('on a healthy cluster', () => {
   });
 });
 
-it('reports locks, and the reason for the outage, without a quorum, but ends no session', async () => {
+it('without a quorum the inspector reports locks and the reason for the outage, but ends no session', async () => {
   await using cluster = await start();
   const { id } = await cluster.leader();
   const session = await clientOf(cluster, { name: 'ann', of: [id], discover: false }).session({ timeoutMs: NEVER_MS });
@@ -179,18 +179,19 @@ it('reports locks, and the reason for the outage, without a quorum, but ends no 
     reason: expect.stringMatching(/\w/) as string,
   });
   expect((await inspector.listLocks()).locks.map(brief)).toEqual(['/lock: ann(exclusive) <']);
-  // Not even a session that does not exist is reported as gone.
+  // Without a quorum, endSession fails even for a session that does not exist.
   await failure(inspector.endSession(7n, { timeoutMs: 200 }));
 });
 
-it('repeats the request to a new leader, and lists a removed member', async () => {
+it('endSession repeats its request to a new leader, and the overview lists a removed member', async () => {
   await using cluster = await start();
   const client = clientOf(cluster);
   await until(async () => (await client.cluster.level()).level >= 3);
   const victim = await sessionOf(cluster, 'victim', 3_000);
   const inspector = new Inspector(client);
   let transfer: Promise<number> | undefined;
-  // The transfer comes before the victim's next heartbeat, so the new leader would keep it alive.
+  // Leadership moves before the session's next heartbeat, so the new leader would keep the session
+  // alive unless the request is repeated.
   await inspector.endSession(victim.id, { onProgress: () => void (transfer ??= client.cluster.transferLeadership()) });
   const removed = ((await transfer!) % 3) + 1;
   await until(() => victim.state === 'expired');
@@ -198,7 +199,7 @@ it('repeats the request to a new leader, and lists a removed member', async () =
   await expect.poll(async () => (await inspector.overview()).removedIds, { timeout: 20_000 }).toEqual([removed]);
 });
 
-it('reports a gap in a watch without a snapshot, and since when changes are kept', async () => {
+it('a watch with reportGaps reports a gap instead of a snapshot, and the overview shows since when changes are kept', async () => {
   await using cluster = await startTestCluster({ servers: 1, server: { limits: { historyChangesMax: 100 } } });
   const client = clientOf(cluster);
   const { zxid: from } = await client.create('/a');

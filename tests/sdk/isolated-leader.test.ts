@@ -4,7 +4,7 @@ import { planCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 
-test('an idle session leaves a leader that has lost its followers, before it expires', async () => {
+test('an idle session moves away from a leader that has lost its followers before the session expires', async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3, {});
   const direct = { ...cluster.members };

@@ -14,7 +14,7 @@ afterAll(async () => {
 });
 
 describe('a read-modify-write by a stale holder (token 1) and its successor (token 2)', () => {
-  it('loses an update if the holders read with get', async () => {
+  it('a stale lock holder causes a lost update if the holders read with get', async () => {
     await client.put('/plain', '100');
     const [stale, next] = [await client.get('/plain'), await client.get('/plain')];
     await fencedSet(client, '/plain', String(Number(stale.text()) + 10), 1n);
@@ -22,7 +22,7 @@ describe('a read-modify-write by a stale holder (token 1) and its successor (tok
     expect((await client.get('/plain')).text()).toBe('110');
   });
 
-  it('refuses the stale holder if they read with fencedGet', async () => {
+  it("a stale lock holder's write is refused if the holders read with fencedGet", async () => {
     await client.put('/fenced', '100');
     const [stale, next] = [await fencedGet(client, '/fenced', 1n), await fencedGet(client, '/fenced', 2n)];
     expect([stale.text(), next.text(), next.stat.version]).toEqual(['100', '100', 0]);
@@ -72,7 +72,7 @@ describe('a live value', () => {
     },
   };
 
-  it('has the last valid value, and the default while its znode is missing', async () => {
+  it('a live value has the last valid value, and the default while its znode is missing', async () => {
     const [errors, changes]: [ZklError[], number[][]] = [[], []];
     await using live = await liveValue(client, '/live/a/b', {
       schema,
@@ -95,7 +95,7 @@ describe('a live value', () => {
     expect(live.error).toBeUndefined();
   });
 
-  it('starts with the default if the data are invalid, and warns without onError', async () => {
+  it('a live value starts with the default if the data is invalid, and warns without onError', async () => {
     const warn = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
     await client.put('/live/invalid', 'true');
     const stop = new AbortController();
@@ -106,7 +106,7 @@ describe('a live value', () => {
     expect(live.isCurrent).toBe(false);
   });
 
-  it('can start during an outage with defaultAfterMs, and then catches up', async () => {
+  it('a live value can start during an outage with defaultAfterMs, and then catches up', async () => {
     await using own = await Cluster.start(1);
     await using other = createClient({ endpoints: own.endpoints, logger: false });
     await other.put('/limit', '5');
@@ -117,14 +117,14 @@ describe('a live value', () => {
     await until(() => live.value === 5 && live.isCurrent);
   });
 
-  it('rejects invalid arguments', async () => {
+  it('a live value rejects invalid arguments', async () => {
     for (const options of [undefined, { schema }, { default: 1 }, { schema, default: 1, timeoutMs: 1 }])
       expect((await failure(liveValue(client, '/live', options as never))).code).toBe('BAD_ARGUMENTS');
   });
 });
 
 describe('the client of an embedded server', () => {
-  it('reaches a server on a free port with generated certificates, and is closed with it', async () => {
+  it("an embedded server's client connects on a free port with generated certificates, and closes with the server", async () => {
     await using cleanup = new Cleanup();
     const { server } = await startServer(cleanup, { logger: false, tls: { mode: 'auto' } });
     const own = await server.client({ timeoutMs: PATIENCE_MS });
@@ -134,7 +134,7 @@ describe('the client of an embedded server', () => {
     await expect(server.client()).rejects.toThrow('the server was stopped');
   });
 
-  it('releases its locks when its server stops', async () => {
+  it("an embedded server's client releases its locks when the server stops", async () => {
     await using three = await Cluster.start(3);
     const [first, second] = await Promise.all([1, 2].map((id) => three.server(id).client({ timeoutMs: PATIENCE_MS })));
     const session = await first!.session({ timeoutMs: PATIENCE_MS });

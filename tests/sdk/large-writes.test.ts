@@ -6,11 +6,11 @@ const MIB = 1_048_576;
 const CLIENTS = 8;
 const WRITES = 4;
 
-describe('large writes of many clients at once', () => {
+describe('concurrent large writes from many clients', () => {
   it.each([
-    ['with room for all of them', {}],
-    ['that share less room than they need', { pendingBytesMax: 4 * MIB }],
-  ])('are all written, %s', async (_, limits) => {
+    ['large enough', {}],
+    ['too small for all at once', { pendingBytesMax: 4 * MIB }],
+  ])('concurrent 1 MiB writes from eight clients all succeed (pending-write buffer: %s)', async (_, limits) => {
     await using cluster = await Cluster.start(3, { limits });
     const clients = Array.from({ length: CLIENTS }, () =>
       createClient({ endpoints: [...cluster.endpoints], timeoutMs: 100_000 }),

@@ -21,8 +21,8 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
   return isZklError(error) ? `${error.code}: ${error.message}` : 'it did not fail';
 }
 
-describe('the level of a cluster', () => {
-  it('rises from 3 to 4 within the rollback window of 5 once a follower enables ZooKeeper clients', async () => {
+describe('the feature level of a cluster', () => {
+  it('the feature level rises from 3 to 4 within the rollback window of 5 once a follower enables ZooKeeper clients', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, {
       timing: { upgradeDelayMs: NEVER_MS },
@@ -49,7 +49,7 @@ describe('the level of a cluster', () => {
     });
   });
 
-  it('rises by itself in a new cluster, and then limits change for all servers at once', async () => {
+  it('the feature level of a new cluster rises automatically, after which limits change on all servers at once', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { upgradeDelayMs: NEVER_MS } });
     const client = clientOf(cleanup, cluster.servers.values());
@@ -70,7 +70,7 @@ describe('the level of a cluster', () => {
       valueBytesMax: 2_000_000,
       sessionsMax: 100_000,
     });
-    // On the stream that was open before.
+    // The new limit also applies to the stream that was opened before the change.
     await client.set('/a', large);
     await cluster.untilConverged();
     expect(await codeOf(client.cluster.setLimits({ valueBytesMax: 16_000_000 }))).toMatch(
@@ -79,12 +79,12 @@ describe('the level of a cluster', () => {
     expect((await client.get('/a')).data?.length).toBe(2_000_000);
   });
 
-  it('is the same for a server that starts with other options, also with an empty disk', async () => {
+  it('a restarted server catches up with the feature level and limits that were set while it was down', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3);
     await Promise.all(cluster.ids.map((id) => cluster.start(id)));
     const client = cluster.client();
-    // Some of it before the level is raised, when there is time for it.
+    // Depending on timing, this write is applied before the feature level rises.
     await client.create('/a', new Uint8Array(5_000));
     await until('level 5', async () => (await client.cluster.level()).level === 5);
     await cluster.servers.get(3)?.stop();
@@ -96,8 +96,8 @@ describe('the level of a cluster', () => {
   });
 });
 
-describe('the level of a cluster of release 0.1', () => {
-  it('waits, until it is told to rise; a hold keeps it', async () => {
+describe('the feature level of a cluster created by release 0.1', () => {
+  it('the feature level of an upgraded cluster waits for a request to rise, and a hold keeps it unchanged', async () => {
     await using cleanup = new Cleanup();
     const dataFolder = join(await temporaryDirectory(cleanup), 'data');
     await cp(RECORDED, dataFolder, { recursive: true });

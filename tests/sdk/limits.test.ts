@@ -21,14 +21,14 @@ function connect(): Client {
   return client;
 }
 
-/** The error of a call that is refused without waiting for its timeout. */
+/** Returns the error of a call that the server refuses immediately, before the call's timeout. */
 async function refusal(call: Promise<unknown>) {
   const { code, outcome, message } = await eventually('the refusal', failure(call));
   return { code, outcome, message };
 }
 
-describe('a client is told at once, and with the cause', () => {
-  it('what is too large for any server, while its other calls are served', async () => {
+describe('a call that exceeds a limit fails immediately and names the cause', () => {
+  it("an oversized value or message is rejected while the client's other calls succeed", async () => {
     const client = connect();
     await client.create('/small');
     const value = Buffer.alloc(1.5 * 1_048_576);
@@ -48,19 +48,20 @@ describe('a client is told at once, and with the cause', () => {
     expect(larger).toMatchObject({ code: 'MESSAGE_TOO_LARGE', outcome: 'rejected' });
     expect(larger.message).toContain('4194304');
     expect(legal.zxid).toBeLessThan(set.zxid);
-    // The large value was not applied. The read may see the small one, which was sent after it.
+    // The large value was not applied. The read may see the small value, although that write was
+    // sent after the read.
     expect(set.stat.version).toBe(1);
     expect(get.stat.dataLength).toBeLessThanOrEqual(1);
     expect((await client.get('/legal-39')).data?.byteLength).toBe(40_000);
   });
 
-  it('that there are as many sessions as fit', async () => {
+  it('opening a session fails with TOO_MANY_SESSIONS at the session limit', async () => {
     const client = clients[0] ?? connect();
     await using _session = await client.session();
     expect(await refusal(client.session())).toMatchObject({ code: 'TOO_MANY_SESSIONS', outcome: 'rejected' });
   });
 
-  it('that there are as many connections as the server may have; and is served when one is closed', async () => {
+  it('a client gets TOO_MANY_CONNECTIONS at the connection limit, and succeeds once another connection closes', async () => {
     const second = connect();
     await second.exists('/');
     const third = connect();

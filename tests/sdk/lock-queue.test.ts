@@ -15,7 +15,8 @@ let b: Session;
 let c: Session;
 
 beforeAll(async () => {
-  // The deletion of an empty lock parent would be a write between those of a test.
+  // Keep empty containers: deleting a lock's empty parent would add a write in the middle of a
+  // test.
   const timing = { emptyContainerMs: NEVER_MS };
   // These tests cover waiting with watches; `lock-turns.test.ts` covers `awaitTurn`.
   cluster = await Cluster.start(3, { timing, dependencies: { bounds: { supportsAwaitTurn: false } } });
@@ -44,7 +45,7 @@ async function untilPlaces(path: string, count: number): Promise<void> {
   await until(async () => ((await client.exists(path))?.numChildren ?? 0) === count);
 }
 
-/** The same session, with a count of the times that somebody looked at a queue through it. */
+/** Wraps a session to count the reads of a lock queue that are made through it. */
 function counted(session: Session) {
   let looks = 0;
   let lists = 0;
@@ -59,8 +60,8 @@ function counted(session: Session) {
   return { session: counting, looks: () => looks, lists: () => lists };
 }
 
-describe('a hand-over', () => {
-  it('needs one look of each who waits, however many are before', async () => {
+describe('passing a lock to the next waiter', () => {
+  it('each lock waiter reads the queue only once, however many waiters are ahead of it', async () => {
     const gate = await new Lock(a, '/hand-over').acquire();
     const waiting = [b, c, a, b, c].map(counted);
     const held: Promise<Holding>[] = [];
@@ -75,7 +76,7 @@ describe('a hand-over', () => {
     expect(waiting.map(({ lists }) => lists())).toEqual([0, 0, 0, 0, 0]);
   });
 
-  it('waits for the holder when the place with the number before is gone', async () => {
+  it('a lock waiter waits for the holder if the queue entry directly before its own is missing', async () => {
     const path = '/gap';
     const first = await new Lock(a, path).acquire();
     expect(await new Lock(b, path).tryAcquire()).toBeUndefined();
@@ -89,7 +90,7 @@ describe('a hand-over', () => {
     await (await third).release();
   });
 
-  it('needs no look of who comes to a free lock', async () => {
+  it('acquiring a free lock needs no read of the queue', async () => {
     const free = counted(a);
     const held = await new Lock(free.session, '/free').acquire();
     await held.release();
@@ -97,7 +98,7 @@ describe('a hand-over', () => {
     expect(free.looks()).toBe(0);
   });
 
-  it('is not taken from the end of one that had others before it', async () => {
+  it('a lock waiter does not get the lock when its predecessor gives up while still waiting', async () => {
     const path = '/not-first';
     const first = await new Lock(a, path).acquire();
     const abort = new AbortController();
@@ -109,14 +110,14 @@ describe('a hand-over', () => {
     abort.abort(new Error('gave up'));
     await expect(second).rejects.toThrow('gave up');
     await untilPlaces(path, 2);
-    // A write of the same session: whatever was to be told before is told.
+    // Write in the same session, so that all earlier watch events are delivered before the check.
     await c.create('/after', null, { ifAbsent: true });
     expect(isHeld).toBe(false);
     await first.release();
     await (await third).release();
   });
 
-  it('is not taken from the deletion of a place of which nobody says that it was first', async () => {
+  it('a lock waiter reads the queue again if its predecessor is deleted without the holder mark', async () => {
     const path = '/by-hand';
     const first = await new Lock(a, path).acquire();
     const second = new Lock(b, path).acquire();
@@ -127,13 +128,13 @@ describe('a hand-over', () => {
     await until(() => looking.looks() === 1);
     await first.release();
     const [place] = await second.then(() => placesOf(path));
-    // As releases before 0.2 do it.
+    // Delete the queue entry without marking it as the holder's, as releases before 0.2 do.
     await client.delete(place!);
     await (await third).release();
     expect(looking.looks()).toBe(2);
   });
 
-  it('passes by one whose place was removed while it waited: it queues again', async () => {
+  it('a lock waiter whose queue entry was deleted is skipped and joins the queue again', async () => {
     const path = '/passed-by';
     const first = await new Lock(a, path).acquire();
     const second = new Lock(b, path).acquire();
@@ -151,7 +152,7 @@ describe('a hand-over', () => {
     await (await second).release();
   });
 
-  it('lets a reader in that other readers are before, and then the writer behind them', async () => {
+  it('a read-write lock admits consecutive readers together, and then the writer behind them', async () => {
     const path = '/readers';
     const writer = await new ReadWriteLock(a, path).acquireWrite();
     const readers = [b, c].map((session) => new ReadWriteLock(session, path).acquireRead());
@@ -169,8 +170,8 @@ describe('a hand-over', () => {
   });
 });
 
-describe('the writes', () => {
-  /** Entries that the log gets from this work, whatever it waits for. */
+describe('the number of writes that a recipe needs', () => {
+  /** Counts the log entries that `work` causes, including those that it does not wait for. */
   async function writesOf(work: () => Promise<void>): Promise<bigint> {
     const { zxid: before } = await client.create('/counted', null, { ifAbsent: true });
     await work();
@@ -182,7 +183,7 @@ describe('the writes', () => {
     ['a read lock', 2n, (path) => new ReadWriteLock(a, path).acquireRead()],
     ['a leadership', 2n, (path) => new LeaderElection(a, path).lead()],
     ['a permit', 4n, (path) => new Semaphore(a, path, 2).acquire()],
-  ])('of %s are %i, new folders included', async (what, count, acquire) => {
+  ])('acquiring and releasing %s takes %i writes, even if its parent znodes are new', async (what, count, acquire) => {
     const path = `/writes/of/${what.replaceAll(' ', '-')}`;
     for (const _ of ['first', 'again']) {
       const writes = await writesOf(async () => (await acquire(path)).release());
@@ -191,8 +192,8 @@ describe('the writes', () => {
   });
 });
 
-describe('the folders above a lock', () => {
-  it('are asked for once, and made again when they are gone', async () => {
+describe('the parent znodes of a lock', () => {
+  it('a lock checks its parent znodes once, and recreates them if they are deleted', async () => {
     await client.transaction().create('/above').create('/above/it').commit();
     const asking = counted(a);
     for (const name of ['one', 'other'])
@@ -203,7 +204,7 @@ describe('the folders above a lock', () => {
     expect(await placesOf('/above/it/one')).toHaveLength(1);
   });
 
-  it('are made again when the lock was in use a moment ago', async () => {
+  it('a lock recreates its parent znodes if they are deleted right after it was used', async () => {
     const lock = new Lock(await client.session(), '/recent/lock');
     for (const removed of ['/recent/lock', '/recent']) {
       for (let turn = 0; turn < 3; turn += 1) await (await lock.acquire()).release();
@@ -213,15 +214,15 @@ describe('the folders above a lock', () => {
     }
   });
 
-  it('do not include the root of the client', async () => {
+  it("a lock does not create the client's missing chroot", async () => {
     await using rooted = createClient({ endpoints: cluster.endpoints, chroot: '/not-there' });
     const lock = new Lock(await rooted.session(), '/locks/one');
     await expect(lock.acquire()).rejects.toMatchObject({ code: 'NO_NODE' });
   });
 });
 
-describe('a watch that is closed', () => {
-  it('lets forEach resolve, and tells no more', async () => {
+describe('closing a watch', () => {
+  it('closing a watch resolves forEach and stops the events', async () => {
     const events: WatchEvent[] = [];
     const watch = a.watch('/closed');
     const over = watch.forEach((event) => void events.push(event));
@@ -234,8 +235,8 @@ describe('a watch that is closed', () => {
   });
 });
 
-describe('what is held', () => {
-  it('has a signal that tells why it ended, also when nobody asked before', async () => {
+describe('the signal of a held lock', () => {
+  it('the signal of a held lock reports why ownership ended, even if it is first read afterwards', async () => {
     const held = await new Lock(a, '/signal').acquire();
     await held.release();
     expect(held.signal.reason).toMatchObject({ message: 'Ownership was released by the holder' });
@@ -250,7 +251,7 @@ describe('what is held', () => {
   });
 });
 
-/** Numbers below 1 that a seed decides. */
+/** Returns a seeded generator of pseudo-random numbers in [0, 1). */
 function randomOf(seed: number): () => number {
   let state = seed;
   return () => {
@@ -259,13 +260,16 @@ function randomOf(seed: number): () => number {
   };
 }
 
-/** Those that left a queue with the mark of the first, and had somebody before them. */
+/**
+ * Returns the queue entries that were deleted with the holder mark although another entry was ahead
+ * of them.
+ */
 function falseMarks(events: readonly WatchEvent[]): readonly string[] {
   const there = new Set<string>();
   const marks: string[] = [];
   const numberOf = (path: string): string => path.slice(-10);
   for (const event of events) {
-    // The folder comes and goes, too.
+    // Ignore the creation and deletion of the lock's parent znode.
     if (event.type === 'reset' || !event.path.includes('/lock-')) continue;
     if (event.type === 'created') there.add(event.path);
     if (event.type !== 'deleted') continue;
@@ -277,7 +281,7 @@ function falseMarks(events: readonly WatchEvent[]): readonly string[] {
 }
 
 it.each(inject('isShortRun') ? [1] : [1, 2, 3, 4])(
-  'waits that end at any moment leave no place, no second holder, and no mark but of the first (seed %i)',
+  'lock waits aborted at random leave no queue entry, no second holder and no false holder mark (seed %i)',
   async (seed) => {
     const random = randomOf(seed);
     const path = `/random/${seed}`;
@@ -296,7 +300,8 @@ it.each(inject('isShortRun') ? [1] : [1, 2, 3, 4])(
       if (random() < 0.3) await delay(random() * 3);
       expect(held.signal.aborted).toBe(false);
       holders -= 1;
-      // Some leave as clients of release 0.1 do.
+      // Some holders delete their queue entry without the holder mark, as clients of release 0.1
+      // do.
       if (random() < 0.2) for (const place of await placeWith(path, held.token)) await client.delete(place);
       await held.release();
     };
@@ -318,7 +323,7 @@ it.each(inject('isShortRun') ? [1] : [1, 2, 3, 4])(
     expect(most).toBe(1);
     expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
     await untilPlaces(path, 0);
-    // The same client has read that they are gone, so it was told of all their ends.
+    // The watching client has read that the queue is empty, so it has received all deletion events.
     expect(events.some((event) => event.type === 'deleted' && event.stat?.mzxid === event.zxid)).toBe(true);
     expect(falseMarks(events)).toEqual([]);
     stop.abort();

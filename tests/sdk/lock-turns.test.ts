@@ -1,4 +1,7 @@
-/** The server notifies a lock's waiter when its entry is the first, and the fallback to watches. */
+/**
+ * Tests of turns, where the server notifies a lock waiter that its entry is first, and of the
+ * fallback to watches.
+ */
 import { createClient, type Client, type Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
@@ -69,7 +72,7 @@ async function hold(path: string, owner = client): Promise<Holding> {
 it.each<[string, (session: Session, path: string) => Promise<Holding>]>([
   ['lock', (session, path) => new Lock(session, path).acquire()],
   ['election', (session, path) => new LeaderElection(session, path).lead()],
-])('hands the %s over in order, without a watch or a listing', async (name, acquire) => {
+])('turns hand the %s over in order, without a watch or a listing', async (name, acquire) => {
   const path = `/${name}`;
   const first = await hold(path);
   const second = await enqueue(path, (session) => acquire(session, path));
@@ -83,7 +86,7 @@ it.each<[string, (session: Session, path: string) => Promise<Holding>]>([
   expect([second.cost(), third.cost()]).toEqual([0, 0]);
 });
 
-it('keeps a waiter waiting when the waiter ahead of it leaves', async () => {
+it('a lock waiter keeps waiting when the waiter ahead of it leaves', async () => {
   const first = await hold('/left');
   const second = await enqueue('/left');
   const third = await enqueue('/left');
@@ -93,7 +96,7 @@ it('keeps a waiter waiting when the waiter ahead of it leaves', async () => {
   await (await third.held).release();
 });
 
-it('aborts the signal of a notified holder whose entry is deleted', async () => {
+it('a lock holder that was notified by the server is aborted when its entry is deleted', async () => {
   const first = await hold('/deleted');
   const second = await enqueue('/deleted');
   await first.release();
@@ -102,25 +105,28 @@ it('aborts the signal of a notified holder whose entry is deleted', async () => 
   await until('the signal to be aborted', () => held.signal.aborted);
 });
 
-it('queues a waiter again whose entry is deleted together with that of the holder', async () => {
+it("a lock waiter joins the queue again if its entry is deleted together with the holder's", async () => {
   await hold('/again');
   const second = await enqueue('/again');
   const { zxid } = await client.deleteRecursive('/again');
   expect((await second.held).token).toBeGreaterThan(zxid);
 });
 
-it.each(['_c_1234-lock-', 'lock-1-', 'write-'])('waits for an earlier entry with the prefix %s', async (prefix) => {
-  const path = `/foreign${prefix}`;
-  const first = await hold(path);
-  const foreign = await client.create(`${path}/${prefix}`, null, { sequential: true });
-  const waiter = await enqueue(path);
-  await first.release();
-  expect(await waiter.isHolding()).toBe(false);
-  await client.delete(foreign.path);
-  await (await waiter.held).release();
-});
+it.each(['_c_1234-lock-', 'lock-1-', 'write-'])(
+  'a lock waiter waits for an earlier entry with the prefix %s',
+  async (prefix) => {
+    const path = `/foreign${prefix}`;
+    const first = await hold(path);
+    const foreign = await client.create(`${path}/${prefix}`, null, { sequential: true });
+    const waiter = await enqueue(path);
+    await first.release();
+    expect(await waiter.isHolding()).toBe(false);
+    await client.delete(foreign.path);
+    await (await waiter.held).release();
+  },
+);
 
-it('keeps the order when a foreign entry joins between two waiters', async () => {
+it('a lock keeps its order when a foreign entry joins between two waiters', async () => {
   const first = await hold('/between');
   const second = await enqueue('/between');
   const foreign = await client.create('/between/lock-1-', null, { sequential: true });
@@ -132,7 +138,7 @@ it('keeps the order when a foreign entry joins between two waiters', async () =>
   await (await third.held).release();
 });
 
-it('has one holder at a time among waiters that use turns and waiters that use watches', async () => {
+it('a lock has one holder at a time among waiters that use turns and waiters that use watches', async () => {
   let holders = 0;
   const tokens: bigint[] = [];
   const contend = async (hidden: string | undefined): Promise<void> => {
@@ -150,7 +156,7 @@ it('has one holder at a time among waiters that use turns and waiters that use w
   expect(tokens).toEqual(tokens.toSorted((a, b) => Number(a - b)));
 });
 
-it('stops asking for turns while its locks are free, and asks again once one was busy', async () => {
+it('a client stops asking for turns while its locks are free, and asks again once one was busy', async () => {
   const { session, count } = await spiedSession();
   const lock = new Lock(session, '/sometimes');
   for (let times = 0; times < 3; times += 1) await (await lock.acquire()).release();
@@ -163,7 +169,7 @@ it('stops asking for turns while its locks are free, and asks again once one was
   expect(count('awaitTurn')).toBe(2);
 });
 
-it('counts a waiter against limits.watchesMax while it waits', async () => {
+it('a lock waiter counts against limits.watchesMax while it waits', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startServer(cleanup, { limits: { watchesMax: 1 } });
   await using own = createClient({ endpoints: [baseUrl] });
@@ -182,7 +188,7 @@ it('counts a waiter against limits.watchesMax while it waits', async () => {
   await own.watch('/other').ready();
 });
 
-it('falls back to watches when the server of a waiter stops', async () => {
+it('a lock waiter falls back to watches when its server stops', async () => {
   const first = await hold('/failover');
   const second = await enqueue('/failover');
   await cluster.stop([cluster.leaderId]);

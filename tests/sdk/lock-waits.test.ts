@@ -1,4 +1,7 @@
-/** Waits that can never succeed: a holder that asks for its own lock again, and timeouts. */
+/**
+ * Tests of lock waits that can never succeed: a holder that requests its own lock again, and
+ * timeouts.
+ */
 import type { Client, Session } from '@zkl/client-sdk';
 import { DoubleBarrier } from '@zkl/client-sdk/recipes/double-barrier';
 import { Lock, type AcquireOptions } from '@zkl/client-sdk/recipes/lock';
@@ -37,7 +40,7 @@ it.each<[string, (path: string, options: AcquireOptions) => Promise<unknown>]>([
   ['MultiLock', (path, options) => new MultiLock(session, [path]).acquire(options)],
   ['Queue', (path, options) => new Queue(session, path).take(options)],
   ['DoubleBarrier', (path, options) => new DoubleBarrier(session, path, 2).enter(options)],
-])('the timeout of %s names the path', async (name, wait) => {
+])('the timeout error of %s names the path', async (name, wait) => {
   await new Lock(session, `/${name}`).acquire();
   const error = await wait(`/${name}`, { timeoutMs: 1 }).catch((thrown: unknown) => thrown);
   expect(error).toBeInstanceOf(DOMException);
@@ -47,7 +50,7 @@ it.each<[string, (path: string, options: AcquireOptions) => Promise<unknown>]>([
 describe('withLock inside withLock', () => {
   const work = (): string => 'ran';
 
-  it('fails at once for the same lock, also through another lock', async () => {
+  it('a nested withLock on the same path fails immediately, even with another lock in between', async () => {
     const nested = withLock(client, '/outer', () =>
       withLock(client, '/between', () => withLock(client, '/outer', work)),
     );
@@ -59,7 +62,7 @@ describe('withLock inside withLock', () => {
     expect(await withLock(client, '/outer', work)).toBe('ran');
   });
 
-  it('waits if it has a timeout or another client, or starts after the release', async () => {
+  it('a nested withLock waits if it has a timeout, uses another client, or starts after the release', async () => {
     let onReleased!: () => void;
     const released = new Promise<void>((resolve) => (onReleased = resolve));
     // The enclosing lock keeps the async context enabled after the inner one is released.

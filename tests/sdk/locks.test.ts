@@ -44,14 +44,14 @@ async function childrenOf(path: string): Promise<readonly string[]> {
   return names;
 }
 
-/** The path of the znode that stands for what is held. */
+/** Returns the path of the znode that represents a held lock, permit or queue item. */
 async function heldAt(path: string, { token }: Holding): Promise<string | undefined> {
   for await (const event of client.watch(path, { scope: 'subtree', snapshot: true }))
     if (event.type === 'reset') return event.nodes.find(({ stat }) => stat.czxid === token)?.path;
   return undefined;
 }
 
-/** Each takes something exclusive of a path. */
+/** Functions that each acquire something exclusive at a path, one for each recipe. */
 const takers: readonly (readonly [
   string,
   (session: Session, path: string, options: AcquireOptions) => Promise<Holding>,
@@ -69,8 +69,8 @@ const takers: readonly (readonly [
   ],
 ];
 
-describe('somebody removes the folder by hand', () => {
-  it.each(takers)('the late release of %s takes nothing from the next holder', async (what, take) => {
+describe("manual deletion of a recipe's znodes", () => {
+  it.each(takers)('releasing %s after its znodes were deleted does not affect the next holder', async (what, take) => {
     const path = `/removed/${what.replaceAll(' ', '-')}`;
     const first = await take(a, path, {});
     const place = await heldAt(path, first);
@@ -86,7 +86,7 @@ describe('somebody removes the folder by hand', () => {
     await (await take(c, path, {})).release();
   });
 
-  it('the late acknowledgement of an item does not remove it from under its next consumer', async () => {
+  it("a late acknowledgement of a deleted queue item does not remove the next consumer's item", async () => {
     await enqueue(client, '/acknowledged', 'x');
     const late = await new Queue(a, '/acknowledged').take();
     await client.deleteRecursive('/acknowledged');
@@ -96,7 +96,7 @@ describe('somebody removes the folder by hand', () => {
     await next.acknowledge();
   });
 
-  it('who waited queues again', async () => {
+  it("a lock waiter joins the queue again after the lock's znodes are deleted", async () => {
     const held = await new Lock(a, '/queues-again').acquire();
     const waiting = new Lock(b, '/queues-again').acquire();
     await until(async () => (await childrenOf('/queues-again')).length === 2);
@@ -105,18 +105,18 @@ describe('somebody removes the folder by hand', () => {
     await until(() => held.signal.aborted);
   });
 
-  it('a barrier that was raised since is not lifted by who raised the one before', async () => {
+  it('a client that raised a since deleted barrier does not lift the one that another client raised', async () => {
     const [first, second] = [new Barrier(a, '/raised'), new Barrier(b, '/raised')];
     await first.raise();
     await client.delete('/raised');
     await second.raise();
     expect(await first.lift()).toBe(false);
     expect(await client.exists('/raised')).toBeDefined();
-    // Who did not raise it may lift it, too.
+    // A client that never raised the barrier may lift it.
     expect(await new Barrier(client, '/raised').lift()).toBe(true);
   });
 
-  it('an ephemeral that another session has by now keeps its data', async () => {
+  it('PersistentEphemeral does not overwrite a znode that another client has created at its path', async () => {
     await using there = new PersistentEphemeral(client, '/own/me', 'one');
     await there.ready;
     await client.transaction().delete('/own/me').create('/own/me', 'theirs').commit();
@@ -127,15 +127,15 @@ describe('somebody removes the folder by hand', () => {
     expect((await client.get('/own/me')).text()).toBe('two');
   });
 
-  it('a job whose lock was taken away is not recorded as done', async () => {
+  it('runOnce does not record a job as done if its lock was deleted while it ran', async () => {
     const lost = runOnce(a, 'taken', 1, () => client.deleteRecursive('/run-once/taken'));
     await expect(lost).rejects.toThrow();
     expect((await runOnce(b, 'taken', 1, () => 'again')).ran).toBe(true);
   });
 });
 
-describe('a queue that is longer than one look', () => {
-  it('is served in its order, also where places in the middle vanish', async () => {
+describe('a lock queue that is longer than one page of children', () => {
+  it('a long lock queue grants the lock once to each remaining waiter when waiters in the middle give up', async () => {
     const path = '/long';
     const gate = await new Lock(a, path).acquire();
     const served: number[] = [];
@@ -150,7 +150,7 @@ describe('a queue that is longer than one look', () => {
         await held.release();
       });
       given.push(waiting.catch((error: unknown) => error));
-      // So that the order is known.
+      // Wait for the queue entries to exist, so that their order is known.
       if (place % 50 === 0) await until(async () => (await childrenOf(path)).length === place + 1);
     }
     const gone = [...aborts.keys()].filter((place) => (place > 40 && place < 180) || place % 7 === 0);
@@ -165,7 +165,7 @@ describe('a queue that is longer than one look', () => {
     expect(await client.exists(path).then((stat) => stat?.numChildren ?? 0)).toBe(0);
   });
 
-  it('lets readers in together, and a writer behind hundreds of them last', async () => {
+  it('a read-write lock admits 150 queued readers together, and then the writer behind them', async () => {
     const path = '/long-rw';
     const gate = await new Lock(a, path).acquire();
     const log: string[] = [];
@@ -181,7 +181,7 @@ describe('a queue that is longer than one look', () => {
     await until(async () => (await childrenOf(path)).length === 152);
     const late = join('late', () => new ReadWriteLock(b, path).acquireRead());
     await until(async () => (await childrenOf(path)).length === 153);
-    // Who has the path as a plain lock keeps readers out, too.
+    // A plain Lock on the same path also excludes readers.
     expect(log).toEqual([]);
     await gate.release();
     await Promise.all([...readers, writer, late]);
@@ -190,7 +190,7 @@ describe('a queue that is longer than one look', () => {
   });
 });
 
-it('a long queue of all kinds has one holder at a time while leaders die', async () => {
+it('a long queue of mixed lock types has one holder at a time while leaders are killed', async () => {
   await using own = await Cluster.start(3);
   const clients = Array.from({ length: 3 }, () => createClient({ endpoints: own.endpoints }));
   const sessions = await Promise.all(clients.map((each) => each.session({ timeoutMs: 60_000 })));
@@ -237,7 +237,7 @@ it('a long queue of all kinds has one holder at a time while leaders die', async
   expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
 });
 
-it('one signal and one session for many locks leave no listeners, and bring no warning', async () => {
+it('many locks that share a signal and a session leak no listeners and cause no warning', async () => {
   const warnings: Error[] = [];
   const onWarning = (warning: Error): void => void warnings.push(warning);
   process.on('warning', onWarning);
@@ -257,7 +257,7 @@ it('one signal and one session for many locks leave no listeners, and bring no w
 });
 
 describe('withLock', () => {
-  it('holds the lock while the function runs, with one session for all calls of a client', async () => {
+  it('withLock holds the lock while the function runs, and uses one session for all calls of a client', async () => {
     await using own = createClient({ endpoints: cluster.endpoints });
     const owners = new Set<bigint>();
     let inside = 0;
@@ -280,7 +280,7 @@ describe('withLock', () => {
     expect(await new Lock(a, '/with/0').tryAcquire()).toBeDefined();
   });
 
-  it('gives the lock back when the function throws, and gives up waiting in time', async () => {
+  it('withLock releases the lock if the function throws, and stops waiting on a timeout or an abort', async () => {
     const failing = withLock(client, '/with/failing', () => {
       throw new Error('no');
     });
@@ -300,7 +300,7 @@ describe('withLock', () => {
     });
   });
 
-  it('rejects with LOCK_LOST once the function has ended when the lock was lost meanwhile', async () => {
+  it('withLock rejects with LOCK_LOST after the function ends if the lock was lost while it ran', async () => {
     let hasEnded = false;
     const losing = withLock(client, '/with/lost', async ({ signal }) => {
       await client.deleteRecursive('/with/lost');

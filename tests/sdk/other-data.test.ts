@@ -7,14 +7,14 @@ import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { failure, replaceData } from './support.js';
 
-/** How many znodes a cluster has, as its own client counts them. */
+/** Counts the znodes of a cluster with a new client that connects only to that cluster. */
 async function countOf({ endpoints }: Cluster): Promise<number> {
   await using client = createClient({ endpoints });
   return Number((await client.count('/')).count);
 }
 
 describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how) => {
-  test('data that were replaced: told once, with all that this ends, and the client goes on', async () => {
+  test("a client reports once that the cluster's data was replaced, ends its sessions, resets its watches, and keeps working", async () => {
     await using cluster = await Cluster.start(1);
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using client = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: 30_000, ...how });
@@ -28,7 +28,7 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     await until(() => events.length > 0);
     const before = (await client.cluster.status()).history;
 
-    // One write is applied, and its answer does not come; another one is never sent.
+    // This write is applied, but its response is lost.
     proxy.muted = true;
     const sent = failure(client.create('/sent'));
     await until(async () => (await countOf(cluster)) === 23);
@@ -58,7 +58,7 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     await watching.catch(() => undefined);
   });
 
-  test('a write that was never sent is certain not to be applied to the new data', async () => {
+  test("a write issued after the cluster's data was replaced is rejected, not applied to the new data", async () => {
     await using cluster = await Cluster.start(1);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 30_000, ...how });
     await client.create('/a');
@@ -66,7 +66,7 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     await replaceData(cluster);
     await using other = createClient({ endpoints: cluster.endpoints });
     await other.create('/a');
-    // It builds on version 1 of the znode of before; the new one may come to have that number, too.
+    // The client expects version 1 of the old znode. Give the new znode the same version.
     await other.set('/a', 'of somebody else');
     expect(await failure(client.set('/a', 'mine', { version: 1 }))).toMatchObject({
       code: 'OTHER_HISTORY',
@@ -76,7 +76,7 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
   });
 
   test(
-    'a client that was given one of three servers finds the new data, whoever leads them',
+    'a client with one of three endpoints finds the cluster after its data is replaced, whichever server leads',
     { tags: 'variant' },
     async () => {
       await using cluster = await Cluster.start(3);
@@ -94,7 +94,7 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
     },
   );
 
-  test('two clusters among its endpoints: all goes to the one that answered first, also while that is away', async () => {
+  test('a client with endpoints of two clusters uses only the one that responded first, even while that one is down', async () => {
     await using one = await Cluster.start(1);
     await using two = await Cluster.start(1);
     await using client = createClient({ endpoints: [...one.endpoints, ...two.endpoints], timeoutMs: 30_000, ...how });
@@ -110,7 +110,7 @@ describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how)
   });
 
   test(
-    'members whose addresses lead to another cluster of the same name get nothing',
+    'a client sends no write to member addresses that lead to another cluster with the same name',
     { tags: 'variant' },
     async () => {
       await using inside = await Cluster.start(3);

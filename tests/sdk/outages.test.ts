@@ -17,14 +17,14 @@ import { failure } from './support.js';
 const CALL_MS = 2_000;
 const SESSION_MS = 3_000;
 
-/** Lets more than the timeout of a call pass without a cluster. */
+/** Waits for two call timeouts while the cluster is down. */
 async function outlastCalls(client: Client): Promise<void> {
   for (let call = 0; call < 2; call += 1) await failure(client.exists('/'));
 }
 
-describe.concurrent('while the cluster is away for longer than every timeout', () => {
-  it('recipes that outlive sessions go on when it is back', async () => {
-    // This also limits the sessions that recipes open with the default timeout.
+describe.concurrent('a cluster outage that is longer than every timeout', () => {
+  it('recipes that outlive their sessions resume when the cluster returns from a long outage', async () => {
+    // The maximum also caps the sessions that recipes open with the default timeout.
     await using cluster = await Cluster.start(3, { timing: { maxSessionTimeoutMs: SESSION_MS } });
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: CALL_MS });
     const stop = new AbortController();
@@ -68,7 +68,7 @@ describe.concurrent('while the cluster is away for longer than every timeout', (
     await leading;
   });
 
-  it('waits of a session that lives go on; those with a timeout, or a signal, end in time', async () => {
+  it('waits in a live session survive an outage, and waits with a timeout or a signal end on time', async () => {
     await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: CALL_MS });
     await using session = await client.session({ timeoutMs: 60_000 });
@@ -87,7 +87,7 @@ describe.concurrent('while the cluster is away for longer than every timeout', (
     const stopped = Promise.allSettled(kinds.map((wait) => wait({ signal: stop.signal })));
     await until(async () => (await client.exists('/lock'))!.numChildren === 5);
     await cluster.kill();
-    // Begun while nobody answers.
+    // These waits start while no server responds.
     const late = Promise.allSettled(kinds.map((wait) => wait({ timeoutMs: 500 })));
     await outlastCalls(client);
     stop.abort(new Error('enough'));
@@ -100,7 +100,7 @@ describe.concurrent('while the cluster is away for longer than every timeout', (
     await Promise.all(waiting);
   });
 
-  it('the terms of a candidate end quietly when that is stopped, or its client closed', async () => {
+  it('leaderTerms ends without an error if it is aborted or its client is closed during an outage', async () => {
     const options = { endpoints: [`127.0.0.1:${await freePort()}`], timeoutMs: CALL_MS };
     await using client = createClient(options);
     const closed = createClient(options);

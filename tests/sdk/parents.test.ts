@@ -49,7 +49,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
   });
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
-  it('put creates a znode and its parents in one zxid, and then sets it', async () => {
+  it('put creates a znode and its parents at one zxid, and a second put sets the znode', async () => {
     const watch = ops.watch('/one', { scope: 'subtree', from: (await ops.get('/')).zxid });
     const { zxid, created, stat } = await ops.put('/one/a/b', 'x');
     expect({ created, stat }).toMatchObject({ created: true, stat: { version: 0, czxid: zxid } });
@@ -64,14 +64,14 @@ describe.each([3, 2])('at feature level %i', (level) => {
     }
   });
 
-  it('a plain create names the option that creates the parents', async () => {
+  it('a create that fails for lack of a parent suggests the `parents` option', async () => {
     const { message } = await failure(ops.create('/plain/a/b'));
     expect(message).toBe(
       'NO_NODE: There is no znode /plain/a, the parent of /plain/a/b. Create it first, or pass parents: true.',
     );
   });
 
-  it('parents are persistent, whatever the mode of the znode', async () => {
+  it('automatically created parents are persistent, whatever the mode of the new znode', async () => {
     const session = await ops.session();
     const own = await session.create('/modes/e/n-', 'x', { parents: true, mode: 'ephemeral', sequential: true });
     expect(own).toMatchObject({ path: '/modes/e/n-0000000000', stat: { ephemeralOwner: session.id } });
@@ -84,7 +84,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     expect(await ops.create('/modes/e', null, { parents: true, ifAbsent: true })).toMatchObject({ created: false });
   });
 
-  it('a write that fails leaves no parent behind', async () => {
+  it('a put that fails creates none of the parents', async () => {
     await using session = await ops.session();
     await session.create('/failing/own', null, { parents: true, mode: 'ephemeral' });
     await ops.setQuota('/failing', { countHard: 4, bytesHard: 10 });
@@ -98,7 +98,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     await ops.put('/failing/a/b', 'fits');
   });
 
-  it('needs only write at the path, and creates nothing above the grant', async () => {
+  it('put needs only write permission at the path, and creates nothing above the granted path', async () => {
     const web = { endpoints: cluster.endpoints, credentials: { token: tokenOf('app') }, timeoutMs: PATIENCE_MS };
     const clients = [clientOf('app'), clientOf('app', { stream: false }), cleanup.use(createWebClient(web))];
     for (const [index, app] of clients.entries()) {
@@ -112,7 +112,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     expect([await ops.exists('/absent'), await ops.exists('/apps/b')]).toEqual([undefined, undefined]);
   });
 
-  it('serves gRPC and JSON, and audits the call under its own name', async () => {
+  it('put and create with parents work over gRPC and JSON, and are audited under their own method names', async () => {
     for (const [index, way] of (['gRPC', 'Connect with JSON and GET'] as const).entries()) {
       const znodes = znodesAt(index + 1, 'app', way);
       const path = `/apps/a/rpc${index}/x`;
@@ -134,7 +134,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     ]);
   });
 
-  it('puts the largest value, and explains why a larger one or a deeper path fails', async () => {
+  it('put accepts the largest value, and explains why a larger value or a deeper path fails', async () => {
     for (const created of [true, false])
       expect(await ops.put('/large/a', new Uint8Array(1 << 20))).toMatchObject({ created });
     const large = await failure(ops.put('/larger/a', new Uint8Array((1 << 20) + 1)));
@@ -144,13 +144,13 @@ describe.each([3, 2])('at feature level %i', (level) => {
     expect(message).toMatch(level < 3 ? /^UNIMPLEMENTED.*feature level/ : /^TOO_MANY_NODES.*over 64 components/);
   });
 
-  it('creates a missing chroot, and writes typed values', async () => {
+  it('put creates a missing chroot, and writes typed values', async () => {
     const node = clientOf('ops', { chroot: '/tenant/app' }).node('/limits/eu', jsonCodec<{ rps: number }>());
     await node.put({ rps: 1 });
     expect((await ops.get('/tenant/app/limits/eu')).text()).toBe('{"rps":1}');
   });
 
-  it('keeps the order of calls that are not awaited', async () => {
+  it('puts keep their order among other calls that are not awaited', async () => {
     const calls = [
       ops.put('/order/a/b', '1'),
       ops.set('/order/a/b', '2'),
@@ -169,7 +169,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     ]);
   });
 
-  it('never fails while other clients create and delete the same parents', async () => {
+  it('put never fails while other clients create and delete the same parents', async () => {
     const clients = Array.from({ length: 6 }, () => clientOf('ops'));
     const writes = await Promise.all(
       clients.flatMap((client) =>
@@ -196,7 +196,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     }
   });
 
-  it('applies each write once and in order when the leader is killed', async () => {
+  it('each put is applied once and in order when the leader is killed', async () => {
     const leader = await cluster.untilLeader();
     const follower = (leader % 3) + 1;
     const writeId = { clientId: 'c'.repeat(22), requestId: 1n };
@@ -212,7 +212,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
     await cluster.start(leader);
   });
 
-  it('accepts parents with a write id only if no retry can reach a server that drops the field', async () => {
+  it('a create with parents and a write id is accepted only if no retry can reach a server that ignores `parents`', async () => {
     const writeId = { clientId: 'd'.repeat(22), requestId: 1n };
     const request = { path: '/apps/a/ids/n-', mode: CreateMode.PERSISTENT_SEQUENTIAL, parents: true, writeId };
     const znodes = znodesAt(await cluster.untilLeader(), 'app');
@@ -226,7 +226,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
   });
 });
 
-it('works in a new cluster that lacks a member, and gives a retry the same result once it is complete', async () => {
+it('parents are created while a new cluster lacks a member, and a retry after it joins returns the same result', async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
   for (const id of [1, 2]) await cluster.start(id);

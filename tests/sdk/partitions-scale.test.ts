@@ -3,13 +3,15 @@ import { Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { TestWorkers } from './partition-workers.js';
 
-it('writes only for the partitions that move, with 1,000 partitions and 50 workers', async () => {
+it('rebalancing 1,000 partitions over 50 workers writes only for the partitions that move', async () => {
   await using cluster = await Cluster.start(3, { timing: { emptyContainerMs: 3_600_000, electionTimeoutMs: 5_000 } });
   const client = cluster.client({ timeoutMs: PATIENCE_MS });
   await using group = new TestWorkers('/large');
   const start = () => group.start(client, 1_000, { rebalanceDelayMs: 100 });
   const workers = Array.from({ length: 50 }, start);
-  /** Waits for balance, and returns the zxid and the number of handler calls. */
+  /**
+   * Waits until the partitions are balanced, and returns the zxid and the number of handler calls.
+   */
   const settled = async (): Promise<readonly [number, number]> => {
     const share = Math.floor(1_000 / workers.length);
     await until('a balanced assignment', async () => {
@@ -25,7 +27,8 @@ it('writes only for the partitions that move, with 1,000 partitions and 50 worke
   workers.push(start());
   const [zxidAfterJoin, callsAfterJoin] = await settled();
   expect(callsAfterJoin - calls).toBe(19);
-  // The session, the worker's znode and the assignment; a release and an acquisition for each move.
+  // Three writes (session, worker znode, assignment), plus a release and an acquisition for each
+  // moved partition.
   expect(zxidAfterJoin - zxid).toBe(3 + 2 * 19);
 
   const leaving = workers.shift()!;
@@ -36,7 +39,7 @@ it('writes only for the partitions that move, with 1,000 partitions and 50 worke
   expect(zxidAfterLeave - zxidAfterJoin).toBeLessThanOrEqual(3 + 2 * moved);
 }, 400_000);
 
-it('hands over half of the largest number of partitions, which have the longest names', async () => {
+it('a joining worker takes over half of the maximum number of partitions with the longest names', async () => {
   await using cluster = await Cluster.start(1);
   const client = cluster.client({ timeoutMs: PATIENCE_MS });
   await using group = new TestWorkers('/largest');

@@ -21,7 +21,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 const childrenOf = async (path: string): Promise<number> => (await client.exists(path))?.numChildren ?? 0;
 
 describe('rebalancing', () => {
-  it('moves only the partitions that a join or a leave requires', async () => {
+  it('rebalancing moves only the partitions that a joining or leaving worker requires', async () => {
     await using group = new TestWorkers('/moves/orders');
     const first = group.start(client, 12);
     await group.untilCounts(12);
@@ -36,7 +36,7 @@ describe('rebalancing', () => {
     expect(group.calls).toHaveLength(12 + 6 + 4 + 4);
   });
 
-  it('keeps surplus workers as standbys', async () => {
+  it('workers in excess of the partitions wait as standbys', async () => {
     await using group = new TestWorkers('/standby');
     const first = group.start(client, ['only']);
     await group.untilCounts(1);
@@ -47,7 +47,7 @@ describe('rebalancing', () => {
     expect(group.calls).toHaveLength(2);
   });
 
-  it('runs every listed partition during a rolling deploy, each on a worker that lists it', async () => {
+  it('during a rolling deploy every listed partition runs on a worker that lists it', async () => {
     await using group = new TestWorkers('/deploy');
     const old = group.start(client, ['a', 'b', 'removed']);
     await group.untilCounts(3);
@@ -60,8 +60,8 @@ describe('rebalancing', () => {
   });
 });
 
-describe('a handler', () => {
-  it('delays only its own handover until it finishes, and shows in the list of locks', async () => {
+describe('a partition handler', () => {
+  it('a slow partition handler delays only its own handover, and appears in the list of locks', async () => {
     await using group = new TestWorkers('/slow');
     const finish = withResolvers<void>();
     const handler = (owned: Owned) => (owned.partition === 0 ? finish.promise : untilRevoked(owned));
@@ -85,7 +85,7 @@ describe('a handler', () => {
     await until(() => hasStopped && next.owned.has(0));
   });
 
-  it('that returns early keeps its partition, and is not called again', async () => {
+  it('a partition handler that returns early keeps its partition, and is not called again', async () => {
     await using group = new TestWorkers('/early');
     group.start(client, 2, { handler: () => undefined });
     await group.untilCounts(2);
@@ -94,7 +94,7 @@ describe('a handler', () => {
     expect(group.calls).toHaveLength(3);
   });
 
-  it('that throws stops its worker, after the other handlers have finished', async () => {
+  it('a partition handler that throws stops its worker after the other handlers have finished', async () => {
     await using group = new TestWorkers('/throws');
     const [failure, fail] = [new Error('no database'), withResolvers<void>()];
     let hasFinished = false;
@@ -111,7 +111,7 @@ describe('a handler', () => {
     expect([hasFinished, await childrenOf('/throws/workers')]).toEqual([true, 0]);
   });
 
-  it('that throws is called again if there is onError, which receives no aborts', async () => {
+  it('a partition handler that throws is called again if onError is set, and onError receives no aborts', async () => {
     await using group = new TestWorkers('/retry');
     const failures = [new Error('first'), new Error('second')];
     const errors: unknown[] = [];
@@ -125,7 +125,7 @@ describe('a handler', () => {
     expect(errors).toEqual(failures.map((failure) => [failure, 0]));
   });
 
-  it('that throws after its signal was aborted does not stop its worker, unless onError throws', async () => {
+  it('a partition handler that throws after an abort does not stop its worker, unless onError throws', async () => {
     await using group = new TestWorkers('/late');
     const failure = new Error('flush failed');
     const handler = (owned: Owned) => untilRevoked(owned).then(() => Promise.reject(failure));
@@ -140,25 +140,28 @@ describe('a handler', () => {
     await group.untilCounts(2, 0);
   });
 
-  it.each(['works', 'stops'])('stops its worker if an async onError rejects while the worker %s', async (when) => {
-    const stop = new AbortController();
-    const failure = new Error('the report was not sent');
-    const path = `/async-error/${when}`;
-    const handler = (): Promise<void> => Promise.reject(new Error('failed'));
-    const onError = async (): Promise<void> => {
-      if (when === 'stops') {
-        stop.abort();
-        await until(async () => (await childrenOf(`${path}/partitions/0`)) === 0);
-      }
-      throw failure;
-    };
-    await expect(withPartitions(client, path, 1, handler, { onError, signal: stop.signal })).rejects.toBe(failure);
-    expect(await childrenOf(`${path}/workers`)).toBe(0);
-  });
+  it.each(['works', 'stops'])(
+    'a partition worker stops if an async onError rejects while the worker %s',
+    async (when) => {
+      const stop = new AbortController();
+      const failure = new Error('the report was not sent');
+      const path = `/async-error/${when}`;
+      const handler = (): Promise<void> => Promise.reject(new Error('failed'));
+      const onError = async (): Promise<void> => {
+        if (when === 'stops') {
+          stop.abort();
+          await until(async () => (await childrenOf(`${path}/partitions/0`)) === 0);
+        }
+        throw failure;
+      };
+      await expect(withPartitions(client, path, 1, handler, { onError, signal: stop.signal })).rejects.toBe(failure);
+      expect(await childrenOf(`${path}/workers`)).toBe(0);
+    },
+  );
 });
 
-describe('a worker', () => {
-  it('loses its partitions with its session, and joins again when its handlers have finished', async () => {
+describe('a partition worker', () => {
+  it('a worker loses its partitions when its session expires, and rejoins when its handlers have finished', async () => {
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using cutOff = cluster.client({ endpoints: [proxy.address], discover: false });
     await using group = new TestWorkers('/expiry');
@@ -179,7 +182,7 @@ describe('a worker', () => {
     await group.untilCounts(1, 1);
   });
 
-  it('finishes when its client is closed', async () => {
+  it('a partition worker finishes when its client is closed', async () => {
     await using group = new TestWorkers('/closed');
     const own = cluster.client();
     const worker = group.start(own, 2);
@@ -191,7 +194,7 @@ describe('a worker', () => {
     await group.untilCounts(0, 2);
   });
 
-  it('recovers when another client overwrites or deletes its znodes', async () => {
+  it('a partition worker recovers when another client overwrites or deletes its znodes', async () => {
     await using group = new TestWorkers('/damaged');
     const worker = group.start(client, 2);
     await group.untilCounts(2);
@@ -204,7 +207,7 @@ describe('a worker', () => {
     await until(() => group.calls.length >= 5 && worker.owned.size === 2);
   });
 
-  it('moves nothing when another client overwrites the assignment with garbage', async () => {
+  it('no partition moves when another client overwrites the assignment with garbage', async () => {
     await using group = new TestWorkers('/garbage');
     group.start(client, 6);
     await group.untilCounts(6);
@@ -217,7 +220,7 @@ describe('a worker', () => {
     expect(await assignment()).toBe(before);
   });
 
-  it('joins again when another client overwrites its list of partitions', async () => {
+  it('a worker rejoins when another client overwrites its list of partitions', async () => {
     await using group = new TestWorkers('/overwritten');
     const worker = group.start(client, 2);
     await group.untilCounts(2);
@@ -226,21 +229,22 @@ describe('a worker', () => {
     await until(() => group.calls.length === 4 && worker.owned.size === 2);
   });
 
-  it('takes no other znode for a worker', async () => {
+  it('an unrelated znode under `workers` is not mistaken for a partition worker', async () => {
     await using group = new TestWorkers('/foreign');
     await client.put('/foreign/workers/backup-0000000000', '{"partitions":["0","1"]}');
     group.start(client, 2);
     await group.untilCounts(2);
   });
 
-  // The limits are reached by the watches of the worker, of the coordinator, and of a lock.
-  it.each([1, 3, 5])('rejects if the server allows only %i watches', async (watchesPerStreamMax) => {
+  // The three limits are reached by the worker's watch, the coordinator's watch and a lock's watch,
+  // respectively.
+  it.each([1, 3, 5])('withPartitions rejects if the server allows only %i watches', async (watchesPerStreamMax) => {
     await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax } });
     await using group = new TestWorkers('/watches');
     await expect(group.start(limited.client(), 2).finished).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });
   });
 
-  it('rejects with an error that no retry resolves, and leaves the group', async () => {
+  it('a partition worker rejects and leaves the group on an error that a retry cannot resolve', async () => {
     await using group = new TestWorkers('/quota');
     await client.create('/quota');
     await client.setQuota('/quota', { countHard: 6 });
@@ -248,7 +252,7 @@ describe('a worker', () => {
     expect(await childrenOf('/quota/workers')).toBe(0);
   });
 
-  it('is not interrupted by the failure of the leader', async () => {
+  it('a partition worker is not interrupted when the leader fails', async () => {
     await using group = new TestWorkers('/failover');
     group.start(client, 4);
     await group.untilCounts(4);
@@ -279,10 +283,13 @@ it.each<[message: string, path: unknown, partitions: unknown, handler?: unknown,
   ['Invalid data', '/invalid', 1, undefined, { data: 1 }],
   ['Invalid sessionTimeoutMs', '/invalid', 1, undefined, { sessionTimeoutMs: 0 }],
   ['Invalid retryDelayMs', '/invalid', 1, undefined, { retryDelayMs: -1 }],
-])('rejects invalid arguments: %s', async (message, path, partitions, handler = untilRevoked, options = {}) => {
-  const call = withPartitions as (...args: unknown[]) => Promise<void>;
-  await expect(call(client, path, partitions, handler, options)).rejects.toMatchObject({
-    code: 'BAD_ARGUMENTS',
-    message: expect.stringContaining(message) as string,
-  });
-});
+])(
+  'withPartitions rejects invalid arguments: %s',
+  async (message, path, partitions, handler = untilRevoked, options = {}) => {
+    const call = withPartitions as (...args: unknown[]) => Promise<void>;
+    await expect(call(client, path, partitions, handler, options)).rejects.toMatchObject({
+      code: 'BAD_ARGUMENTS',
+      message: expect.stringContaining(message) as string,
+    });
+  },
+);

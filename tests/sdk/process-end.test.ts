@@ -22,26 +22,29 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-describe('a session that ends with its connection', () => {
+describe('a session with endsWithConnection', () => {
   it.each([
     { role: 'leader', way: 'ends-with-connection' },
     { role: 'follower', way: 'ends-with-connection' },
     { role: 'leader', way: 'with-lock' },
-  ])('gives its lock free when its process is killed: at the $role, $way', async ({ role, way }) => {
-    const path = `/killed-${role}-${way}`;
-    const leaderId = await cluster.untilLeader();
-    const endpoint = cluster.endpoints[role === 'leader' ? leaderId - 1 : leaderId % 3]!;
-    await using holder = startProgram('lock-holder.ts', [endpoint, path, '/guarded', String(TIMEOUT_MS), way]);
-    const { token } = await holder.line('held');
-    const next = new Lock(await client.session(), path).acquire();
-    await until(async () => (await client.exists(path))?.numChildren === 2);
-    holder.signal('SIGKILL');
-    const held = await eventually('the lock', next);
-    expect(held.token).toBeGreaterThan(BigInt(String(token)));
-    await held.release();
-  });
+  ])(
+    'a session that ends with its connection releases its lock when its process is killed: $role, $way',
+    async ({ role, way }) => {
+      const path = `/killed-${role}-${way}`;
+      const leaderId = await cluster.untilLeader();
+      const endpoint = cluster.endpoints[role === 'leader' ? leaderId - 1 : leaderId % 3]!;
+      await using holder = startProgram('lock-holder.ts', [endpoint, path, '/guarded', String(TIMEOUT_MS), way]);
+      const { token } = await holder.line('held');
+      const next = new Lock(await client.session(), path).acquire();
+      await until(async () => (await client.exists(path))?.numChildren === 2);
+      holder.signal('SIGKILL');
+      const held = await eventually('the lock', next);
+      expect(held.token).toBeGreaterThan(BigInt(String(token)));
+      await held.release();
+    },
+  );
 
-  it('ends when its connection is cut, and its client hears of it', async () => {
+  it('a session with endsWithConnection ends when its connection is cut, and its client is notified', async () => {
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using far = createClient({ endpoints: [proxy.address], discover: false });
     const session = await far.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
@@ -51,7 +54,7 @@ describe('a session that ends with its connection', () => {
     await until(async () => (await client.exists('/cut')) === undefined);
   });
 
-  it('is given up by a client that finds no server, long before its timeout', async () => {
+  it('a client that reaches no server ends a session with endsWithConnection long before its timeout', async () => {
     const proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using far = createClient({ endpoints: [proxy.address], discover: false });
     const session = await far.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
@@ -59,11 +62,11 @@ describe('a session that ends with its connection', () => {
     await until(() => session.signal.aborted);
   });
 
-  it('goes on when a client leaves a server by itself, and when the leader dies', async () => {
+  it('a session with endsWithConnection survives a voluntary change of server and the death of the leader', async () => {
     await using own = await Cluster.start(3);
     const leaderId = await own.untilLeader();
     const others = own.endpoints.filter((_, index) => index !== leaderId - 1);
-    // It begins at a follower, learns who leads, and goes there.
+    // The client connects to a follower, discovers the leader, and moves there.
     await using near = createClient({ endpoints: others });
     const session = await near.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
     await session.create('/near', '', { mode: 'ephemeral' });

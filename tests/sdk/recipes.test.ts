@@ -45,13 +45,13 @@ afterEach(async () => {
   await Promise.all([a.close(), b.close(), c.close()]);
 });
 
-/** How many children a folder has; 0 when there is none. */
+/** Returns the number of children of a znode, or 0 if the znode does not exist. */
 async function childrenOf(path: string): Promise<number> {
   return (await client.exists(path))?.numChildren ?? 0;
 }
 
 describe('a lock', () => {
-  it('has one holder at a time, in the order in which they came, with tokens that grow', async () => {
+  it('a lock has one holder at a time, in arrival order, with increasing fencing tokens', async () => {
     const first = await new Lock(a, '/lock/one').acquire();
     const order: string[] = [];
     const waiting = [b, c].map(async (session, index) => {
@@ -60,7 +60,7 @@ describe('a lock', () => {
       order.push(index === 0 ? 'b' : 'c');
       return held;
     });
-    // Of two that ask at once either may be first: they are let in one by one.
+    // Either of two simultaneous requests could be first, so the waiters join the queue one by one.
     await until(async () => (await childrenOf('/lock/one')) === 3);
     expect(order).toEqual([]);
     expect(await new Lock(b, '/lock/one').tryAcquire()).toBeUndefined();
@@ -77,7 +77,7 @@ describe('a lock', () => {
     await held2!.release();
   });
 
-  it('may be re-entered where that was asked for', async () => {
+  it('a lock with `reentrant` can be acquired again by its holder', async () => {
     const lock = new Lock(a, '/lock/again', { reentrant: true });
     const outer = await lock.acquire();
     const inner = await lock.acquire();
@@ -91,7 +91,7 @@ describe('a lock', () => {
     expect(next.token).toBeGreaterThan(outer.token);
   });
 
-  it('leaves nothing behind when the wait for it is given up', async () => {
+  it('a lock wait that times out leaves no queue entry behind', async () => {
     await using _held = await new Lock(a, '/lock/given-up').acquire();
     await expect(new Lock(b, '/lock/given-up').acquire({ timeoutMs: 50 })).rejects.toMatchObject({
       name: 'TimeoutError',
@@ -99,7 +99,7 @@ describe('a lock', () => {
     await until(async () => (await childrenOf('/lock/given-up')) === 1);
   });
 
-  it('tells its holder when its place was deleted', async () => {
+  it("a lock aborts its holder's signal when the holder's znode is deleted", async () => {
     const held = await new Lock(a, '/lock/deleted').acquire();
     const { children } = await client.listChildren('/lock/deleted');
     await client.delete(children[0]!.path);
@@ -107,7 +107,7 @@ describe('a lock', () => {
     await held.release();
   });
 
-  it('is lost by a holder that is cut off before anybody else has it, and its token is refused', async () => {
+  it('a disconnected holder loses the lock before the next holder gets it, and its fencing token is refused', async () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
     const proxy = await CutProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
@@ -134,7 +134,7 @@ describe('a lock', () => {
   });
 });
 
-it('a lock that 20 clients contend for has one holder at a time when the leader dies, and nobody is stranded', async () => {
+it('a lock with 20 contenders has one holder at a time and strands no waiter when the leader dies', async () => {
   await using own = await Cluster.start(3);
   const clients = Array.from({ length: 20 }, () => createClient({ endpoints: own.endpoints }));
   let holders = 0;
@@ -164,8 +164,8 @@ it('a lock that 20 clients contend for has one holder at a time when the leader 
   expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
 });
 
-describe('other locks', () => {
-  it('let many read or one write, first come first served', async () => {
+describe('other lock types', () => {
+  it('a read-write lock admits many readers or one writer, in arrival order', async () => {
     const read1 = await new ReadWriteLock(a, '/rw').acquireRead();
     const read2 = await new ReadWriteLock(b, '/rw').acquireRead();
     const log: string[] = [];
@@ -189,7 +189,7 @@ describe('other locks', () => {
     expect(log).toEqual(['write', 'read']);
   });
 
-  it('give as many permits as there are', async () => {
+  it('a semaphore grants no more than its number of permits', async () => {
     const held = await Promise.all([a, b].map((session) => new Semaphore(session, '/sem', 2).acquire()));
     let third = false;
     const waiting = new Semaphore(c, '/sem', 2).acquire().then((permit) => {
@@ -204,7 +204,7 @@ describe('other locks', () => {
     await expect(new Semaphore(a, '/sem', 1).acquire({ timeoutMs: PATIENCE_MS })).resolves.toBeDefined();
   });
 
-  it('are taken together or not at all', async () => {
+  it('a MultiLock acquires all of its locks or none', async () => {
     const both = await new MultiLock(a, ['/multi/y', '/multi/x']).acquire();
     expect([...both.tokens.keys()]).toEqual(['/multi/x', '/multi/y']);
     await expect(new MultiLock(b, ['/multi/w', '/multi/x']).acquire({ timeoutMs: 100 })).rejects.toThrow();
@@ -217,7 +217,7 @@ describe('other locks', () => {
 });
 
 describe('leader election', () => {
-  it('has one leader, tells who it is, and goes on to the next', async () => {
+  it('an election has one leader, reports it to observers, and passes leadership to the next candidate', async () => {
     const [one, two] = [
       new LeaderElection(a, '/elect', { data: 'one' }),
       new LeaderElection(b, '/elect', { data: 'two' }),
@@ -234,7 +234,7 @@ describe('leader election', () => {
       }
     })();
     await until(() => seen.length === 1);
-    // The leader's session ends as a whole.
+    // End the leader's whole session instead of only resigning.
     await a.close();
     expect(term.signal.aborted).toBe(true);
     expect((await next).token).toBeGreaterThan(term.token);
@@ -242,7 +242,7 @@ describe('leader election', () => {
     expect(seen).toEqual(['one', 'two']);
   });
 
-  it('is followed until the session is closed, without an error, also when the leader leaves with it', async () => {
+  it('leaders() ends without an error when its session is closed, even if that session was the leader', async () => {
     await new LeaderElection(b, '/elect-quiet', { data: 'one' }).lead();
     const seen: (string | undefined)[] = [];
     const following = (async () => {
@@ -257,7 +257,7 @@ describe('leader election', () => {
     });
   });
 
-  it('has terms that go on after an expiry', async () => {
+  it('leaderTerms starts a new term after the session expires', async () => {
     const sockets = new Set<Socket>();
     let isDown = false;
     await using flaky = createClient({
@@ -283,7 +283,7 @@ describe('leader election', () => {
 });
 
 describe('barriers', () => {
-  it('hold all back until they are lifted', async () => {
+  it('a barrier blocks all waiters until it is lifted', async () => {
     const barrier = new Barrier(client, '/barrier');
     await barrier.wait();
     expect(await barrier.raise()).toBe(true);
@@ -297,7 +297,7 @@ describe('barriers', () => {
     expect(await barrier.lift()).toBe(false);
   });
 
-  it('let all begin together and end together', async () => {
+  it('a double barrier lets all members enter together and leave together', async () => {
     const barriers = [a, b, c].map((session) => new DoubleBarrier(session, '/double', 3));
     let inside = 0;
     let left = 0;
@@ -314,8 +314,8 @@ describe('barriers', () => {
   });
 });
 
-describe('values', () => {
-  it('count what everybody adds', async () => {
+describe('shared values', () => {
+  it('a counter sums the concurrent additions of all clients', async () => {
     const counters = [a, b, c].map((session) => new Counter(session, '/counter'));
     expect(await counters[0]!.get()).toBe(0n);
     await Promise.all(counters.flatMap((counter) => Array.from({ length: 5 }, () => counter.add(2))));
@@ -323,7 +323,7 @@ describe('values', () => {
     expect(await counters[2]!.add(-31n)).toBe(-1n);
   });
 
-  it('are compared and set', async () => {
+  it('compareAndSet of an AtomicValue succeeds only if the value is unchanged', async () => {
     const value = new AtomicValue(client, '/atomic', jsonCodec<{ n: number }>());
     expect(await value.get()).toBeUndefined();
     expect(await value.compareAndSet(undefined, { n: 1 })).toBe(true);
@@ -336,7 +336,7 @@ describe('values', () => {
 });
 
 describe('a queue', () => {
-  it('hands out each item once, in order, and again what was not acknowledged', async () => {
+  it('a queue delivers each item once and in order, and redelivers items that were not acknowledged', async () => {
     for (const text of ['1', '2', '3']) await enqueue(client, '/queue', text);
     const queues = [new Queue(a, '/queue'), new Queue(b, '/queue')];
     const one = await queues[0]!.take();
@@ -347,7 +347,7 @@ describe('a queue', () => {
     const again = await queues[0]!.take();
     expect(again.text()).toBe('2');
     expect(again.token).toBeGreaterThan(two.token);
-    // A consumer dies.
+    // A consumer's session ends before it acknowledges its item.
     await a.close();
     expect(await failure(again.acknowledge())).toMatchObject({ code: 'SESSION_EXPIRED' });
     const third = await queues[1]!.take();
@@ -364,8 +364,8 @@ describe('a queue', () => {
   });
 });
 
-describe('who is there', () => {
-  it('is told by a group', async () => {
+describe('membership and service discovery', () => {
+  it('a group lists its members and tracks joins and leaves', async () => {
     const group = new Group(client, '/group');
     expect(await group.members()).toEqual([]);
     await group.join(a, 'a', 'at 1');
@@ -379,18 +379,18 @@ describe('who is there', () => {
     expect((await group.members()).map(({ name }) => name)).toEqual(['b']);
   });
 
-  it('is there again after a session of it expired', async () => {
+  it('PersistentEphemeral recreates its znode after the znode is deleted', async () => {
     await using there = new PersistentEphemeral(client, '/there/me', 'x', 10_000);
     await there.ready;
     const { stat } = await client.get('/there/me');
-    // As if it had expired: gone, while the session goes on.
+    // Delete the znode as an expiry would, but keep the session alive.
     await client.delete('/there/me');
     await until(async () => ((await client.exists('/there/me'))?.czxid ?? 0n) > stat.czxid);
     await there.close();
     await until(async () => (await client.exists('/there/me')) === undefined);
   });
 
-  it('is found by its service', async () => {
+  it('a service directory finds the announced instances of a service', async () => {
     const services = new ServiceDirectory<{ url: string }>(client, '/services');
     await using one = services.announce('mail', '1', { url: 'http://1' });
     await one.ready;
@@ -403,7 +403,7 @@ describe('who is there', () => {
     await until(() => view.instances().length === 1);
   });
 
-  it('is found after a callback of the view has thrown, which is an unhandled rejection', async () => {
+  it('a service view keeps updating after a callback throws, and the error becomes an unhandled rejection', async () => {
     const services = new ServiceDirectory<number>(client, '/services');
     const thrown = new Error('the callback failed');
     await using view = await services.follow('throws');
@@ -419,7 +419,7 @@ describe('who is there', () => {
     expect(unhandled).toEqual([thrown]);
   });
 
-  it('is listed after a callback of the group view has thrown, which is an unhandled rejection', async () => {
+  it('a group view keeps updating after a callback throws, and the error becomes an unhandled rejection', async () => {
     const group = new Group(client, '/group-throws');
     const thrown = new Error('the callback failed');
     await using view = await group.follow();
@@ -447,8 +447,8 @@ function collectUnhandledRejections(): readonly unknown[] {
   return unhandled;
 }
 
-describe('a job', () => {
-  it('runs once for its slot, wherever it is asked for', async () => {
+describe('runOnce', () => {
+  it('runOnce runs a job once per slot, however many sessions request it', async () => {
     let runs = 0;
     const job = (session: Session) => runOnce(session, 'report', '2026-01-01', () => (runs += 1));
     const results = await Promise.all([job(a), job(b), job(c)]);
@@ -458,7 +458,7 @@ describe('a job', () => {
     expect(runs).toBe(2);
   });
 
-  it('runs again when it failed, or lost its session', async () => {
+  it('runOnce runs a job again if it failed or lost its session', async () => {
     const failing = runOnce(a, 'fragile', 1, () => {
       throw new Error('no');
     });

@@ -5,7 +5,10 @@ import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
 import { until } from '../support/until.js';
 
-/** Resolves with the id of the server that responded, or with how the call ended. */
+/**
+ * Calls Status through the relay. Resolves with the id of the responding server, or with the reason
+ * why the call ended.
+ */
 function status(relay: Relay): Promise<unknown> {
   return new Promise((resolve) => {
     relay.call('/zkl.v1.ClusterService/Status', new Uint8Array(), {
@@ -15,7 +18,7 @@ function status(relay: Relay): Promise<unknown> {
   });
 }
 
-it('moves from a frozen server to a discovered one, and does not repeat a request that it has sent', async () => {
+it('the relay moves from a frozen server to a discovered one, and does not repeat a request that it has sent', async () => {
   await using cluster = await startTestCluster({ servers: 3 });
   const leader = await cluster.leader();
   const client = cluster.client({ of: [leader.id] });

@@ -21,7 +21,7 @@ afterAll(async () => {
 });
 
 describe('a session', () => {
-  it('owns ephemerals, and takes them with it when it is closed, at once and in one zxid', async () => {
+  it('closing a session deletes all of its ephemeral znodes immediately, at one zxid', async () => {
     const session = await client.session({ timeoutMs: 5_000 });
     await until(() => session.state === 'connected');
     expect(session.timeoutMs).toBe(5_000);
@@ -47,7 +47,7 @@ describe('a session', () => {
     expect(await failure(session.create('/s/late'))).toMatchObject({ code: 'SESSION_EXPIRED', outcome: 'rejected' });
   });
 
-  it('tells its states in order', async () => {
+  it('a session reports its states in order', async () => {
     const states: SessionState[] = [];
     const session = await client.session();
     const reading = (async () => {
@@ -60,7 +60,7 @@ describe('a session', () => {
     expect(states.filter((state) => state === 'closed')).toHaveLength(1);
   });
 
-  it.concurrent('lives as long as its client, silent as it may be', async () => {
+  it.concurrent('a session stays alive while its client runs, even if the application makes no calls', async () => {
     await using session = await client.session({ timeoutMs: 2_000 });
     await session.create('/s/long', null, { mode: 'ephemeral' });
     // The application makes no call for more than two timeouts.
@@ -69,7 +69,7 @@ describe('a session', () => {
     expect(await client.exists('/s/long')).toBeDefined();
   });
 
-  it.concurrent('expires here before it does there', async () => {
+  it.concurrent('a session expires on the client before it expires on the servers', async () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
     const proxy = await CutProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
@@ -94,12 +94,12 @@ describe('a session', () => {
     expect(session.signal.reason).toMatchObject({ code: 'SESSION_EXPIRED' });
   });
 
-  it('needs none: a client without one has no ephemerals, and all else', async () => {
+  it('a client without a session cannot create ephemeral znodes', async () => {
     expect(await failure(client.create('/s/x', null, { mode: 'ephemeral' }))).toMatchObject({ code: 'BAD_ARGUMENTS' });
   });
 });
 
-it('survives the death of its server and of the leader, with its ephemerals', async () => {
+it('a session and its ephemeral znodes survive the death of its server and of the leader', async () => {
   await using own = await Cluster.start(3);
   await using holder = createClient({ endpoints: own.endpoints });
   await using session = await holder.session({ timeoutMs: 8_000 });
@@ -111,8 +111,8 @@ it('survives the death of its server and of the leader, with its ephemerals', as
   expect(session.signal.aborted).toBe(false);
 });
 
-describe('the calls of a client', () => {
-  it('make, count and remove subtrees', async () => {
+describe('client calls', () => {
+  it('a client creates, counts, limits and deletes a subtree', async () => {
     await client.create('/tree', null, { mode: 'container' });
     expect((await client.create('/tree/a', 'x', { ifAbsent: true })).created).toBe(true);
     expect(await client.create('/tree/a', 'y', { ifAbsent: true })).toMatchObject({ created: false, path: '/tree/a' });
@@ -127,7 +127,7 @@ describe('the calls of a client', () => {
     expect(await client.exists('/tree')).toBeUndefined();
   });
 
-  it('do all of a transaction or nothing', async () => {
+  it('a transaction applies all of its operations or none', async () => {
     await client.create('/txn', '1');
     const done = await client
       .transaction()
@@ -154,7 +154,7 @@ describe('the calls of a client', () => {
     expect(branch).toMatchObject({ branch: 'else', committed: true, results: [{ kind: 'existed' }, { deleted: 3 }] });
   });
 
-  it('read several things in one state', async () => {
+  it('multiRead reads several znodes from one consistent state', async () => {
     await client.create('/multi', 'x');
     await client.create('/multi/a');
     const { answers } = await client.multiRead([
@@ -170,7 +170,7 @@ describe('the calls of a client', () => {
     expect(failed).toMatchObject({ kind: 'failed', error: { code: 'NO_NODE', path: '/none' } });
   });
 
-  it('see nothing above their root', async () => {
+  it('a client with a chroot sees nothing above it', async () => {
     await client.create('/tenant');
     await using inner = createClient(`zkl://${cluster.endpoints.join(',')}/tenant`);
     expect(await inner.create('/a', 'x')).toMatchObject({ path: '/a' });

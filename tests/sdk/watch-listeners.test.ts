@@ -4,7 +4,7 @@ import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { failure } from './support.js';
 
-/** The data that an event carries. */
+/** Returns the data of a watch event as text. */
 function textOf(event: WatchEvent): string {
   return new TextDecoder().decode((event.type === 'reset' ? undefined : event.data) ?? new Uint8Array(0));
 }
@@ -22,10 +22,10 @@ afterAll(async () => {
   await cluster[Symbol.asyncDispose]();
 });
 
-describe('a listener of a watch', () => {
+describe('a watch listener', () => {
   const numberOf = (event: WatchEvent): number => Number(textOf(event));
 
-  /** Watches of one znode that stand, each with a signal of its own. */
+  /** Creates a znode and returns established watches on it, each with its own abort signal. */
   async function watchesOf(path: string, count: number, bufferMax = 10_000) {
     await client.create(path, '0');
     const watches = Array.from({ length: count }, () => {
@@ -36,7 +36,7 @@ describe('a listener of a watch', () => {
     return watches;
   }
 
-  it('is called with what each of many watches of one znode is told, before the reply that shows it', async () => {
+  it('the listeners of 50 watches on one znode get each event before the response to the write', async () => {
     const watches = await watchesOf('/listen', 50);
     const seen = watches.map(() => [] as number[]);
     const ends = watches.map(({ watch }, index) =>
@@ -52,7 +52,7 @@ describe('a listener of a watch', () => {
     for (const end of ends) expect(await end).toMatchObject({ code: 'ABORTED' });
   });
 
-  it('may be one that is waited for, beside others that are not: none misses anything', async () => {
+  it('slow async watch listeners and synchronous ones on the same znode all receive every event', async () => {
     const watches = await watchesOf('/listen-slow', 6, 4);
     const seen = watches.map(() => [] as number[]);
     const ends = watches.map(({ watch }, index) =>
@@ -70,7 +70,7 @@ describe('a listener of a watch', () => {
     await Promise.all(ends);
   });
 
-  it('may end its watch and others, and begin others, from within', async () => {
+  it('a watch listener may end its own and other watches, and start new ones', async () => {
     const watches = await watchesOf('/listen-within', 10);
     const seen = watches.map(() => [] as number[]);
     const late: number[] = [];
@@ -92,7 +92,7 @@ describe('a listener of a watch', () => {
     for (const other of [2, 4, 6]) expect(await ends[other]).toMatchObject({ code: 'ABORTED' });
     await lateStands;
     for (const i of [5, 6]) await client.set('/listen-within', String(i));
-    // Those before it had heard of it already, those after it had not.
+    // Watch 2 had already received event 4 when it was aborted, but watch 6 had not.
     expect(seen).toEqual(
       watches.map((_, index) => ({ 2: [1, 2, 3, 4], 4: [1, 2, 3, 4], 6: [1, 2, 3] })[index] ?? [1, 2, 3, 4, 5, 6]),
     );
@@ -102,7 +102,7 @@ describe('a listener of a watch', () => {
     await Promise.all(ends);
   });
 
-  it.each([1, 4])('ends its own watch alone by what it throws, at event %d', async (at) => {
+  it.each([1, 4])('a watch listener that throws at event %d ends only its own watch', async (at) => {
     const path = `/listen-throws-${at}`;
     const watches = await watchesOf(path, 3);
     const seen = watches.map(() => [] as number[]);
@@ -121,7 +121,7 @@ describe('a listener of a watch', () => {
     await Promise.all(ends);
   });
 
-  it('hears of what came before it, of a snapshot, and of all that a transaction changed', async () => {
+  it('a listener added late receives the snapshot, the earlier events, and every change of a transaction', async () => {
     await client.create('/listen-early', '0');
     const controller = new AbortController();
     const watch = client.watch('/listen-early', { scope: 'subtree', snapshot: true, signal: controller.signal });
@@ -138,16 +138,17 @@ describe('a listener of a watch', () => {
   });
 });
 
-it('a watch sees each change once and in order across the death of servers and elections', async () => {
+it('a watch delivers each change once and in order across server failures and elections', async () => {
   await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using watcher = createClient({ endpoints: own.endpoints });
   await writer.create('/n', '0');
-  // Its server may lag, and would tell it that the znode was created.
+  // Do a linearizable read first. Otherwise a lagging server would report the creation of the znode
+  // to the watch.
   await watcher.get('/n');
   const watch = watcher.watch('/n', { data: true });
   await watch.ready();
-  // Others that become one with it on the stream.
+  // Identical watches, which the client merges into one watch on the stream.
   const others = Array.from({ length: 10 }, () => watcher.watch('/n', { data: true }));
   await Promise.all(others.map((other) => other.ready()));
   const heard = others.map(() => [] as number[]);

@@ -15,7 +15,7 @@ import { until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
 import { failure } from './support.js';
 
-/** The data that an event carries. */
+/** Returns the data of a watch event as text. */
 function textOf(event: WatchEvent): string {
   return new TextDecoder().decode((event.type === 'reset' ? undefined : event.data) ?? new Uint8Array(0));
 }
@@ -34,7 +34,7 @@ afterAll(async () => {
 });
 
 describe('a watch', () => {
-  it('tells each change once, in order, with what was asked for', async () => {
+  it('a watch delivers each change once and in order, with the requested fields', async () => {
     await client.create('/w', '0');
     const watch = client.watch('/w', { scope: 'subtree', data: true, previousData: true, stat: true });
     const from = await watch.ready();
@@ -64,7 +64,7 @@ describe('a watch', () => {
     expect(watch.zxid).toBe(steps[2]?.zxid);
   });
 
-  it('goes on from a zxid, also one of long ago and of another client', async () => {
+  it('a watch resumes from a zxid, even an old one that another client obtained', async () => {
     const { zxid } = await client.create('/from');
     for (let i = 0; i < 10; i += 1) await client.set('/from', String(i));
     await using other = createClient({ endpoints: cluster.endpoints });
@@ -76,7 +76,7 @@ describe('a watch', () => {
     expect(seen).toEqual(Array.from({ length: 10 }, (_, i) => String(i)));
   });
 
-  it('has only the types and the scope that were asked for', async () => {
+  it('a watch delivers only the requested event types and scope', async () => {
     await client.create('/scope');
     const watch = client.watch('/scope', { scope: 'children', types: ['created'] });
     await watch.ready();
@@ -93,7 +93,7 @@ describe('a watch', () => {
     expect(paths).toEqual(['/scope/a', '/scope/b']);
   });
 
-  it('comes before the reply that shows it', async () => {
+  it('a watch event arrives before the response to the write that caused it', async () => {
     await client.create('/order', '0');
     const watch = client.watch('/order');
     await watch.ready();
@@ -112,14 +112,15 @@ describe('a watch', () => {
     }
   });
 
-  it('notices that its connection died without a word, though it only listens', async ({ onTestFinished }) => {
+  it('a client that only watches detects a silently dead connection and reconnects', async ({ onTestFinished }) => {
     const defaults = { ...IDLE_DELAYS };
     onTestFinished(() => void Object.assign(IDLE_DELAYS, defaults));
     Object.assign(IDLE_DELAYS, { quietMs: 200, patienceMs: 1_000 });
     await using proxy = await CutProxy.start(cluster.endpoints[0]!);
     await using listener = createClient({ endpoints: [proxy.address], discover: false });
     await client.create('/silent');
-    // Its server may lag, and would tell it that the znode was created.
+    // Do a linearizable read first. Otherwise a lagging server would report the creation of the
+    // znode to the watch.
     await listener.get('/silent');
     const told: string[] = [];
     const watch = listener.watch('/silent', { data: true });
@@ -134,7 +135,7 @@ describe('a watch', () => {
     expect((await failure(over)).code).toBe('CLIENT_CLOSED');
   });
 
-  it('is told within its time when no server is there, and goes on trying if somebody consumes it', async () => {
+  it("a watch's ready() times out if no server is reachable, but a watch that is being consumed keeps retrying", async () => {
     const address = `127.0.0.1:${await freePort()}`;
     await using alone = createClient({ endpoints: [address], discover: false, timeoutMs: 300 });
     const late = alone.watch('/nobody');
@@ -151,7 +152,7 @@ describe('a watch', () => {
     expect(await next).toEqual({ value: undefined, done: true });
   });
 
-  it('bears a consumer that is slow: nothing is lost, and little is kept', async () => {
+  it('a slow watch consumer with a small buffer loses no events', async () => {
     await client.create('/slow', '0');
     const watch = client.watch('/slow', { bufferMax: 8, data: true });
     await watch.ready();
@@ -164,7 +165,7 @@ describe('a watch', () => {
     expect(seen).toEqual(Array.from({ length: 500 }, (_, i) => i));
   });
 
-  it('tells all of a burst that is larger than what may wait for a client, and what comes later', async () => {
+  it("a watch delivers a burst that exceeds the server's per-client buffer, and the events after it", async () => {
     await client.create('/burst');
     const watch = client.watch('/burst', { scope: 'subtree', data: true });
     const from = await watch.ready();
@@ -181,7 +182,7 @@ describe('a watch', () => {
     await expect(over).rejects.toThrow('all is told');
     const inOrder = created.toSorted((a, b) => Number(a.zxid - b.zxid)).map(({ path }) => path);
     expect(told).toEqual([...inOrder, '/burst/last']);
-    // The same as one that was away meanwhile.
+    // A watch that resumes from before the burst receives the same events.
     const again: string[] = [];
     for await (const event of client.watch('/burst', { scope: 'subtree', data: true, from })) {
       if (event.type !== 'reset') again.push(event.path);
@@ -190,7 +191,7 @@ describe('a watch', () => {
     expect(again).toEqual(told);
   });
 
-  it('ends loops without an error when the program closes what it is of, and begins no more after that', async () => {
+  it('closing a client or session ends its watch loops without an error, and later watches fail', async () => {
     const own = createClient({ endpoints: cluster.endpoints });
     const session = await own.session();
     for (const calls of [session, own]) {
@@ -222,7 +223,7 @@ describe('a watch', () => {
     }
   });
 
-  it('begins with a snapshot on request, and ends when it is aborted', async () => {
+  it('a watch starts with a snapshot on request, and ends when it is aborted', async () => {
     await client.create('/snap');
     await client.create('/snap/a', 'x');
     const controller = new AbortController();
@@ -240,14 +241,14 @@ describe('a watch', () => {
 });
 
 describe('a mirror', () => {
-  it('is made of a subtree that comes in many pieces', async () => {
+  it('a mirror loads a subtree whose snapshot arrives in many chunks', async () => {
     await client.create('/large');
     await Promise.all(Array.from({ length: 3_000 }, (_, i) => client.create(`/large/${i}`, 'x'.repeat(500))));
     await using mirror = await client.mirror('/large');
     expect(mirror.size).toBe(3_001);
   });
 
-  it('is the state at its zxid, and all of a transaction or nothing of it', async () => {
+  it('a mirror holds the state at its zxid, and never shows part of a transaction', async () => {
     await client.create('/m', '0');
     await client.create('/m/a', '0');
     await using mirror = await client.mirror('/m');
@@ -271,7 +272,7 @@ describe('a mirror', () => {
 });
 
 describe('a typed node', () => {
-  it('reads, writes and watches values', async () => {
+  it('a typed node reads, writes and watches values', async () => {
     const node = client.node('/typed', jsonCodec<{ n: number }>());
     await node.create({ n: 1 });
     expect((await node.get()).value).toEqual({ n: 1 });
@@ -289,14 +290,14 @@ describe('a typed node', () => {
     expect(values).toEqual([2, 3]);
   });
 
-  it('loses no update, however many make them', async () => {
+  it('concurrent updates of a typed node are never lost', async () => {
     const node = client.node('/count', textCodec);
     const add = () => node.update((value) => String(Number(value ?? '0') + 1), { create: true });
     await Promise.all(Array.from({ length: 20 }, add));
     expect((await node.get()).value).toBe('20');
   });
 
-  it('refuses what its schema refuses', async () => {
+  it('a typed node rejects values that fail its schema', async () => {
     const schema: StandardSchema<{ port: number }> = {
       '~standard': {
         version: 1,

@@ -14,7 +14,7 @@ async function ask(port: number | undefined, path: string, method = 'GET'): Prom
   return `${response.status} ${(await response.text()).trim()}`;
 }
 
-it('answers while the log is read, and logs once why the server is not ready', async () => {
+it('the admin listener responds while the log is being read, and logs once why the server is not ready', async () => {
   await using cleanup = new Cleanup();
   const dataFolder = await temporaryDirectory(cleanup);
   const store = await openDataFolder(dataFolder, { clusterId: 'zkl', serverId: 1 });
@@ -38,7 +38,7 @@ it('answers while the log is read, and logs once why the server is not ready', a
   await expect(ask(port, '/livez')).rejects.toThrow();
 });
 
-it('is alive and not ready without a quorum', async () => {
+it('a server without a quorum passes /livez and fails /readyz', async () => {
   await using cleanup = new Cleanup();
   const { servers } = await startCluster(cleanup, 2, { adminAddress: '127.0.0.1:0' });
   const port = servers.get(1)?.adminAddress?.port;
@@ -48,7 +48,7 @@ it('is alive and not ready without a quorum', async () => {
   expect(await ask(port, '/livez')).toBe('200 ok');
 });
 
-it('serves no calls, and answers a probe among many idle connections', async () => {
+it('the admin listener serves no RPCs, and answers a probe despite many idle connections', async () => {
   await using cleanup = new Cleanup();
   const { server } = await startServer(cleanup, { adminAddress: '127.0.0.1:0', metrics: false });
   const { port } = server.adminAddress!;
@@ -61,7 +61,7 @@ it('serves no calls, and answers a probe among many idle connections', async () 
   expect(await ask(port, '/zkl.v1.RegisterService/Read', 'POST')).toMatch(/^405/);
 });
 
-it('names the option when its address is malformed or taken', async () => {
+it('a malformed or occupied admin address gives an error that names the option', async () => {
   await using cleanup = new Cleanup();
   await expect(startServer(cleanup, { adminAddress: '7070' })).rejects.toThrow(/adminAddress.*not an address/);
   const { 1: adminAddress } = await membersOf(1);

@@ -9,7 +9,7 @@ import { connectTo, detailOf } from './clients.js';
 import { StreamClient } from './stream-client.js';
 
 const other = new Uint8Array(16).fill(0x9f);
-/** Far ahead of what the server will ever have. */
+/** A zxid far ahead of any that this server will reach. */
 const SEEN_ELSEWHERE = (9n << 32n) + 5_000n;
 
 const cleanup = new Cleanup();
@@ -30,10 +30,10 @@ describe.each([
   ['plain gRPC', () => connectTo(cleanup, baseUrl)],
   ['Connect', () => createConnectTransport({ baseUrl, httpVersion: '2' })],
   ['Connect with JSON', () => createConnectTransport({ baseUrl, httpVersion: '2', useBinaryFormat: false })],
-])('a client that knows another history is refused, certainly without effect: %s', (_, transportOf) => {
+])('a client that expects another cluster UUID is rejected: %s', (_, transportOf) => {
   const refusal = { code: 'OTHER_HISTORY', retryable: true };
 
-  it('by a stream, before that waits for what the client has seen', async () => {
+  it("a stream with another cluster UUID is rejected before the server waits for the client's last seen zxid", async () => {
     const stream = new StreamClient(transportOf(), { history: other, lastSeenZxid: SEEN_ELSEWHERE });
     cleanup.add(() => stream.kill());
     await until('the goodbye', () => stream.closed);
@@ -43,7 +43,7 @@ describe.each([
     expect(own.welcome?.header?.history).toEqual(history);
   });
 
-  it('by writes, reads, watches and signs of life', async () => {
+  it('writes, reads, watches and heartbeats with another cluster UUID are rejected', async () => {
     const znodes = createClient(ZnodeService, transportOf());
     const writeId = { clientId: 'a-client', requestId: 1n };
     const read = { history: other, atLeastZxid: SEEN_ELSEWHERE };
@@ -66,7 +66,7 @@ describe.each([
   });
 });
 
-it('what is no id of a history is refused with what it should be', async () => {
+it('a malformed cluster UUID is rejected with BAD_ARGUMENTS', async () => {
   const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
   expect(await detailOf(znodes.get({ path: '/', read: { history: new Uint8Array(3) } }))).toMatchObject({
     code: 'BAD_ARGUMENTS',

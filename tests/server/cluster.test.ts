@@ -24,7 +24,7 @@ function clientsOf(cleanup: Cleanup, cluster: Cluster, id: number): Clients {
 }
 
 describe('three servers in one process', () => {
-  it('takes every request on every server, and reads there what was written there', async () => {
+  it('every server accepts every request, and its reads reflect the writes made through it', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const leaderId = await cluster.untilLeader();
@@ -34,7 +34,8 @@ describe('three servers in one process', () => {
         const path = `/from-${id}-${round}`;
         const created = await znodes.create({ path, data: bytes(path) });
         expect(created.header).toMatchObject({ serverId: id, leaderId, epoch: 1 });
-        // Local reads need no quorum; the server has applied what it answered for.
+        // A local read needs no quorum. It sees the write, because a server applies a write before
+        // it responds.
         const local = await znodes.get({ path, read: { consistency: Consistency.LOCAL } });
         expect(local.data).toEqual(bytes(path));
         expect(local.header!.zxid).toBeGreaterThanOrEqual(created.header!.zxid);
@@ -43,7 +44,7 @@ describe('three servers in one process', () => {
       const guess = await register.guess({ value: bytes(`from ${id}`) });
       expect(guess).toMatchObject({ matched: true, leaderId, version: id });
       const next = clientsOf(cleanup, cluster, (id % 3) + 1);
-      // Linearizable is the default: the next server shows it at once.
+      // Reads are linearizable by default, so another server returns the new value immediately.
       expect((await next.register.read({})).value).toEqual(bytes(`from ${id}`));
       expect(
         (
@@ -57,7 +58,7 @@ describe('three servers in one process', () => {
     await cluster.untilConverged();
   });
 
-  it('can be compared while writes go on', async () => {
+  it('the servers report equal state digests at common zxids while writes continue', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const all = [1, 2, 3].map((id) => clientsOf(cleanup, cluster, id));
@@ -78,7 +79,7 @@ describe('three servers in one process', () => {
     expect(common.length).toBeGreaterThan(0);
   });
 
-  it('tells of its peers, on the leader how far each is', async () => {
+  it("the leader's status lists its peers and the progress of each", async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const leader = await cluster.leader();
@@ -96,7 +97,7 @@ describe('three servers in one process', () => {
     );
   });
 
-  it('goes on after its leader is killed, and the killed one catches up', async () => {
+  it('the cluster keeps serving after its leader is killed, and the restarted server catches up', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const old = await cluster.leader();
@@ -105,7 +106,7 @@ describe('three servers in one process', () => {
     const { register } = clientsOf(cleanup, cluster, followerId);
     await register.write({ value: bytes('before') });
     await cluster.kill([oldId]);
-    // A named write survives the change of leader without the client doing anything.
+    // The server retries a write with a write id across the leader change; the client does nothing.
     const writeId = { clientId: 'c', requestId: 1n };
     const written = await register.write({ value: bytes('after'), writeId });
     expect(written.header!.epoch).toBeGreaterThan(1);
@@ -119,7 +120,7 @@ describe('three servers in one process', () => {
     ).toEqual(bytes('after'));
   });
 
-  it('hands over when its leader is asked to stop: no write fails', async () => {
+  it('a leader that is stopped gracefully transfers leadership, and no write fails', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const old = await cluster.leader();
@@ -141,13 +142,13 @@ describe('three servers in one process', () => {
   });
 });
 
-it('answers what is under way when a follower is asked to stop', async () => {
+it('a follower that is stopped gracefully answers the requests in flight', async () => {
   await using cleanup = new Cleanup();
   const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
   const id = ((await cluster.untilLeader()) % 3) + 1;
   const { register } = clientsOf(cleanup, cluster, id);
   let written = 0;
-  // Without a write id: a write whose answer is lost would stay unknown.
+  // These writes have no write id, so a lost response would leave the outcome unknown.
   const writers = Array.from({ length: 20 }, async () => {
     for (;;) {
       await register.write({ value: bytes('x') });
@@ -161,7 +162,7 @@ it('answers what is under way when a follower is asked to stop', async () => {
   expect(new Set(codes)).toEqual(new Set([Code.Unavailable]));
 });
 
-describe('one of three servers', () => {
+describe('the last running server of three', () => {
   async function loneServer(cleanup: Cleanup): Promise<Clients & { id: number }> {
     const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 500, requestTimeoutMs: NEVER_MS } });
     await cluster.client().register.write('kept');
@@ -171,7 +172,7 @@ describe('one of three servers', () => {
     return { ...clientsOf(cleanup, cluster, 1), id: 1 };
   }
 
-  it('fails writes and linearizable reads with a typed error before the deadline, and serves local reads', async () => {
+  it('a server without a quorum fails writes and linearizable reads before the deadline, and serves local reads', async () => {
     await using cleanup = new Cleanup();
     const { register, znodes, cluster } = await loneServer(cleanup);
     const calls: Record<string, (timeoutMs: number) => Promise<unknown>> = {
@@ -182,7 +183,8 @@ describe('one of three servers', () => {
       get: (timeoutMs) => znodes.get({ path: '/' }, { timeoutMs }),
     };
     for (const [name, call] of Object.entries(calls)) {
-      // The grace period ends the request. A server that waited for the long deadline would hang.
+      // The request must fail when the leader grace period ends. If the server waited for the long
+      // deadline, the test would hang.
       for (const timeoutMs of [5_000, NEVER_MS]) {
         const detail = await detailOf(call(timeoutMs));
         expect(detail, name).toMatchObject({ code: 'NO_QUORUM', outcome: Outcome.REJECTED, retryable: true });

@@ -11,7 +11,7 @@ import { openSession } from './stream-client.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** A server's wall clock that is wrong, and may be set. Its steady clock is the machine's. */
+/** A server clock whose wall time has an adjustable offset. Its monotonic time is the real one. */
 class WallClock {
   offsetMs: number;
   readonly dependencies: ServerDependencies = {
@@ -27,8 +27,8 @@ async function isThere(znodes: Client<typeof ZnodeService>, path: string): Promi
   return (await znodes.exists({ path })).stat !== undefined;
 }
 
-describe.concurrent('nodes that go by themselves', () => {
-  it('are containers once they had a child and have none, soon', async () => {
+describe.concurrent('znodes that are deleted automatically', () => {
+  it('a container is deleted soon after its last child is deleted', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { timing: { emptyContainerMs: 0 } });
     const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
@@ -36,9 +36,9 @@ describe.concurrent('nodes that go by themselves', () => {
     await znodes.create({ path: '/box/inner', mode: CreateMode.CONTAINER });
     await znodes.create({ path: '/box/inner/child' });
     await znodes.delete({ path: '/box/inner/child' });
-    // It outlives both containers, unless they stay for the default of 10 s.
+    // This znode outlives both containers, unless they wrongly stay for the default of 10 s.
     await znodes.create({ path: '/witness', mode: CreateMode.TTL, ttlMs: 9_000n });
-    // The outer one becomes empty when the inner one goes.
+    // The outer container becomes empty when the inner container is deleted.
     await until('both to go', async () => !(await isThere(znodes, '/box')));
     expect(await isThere(znodes, '/witness')).toBe(true);
 
@@ -52,7 +52,7 @@ describe.concurrent('nodes that go by themselves', () => {
     expect(await isThere(znodes, '/used')).toBe(true);
   });
 
-  it('are containers that were empty for the time that they stay, and were not used again', async () => {
+  it('a container is deleted after it has been empty for emptyContainerMs, unless it is used again', async () => {
     await using cleanup = new Cleanup();
     const emptyContainerMs = 3_000;
     const cluster = await startCluster(cleanup, 3, { timing: { ...WAIT_FOR_LEADER, emptyContainerMs } });
@@ -66,7 +66,7 @@ describe.concurrent('nodes that go by themselves', () => {
     for (const path of ['/busy', '/idle']) await znodes.create({ path, mode: CreateMode.CONTAINER });
     const idleMs = performance.now();
     await use('/idle');
-    // The next leader knows since when it is empty.
+    // The next leader must know since when the container has been empty.
     await cluster.stop([leaderId]);
     await until('the one to go that nobody uses', async () => {
       await use('/busy');
@@ -77,7 +77,7 @@ describe.concurrent('nodes that go by themselves', () => {
     await until('the other one to go', async () => !(await isThere(znodes, '/busy')));
   });
 
-  it('are TTL nodes without children that were not set for their time, under every leader', async () => {
+  it('a childless TTL znode is deleted if it is not set within its TTL, even across a leader change', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const leaderId = await cluster.untilLeader();
@@ -106,7 +106,7 @@ describe.concurrent('the wall clocks of servers', () => {
   it.each([
     ['ahead', -30 * DAY_MS, 0],
     ['back', 0, -30 * DAY_MS],
-  ])('may be set %s: TTLs count the time that passed', async (_, beforeMs, afterMs) => {
+  ])("TTLs count elapsed time when the server's wall clock is set %s", async (_, beforeMs, afterMs) => {
     await using cleanup = new Cleanup();
     const clock = new WallClock(beforeMs);
     const { baseUrl } = await startServer(cleanup, { dependencies: clock.dependencies });
@@ -115,14 +115,14 @@ describe.concurrent('the wall clocks of servers', () => {
     await znodes.create({ path: '/soon', mode: CreateMode.TTL, ttlMs: 1_500n });
     clock.offsetMs = afterMs;
     const { stat } = await znodes.create({ path: '/stamped' });
-    // The stamps go by the clock as it is, but never back.
+    // Timestamps follow the current wall clock, but never decrease.
     const expectedMs = Date.now() + Math.max(beforeMs, afterMs);
     expect(Math.abs(Number(stat!.ctime) - expectedMs)).toBeLessThan(60_000);
     await until('the short one to go', async () => !(await isThere(znodes, '/soon')));
     expect(await isThere(znodes, '/week')).toBe(true);
   });
 
-  it('may differ: nothing ends before its time when the lead moves to one that is a month ahead', async () => {
+  it('no TTL expires early when leadership moves to a server whose wall clock is a month ahead', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     for (const id of cluster.ids)
@@ -140,8 +140,8 @@ describe.concurrent('the wall clocks of servers', () => {
   });
 });
 
-describe('the writes and reads of coordination, as unary calls', () => {
-  it('create if absent, and say whether they did', async () => {
+describe('coordination writes and reads as unary calls', () => {
+  it('a create with ifAbsent reports whether it created the znode', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
@@ -160,7 +160,7 @@ describe('the writes and reads of coordination, as unary calls', () => {
     for (const request of bad) expect((await detailOf(znodes.create(request))).code).toBe('BAD_ARGUMENTS');
   });
 
-  it('do a transaction as a whole or not at all, by comparisons, each step seeing those before it', async () => {
+  it('a transaction checks its comparisons, applies all steps or none, and each step sees the earlier ones', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(2)));
@@ -219,7 +219,7 @@ describe('the writes and reads of coordination, as unary calls', () => {
     expect(await znodes.transact({})).toMatchObject({ compared: true, committed: true, results: [] });
   });
 
-  it('make ephemerals inside a transaction, in the name of its session', async () => {
+  it('a transaction creates ephemeral znodes that its session owns', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const transport = connectTo(cleanup, baseUrl);
@@ -234,7 +234,7 @@ describe('the writes and reads of coordination, as unary calls', () => {
     expect((await detailOf(znodes.transact({ then, session: session.ref }))).code).toBe('SESSION_EXPIRED');
   });
 
-  it('remove a subtree, count it, bound it, and read several things of one state', async () => {
+  it('unary calls delete, count and limit a subtree, and read several znodes from one consistent state', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));

@@ -33,7 +33,7 @@ function clientOf(cleanup: Cleanup, port: number): Client {
   return client;
 }
 
-/** What stands before a server, and deals with connections in its own way. */
+/** Starts a TCP proxy that passes each connection to `onConnection`, and returns its port. */
 async function listen(cleanup: Cleanup, onConnection: (socket: Socket) => void): Promise<number> {
   const sockets = new Set<Socket>();
   const proxy: Server = createTcpServer((socket) => {
@@ -51,8 +51,8 @@ async function listen(cleanup: Cleanup, onConnection: (socket: Socket) => void):
   return (proxy.address() as AddressInfo).port;
 }
 
-describe('a direct connection', () => {
-  it('carries calls of every kind, side by side, in whatever pieces they come', async () => {
+describe("a direct connection (zkl's own frames, without HTTP/2)", () => {
+  it('a direct connection multiplexes calls of every kind, however their bytes are split', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup);
     const client = new RawClient(port, cleanup);
@@ -81,12 +81,12 @@ describe('a direct connection', () => {
     expect(client.pongs).toEqual([4_000_000_000]);
     const [reply] = client.messages.filter(({ id }) => id === 2);
     expect(fromBinary(exists.output, reply!.bytes).stat).toBeUndefined();
-    // The stream says no more, and ends in order.
+    // When the client closes its side of the stream, the call ends without an error.
     client.say(encodeClose(7, false));
     expect((await client.endOf(7)).refusal).toBeUndefined();
   });
 
-  it('tells why a call is refused, with all that gRPC would say', async () => {
+  it('a direct connection reports a refused call with the same details as gRPC', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup, { limits: { http2StreamsMax: 2, valueBytesMax: 1_024 } });
     const client = new RawClient(port, cleanup);
@@ -107,14 +107,14 @@ describe('a direct connection', () => {
     client.say(...client.call(4, exists, { path: 'no path' }));
     expect((await client.endOf(4)).refusal).toMatchObject({ code: 'invalid_argument' });
 
-    // Streams that stay, up to the limit, and one more.
+    // Open long-lived streams up to the limit, and then one more.
     const watch = WatchService.method.watch;
     for (const id of [5, 6, 7]) client.say(...client.call(id, watch, { path: '/', scope: 1 }));
     const { refusal: tooMany } = await client.endOf(7);
     expect(fromBinary(ErrorDetailSchema, tooMany!.detail).code).toBe('THROTTLED');
   });
 
-  it('ends at what no client of ours would say, and nothing else does', async () => {
+  it('a malformed frame closes its direct connection, and the server keeps serving others', async () => {
     await using cleanup = new Cleanup();
     const { server, port } = await served(cleanup);
     const frame = (kind: number, ...payload: number[]): Uint8Array =>
@@ -139,7 +139,7 @@ describe('a direct connection', () => {
     await expect(clientOf(cleanup, port).exists('/')).resolves.toMatchObject({ version: 0 });
   });
 
-  it('tells the call that a message is too large for, and ends', async () => {
+  it('an oversized message fails its call and closes the direct connection', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup, { limits: { valueBytesMax: 1_024 } });
     const client = new RawClient(port, cleanup);
@@ -152,10 +152,11 @@ describe('a direct connection', () => {
     await until('its end', () => client.closed);
   });
 
-  it('bears no flood of pings, nor of calls that are given up', async () => {
+  it('a direct connection is closed after a flood of pings or of cancelled calls', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup);
-    // The limits are rates. With a stopped clock a flood exceeds them however slowly it is read.
+    // The limits are rates. With the clock stopped, a flood exceeds them however slowly the server
+    // reads it.
     const clock = vi.spyOn(performance, 'now').mockReturnValue(performance.now());
     cleanup.add(() => clock.mockRestore());
     const pinging = new RawClient(port, cleanup);
@@ -171,7 +172,7 @@ describe('a direct connection', () => {
     await until('the end of the one that gives up', () => rapid.closed);
   });
 
-  it('takes no new calls when the server goes, and ends when those under way have', async () => {
+  it('a stopping server announces the shutdown on direct connections, and closes them when their calls have ended', async () => {
     await using cleanup = new Cleanup();
     const { server, port } = await served(cleanup, { timing: { shutdownGraceMs: NEVER_MS } });
     const client = new RawClient(port, cleanup);
@@ -186,7 +187,7 @@ describe('a direct connection', () => {
     expect(idle.ends).toHaveLength(1);
   });
 
-  it('holds back whoever does not read, and lets it go on', async () => {
+  it('a direct connection applies backpressure to a client that does not read, and resumes when it does', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup);
     const writer = clientOf(cleanup, port);
@@ -196,7 +197,7 @@ describe('a direct connection', () => {
     slow.socket.pause();
     const ids = Array.from({ length: 200 }, (_, index) => index + 1);
     slow.say(CALL_MAGIC, ...ids.flatMap((id) => slow.call(id, ZnodeService.method.get, { path: '/big' })));
-    // Others are served meanwhile.
+    // Other clients are served while this one is blocked.
     for (let time = 0; time < 20; time += 1) await writer.set('/big', new Uint8Array(500_000));
     expect(slow.ends.length).toBe(0);
     slow.socket.resume();
@@ -206,7 +207,7 @@ describe('a direct connection', () => {
 });
 
 describe('the SDK', () => {
-  it('speaks frames where they are understood: one connection for everything', async () => {
+  it('the SDK uses a single direct connection for all calls if the server supports it', async () => {
     await using cleanup = new Cleanup();
     const { server, port } = await served(cleanup);
     const client = clientOf(cleanup, port);
@@ -219,11 +220,11 @@ describe('the SDK', () => {
   });
 
   it.each([
-    ['answers that it knows nothing of it', (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')],
+    ['responds with an HTTP error', (socket: Socket) => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n')],
     ['hangs up', (socket: Socket) => socket.destroy()],
-    ['says nothing', () => undefined],
-    ['says the same back', (socket: Socket, first: Buffer) => (socket.write(first), socket.pipe(socket))],
-  ])('goes by HTTP/2 where what stands before the server %s', async (_, refuse) => {
+    ['stays silent', () => undefined],
+    ['echoes the bytes', (socket: Socket, first: Buffer) => (socket.write(first), socket.pipe(socket))],
+  ])('the SDK falls back to HTTP/2 if a proxy, offered a direct connection, %s', async (_, refuse) => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup);
     const protocols: string[] = [];
@@ -254,7 +255,7 @@ describe('the SDK', () => {
     expect(protocols).toContain('frames');
   });
 
-  it('does not take a server of another kind for one of ours', async () => {
+  it('the SDK fails with a protocol error against an HTTP/2 server that is not zkl', async () => {
     await using cleanup = new Cleanup();
     const http2 = createHttp2Server((_, response) => response.writeHead(404).end());
     http2.listen(0, '127.0.0.1');
@@ -267,7 +268,7 @@ describe('the SDK', () => {
     expect(['PROTOCOL', 'UNIMPLEMENTED']).toContain(code);
   });
 
-  it('leaves HTTP/2 to whoever speaks it: the same port', async () => {
+  it('one port serves both direct connections and HTTP/2', async () => {
     await using cleanup = new Cleanup();
     const { port } = await served(cleanup);
     await clientOf(cleanup, port).create('/a', 'x');

@@ -18,7 +18,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const HELLO = { layout: 1 };
 
-/** Creates `path`, with the number of one client's writes, and reads it. */
+/** Encodes two operations: a create of `path` with the given write id, and a read of it. */
 function createAndRead(path: string, clientId: string, requestId: number): Uint8Array {
   const writer = new ByteWriter();
   const writeId = { clientId, requestId, answeredThrough: requestId - 1 };
@@ -42,7 +42,7 @@ const WAYS: readonly (readonly [string, () => Transport])[] = [
   ['gRPC-Web', () => createGrpcWebTransport({ baseUrl, httpVersion: '1.1' })],
 ];
 
-describe.each(WAYS)('an exchange by %s', (way, transport) => {
+describe.each(WAYS)('the Exchange RPC over %s', (way, transport) => {
   const client = (): Client<typeof SessionService> => createClient(SessionService, transport());
   const exchange = async (request: Parameters<Client<typeof SessionService>['exchange']>[0]) => {
     const responses: AttachResponse[] = [];
@@ -50,7 +50,7 @@ describe.each(WAYS)('an exchange by %s', (way, transport) => {
     return responses;
   };
 
-  it('is answered as on a stream, and ends; the next one goes on with the numbers', async () => {
+  it('an Exchange call is answered like a session stream and ends, and the next call continues the request ids', async () => {
     const [path, clientId] = [`/x${WAYS.findIndex(([name]) => name === way)}`, `client-${way.length}`];
     for (const requestId of [1, 2]) {
       const responses = await exchange({
@@ -60,12 +60,12 @@ describe.each(WAYS)('an exchange by %s', (way, transport) => {
       expect(responses[0]?.welcome).toMatchObject({ layout: 1, valueBytesMax: 1_048_576 });
       expect(repliesIn(responses).map(({ kind }) => kind)).toEqual(['created', 'node']);
     }
-    // The same once more: it is not applied again.
+    // A retry of the same exchange is not applied again.
     const again = await exchange({ hello: HELLO, operations: createAndRead(`${path}-2`, clientId, 2) });
     expect(repliesIn(again)[0]).toMatchObject({ kind: 'created' });
   });
 
-  it('serves a session, which it proves', async () => {
+  it("an Exchange call attaches to a session only with the session's secret", async () => {
     const session = await openSession(client(), 5_000);
     const hello = { ...HELLO, session: session.ref, attachment: 1n };
     const [welcome] = await exchange({ hello });
@@ -75,7 +75,7 @@ describe.each(WAYS)('an exchange by %s', (way, transport) => {
     expect(refused.at(-1)?.goodbye?.code).toBe('AUTH_FAILED');
   });
 
-  it('goes on with the events of its watches when it is to stay', async () => {
+  it('an Exchange call with `stay` remains open and delivers watch events', async () => {
     const path = `/watched-${WAYS.findIndex(([name]) => name === way)}`;
     const events: string[] = [];
     const replies: Reply[] = [];
@@ -96,13 +96,13 @@ describe.each(WAYS)('an exchange by %s', (way, transport) => {
     await staying;
   });
 
-  it('refuses what has no hello', async () => {
+  it('an Exchange call without a hello is rejected', async () => {
     const refused = await exchange({ operations: operations({ kind: 'sync' }) });
     expect(refused.at(-1)?.goodbye?.code).toBe('MARSHALLING_ERROR');
   });
 });
 
-it('is not held back by proxies', async () => {
+it('an Exchange response asks proxies not to buffer it', async () => {
   const response = await fetch(`${baseUrl}/zkl.v1.SessionService/Exchange`, {
     method: 'POST',
     headers: { 'content-type': 'application/connect+proto' },

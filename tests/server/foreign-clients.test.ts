@@ -39,10 +39,7 @@ function open(path: string, headers: Record<string, string> = {}): ClientHttp2St
   return stream;
 }
 
-/**
- * How a gRPC call ended: its status stands in the trailers, or in the headers when there is nothing
- * else.
- */
+/** Resolves with the status of a gRPC call, from the trailers or from a trailers-only response. */
 function statusOf(stream: ClientHttp2Stream): Promise<{ status: number; message: string }> {
   return new Promise((resolve, reject) => {
     const look = (headers: IncomingHttpHeaders): void => {
@@ -63,19 +60,23 @@ async function call(path: string, body: Uint8Array, headers: Record<string, stri
   return statusOf(stream);
 }
 
-describe('the status of a gRPC message that cannot be read is INTERNAL', () => {
+describe('a gRPC message that cannot be decoded', () => {
   const compressed = message(Buffer.from([0x0a, 1, 0x2f]), 1);
   const garbled = message(Buffer.from([0xff, 0xff, 0xff]));
   const cutOff = message(Buffer.from([0x0a, 1, 0x2f])).subarray(0, 7);
 
-  // A deadline takes the stream off the short way, to Connect's library; a content type of its own
-  // does so with a call.
+  // A deadline moves a stream from the fast path to the Connect library. An unusual content type
+  // does the same for a unary call.
   it.each([
     ['a call', UNARY, {}],
-    ['a call by the long way', UNARY, { 'grpc-accept-encoding': 'gzip', 'content-type': 'application/grpc+PROTO' }],
+    [
+      'a call through the Connect library',
+      UNARY,
+      { 'grpc-accept-encoding': 'gzip', 'content-type': 'application/grpc+PROTO' },
+    ],
     ['a stream', STREAM, {}],
     ['a stream with a deadline', STREAM, { 'grpc-timeout': '1H' }],
-  ])('in %s', async (_what, path, headers) => {
+  ])('a gRPC message that cannot be decoded fails with INTERNAL in %s', async (_what, path, headers) => {
     for (const body of [compressed, garbled, cutOff]) {
       const { status, message: text } = await call(path, body, headers);
       expect(status).toBe(13);
@@ -83,14 +84,15 @@ describe('the status of a gRPC message that cannot be read is INTERNAL', () => {
     }
   });
 
-  it('also when it says that it is not compressed, and is', async () => {
+  it('a compressed gRPC message that is declared as uncompressed fails with INTERNAL', async () => {
     expect((await call(UNARY, compressed, { 'grpc-encoding': 'identity' })).status).toBe(13);
   });
 });
 
-it('ends a call whose message is too large at once, though its client would go on for ever', async () => {
+it('a gRPC call with an oversized message ends immediately, even if the client keeps sending', async () => {
   const large = Buffer.concat([Buffer.from([0, 0x7f, 0xff, 0xff, 0xff]), Buffer.alloc(1_000)]);
-  // More than the resets that a client may send for nothing: these are the server's.
+  // Cause more stream resets than a client is allowed. These come from the server, so they must not
+  // count against the client.
   for (let round = 0; round < 12; round += 1) {
     await Promise.all(
       Array.from({ length: 100 }, async () => {
@@ -109,7 +111,7 @@ it('ends a call whose message is too large at once, though its client would go o
   expect((await call(UNARY, message(Buffer.from([0x0a, 1, 0x2f])))).status).toBe(0);
 });
 
-it('says UNIMPLEMENTED for a method that there is not, as gRPC does', async () => {
+it('an unknown gRPC method fails with UNIMPLEMENTED', async () => {
   expect(await call('/zkl.v1.ZnodeService/Sett', message(Buffer.alloc(0)))).toMatchObject({ status: 12 });
   expect(await call('/other.Service/Method', message(Buffer.alloc(0)))).toMatchObject({ status: 12 });
 });
@@ -118,7 +120,7 @@ describe('a deadline that is years away', () => {
   it.each([
     ['Connect', { 'connect-timeout-ms': '9999999999' }],
     ['just above what a timer can wait for', { 'connect-timeout-ms': '2147483648' }],
-  ])('is as good as none: %s', async (_what, headers) => {
+  ])('a deadline that is years away is treated as no deadline: %s', async (_what, headers) => {
     const response = await fetch(`http://127.0.0.1:${port}/zkl.v1.RegisterService/Write`, {
       method: 'POST',
       body: '{"value": "MQ=="}',
@@ -128,14 +130,14 @@ describe('a deadline that is years away', () => {
     expect(response.status).toBe(200);
   });
 
-  it('is as good as none: gRPC, in a call and in a stream', async () => {
+  it('a gRPC deadline that is years away is treated as no deadline, in unary and streaming calls', async () => {
     const far = { 'grpc-timeout': '99999999H' };
     expect((await call(UNARY, message(Buffer.from([0x0a, 1, 0x2f])), far)).status).toBe(0);
     const watch = open(STREAM, far);
     const pieces = on(watch, 'data');
     watch.end(message(Buffer.from([0x0a, 1, 0x2f, 0x10, 3])));
     await pieces.next();
-    // It has begun, and it goes on.
+    // The watch has started. Check that it keeps delivering events.
     const path = `/seen-${randomUUID()}`;
     await fetch(`http://127.0.0.1:${port}/zkl.v1.ZnodeService/Create`, {
       method: 'POST',
@@ -148,8 +150,11 @@ describe('a deadline that is years away', () => {
   });
 });
 
-describe('gRPC-Web as text, which its own library speaks in browsers', () => {
-  /** Each part of the body padded on its own, as a client may send it; the answer in bytes. */
+describe('base64-encoded gRPC-Web, which the grpc-web library uses in browsers', () => {
+  /**
+   * Sends a request whose parts are base64-encoded separately, as clients may do, and returns the
+   * decoded response.
+   */
   async function ask(path: string, ...parts: readonly Uint8Array[]): Promise<string> {
     const response = await fetch(`http://127.0.0.1:${port}${path}`, {
       method: 'POST',
@@ -162,19 +167,19 @@ describe('gRPC-Web as text, which its own library speaks in browsers', () => {
     return (text.match(/[^=]+=*/g) ?? []).map((part) => Buffer.from(part, 'base64').toString('latin1')).join('');
   }
 
-  it('is answered in kind', async () => {
+  it('a gRPC-Web text request gets a text response', async () => {
     const request = message(Buffer.from([0x0a, 1, 0x2f]));
     expect(await ask(UNARY, request)).toMatch(/^\0.*grpc-status: 0\r\n/s);
     expect(await ask(UNARY, request.subarray(0, 2), request.subarray(2))).toMatch(/^\0.*grpc-status: 0\r\n/s);
   });
 
-  it('is told what is wrong in kind', async () => {
+  it('a failing gRPC-Web text request gets its error as a text response', async () => {
     expect(await ask(UNARY, message(Buffer.from([0xff])))).toMatch(/grpc-status: 13\r\n/);
     expect(await ask(UNARY, message(Buffer.from([0x0a, 2, 0x2f, 0x78])))).toMatch(/grpc-message: NO_NODE/);
   });
 });
 
-it('names the methods that a procedure takes when it is asked with another', async () => {
+it('a request with the wrong HTTP method gets an Allow header with the valid methods', async () => {
   const allowed = async (path: string): Promise<string | null> =>
     (await fetch(`http://127.0.0.1:${port}${path}`, { method: 'PUT' })).headers.get('allow');
   expect(await allowed(UNARY)).toBe('POST, GET');
@@ -184,7 +189,7 @@ it('names the methods that a procedure takes when it is asked with another', asy
 it.each([
   ['an empty line before the request', 'HTTP/1.1\r\nhost: localhost', '\r\n'],
   ['HTTP/1.0 without a host', 'HTTP/1.0', ''],
-])('serves %s', async (_what, tail, head) => {
+])('the server accepts an unusual HTTP request: %s', async (_what, tail, head) => {
   const body = '{"path": "/"}';
   const answer = await new Promise<string>((resolve, reject) => {
     const socket = connectTcp(port, '127.0.0.1');

@@ -56,7 +56,7 @@ function unary<I extends DescMessage, O extends DescMessage>(
   });
 }
 
-/** Asks a reflection service a few things, over one stream. */
+/** Sends requests to a reflection service over one stream, and returns the responses. */
 async function reflect<I extends DescMessage, O extends DescMessage>(
   client: Client,
   path: string,
@@ -104,8 +104,8 @@ const NAMES = [
   'zkl.v1.ZnodeService',
 ];
 
-describe('reflection', () => {
-  it('lists the services, and knows files and symbols, in v1 and in v1alpha', async () => {
+describe('gRPC reflection', () => {
+  it('gRPC reflection lists the services and resolves files and symbols, in v1 and v1alpha', async () => {
     const client = clientOf(cleanup, target);
     const requests = [
       { messageRequest: { case: 'listServices', value: '' } },
@@ -148,7 +148,7 @@ describe('reflection', () => {
     }
   });
 
-  it('is enough to make a client of, with nothing else known', async () => {
+  it('a working client can be built from gRPC reflection alone', async () => {
     const client = clientOf(cleanup, target);
     const [reply] = await reflect(
       client,
@@ -183,10 +183,11 @@ describe('reflection', () => {
       (reason: unknown) => reason as ServiceError,
     );
     expect(error).toMatchObject({ code: GrpcStatus.NOT_FOUND });
-    // The message holds no slash for gRPC to mangle; the path is in the typed detail.
+    // The error message contains no slash, which gRPC would escape. The path is in the typed
+    // detail.
     expect(error!.details).toMatch(/^NO_NODE: The znode/);
     const detail = error!.metadata.get('grpc-status-details-bin')[0] as Buffer;
-    // The type's name is followed by a tag of one byte, and by the detail with its length.
+    // The type name is followed by a one-byte tag, and then by the length-prefixed detail.
     const afterTag = detail.subarray(detail.indexOf('zkl.v1.ErrorDetail') + 'zkl.v1.ErrorDetail'.length + 1);
     const inner = new BinaryReader(afterTag).bytes();
     expect(fromBinary(ErrorDetailSchema, inner)).toMatchObject({
@@ -204,8 +205,8 @@ const CHECK = [grpcHealthV1.HealthCheckRequestSchema, grpcHealthV1.HealthCheckRe
 ];
 const Serving = grpcHealthV1.HealthCheckResponse_ServingStatus;
 
-describe('health', () => {
-  it('knows each service, and says that it does not know others', async () => {
+describe('the gRPC health service', () => {
+  it('the health service reports each zkl service, and NOT_FOUND for unknown ones', async () => {
     const client = clientOf(cleanup, target);
     for (const service of ['', 'zkl.v1.ZnodeService', 'zkl.v1.RegisterService', 'zkl.v1.ClusterService']) {
       expect(await unary(client, '/grpc.health.v1.Health/Check', CHECK, { service })).toMatchObject({
@@ -224,7 +225,7 @@ describe('health', () => {
     expect(Object.keys(list.statuses)).toHaveLength(9);
   });
 
-  it('follows the quorum, tells watchers of each change, and of the end', async () => {
+  it('health status follows the quorum, and watchers are notified of each change and of shutdown', async () => {
     await using own = new Cleanup();
     const cluster = await startCluster(own, 3);
     const client = clientOf(own, cluster.members[1]!);

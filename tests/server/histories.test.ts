@@ -45,26 +45,30 @@ function isListening(cluster: Cluster, id: number): Promise<boolean> {
   );
 }
 
-describe.concurrent('one cluster has one history', () => {
-  it('a folder that was left over when the cluster began anew does not join', { tags: 'variant' }, async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2, 3]);
-    await write(cluster, '/old');
-    await cluster.untilConverged([1, 2, 3]);
-    await cluster.stop([1, 2, 3]);
-    await cluster.wipe([1, 2]);
-    await cluster.serve([1, 2]);
-    await write(cluster, '/new');
-    const end = await exitOf(cluster, 3);
-    expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*"zkl-server restore".*wrong data with an empty/);
-    await cluster.wipe([3]);
-    await cluster.serve([3]);
-    await cluster.untilConverged([1, 2, 3]);
-  });
+describe.concurrent('servers with data from different clusters', () => {
+  it(
+    'a server whose data directory predates a re-creation of the cluster does not join',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 3, quickExit());
+      await cluster.serve([1, 2, 3]);
+      await write(cluster, '/old');
+      await cluster.untilConverged([1, 2, 3]);
+      await cluster.stop([1, 2, 3]);
+      await cluster.wipe([1, 2]);
+      await cluster.serve([1, 2]);
+      await write(cluster, '/new');
+      const end = await exitOf(cluster, 3);
+      expect(end).toMatchObject({ code: 'CONFIGURATION' });
+      expect(String(end)).toMatch(/cluster UUID [0-9a-f]{8} up to .*"zkl-server restore".*wrong data with an empty/);
+      await cluster.wipe([3]);
+      await cluster.serve([3]);
+      await cluster.untilConverged([1, 2, 3]);
+    },
+  );
 
-  it('a server on an older copy of its folder counts for nothing until it is repaired', async () => {
+  it('a server started from an older copy of its data directory is detected and repaired', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2, 3]);
@@ -83,32 +87,36 @@ describe.concurrent('one cluster has one history', () => {
     expect(cluster.log.events('log_repaired', 3)).not.toEqual([]);
   });
 
-  it('new disks do not begin a history beside a server that still reads its data', { tags: 'variant' }, async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2, 3]);
-    await write(cluster, '/a');
-    await cluster.untilConverged([1, 2, 3]);
-    await cluster.stop([1, 2, 3]);
-    await copy(cluster, 3, 'copy');
-    await cluster.wipe([2, 3]);
-    let read = (): void => undefined;
-    const slow = startSlowly(cluster, 1, new Promise((resolve) => (read = resolve)));
-    await until('its port', () => isListening(cluster, 1));
-    const others = [2, 3].map((id) => cluster.start(id));
-    await cluster.log.untilLoggedBy('waits_for_data', 2, 3);
-    read();
-    await Promise.all([slow, ...others]);
-    // One server with data and two without are no quorum. The disk of server 3 is found again.
-    await cluster.stop([3]);
-    await copy(cluster, 'copy', 3);
-    await cluster.serve([3]);
-    await cluster.untilConverged([1, 2, 3]);
-    await using client = createClient({ endpoints: Object.values(cluster.members) });
-    expect(await client.exists('/a')).toBeTruthy();
-  });
+  it(
+    'servers with empty disks do not create a new cluster while another server is still reading its log',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 3, quickExit());
+      await cluster.serve([1, 2, 3]);
+      await write(cluster, '/a');
+      await cluster.untilConverged([1, 2, 3]);
+      await cluster.stop([1, 2, 3]);
+      await copy(cluster, 3, 'copy');
+      await cluster.wipe([2, 3]);
+      let read = (): void => undefined;
+      const slow = startSlowly(cluster, 1, new Promise((resolve) => (read = resolve)));
+      await until('its port', () => isListening(cluster, 1));
+      const others = [2, 3].map((id) => cluster.start(id));
+      await cluster.log.untilLoggedBy('waits_for_data', 2, 3);
+      read();
+      await Promise.all([slow, ...others]);
+      // One server with data and two without are not a quorum, so restore the disk of server 3.
+      await cluster.stop([3]);
+      await copy(cluster, 'copy', 3);
+      await cluster.serve([3]);
+      await cluster.untilConverged([1, 2, 3]);
+      await using client = createClient({ endpoints: Object.values(cluster.members) });
+      expect(await client.exists('/a')).toBeTruthy();
+    },
+  );
 
-  it('an epoch that began twice is proof of two histories, and they never mix', async () => {
+  it('a server exits instead of joining if the same epoch was started twice with different writes', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2, 3]);
@@ -119,7 +127,7 @@ describe.concurrent('one cluster has one history', () => {
     await cluster.serve([1, 2]);
     await write(cluster, '/one');
     await cluster.stop([1, 2]);
-    // Nobody runs who remembers.
+    // Roll server 1 back while no running server knows about the last epoch.
     await copy(cluster, 'copy', 1);
     await cluster.serve([1, 3]);
     await write(cluster, '/other');
@@ -130,7 +138,7 @@ describe.concurrent('one cluster has one history', () => {
 });
 
 describe.concurrent('new servers', () => {
-  it('with different lists of members begin no cluster, whoever ends, until the lists are the same', async () => {
+  it('new servers with different member lists form no cluster, even across restarts, until the lists match', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 5, quickExit());
     const members = Object.fromEntries([1, 2, 3].map((id) => [id, cluster.members[id]!]));
@@ -142,7 +150,7 @@ describe.concurrent('new servers', () => {
     await cluster.start(2, { members });
     await cluster.log.untilLoggedBy('peer_refused', 1);
     await cluster.stop([1]);
-    // Another run of the same folder knows it, too.
+    // The server remembers the conflicting member list after a restart.
     cluster.log.clear();
     await cluster.start(1, { members });
     await cluster.log.untilLoggedBy('peer_refused', 1);
@@ -151,26 +159,30 @@ describe.concurrent('new servers', () => {
     await cluster.log.untilLoggedBy('serving', 1, 2, 3);
   });
 
-  it('without members serve nobody beside the cluster that counts on them, and end', { tags: 'variant' }, async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2]);
-    const held = quickExit(NEVER_MS);
-    const alone = await cluster.start(3, { ...held, members: { 3: cluster.members[3]! } });
-    await cluster.log.untilLoggedBy('claimed', 3);
-    await using client = createClient({ endpoints: [cluster.members[3]!], timeoutMs: 1_000, discover: false });
-    // On a busy machine a call may time out before it has any response.
-    await expect
-      .poll(() => client.create('/lock', '').catch(String), { timeout: PATIENCE_MS })
-      .toMatch(/a cluster with the members 1, 2, 3 lists it as a member/);
-    expect(alone.status().serving).toBe(false);
-    held.dependencies.bounds.identity.exitAfterMs = 500;
-    expect(await alone.failed).toMatchObject({ code: 'CONFIGURATION' });
-    await write(cluster, '/a');
-  });
+  it(
+    'a new standalone server serves nothing and exits if a running cluster lists it as a member',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 3, quickExit());
+      await cluster.serve([1, 2]);
+      const held = quickExit(NEVER_MS);
+      const alone = await cluster.start(3, { ...held, members: { 3: cluster.members[3]! } });
+      await cluster.log.untilLoggedBy('claimed', 3);
+      await using client = createClient({ endpoints: [cluster.members[3]!], timeoutMs: 1_000, discover: false });
+      // On a busy machine a call may time out before it has any response.
+      await expect
+        .poll(() => client.create('/lock', '').catch(String), { timeout: PATIENCE_MS })
+        .toMatch(/a cluster with the members 1, 2, 3 lists it as a member/);
+      expect(alone.status().serving).toBe(false);
+      held.dependencies.bounds.identity.exitAfterMs = 500;
+      expect(await alone.failed).toMatchObject({ code: 'CONFIGURATION' });
+      await write(cluster, '/a');
+    },
+  );
 
   it(
-    'do not begin without the data that they have seen when the last server with data is stopped',
+    'empty servers that have seen a peer with data form no new cluster after that peer stops',
     { tags: 'variant' },
     async () => {
       await using cleanup = new Cleanup();
@@ -187,7 +199,7 @@ describe.concurrent('new servers', () => {
       await Promise.all([1, 2].map((id) => cluster.start(id)));
       await until('they refuse each other', () => cluster.log.events('peer_refused').length > 0);
       expect(cluster.log.events('serving')).toEqual([]);
-      // As the docs say: the data are lost to two of three, and the third one has them.
+      // Follow the documented recovery for when two of three servers have lost their data.
       await cluster.stop([1, 2]);
       await cluster.wipe([1]);
       await Promise.all([cluster.start(3), cluster.start(1, { initialClusterState: 'always' })]);
@@ -198,8 +210,8 @@ describe.concurrent('new servers', () => {
   );
 });
 
-describe.concurrent('servers without data that start ahead of the one that has them', () => {
-  it('begin nothing of their own', async () => {
+describe.concurrent('empty servers that start before the server with data', () => {
+  it('empty servers that start before the server with data do not create a new cluster', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2, 3]);
@@ -208,7 +220,8 @@ describe.concurrent('servers without data that start ahead of the one that has t
     await cluster.stop([1, 2, 3]);
     await cluster.wipe([1, 2]);
     cluster.log.clear();
-    // They wait for a silent one six times as long, however busy this machine is.
+    // New servers wait six election timeouts for a silent peer. Make that long enough for a busy
+    // machine.
     const timing = { electionTimeoutMs: 2_000 };
     await Promise.all([1, 2].map((id) => cluster.start(id, { timing })));
     await cluster.start(3, { timing });
@@ -217,8 +230,8 @@ describe.concurrent('servers without data that start ahead of the one that has t
   });
 });
 
-describe.concurrent('servers that are set up differently', () => {
-  it('another cluster that has the address of one server by mistake does not end it', { tags: 'variant' }, async () => {
+describe.concurrent('servers with conflicting configurations', () => {
+  it('a server keeps running when another cluster lists its address by mistake', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const [cluster, other] = [await planCluster(cleanup, 3, quickExit()), await planCluster(cleanup, 3, quickExit())];
     await cluster.serve([1, 2, 3]);
@@ -233,7 +246,7 @@ describe.concurrent('servers that are set up differently', () => {
     await cluster.untilConverged([1, 2, 3]);
   });
 
-  it('a server with another limit ends, and names both values; those that serve go on', async () => {
+  it('a server with a different limit exits and names both values, while the others keep serving', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2]);
@@ -243,7 +256,7 @@ describe.concurrent('servers that are set up differently', () => {
     await write(cluster, '/a');
   });
 
-  it('a server that has lost its list of members does not serve alone', async () => {
+  it('a member that is restarted with only itself in its member list does not serve alone', async () => {
     await using cleanup = new Cleanup();
     const cluster = await planCluster(cleanup, 3, quickExit());
     await cluster.serve([1, 2, 3]);
@@ -256,15 +269,18 @@ describe.concurrent('servers that are set up differently', () => {
   it.each([
     { first: [3, 4, 5], list: [1, 2, 3, 4, 5], late: 1, other: [1, 2, 3] },
     { first: [1, 2], list: [1, 2, 3], late: 3, other: [1, 2, 3, 4, 5] },
-  ])('where $first serve with the list $list, none joins with $other', async ({ first, list, late, other }) => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 5, quickExit());
-    const members = (ids: number[]) => Object.fromEntries(ids.map((id) => [id, cluster.members[id]!]));
-    const servers = await Promise.all(first.map((id) => cluster.start(id, { members: members(list) })));
-    await Promise.all(servers.map((server) => server.ready));
-    const end = await exitOf(cluster, late, { members: members(other) });
-    expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toContain(`server ${late} has the members ${other.join(', ')}`);
-    expect(servers.every((server) => server.status().serving)).toBe(true);
-  });
+  ])(
+    'a server with member list $other cannot join servers $first, which have the list $list',
+    async ({ first, list, late, other }) => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 5, quickExit());
+      const members = (ids: number[]) => Object.fromEntries(ids.map((id) => [id, cluster.members[id]!]));
+      const servers = await Promise.all(first.map((id) => cluster.start(id, { members: members(list) })));
+      await Promise.all(servers.map((server) => server.ready));
+      const end = await exitOf(cluster, late, { members: members(other) });
+      expect(end).toMatchObject({ code: 'CONFIGURATION' });
+      expect(String(end)).toContain(`server ${late} has the members ${other.join(', ')}`);
+      expect(servers.every((server) => server.status().serving)).toBe(true);
+    },
+  );
 });

@@ -19,7 +19,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 const MESSAGE = encodeURIComponent('{"path":"/"}');
 const READ = `/zkl.v1.ZnodeService/Get?connect=v1&encoding=json&message=${MESSAGE}`;
 
-/** A request to the server under whatever name, as if a name server had said that it is here. */
+/** Sends a request to the server with any Host header, as if DNS had resolved that name to it. */
 function ask(
   method: string,
   path: string,
@@ -46,7 +46,7 @@ function ask(
 const post = (headers: Record<string, string>): ReturnType<typeof ask> =>
   ask('POST', '/zkl.v1.ZnodeService/Get', { 'content-type': 'application/json', ...headers }, '{"path": "/"}');
 
-describe('a read by GET, which a page may have made', () => {
+describe('a GET request, which any web page can send', () => {
   it.each([
     ['an address', '10.1.2.3:7001'],
     ['an IPv6 address', '[fd00::1]:7001'],
@@ -58,7 +58,7 @@ describe('a read by GET, which a page may have made', () => {
     ['a name that is allowed', 'NODE.corp.example.:7001'],
     ['a name below one that is allowed', 'a.b.lab.example'],
     ['the host of an origin that is allowed', 'console.example'],
-  ])('is answered by %s: %s', async (_what, host) => {
+  ])('a GET request is served if its Host is %s: %s', async (_what, host) => {
     const { status, body } = await ask('GET', READ, { host });
     expect(status).toBe(200);
     expect(JSON.parse(body)).toHaveProperty('stat');
@@ -70,7 +70,7 @@ describe('a read by GET, which a page may have made', () => {
     '127.0.0.1.rebound.example',
     'corp.example',
     'lab.example.rebound.example',
-  ])('is refused by the name %s, which anybody can make point here', async (host) => {
+  ])('a GET request with the Host %s is refused, because anyone could point that name at the server', async (host) => {
     const { status, body } = await ask('GET', READ, { host });
     expect(status).toBe(403);
     const error = JSON.parse(body) as { code: string; message: string };
@@ -79,7 +79,7 @@ describe('a read by GET, which a page may have made', () => {
     expect(error.message).toContain('allowedHosts');
   });
 
-  it('goes by the address in the request line where there is one', async () => {
+  it('the host check uses the URL in the request line if it is absolute', async () => {
     const raw = (target: string): Promise<string> =>
       new Promise((resolve, reject) => {
         const socket = connectTcp(port, '127.0.0.1');
@@ -94,20 +94,20 @@ describe('a read by GET, which a page may have made', () => {
   });
 });
 
-describe('by whatever name', () => {
+describe('requests that are served under any host name', () => {
   const host = 'zkl.anything.example:7001';
 
-  it('programs read and write: curl, clients, proxies', async () => {
+  it('POST requests without an Origin (curl, clients, proxies) are served under any host name', async () => {
     expect((await post({ host })).status).toBe(200);
   });
 
-  it('monitoring scrapes, also with a query', async () => {
+  it('/metrics is served under any host name, even with a query string', async () => {
     expect((await ask('GET', '/metrics', { host })).body).toContain('zkl_serving');
     expect((await ask('GET', '/metrics?format=prometheus', { host })).body).toContain('zkl_serving');
     expect(await ask('HEAD', '/metrics', { host })).toMatchObject({ status: 200, body: '' });
   });
 
-  it('gRPC is served', async () => {
+  it('gRPC is served under any host name', async () => {
     const session = connectHttp2(`http://127.0.0.1:${port}`);
     cleanup.add(() => session.destroy());
     const stream = session.request({
@@ -124,13 +124,13 @@ describe('by whatever name', () => {
   });
 });
 
-describe('a page that came from the server itself', () => {
+describe('same-origin requests from a page that the server itself delivered', () => {
   it.each([
     ['10.0.0.5:7001', 'http://10.0.0.5:7001'],
     ['[fd00::1]:7001', 'http://[fd00::1]:7001'],
     ['node.corp.example', 'https://node.corp.example'],
     ['node.corp.example:80', 'http://node.corp.example'],
-  ])('is let in: %s from %s', async (host, origin) => {
+  ])('a same-origin request is accepted: host %s, origin %s', async (host, origin) => {
     expect(await post({ host, origin })).toMatchObject({ status: 200, allowedOrigin: origin });
   });
 
@@ -138,13 +138,13 @@ describe('a page that came from the server itself', () => {
     ['another port of the same machine', '10.0.0.5:7001', 'http://10.0.0.5:8080', 'corsAllowedOrigins'],
     ['a name that was made to point here', 'rebound.example:7001', 'http://rebound.example:7001', 'allowedHosts'],
     ['no origin at all', '10.0.0.5:7001', 'null', 'corsAllowedOrigins'],
-  ])('is not confused with %s', async (_what, host, origin, option) => {
+  ])('a request is not treated as same-origin if it has %s', async (_what, host, origin, option) => {
     const { status, body, allowedOrigin } = await post({ host, origin });
     expect({ status, allowedOrigin }).toEqual({ status: 403, allowedOrigin: undefined });
     expect(body).toContain(option);
   });
 
-  it('is no condition for an origin that is allowed', async () => {
+  it('an allowed origin is accepted under any host name', async () => {
     for (const origin of ['https://console.example', 'http://localhost:5173']) {
       expect((await post({ host: 'zkl.anything.example', origin })).status).toBe(200);
     }

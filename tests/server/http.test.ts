@@ -49,17 +49,17 @@ function detailOf(error: ConnectErrorJson | undefined): ErrorDetail {
   return fromBinary(ErrorDetailSchema, Buffer.from(detail!.value, 'base64'));
 }
 
-describe('requests of the wrong shape', () => {
+describe('malformed HTTP requests', () => {
   it.each([
-    ['no JSON', '{"path"'],
+    ['invalid JSON', '{"path"'],
     ['a field of another type', '{"path": 7}'],
-    ['a field that there is not', '{"path": "/x", "paht": "/y"}'],
+    ['an unknown field', '{"path": "/x", "paht": "/y"}'],
     ['a list', '[]'],
-    ['data that is no base64', '{"path": "/x", "data": "***"}'],
+    ['invalid base64', '{"path": "/x", "data": "***"}'],
     ['an integer out of range', '{"path": "/x", "expectedVersion": 4294967296}'],
     ['deep nesting', `{"path": ${'['.repeat(10_000)}${']'.repeat(10_000)}}`],
     ['the key __proto__', '{"path": "/x", "__proto__": {"x": 1}}'],
-  ])('names what is wrong with %s', async (_name, body) => {
+  ])('a malformed JSON request fails with MARSHALLING_ERROR and a reason: %s', async (_name, body) => {
     const { status, error } = await post('/zkl.v1.ZnodeService/Set', body);
     expect(status).toBe(400);
     expect(error?.code).toBe('invalid_argument');
@@ -68,7 +68,7 @@ describe('requests of the wrong shape', () => {
   });
 
   it.each(['application/proto', 'application/grpc', 'application/grpc-web'])(
-    'refuses a binary message that is none as %s',
+    'a malformed binary message is rejected when sent as %s',
     async (contentType) => {
       const malformed = Uint8Array.of(0xff, 0xff, 0xff);
       const body = contentType === 'application/proto' ? malformed : Uint8Array.of(0, 0, 0, 0, 3, ...malformed);
@@ -96,8 +96,8 @@ describe('requests of the wrong shape', () => {
     ['a frame that claims four gigabytes', Uint8Array.of(0, 0xff, 0xff, 0xff, 0xff, 1)],
     ['two messages', Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0, 0, 0)],
     ['no message', new Uint8Array()],
-    ['flags that there are not', Uint8Array.of(0x7f, 0, 0, 0, 0)],
-  ])('answers %s with a typed error', async (_name, body) => {
+    ['unknown flags', Uint8Array.of(0x7f, 0, 0, 0, 0)],
+  ])('a malformed gRPC-Web body gets a typed error: %s', async (_name, body) => {
     const response = await fetch(`${baseUrl}/zkl.v1.ZnodeService/Set`, {
       method: 'POST',
       body,
@@ -109,7 +109,7 @@ describe('requests of the wrong shape', () => {
     expect(text).toMatch(/grpc-message: (MARSHALLING_ERROR|MESSAGE_TOO_LARGE|UNIMPLEMENTED|BAD_ARGUMENTS)/);
   });
 
-  it('says what content type, method and procedure there are', async () => {
+  it('a wrong content type, HTTP method or procedure gets an error that explains it', async () => {
     expect((await post('/zkl.v1.ZnodeService/Get', '{}', { 'content-type': 'text/plain' })).error?.message).toContain(
       'set Content-Type to application/json',
     );
@@ -120,7 +120,7 @@ describe('requests of the wrong shape', () => {
     expect(noProcedure).toMatchObject({ status: 404, error: { code: 'unimplemented' } });
   });
 
-  it('refuses a message that is larger than the limit, and a small one that unpacks to such', async () => {
+  it('a message over the size limit is rejected, even if it is small before decompression', async () => {
     const large = JSON.stringify({ path: '/x', data: 'A'.repeat(8_000_000) });
     expect(detailOf((await post('/zkl.v1.ZnodeService/Set', large)).error)).toMatchObject({
       code: 'MESSAGE_TOO_LARGE',
@@ -135,7 +135,7 @@ describe('requests of the wrong shape', () => {
     ).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
   });
 
-  it('understands a compressed message, and refuses a compression that it does not know', async () => {
+  it('gzip and deflate requests are accepted, and an unknown compression is rejected', async () => {
     const message = gzipSync(JSON.stringify({ path: '/' }));
     expect((await post('/zkl.v1.ZnodeService/Get', message, { 'content-encoding': 'gzip' })).status).toBe(200);
     const deflated = deflateSync(JSON.stringify({ path: '/' }));
@@ -149,15 +149,15 @@ describe('requests of the wrong shape', () => {
   });
 
   it.each([
-    ['a deadline that is none', { 'connect-timeout-ms': 'soon' }],
+    ['an unparsable deadline', { 'connect-timeout-ms': 'soon' }],
     ['a deadline that is too long', { 'connect-timeout-ms': '99999999999' }],
-  ])('refuses %s', async (_name, headers) => {
+  ])('a request is rejected if it has %s', async (_name, headers) => {
     expect(detailOf((await post('/zkl.v1.ZnodeService/Get', '{"path": "/"}', headers)).error)).toMatchObject({
       code: 'MARSHALLING_ERROR',
     });
   });
 
-  it('survives requests whose address cannot be made out', async () => {
+  it('the server survives requests with an unparsable host or path', async () => {
     const raw = (lines: string): Promise<string> =>
       new Promise((resolve, reject) => {
         const socket = connectTcp(port, '127.0.0.1', () => socket.end(lines));
@@ -173,7 +173,7 @@ describe('requests of the wrong shape', () => {
     expect((await post(path, '{"path": "/"}')).status).toBe(200);
   });
 
-  it('goes on serving a connection whose request was cut off', async () => {
+  it('the server keeps serving after a request is cut off in the middle of its body', async () => {
     await new Promise<void>((resolve) => {
       const request = httpRequest(`${baseUrl}/zkl.v1.ZnodeService/Get`, {
         method: 'POST',
@@ -186,7 +186,7 @@ describe('requests of the wrong shape', () => {
   });
 });
 
-describe('pages in a browser', () => {
+describe('cross-origin requests from browsers', () => {
   const preflight = (origin: string): Promise<Response> =>
     fetch(`${baseUrl}/zkl.v1.ZnodeService/Get`, {
       method: 'OPTIONS',
@@ -198,7 +198,7 @@ describe('pages in a browser', () => {
     });
 
   it.each(['http://localhost:5173', 'http://127.0.0.1', 'http://[::1]:8080', 'https://console.example'])(
-    'lets %s in',
+    'CORS allows the origin %s',
     async (origin) => {
       const allowed = await preflight(origin);
       expect(allowed.status).toBe(204);
@@ -216,7 +216,7 @@ describe('pages in a browser', () => {
   );
 
   it.each(['https://evil.example', 'http://localhost.evil.example', 'null', 'nonsense'])(
-    'refuses %s, writes included',
+    'requests from the origin %s are refused, including writes',
     async (origin) => {
       expect((await preflight(origin)).status).toBe(403);
       const path = '/written-by-a-page';

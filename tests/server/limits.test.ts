@@ -14,11 +14,11 @@ async function requestsInFlight(baseUrl: string): Promise<string | undefined> {
   return /^zkl_requests_in_flight\{.*\} (\d+)/m.exec(await (await fetch(`${baseUrl}/metrics`)).text())?.[1];
 }
 
-it('throttles what is beyond its limits, and makes room again when a caller goes away', async () => {
+it('a server throttles requests beyond its in-flight limit, and frees capacity when a caller cancels', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startServer(cleanup, { limits: { requestsInFlightMax: 2 } });
   const register = createClient(RegisterService, connectTo(cleanup, baseUrl));
-  // Reads that wait for a zxid that does not come.
+  // Fill the limit with reads that wait for a zxid that is never reached.
   const leaving = new AbortController();
   const waiting = [1, 2].map(() => register.read({ read: { atLeastZxid: FUTURE } }, { signal: leaving.signal }));
   await until('both to wait', async () => (await requestsInFlight(baseUrl)) === '2');
@@ -39,16 +39,17 @@ it('throttles what is beyond its limits, and makes room again when a caller goes
   expect((await register.write({ value: new Uint8Array(1) })).version).toBe(1);
 });
 
-it('refuses more data than fits into the memory of any server, and goes on with all else', async () => {
+it("the cluster rejects data that would not fit in every server's memory, and serves all other requests", async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3);
-  // One has less than the others: whoever leads keeps to it.
+  // One server has a lower limit than the others. Any leader must enforce the lowest limit.
   const maxOf = [12, 4, 8].map((mib) => mib * 1_048_576);
   for (const [i, dataBytesMax] of maxOf.entries()) await cluster.start(i + 1, { limits: { dataBytesMax } });
   await cluster.untilUp();
 
   for (const [i, endpoint] of cluster.endpoints.entries()) {
-    // A client's stream carries the code on its own, a call that is none as a detail.
+    // Cover both encodings of the error: a session stream carries the code itself, and a unary call
+    // carries it as an error detail.
     await using client = createZklClient({ endpoints: [endpoint], server: i + 1, stream: i !== 1 });
     const value = new Uint8Array(1_000_000);
     let taken = 0;
@@ -67,9 +68,9 @@ it('refuses more data than fits into the memory of any server, and goes on with 
   }
 });
 
-it('throttles by bytes too, and takes a small request beside', async () => {
+it('a server also throttles by bytes in flight, and still admits a small request', async () => {
   await using cleanup = new Cleanup();
-  // The other server is never there: writes wait for a leader, and hold their bytes.
+  // The second server never starts, so writes wait for a leader and keep their bytes in flight.
   const cluster = await planCluster(cleanup, 2, {
     limits: { requestBytesInFlightMax: 2_097_152, valueBytesMax: 1_048_576 },
     timing: { leaderGraceMs: 60_000, requestTimeoutMs: NEVER_MS },
@@ -92,7 +93,7 @@ it('throttles by bytes too, and takes a small request beside', async () => {
   for (const call of waiting) expect(await call).toMatchObject({ code: 'SHUTTING_DOWN', outcome: Outcome.REJECTED });
 });
 
-it('answers a request whose deadline is short before that deadline', async () => {
+it('a request with a short deadline is answered before that deadline', async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startServer(cleanup);
   const register = createClient(RegisterService, connectTo(cleanup, baseUrl));
@@ -101,8 +102,8 @@ it('answers a request whose deadline is short before that deadline', async () =>
   const detail = detailOf(read).finally(() => (isAnswered = true));
   await until('the request to arrive', async () => isAnswered || (await requestsInFlight(baseUrl)) === '1');
 
-  // The server's timer is set 200 ms before the deadline. It shares this event loop and is already
-  // running, so it fires before this one however busy the machine is.
+  // The server's timer fires 200 ms before the deadline. It runs on this event loop and started
+  // earlier, so it fires before this delay ends, however busy the machine is.
   await delay(850);
 
   expect(await requestsInFlight(baseUrl)).toBe('0');
@@ -112,7 +113,7 @@ it('answers a request whose deadline is short before that deadline', async () =>
 it.each([
   ['another cluster id', { clusterId: 'other' }, 'CLUSTER_MISMATCH'],
   ['another secret', { peerSecret: 'another secret, as long' }, 'BAD_PROOF'],
-])('makes no cluster of servers with %s, and says why', async (_name, other, code) => {
+])('a server with %s forms no cluster with its peer, and the reason is logged', async (_name, other, code) => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 2, { peerSecret: 'a secret that is long enough' });
   const { lines } = cluster.log;

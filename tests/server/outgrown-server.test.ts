@@ -4,7 +4,7 @@ import { ProcessCluster } from '../support/process-cluster.js';
 import { endOf } from '../support/server-process.js';
 
 it(
-  'a server that was away while the limit rose above what it has room for ends, and says what it needs',
+  'a server that cannot handle a value limit raised while it was down exits and names the option it needs',
   { tags: 'variant' },
   async () => {
     await using cleanup = new Cleanup();
@@ -13,13 +13,13 @@ it(
     const client = cluster.client(1, 2);
 
     await cluster.stop([1, 2, 3]);
-    // They have never heard of what server 3 has room for.
+    // After the restart, servers 1 and 2 do not know the largest value that server 3 supports.
     await cluster.serve([1, 2], '--limits-value-bytes-max', '8000000');
     await client.cluster.setLimits({ valueBytesMax: 8_000_000 });
     const value = new Uint8Array(7_000_000).fill(7);
     await client.create('/large', value);
 
-    // Whoever starts it again reads the same, and it serves nobody in between.
+    // Every restart of server 3 prints the same error, and it never serves in between.
     for (let start = 0; start < 2; start += 1) {
       const { code, stdout } = await endOf(cluster.start(3));
       expect(code).toBe(2);

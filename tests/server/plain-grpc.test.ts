@@ -16,24 +16,25 @@ import { startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
 
 /**
- * Plain unary gRPC takes a lane of its own through the server. Whatever goes through it must come out as it does through Connect: the same requests
- * go to two new servers, to one by the lane and to the other, by an `origin` as browsers send it, past the lane.
+ * Plain unary gRPC takes a fast path through the server, which must behave exactly like the Connect
+ * library. These tests send the same requests to two new servers: to one through the fast path, and
+ * to the other with a browser's `origin` header, which bypasses the fast path.
  */
-const PAST_THE_LANE = { origin: 'http://localhost' };
+const BYPASS_FAST_PATH = { origin: 'http://localhost' };
 
 const cleanup = new Cleanup();
-let lane: ClientHttp2Session;
+let fastPath: ClientHttp2Session;
 let connectSession: ClientHttp2Session;
-let laneUrl = '';
+let fastPathUrl = '';
 beforeAll(async () => {
-  lane = await open((url) => (laneUrl = url));
+  fastPath = await open((url) => (fastPathUrl = url));
   connectSession = await open();
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-async function open(tellUrl?: (url: string) => void): Promise<ClientHttp2Session> {
+async function open(onUrl?: (url: string) => void): Promise<ClientHttp2Session> {
   const { baseUrl } = await startServer(cleanup, { limits: { valueBytesMax: 4_096 } });
-  tellUrl?.(baseUrl);
+  onUrl?.(baseUrl);
   const session = connect(baseUrl);
   cleanup.add(() => session.destroy());
   return session;
@@ -48,7 +49,7 @@ interface Answer {
   readonly body: JsonValue | undefined;
 }
 
-/** One call, as bytes. `body` is what stands in the DATA frames. */
+/** Makes one raw gRPC call. `body` is the content of the DATA frames. */
 function exchange(
   session: ClientHttp2Session,
   path: string,
@@ -82,7 +83,10 @@ function frame(message: Uint8Array, flags = 0): Buffer {
   return Buffer.concat([prefix, message]);
 }
 
-/** What both ways must agree on. Times differ, for the calls are not made at the same time, and so do the histories of the two servers. */
+/**
+ * Makes a call and returns the parts of the response on which both paths must agree. Timestamps and
+ * cluster UUIDs are left out, because they differ between the two servers.
+ */
 async function ask(
   session: ClientHttp2Session,
   method: DescMethod,
@@ -116,7 +120,7 @@ function messageIn(desc: DescMessage, body: Buffer): JsonValue {
   ) as JsonValue;
 }
 
-/** The ErrorDetail in a google.rpc.Status, which is the last field of its last field. */
+/** Extracts the ErrorDetail from an encoded google.rpc.Status: the last field of its last field. */
 function detailIn(status: Buffer): JsonValue {
   const name = Buffer.from(`type.googleapis.com/${ErrorDetailSchema.typeName}`);
   const at = status.indexOf(name) + name.byteLength;
@@ -127,8 +131,8 @@ function detailIn(status: Buffer): JsonValue {
 
 async function askBoth(method: DescMethod, body: Uint8Array, headers: Record<string, string> = {}): Promise<Answer> {
   const [fast, slow] = await Promise.all([
-    ask(lane, method, body, headers),
-    ask(connectSession, method, body, { ...headers, ...PAST_THE_LANE }),
+    ask(fastPath, method, body, headers),
+    ask(connectSession, method, body, { ...headers, ...BYPASS_FAST_PATH }),
   ]);
   expect(fast).toEqual(slow);
   return fast;
@@ -160,7 +164,7 @@ function callOf(method: DescMethod, init: Record<string, unknown>): { method: De
 
 const call = fc.oneof(...requests.map(([method, arbitrary]) => arbitrary.map((init) => callOf(method, init))));
 
-/** Each call once well and once not: what is drawn need not bring all of them about. */
+/** A success and a failure of each method, because the random calls may not cover them all. */
 const known = [
   ...[ZnodeService.method.create, ZnodeService.method.create].map((method) => callOf(method, { path: '/known' })),
   ...['/known', '/unknown'].flatMap((at) =>
@@ -180,8 +184,8 @@ const known = [
   callOf(ClusterService.method.listMembers, {}),
 ];
 
-describe('the lane of plain unary gRPC', () => {
-  it('answers as Connect does, whatever is asked in whatever order', async () => {
+describe('the fast path for plain unary gRPC', () => {
+  it('the gRPC fast path responds like the Connect library to random sequences of calls', async () => {
     const seen = new Set<unknown>();
     await fc.assert(
       fc.asyncProperty(fc.array(call, { minLength: 20, maxLength: 60 }), async (calls) => {
@@ -192,7 +196,7 @@ describe('the lane of plain unary gRPC', () => {
       }),
       { numRuns: 15, endOnFailure: true, examples: [[known]] },
     );
-    // Every method was reached, and all that can fail did.
+    // Check coverage: every method succeeded at least once, and every method that can fail did.
     for (const [{ name }] of requests) expect([...seen]).toContain(`${name} ok`);
     for (const name of ['Create', 'Set', 'Delete', 'Get', 'Exists', 'ListChildren', 'Check']) {
       expect([...seen]).toContain(`${name} failed`);
@@ -207,9 +211,9 @@ describe('the lane of plain unary gRPC', () => {
     ['a prefix that is cut off', Buffer.from([0, 0]), '13'],
     ['a message that is cut off', frame(root).subarray(0, -1), '13'],
     ['bytes that are no message', frame(Buffer.from([0xff, 0xff, 0xff])), '13'],
-  ])('refuses %s with the code that Connect gives', async (_what, body, expected) => {
-    const { status, detail } = await ask(lane, get, body, {});
-    const other = await ask(connectSession, get, body, PAST_THE_LANE);
+  ])('the gRPC fast path rejects %s with the same code as the Connect library', async (_what, body, expected) => {
+    const { status, detail } = await ask(fastPath, get, body, {});
+    const other = await ask(connectSession, get, body, BYPASS_FAST_PATH);
     expect([status, (detail as { code: string }).code]).toEqual([
       other.status,
       (other.detail as { code: string }).code,
@@ -217,14 +221,14 @@ describe('the lane of plain unary gRPC', () => {
     expect(status).toBe(expected);
   });
 
-  it('refuses a message over the limit, and reads no more of it', async () => {
+  it('the gRPC fast path rejects a message over the size limit, and keeps serving', async () => {
     const message = toBinary(set.input, create(set.input, { path: '/a', data: new Uint8Array(6_000_000) }));
-    const { status, detail } = await ask(lane, set, frame(message), {});
+    const { status, detail } = await ask(fastPath, set, frame(message), {});
     expect([status, detail]).toMatchObject(['8', { code: 'MESSAGE_TOO_LARGE' }]);
     expect((await askBoth(get, frame(root))).status).toBe('0');
   });
 
-  it('keeps a deadline, and leaves one that it cannot read to Connect', async () => {
+  it('the gRPC fast path honours deadlines, and leaves an unparsable one to the Connect library', async () => {
     expect((await askBoth(get, frame(root), { 'grpc-timeout': '5S' })).status).toBe('0');
     await askBoth(get, frame(root), { 'grpc-timeout': 'soon' });
     const message = toBinary(get.input, create(get.input, { path: '/', read: { atLeastZxid: 1n << 40n } }));
@@ -232,13 +236,13 @@ describe('the lane of plain unary gRPC', () => {
     expect(late).toMatchObject({ status: '14', detail: { code: 'NOT_SYNCED' } });
   });
 
-  it('gives up the work of a caller that goes away', async () => {
+  it('the gRPC fast path cancels a request whose caller has gone away', async () => {
     const message = toBinary(get.input, create(get.input, { path: '/', read: { atLeastZxid: 1n << 40n } }));
     const inFlight = async (): Promise<number> => {
-      const text = await (await fetch(`${laneUrl}/metrics`)).text();
+      const text = await (await fetch(`${fastPathUrl}/metrics`)).text();
       return Number(/^zkl_requests_in_flight(?:\{[^}]*\})? (\d+)$/m.exec(text)?.[1]);
     };
-    const stream = lane.request({
+    const stream = fastPath.request({
       ':method': 'POST',
       ':path': '/zkl.v1.ZnodeService/Get',
       'content-type': 'application/grpc',
@@ -251,9 +255,9 @@ describe('the lane of plain unary gRPC', () => {
     await until('the call to be given up', async () => (await inFlight()) === 0);
   });
 
-  it('serves a message that comes in pieces', async () => {
+  it('the gRPC fast path serves a message that arrives in fragments', async () => {
     const body = frame(root);
-    const stream = lane.request({
+    const stream = fastPath.request({
       ':method': 'POST',
       ':path': '/zkl.v1.ZnodeService/Get',
       'content-type': 'application/grpc',

@@ -11,7 +11,7 @@ import { until } from '../support/until.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('zkl-server run', () => {
-  it('says when it serves, stops in good order at SIGTERM, and keeps its data through that and through SIGKILL', async () => {
+  it('zkl-server logs when it serves, stops cleanly on SIGTERM, and keeps its data across SIGTERM and SIGKILL', async () => {
     await using cleanup = new Cleanup();
     const args = ['--port', '0', '--data-folder', join(await temporaryDirectory(cleanup), 'data')];
     const first = zklServer(cleanup, ...args);
@@ -31,12 +31,12 @@ describe('zkl-server run', () => {
     expect(await (await third.client()).read({})).toMatchObject({ version: 2, value: bytes('2') });
   });
 
-  it('ends at once at a second signal', { tags: 'variant' }, async () => {
+  it('zkl-server exits immediately on a second signal', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const folder = await temporaryDirectory(cleanup);
     const server = zklServer(cleanup, '--port', '0', '--data-folder', folder, '--timing-shutdown-grace-ms', '600000');
     const { address } = await server.event('serving');
-    // A request that never comes to its end holds up the stop.
+    // An incomplete request delays the graceful shutdown.
     const [host = '', port = ''] = String(address).split(':');
     const socket = connectTcp(Number(port), host);
     cleanup.add(() => socket.destroy());
@@ -52,13 +52,14 @@ describe('zkl-server run', () => {
     expect((await endOf(server)).code).toBe(1);
   });
 
-  it('exits with 2 when it cannot run as it is configured, and says why on standard error', async () => {
+  it('zkl-server exits with 2 if its configuration cannot work, and prints the reason to stderr', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const folder = await temporaryDirectory(cleanup);
     const held = join(folder, 'held');
     await startServer(cleanup, { dataFolder: held });
-    // What else may be wrong is tried without processes, beside the source: options/*.test.ts, create-server.test.ts.
+    // Other configuration errors are covered by unit tests: options/*.test.ts and
+    // create-server.test.ts.
     const cases: Record<string, [string[], RegExp]> = {
       option: [['--port', 'http'], /CONFIGURATION: port = "http" \(from --port\)/],
       port: [['--port', new URL(baseUrl).port, '--data-folder', join(folder, 'a')], /PORT_IN_USE: .*in use/],
@@ -79,12 +80,13 @@ describe('zkl-server run', () => {
   });
 
   it(
-    'waits for an address that this machine does not have yet, says so, and stops when it is asked to',
+    'zkl-server waits for a listen address that the machine does not have yet, logs it, and stops on SIGTERM',
     { tags: 'variant' },
     async () => {
       await using cleanup = new Cleanup();
       const folder = await temporaryDirectory(cleanup);
-      // Of the block for documentation: no machine has it, and listening there sends nothing.
+      // This address is reserved for documentation: no machine has it, and listening on it sends
+      // nothing.
       const server = zklServer(cleanup, '--host', '203.0.113.7', '--port', '7001', '--data-folder', folder);
       expect(await server.event('waits_for_address')).toMatchObject({ level: 40, host: '203.0.113.7' });
       server.child.kill('SIGTERM');
@@ -94,7 +96,7 @@ describe('zkl-server run', () => {
     },
   );
 
-  it('exits with 4 when what it may have acknowledged is unreadable, and inspect shows where', async () => {
+  it('zkl-server exits with 4 if possibly acknowledged writes are unreadable, and `inspect` locates the damage', async () => {
     await using cleanup = new Cleanup();
     const folder = join(await temporaryDirectory(cleanup), 'data');
     const args = ['--port', '0', '--data-folder', folder];
@@ -124,7 +126,7 @@ describe('zkl-server run', () => {
     );
     expect(lines.map(({ kind }) => kind)).toContain('nameHistory');
     expect(writes[0]).toMatchObject({ leader: 1 });
-    // Each write has the zxid after the one before it, from 1:1 on.
+    // The zxids are consecutive, starting at 1:1.
     const zxids = lines.flatMap(({ zxid }) => (zxid === undefined ? [] : [BigInt(zxid as string)]));
     expect(zxids).toEqual(zxids.map((_, index) => 0x100000001n + BigInt(index)));
     expect(lines.at(-1)).toMatchObject({ damaged: false });
@@ -138,12 +140,13 @@ describe('zkl-server run', () => {
     const started = await endOf(zklServer(cleanup, ...args));
     expect(started.code).toBe(4);
     expect(started.stderr).toMatch(/^zkl-server: DAMAGE: part of the log is unreadable, and there is no other server/m);
-    // It stays so: a second start does not take the cut log for a whole one.
+    // The damage is remembered: a second start does not mistake the truncated log for a complete
+    // one.
     expect((await endOf(zklServer(cleanup, ...args))).code).toBe(4);
   });
 });
 
-/** Flips a bit of the first place in the folder's files where `mark` stands. */
+/** Flips one bit in the first occurrence of `mark` in the files of the data directory. */
 async function flipABit(folder: string, mark: string): Promise<void> {
   for (const [name, content] of await contentsOf(folder)) {
     const at = content.indexOf(mark);
@@ -172,7 +175,7 @@ async function contentsOf(folder: string): Promise<Map<string, Buffer>> {
 }
 
 describe('zkl-server config', () => {
-  it('prints what would be in force, without secrets, and where it came from', async () => {
+  it('`config print` shows the effective options and their sources, without secrets', async () => {
     await using cleanup = new Cleanup();
     const environment = { ZKL_PEER_SECRET: 'correct horse battery staple', ZKL_LIMITS_VALUE_BYTES_MAX: '2048' };
     const printed = await endOf(
@@ -195,7 +198,7 @@ describe('zkl-server config', () => {
     });
   });
 
-  it('prints the warnings that a start would log', { tags: 'variant' }, async () => {
+  it('`config check` prints the warnings that a start would log', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'zkl.yaml');
     await writeFile(file, '# nothing\n');
@@ -209,7 +212,7 @@ describe('zkl-server config', () => {
     }
   });
 
-  it('checks', async () => {
+  it('`config check` exits with 0 for valid options and with 2 for invalid ones', async () => {
     await using cleanup = new Cleanup();
     expect((await endOf(zklServer(cleanup, 'config', 'check'))).code).toBe(0);
     expect(await endOf(zklServer(cleanup, 'config', 'check', '--log-level', 'loud'))).toMatchObject({

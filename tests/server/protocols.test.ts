@@ -25,7 +25,7 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-/** Every way in which a client may speak to the one port. */
+/** Every protocol that a client can use on the server's single port. */
 const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
   'gRPC over HTTP/2': (url) => createGrpcTransport({ baseUrl: url }),
   'gRPC, JSON messages': (url) => createGrpcTransport({ baseUrl: url, useBinaryFormat: false }),
@@ -56,7 +56,7 @@ async function failureOf(call: Promise<unknown>): Promise<{ code: Code; detail: 
 }
 
 describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
-  // One tree for all: each has a branch of its own.
+  // All transports share one server, so each works in its own subtree.
   const root = `/${name.replace(/[^A-Za-z0-9]+/g, '-')}`;
   const clients = (): {
     znodes: ReturnType<typeof createClient<typeof ZnodeService>>;
@@ -71,7 +71,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     };
   };
 
-  it('has every procedure of the tree', async () => {
+  it('every ZnodeService procedure works', async () => {
     const { znodes } = clients();
     const created = await znodes.create({ path: root, data: bytes('one') });
     expect(created).toMatchObject({
@@ -126,7 +126,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     expect((await znodes.exists({ path: second.path })).stat?.version).toBe(0);
   });
 
-  it('has every procedure of the register', async () => {
+  it('every RegisterService procedure works', async () => {
     const { register } = clients();
     const written = await register.write({ value: bytes(name) });
     const guessed = await register.guess({ value: bytes(name) });
@@ -138,7 +138,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     expect(read.guesses).toBeGreaterThan(read.hits);
   });
 
-  it('has every procedure of the cluster', async () => {
+  it('the ClusterService reports status and members', async () => {
     const { cluster } = clients();
     const status = await cluster.status({});
     expect(status).toMatchObject({
@@ -157,7 +157,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     expect(members.members).toMatchObject([{ serverId: 1, address: new URL(baseUrl).host }]);
   });
 
-  it('gives the first answer again to a write that is sent again', async () => {
+  it('a retried write returns its original response', async () => {
     const { znodes } = clients();
     const request = {
       path: `${root}-once-`,
@@ -175,7 +175,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     expect(await failureOf(znodes.create(stale))).toMatchObject({ detail: { code: 'STALE_REQUEST' } });
   });
 
-  it('says with a typed error what is wrong with a request', async () => {
+  it('an invalid request fails with a typed error', async () => {
     const { znodes, register } = clients();
     expect(await failureOf(znodes.get({ path: `${root}/absent` }))).toMatchObject({
       code: Code.NotFound,
@@ -210,7 +210,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
     });
   });
 
-  it('refuses a value over the limit, and that request alone', async () => {
+  it('a value over the size limit is rejected without affecting other requests', async () => {
     const { znodes } = clients();
     const path = `${root}-large`;
     await znodes.create({ path, data: new Uint8Array(1_048_576) });
@@ -218,7 +218,8 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
       code: Code.ResourceExhausted,
       detail: { code: 'VALUE_TOO_LARGE', outcome: Outcome.REJECTED, path },
     });
-    // A long path, because encoding as much data in base64 costs the JSON clients a second.
+    // Exceed the limit with a long path, because base64-encoding that much data takes the JSON
+    // clients a second.
     expect(await failureOf(znodes.set({ path: path.padEnd(8_000_000, 'x') }))).toMatchObject({
       code: Code.ResourceExhausted,
       detail: { code: 'MESSAGE_TOO_LARGE', outcome: Outcome.REJECTED },

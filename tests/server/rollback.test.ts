@@ -14,19 +14,20 @@ import { startServer } from '../support/cluster.js';
 import { connectTo, detailOf } from './clients.js';
 import { openSession } from './stream-client.js';
 
-it('answers each call that presents a lost zxid, and no other call is affected', async () => {
+it('after a rollback, the server responds to each call that carries a lost zxid, and other calls are unaffected', async () => {
   await using cleanup = new Cleanup();
   const dataFolder = await temporaryDirectory(cleanup);
   const before = await startServer(cleanup, { dataFolder });
   const { ref } = await openSession(createClient(SessionService, connectTo(cleanup, before.baseUrl)), 60_000);
   await before.server.stop();
 
-  // To the server, a zxid after the end of the first epoch is the same as one that a copy lacks.
+  // The server cannot distinguish a zxid past the end of the first epoch from one that was lost by
+  // restoring an older copy.
   const lost = ref.sessionId + 100n;
   const transport = connectTo(cleanup, (await startServer(cleanup, { dataFolder })).baseUrl);
   const [sessions, znodes] = [createClient(SessionService, transport), createClient(ZnodeService, transport)];
 
-  // The new epoch has no write yet, so the server must make one.
+  // The new epoch has no write yet, so the server must make one to get past the lost zxid.
   const { header } = await znodes.exists({ path: '/', read: { atLeastZxid: lost } });
   const { history, zxid } = header!;
   expect(zxid).toBeGreaterThan(lost);

@@ -18,8 +18,7 @@ beforeAll(async () => {
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 /**
- * One call, in the words of the session stream and in those of the services, below a root of its
- * own.
+ * One call, as a session stream operation and as a unary RPC. Paths are relative to a given root.
  */
 interface Call {
   readonly name: string;
@@ -79,7 +78,7 @@ function readingMany(name: string, paths: readonly string[]): Call {
   };
 }
 
-/** In this order, on one tree. */
+/** The calls to compare. They run in this order, on one subtree. */
 const CALLS: readonly Call[] = [
   creating('create', ''),
   creating('create once more', ''),
@@ -115,7 +114,7 @@ const CALLS: readonly Call[] = [
   readingMany('more reads than are allowed', new Array<string>(1_025).fill('/b')),
 ];
 
-/** What is to be the same, however it was said. */
+/** Reduces a stream reply to the fields that must be equal across all protocols. */
 function ofStream(reply: Reply): unknown {
   switch (reply.kind) {
     case 'refused':
@@ -189,8 +188,8 @@ const WAYS: readonly (readonly [string, () => Transport])[] = [
 ];
 
 /**
- * Without the name of the tree, in which they differ. All have the same length: errors shorten long
- * paths.
+ * Removes the root path, which differs per protocol. All roots have the same length, because error
+ * messages truncate long paths.
  */
 const plain = (answer: unknown, root: string): unknown => JSON.parse(JSON.stringify(answer).replaceAll(root, ''));
 
@@ -224,14 +223,18 @@ async function answersOfUnary(transport: Transport, root: string): Promise<unkno
   return answers;
 }
 
-describe('the same calls have the same answers', () => {
+describe('all protocols give the same responses', () => {
   let expected: unknown[];
   beforeAll(async () => {
     expected = await answersOfStream('/tree-0');
   });
 
-  it.each(WAYS)('by a session stream and by %s', { tags: 'variant' }, async (way, transport) => {
-    const tree = `/tree-${1 + WAYS.findIndex(([name]) => name === way)}`;
-    expect(await answersOfUnary(transport(), tree)).toEqual(expected);
-  });
+  it.each(WAYS)(
+    'a session stream and %s give the same responses to the same calls',
+    { tags: 'variant' },
+    async (way, transport) => {
+      const tree = `/tree-${1 + WAYS.findIndex(([name]) => name === way)}`;
+      expect(await answersOfUnary(transport(), tree)).toEqual(expected);
+    },
+  );
 });

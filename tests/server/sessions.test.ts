@@ -49,7 +49,7 @@ async function isThere(znodes: Client<typeof ZnodeService>, path: string): Promi
   return stat !== undefined;
 }
 
-/** Watches a subtree and keeps the batches that have events. */
+/** Watches a subtree and collects the batches that contain events. */
 function watchTree(
   cleanup: Cleanup,
   watches: Client<typeof WatchService>,
@@ -70,7 +70,7 @@ function watchTree(
         if (batch !== undefined && batch.events.length > 0) batches.push(batch);
       }
     } catch {
-      // Ended by the test.
+      // The test has cancelled the watch.
     }
   })();
   return { batches, stands };
@@ -82,7 +82,7 @@ async function followers(cluster: Cluster): Promise<number[]> {
 }
 
 describe.concurrent('sessions on one server', () => {
-  it('grants timeouts within its bounds, and ten seconds to who asks for none', async () => {
+  it("a session timeout is clamped to the server's bounds, and defaults to ten seconds", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, {
       timing: { minSessionTimeoutMs: 1_000, maxSessionTimeoutMs: 60_000 },
@@ -95,7 +95,7 @@ describe.concurrent('sessions on one server', () => {
     expect(await detailOf(sessions.open({ secretHash: new Uint8Array(31) }))).toMatchObject({ code: 'BAD_ARGUMENTS' });
   });
 
-  it('owns ephemerals through unary calls, and takes all of them with it when it is closed', async () => {
+  it('a session owns ephemeral znodes created by unary calls, and closing it deletes them all', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const { sessions, znodes } = clientsTo(cleanup, baseUrl);
@@ -115,7 +115,7 @@ describe.concurrent('sessions on one server', () => {
     expect(await detailOf(sessions.keepAlive({ session: session.ref }))).toMatchObject({ code: 'SESSION_EXPIRED' });
   });
 
-  it('gives a retried write its first answer even when the session has ended since', async () => {
+  it('a retried write returns its original response even if its session has ended since', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const { sessions, znodes } = clientsTo(cleanup, baseUrl);
@@ -131,7 +131,7 @@ describe.concurrent('sessions on one server', () => {
     expect(await detailOf(znodes.create(next))).toMatchObject({ code: 'SESSION_EXPIRED' });
   });
 
-  it('is not disturbed by a wrong secret, whatever is tried with it', async () => {
+  it('calls with a wrong session secret are rejected and do not disturb the session', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const { sessions, znodes, attach } = clientsTo(cleanup, baseUrl);
@@ -151,14 +151,14 @@ describe.concurrent('sessions on one server', () => {
     expect(await isThere(znodes, '/mine')).toBe(true);
   });
 
-  it('is kept alive by unary calls alone, and expires soon after the last', async () => {
+  it('unary KeepAlive calls keep a session alive, and it expires soon after the last one', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const { sessions, znodes } = clientsTo(cleanup, baseUrl);
     const session = await openSession(sessions, 2_000);
     await createEphemeral(znodes, '/here', session);
     let lastMs = 0;
-    // For two timeouts in all.
+    // Send heartbeats for twice the session timeout.
     for (let round = 0; round < 16; round += 1) {
       await delay(250);
       lastMs = performance.now();
@@ -169,12 +169,12 @@ describe.concurrent('sessions on one server', () => {
 
     await until('expiry', () => server.status().sessions < 2);
     expect(performance.now() - lastMs).toBeGreaterThanOrEqual(2_000);
-    // The session expired before one with a longer timeout.
+    // The witness has a longer timeout and is still alive, so the expiry was not much too late.
     await sessions.keepAlive({ session: witness.ref });
     expect(await isThere(znodes, '/here')).toBe(false);
   });
 
-  it('ends its stream with the reason when it is closed elsewhere', async () => {
+  it("a session's stream ends with SESSION_EXPIRED when another connection closes the session", async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const { sessions, attach } = clientsTo(cleanup, baseUrl);
@@ -185,7 +185,7 @@ describe.concurrent('sessions on one server', () => {
     expect(stream.goodbye?.code).toBe('SESSION_EXPIRED');
   });
 
-  it('is bounded in number', async () => {
+  it('the number of sessions is limited', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { limits: { sessionsMax: 2 } });
     const { sessions } = clientsTo(cleanup, baseUrl);
@@ -198,7 +198,7 @@ describe.concurrent('sessions on one server', () => {
 });
 
 describe.concurrent('sessions of a cluster', () => {
-  it('expire in one zxid on all servers, whatever they own', async () => {
+  it("an expired session's ephemeral znodes are deleted at one zxid on all servers", async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const clients = [1, 2, 3].map((id) => clientsTo(cleanup, cluster.url(id)));
@@ -219,7 +219,7 @@ describe.concurrent('sessions of a cluster', () => {
     for (const server of cluster.servers.values()) expect(server.status().sessions).toBe(0);
   });
 
-  it('with very many ephemerals end in steps, the last made first, whoever leads', async () => {
+  it('a session with very many ephemeral znodes ends in steps, newest znode first, even across a leader change', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { limits: { ephemeralsTogetherMax: 5 }, timing: WAIT_FOR_LEADER });
     const leader = await cluster.leader();
@@ -236,13 +236,14 @@ describe.concurrent('sessions of a cluster', () => {
     await until('the first steps', () => deleted().length > 0);
     await cluster.kill([leader.status().serverId]);
     await until('all to go', () => deleted().length >= names.length);
-    // Each once, those above the last five from the last made on, the rest with the session.
+    // Each znode is deleted once: newest first, until the last five are deleted together with the
+    // session.
     expect(deleted()).toEqual([...names.slice(5).reverse(), ...names.slice(0, 5)]);
     expect(watched.batches.filter(({ events }) => events[0]!.type === 3).at(-1)!.events).toHaveLength(5);
     expect((await cluster.leader()).status().sessions).toBe(0);
   });
 
-  it('survive a change of leader with a full timeout, and keep their ephemerals', async () => {
+  it('after a leader change, a session keeps its ephemeral znodes and gets a full timeout again', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const [followerId] = await followers(cluster);
@@ -261,11 +262,11 @@ describe.concurrent('sessions of a cluster', () => {
     await until('expiry', async () => !(await isThere(znodes, '/kept')));
 
     expect(performance.now() - killedMs).toBeGreaterThanOrEqual(timeoutMs);
-    // The session expired before one with a longer timeout.
+    // The witness has a longer timeout and is still alive, so the expiry was not much too late.
     await sessions.keepAlive({ session: witness.ref });
   });
 
-  it('are never expired while their clients ping, though leaders come and go', async () => {
+  it('a session never expires while its client sends heartbeats, even if leaders change', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const keptId = (await followers(cluster))[0]!;
@@ -289,7 +290,7 @@ describe.concurrent('sessions of a cluster', () => {
     expect(alive.stat?.ephemeralOwner).toBe(session.id);
   });
 
-  it('move to another server with a new attachment, and the older stream hears of it at once', async () => {
+  it('a session moves to another server with a new attachment, and its old stream ends with SESSION_MOVED', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const [first, second] = await followers(cluster);
@@ -301,11 +302,11 @@ describe.concurrent('sessions of a cluster', () => {
     const newer = await there.attach(session, 2n);
     await until('the older stream to end', () => older.closed);
     expect(older.goodbye?.code).toBe('SESSION_MOVED');
-    // The one that comes too late is refused, and does not disturb.
+    // An attachment with an older number is refused, and does not disturb the current stream.
     await expect(here.attach(session, 1n)).rejects.toThrow('SESSION_MOVED');
     newer.ping();
     await until('a pong', () => newer.pong === 1n);
-    // On one and the same server too.
+    // A newer attachment also replaces the stream on the same server.
     const newest = await there.attach(session, 3n);
     await until('the stream before to end', () => newer.closed);
     expect(newer.goodbye?.code).toBe('SESSION_MOVED');
@@ -313,7 +314,7 @@ describe.concurrent('sessions of a cluster', () => {
     expect(await isThere(there.znodes, '/moves')).toBe(true);
   });
 
-  it('get no confirmation from a follower that is cut off from the leader', async () => {
+  it('a follower that has lost its leader confirms no session heartbeat', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 60_000 } });
     const keptId = (await followers(cluster))[0]!;
@@ -329,9 +330,9 @@ describe.concurrent('sessions of a cluster', () => {
     expect(stream.pong).toBe(1n);
   });
 
-  it('get no confirmation from a leader that a quorum has left, before it knows', async () => {
+  it('a leader that has lost its quorum confirms no session heartbeat, even before it notices', async () => {
     await using cleanup = new Cleanup();
-    // It would take a minute to notice by itself.
+    // With these timeouts, the leader would take a minute to notice the loss of its quorum.
     const timing = { electionTimeoutMs: 60_000, leaderGraceMs: 60_000 };
     const cluster = await startCluster(cleanup, 3, { timing });
     const leaderId = await cluster.untilLeader();
@@ -347,7 +348,7 @@ describe.concurrent('sessions of a cluster', () => {
     expect(stream.pong).toBe(1n);
   });
 
-  it('are known to a server that lags: it waits for what the client saw, or sends it elsewhere', async () => {
+  it("a lagging server attaches a session once it reaches the client's last seen zxid, or fails with NOT_SYNCED", async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const [first, second] = await followers(cluster);

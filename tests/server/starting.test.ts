@@ -30,7 +30,7 @@ const TRANSPORTS: Readonly<Record<string, (baseUrl: string) => Transport>> = {
     createConnectTransport({ baseUrl, httpVersion: '1.1', useBinaryFormat: false }),
 };
 
-/** A server that reads its data until `goOn` is called. */
+/** Starts a server that stays in the phase of reading its data until `goOn` is called. */
 async function startingServer(cleanup: Cleanup): Promise<{ url: string; goOn: () => Promise<unknown> }> {
   const members = await membersOf(1);
   const folder = join(await temporaryDirectory(cleanup), 'data');
@@ -88,7 +88,7 @@ async function* saying<T>(...messages: T[]): AsyncIterable<T> {
   await new Promise((resolve) => setTimeout(resolve, 1_000));
 }
 
-it('tells whoever comes while it reads its data what became of the request, and what it is doing', async () => {
+it('a server that is still reading its data rejects requests as retryable, and says that it is starting', async () => {
   await using cleanup = new Cleanup();
   const { url, goOn } = await startingServer(cleanup);
   for (const [name, connect] of Object.entries(TRANSPORTS)) {
@@ -120,7 +120,7 @@ it('tells whoever comes while it reads its data what became of the request, and 
   }
   expect(await (await fetch(`${url}/metrics`)).text()).toMatch(/^zkl_serving\{.*\} 0$/m);
 
-  // A client that has time waits, and its write is applied once the server can.
+  // A client with a long timeout waits, and its write is applied once the server is ready.
   await using client = createZklClient(url.replace('http:', 'zkl:'));
   const created = client.create('/waited', 'x', { timeoutMs: 20_000 });
   await goOn();

@@ -49,51 +49,54 @@ describe('a session stream', () => {
   it.each([
     ['plain gRPC', (cleanup: Cleanup, url: string) => connectTo(cleanup, url)],
     ['Connect', (_: Cleanup, baseUrl: string) => createConnectTransport({ baseUrl, httpVersion: '2' })],
-  ])('answers all in the order in which it was asked, each seeing what came before it: %s', async (_, transport) => {
-    await using cleanup = new Cleanup();
-    const { baseUrl } = await startServer(cleanup);
-    const stream = await StreamClient.open(transport(cleanup, baseUrl));
-    cleanup.add(() => stream.kill());
-    expect(stream.welcome).toMatchObject({ layout: 1, timeoutMs: 0, valueBytesMax: 1_048_576 });
-    stream.write({ command: create('/a') }, { command: set('/a', '1') });
-    stream.operate({ kind: 'read', query: { kind: 'get', path: '/a' } });
-    stream.write({ command: set('/a', '2') });
-    stream.operate(
-      { kind: 'read', query: { kind: 'get', path: '/a' }, linearizable: false },
-      { kind: 'sync' },
-      { kind: 'read', query: { kind: 'exists', path: '/none' } },
-      { kind: 'read', query: { kind: 'get', path: '/none' } },
-      { kind: 'read', query: { kind: 'count', path: '/' } },
-      {
-        kind: 'read',
-        query: {
-          kind: 'multi',
-          reads: [
-            { kind: 'get', path: '/a' },
-            { kind: 'exists', path: '/b' },
-          ],
+  ])(
+    'a session stream answers operations in order, and each sees the effects of the earlier ones: %s',
+    async (_, transport) => {
+      await using cleanup = new Cleanup();
+      const { baseUrl } = await startServer(cleanup);
+      const stream = await StreamClient.open(transport(cleanup, baseUrl));
+      cleanup.add(() => stream.kill());
+      expect(stream.welcome).toMatchObject({ layout: 1, timeoutMs: 0, valueBytesMax: 1_048_576 });
+      stream.write({ command: create('/a') }, { command: set('/a', '1') });
+      stream.operate({ kind: 'read', query: { kind: 'get', path: '/a' } });
+      stream.write({ command: set('/a', '2') });
+      stream.operate(
+        { kind: 'read', query: { kind: 'get', path: '/a' }, linearizable: false },
+        { kind: 'sync' },
+        { kind: 'read', query: { kind: 'exists', path: '/none' } },
+        { kind: 'read', query: { kind: 'get', path: '/none' } },
+        { kind: 'read', query: { kind: 'count', path: '/' } },
+        {
+          kind: 'read',
+          query: {
+            kind: 'multi',
+            reads: [
+              { kind: 'get', path: '/a' },
+              { kind: 'exists', path: '/b' },
+            ],
+          },
         },
-      },
-    );
-    const replies = await stream.nextReplies(10);
-    expect(kinds(replies)).toEqual([
-      'created',
-      'set',
-      'node',
-      'set',
-      'node',
-      'done',
-      'exists',
-      'NO_NODE',
-      'count',
-      'multi',
-    ]);
-    const data = replies.flatMap((reply) => (reply.kind === 'node' ? [new TextDecoder().decode(reply.data)] : []));
-    expect(data).toEqual(['1', '2']);
-    expect(replies[8]).toMatchObject({ count: 1 });
-  });
+      );
+      const replies = await stream.nextReplies(10);
+      expect(kinds(replies)).toEqual([
+        'created',
+        'set',
+        'node',
+        'set',
+        'node',
+        'done',
+        'exists',
+        'NO_NODE',
+        'count',
+        'multi',
+      ]);
+      const data = replies.flatMap((reply) => (reply.kind === 'node' ? [new TextDecoder().decode(reply.data)] : []));
+      expect(data).toEqual(['1', '2']);
+      expect(replies[8]).toMatchObject({ count: 1 });
+    },
+  );
 
-  it('keeps its order over thousands of pipelined operations, on the leader and on a follower', async () => {
+  it('a session stream keeps the order of thousands of pipelined operations, on the leader and on a follower', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
     await streamTo(cleanup, cluster.url(1)).then(async (stream) => {
@@ -117,7 +120,8 @@ describe('a session stream', () => {
       let seen = 0;
       for (const reply of replies) {
         if (reply.kind === 'created') seen += 1;
-        // A read sees all the writes of this stream that come before it, and may see those that were under way behind it.
+        // A read sees all earlier writes of its stream, and may also see later ones that were in
+        // flight.
         else if (reply.kind === 'exists') {
           expect(reply.stat!.numChildren).toBeGreaterThanOrEqual((id - 1) * 2_000 + seen);
         }
@@ -125,7 +129,7 @@ describe('a session stream', () => {
     }
   });
 
-  it('tells of a change before anything that shows it, also to who made it', async () => {
+  it('a session stream delivers a watch event before any response that reflects the change, even to the writer', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
     for (const id of [1, 2, 3]) {
@@ -155,7 +159,7 @@ describe('a session stream', () => {
     }
   });
 
-  it('keeps the order of its writes when leaders are killed, each applied once, none lost', async () => {
+  it("a session stream's writes are applied once and in order, and none is lost, when leaders are killed", async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const first = await cluster.leader();
@@ -167,11 +171,12 @@ describe('a session stream', () => {
     const stop = new AbortController();
     const sending = (async () => {
       while (!stop.signal.aborted) {
-        // So many replies are kept for a client; it says what it has heard.
+        // The servers keep only a limited number of responses per client, so report which have
+        // arrived.
         const answered = 1 + stream.replies.length;
         stream.write(...Array.from({ length: 20 }, () => append((sent += 1), answered)));
         await delay(2);
-        // What a client may have under way is bounded.
+        // A client may have only a limited number of writes in flight.
         while (sent - stream.replies.length > 2_000 && !stop.signal.aborted) await delay(5);
       }
     })();
@@ -193,14 +198,14 @@ describe('a session stream', () => {
     const { leaderId } = stream.leaders.at(-1)!;
     expect(leaderId).toBe(await cluster.untilLeader());
     const paths = replies.map((reply) => (reply.kind === 'created' ? reply.path : JSON.stringify(reply)));
-    // Nobody else writes there: the names are the very sequence of the requests.
+    // No other client writes here, so the sequence numbers show the exact order of the requests.
     expect(paths).toEqual(paths.map((_, index) => `/log/n-${String(index).padStart(10, '0')}`));
     const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(keptId)));
     const last = await znodes.get({ path: paths.at(-1)! });
     expect(new TextDecoder().decode(last.data)).toBe(String(sent));
   });
 
-  it('refuses what clients may not write, and goes on', async () => {
+  it('a session stream rejects internal commands from a client, and keeps working', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const transport = connectTo(cleanup, baseUrl);
@@ -224,13 +229,13 @@ describe('a session stream', () => {
       ...Array.from({ length: 6 }, () => 'BAD_ARGUMENTS'),
       'AUTH_FAILED',
       'AUTH_FAILED',
-      // As by `Open`: the nearest timeout is granted.
+      // As with the `Open` RPC, a timeout that is out of bounds is clamped instead of rejected.
       'sessionOpened',
       'created',
     ]);
   });
 
-  it('rejects the writes of the ZooKeeper front end, also for its own session at level 4', async () => {
+  it('a session stream rejects the commands of the ZooKeeper front end, even for its own session', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { zookeeper: { enabled: true } });
     const own = await openSession(createClient(SessionService, connectTo(cleanup, baseUrl)), 10_000);
@@ -246,7 +251,7 @@ describe('a session stream', () => {
     expect(kinds(await stream.nextReplies(4))).toEqual(['BAD_ARGUMENTS', 'BAD_ARGUMENTS', 'BAD_ARGUMENTS', 'created']);
   });
 
-  it('does not pass on a kind of write that it does not know, and goes on', async () => {
+  it('a session stream rejects an unknown kind of write before it reaches the log, and keeps working', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
     for (const url of Object.keys(cluster.members).map((id) => cluster.url(Number(id)))) {
@@ -256,13 +261,14 @@ describe('a session stream', () => {
       stream.send({ operations: writer.content() });
       stream.write({ command: { kind: 'create', path: '/n-', data: null, mode: 'persistentSequential' } });
       const replies = await stream.nextReplies(4);
-      // What had been in the log would be an error of the state machine.
+      // `refused` shows that the write never reached the log. Otherwise the state machine would
+      // have returned an error.
       const refused = { kind: 'refused', code: 'UNIMPLEMENTED', outcome: 'rejected' };
       expect(replies).toMatchObject([refused, refused, refused, { kind: 'created' }]);
     }
   });
 
-  it('ends with the reason when it is told what is no operation, or no hello', async () => {
+  it('a session stream ends with an error code after a malformed operation or hello', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const broken = await streamTo(cleanup, baseUrl);
@@ -281,7 +287,7 @@ describe('a session stream', () => {
     await until('nothing to be left over', () => server.status().watches === 0);
   });
 
-  it('answers what is under way when its client says no more', async () => {
+  it('a session stream answers the operations in flight after the client closes its side', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const stream = await streamTo(cleanup, baseUrl);
@@ -293,7 +299,7 @@ describe('a session stream', () => {
     expect(stream.goodbye).toBeUndefined();
   });
 
-  it('ends when the server stops, and says so', async () => {
+  it('a session stream ends with SHUTTING_DOWN when the server stops', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const stream = await streamTo(cleanup, baseUrl);
@@ -302,7 +308,7 @@ describe('a session stream', () => {
     expect(stream.goodbye?.code).toBe('SHUTTING_DOWN');
   });
 
-  it('carries signs of life beside the operations, and confirms the newest', async () => {
+  it('a session stream carries heartbeats alongside operations, and confirms the newest one', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
     const transport = connectTo(cleanup, cluster.url(2));
@@ -325,7 +331,7 @@ describe('a session stream', () => {
     expect(stream.goodbye?.code).toBe('SESSION_EXPIRED');
   });
 
-  it('ends watches one by one, and bounds their number', async () => {
+  it('a session stream cancels watches individually, and limits their number', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup, { limits: { watchesPerStreamMax: 2 } });
     const stream = await streamTo(cleanup, baseUrl);
@@ -344,7 +350,8 @@ describe('a session stream', () => {
     ]);
     stream.write({ command: create('/a') });
     await stream.nextReplies(1);
-    // One event, told once to both; the mark that was asked for came before it.
+    // The requested progress notification comes first, and then one event that is sent once for
+    // both watches.
     expect(stream.batches.map(({ watchIds, events }) => [watchIds, events.length])).toEqual([
       [[2], 0],
       [[2, 3], 1],

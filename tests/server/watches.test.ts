@@ -17,7 +17,7 @@ import { connectTo, detailOf, WAIT_FOR_LEADER } from './clients.js';
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
-/** A watch that keeps what comes. */
+/** A watch client that records everything it receives. */
 class TestWatch {
   readonly batches: WatchBatch[] = [];
   startZxid: bigint | undefined;
@@ -73,8 +73,8 @@ class TestWatch {
 
 const SUBTREE = { path: '/', scope: WatchScope.SUBTREE };
 
-describe('watches of a server', () => {
-  it('tell of what changes, from the zxid that the first response names', async () => {
+describe('watches on one server', () => {
+  it('a watch delivers the changes after the zxid in its first response', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const transport = connectTo(cleanup, baseUrl);
@@ -96,7 +96,7 @@ describe('watches of a server', () => {
     expect(watch.batches[0]!.events[0]).toMatchObject({ data: bytes('new'), stat: { dataLength: 3 } });
   });
 
-  it('filter by type', async () => {
+  it('a watch filters events by type', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const transport = connectTo(cleanup, baseUrl);
@@ -109,7 +109,7 @@ describe('watches of a server', () => {
     expect(watch.events[0]).toMatchObject({ type: ChangeType.DELETED, path: '/a' });
   });
 
-  it('stream over HTTP/1.1 as well, as browsers have it', async () => {
+  it('a watch streams over HTTP/1.1 too, as browsers need', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const transport = createConnectTransport({ baseUrl, httpVersion: '1.1' });
@@ -118,7 +118,7 @@ describe('watches of a server', () => {
     await until('the event', () => watch.events.length === 1);
   });
 
-  it('refuse what is no watch, and more than there may be', async () => {
+  it('invalid watch requests and watches beyond the limit are rejected', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { limits: { watchesMax: 1 } });
     const transport = connectTo(cleanup, baseUrl);
@@ -134,7 +134,7 @@ describe('watches of a server', () => {
     expect(await codeOf(SUBTREE)).toBe('TOO_MANY_WATCHES');
   });
 
-  it('end with the server, and leave nothing behind when their clients go', async () => {
+  it('a watch ends when the server stops, and is removed when its client goes away', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const transport = connectTo(cleanup, baseUrl);
@@ -148,7 +148,7 @@ describe('watches of a server', () => {
     expect((await detailOf(Promise.reject(second.error!))).code).toBe('SHUTTING_DOWN');
   });
 
-  it('say with a reset and a snapshot that the history is gone, and go on from there', async () => {
+  it('a watch from a zxid that is no longer kept starts with a reset and a snapshot, and continues from there', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { limits: { historyChangesMax: 100 } });
     const transport = connectTo(cleanup, baseUrl);
@@ -172,7 +172,7 @@ describe('watches of a server', () => {
     expect(beyond.events).toEqual([{ zxid: next.header!.zxid, type: ChangeType.CREATED, path: '/next' }]);
   });
 
-  it('that are not read cost a bounded amount, disturb nobody, and end in a reset', async () => {
+  it('watches that are not read use bounded memory, do not delay other watches, and get a reset', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup, {
       limits: { historyChangesMax: 1_000, historyBytesMax: 64 << 20 },
@@ -193,10 +193,10 @@ describe('watches of a server', () => {
     for (let i = 0; i < writes; i += 50) {
       await Promise.all(Array.from({ length: 50 }, () => znodes.set({ path: '/big', data: value })));
       await until('the quick one to be told all', () => quick.batches.length === 50);
-      // Nobody keeps them here either.
+      // Discard the received batches, so that they do not count toward the memory measured below.
       quick.batches.length = 0;
     }
-    // 60 MB for each of twenty, if it were kept for them.
+    // If the server buffered the events, each of the twenty watches would take 60 MB.
     expect(process.memoryUsage().arrayBuffers - memoryBefore).toBeLessThan(400_000_000);
     const metrics = await (await fetch(`${baseUrl}/metrics`)).text();
     expect(/^zkl_watches_behind\{[^}]*\} 20$/m.test(metrics)).toBe(true);
@@ -210,7 +210,7 @@ describe('watches of a server', () => {
       ),
     );
     for (const { batches } of slow) {
-      // In order, whatever came: events, a reset with its reason, and events after it.
+      // The zxids are in order across the early events, the reset, and the events after it.
       const zxids = batches.map(({ zxid }) => zxid);
       expect(zxids).toEqual([...zxids].sort((a, b) => Number(a - b)));
       expect(batches.find(({ snapshot }) => snapshot !== undefined)?.snapshot?.reason).toBe(ResetReason.TOO_SLOW);
@@ -220,8 +220,8 @@ describe('watches of a server', () => {
   });
 });
 
-describe('watches of a cluster', () => {
-  it('that are cut off and go on elsewhere during elections tell of each change exactly once, in order', async () => {
+describe('watches in a cluster', () => {
+  it('a watch that resumes on other servers during elections delivers each change exactly once, in order', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const transports = new Map([1, 2, 3].map((id) => [id, connectTo(cleanup, cluster.url(id))]));
@@ -229,7 +229,8 @@ describe('watches of a cluster', () => {
     const up = (): number[] => [1, 2, 3].filter((id) => !down.has(id));
     await createClient(ZnodeService, transports.get(1)!).create({ path: '/log' });
 
-    // Writers with write ids, so that each create is applied once whatever happens; what they were told of is kept.
+    // The writers use write ids, so each create is applied once despite failures. Acknowledged
+    // paths are recorded.
     const acknowledged: string[] = [];
     let stop = false;
     let written = false;
@@ -251,7 +252,8 @@ describe('watches of a cluster', () => {
       }
     });
 
-    // One watcher that is killed again and again, and goes on at another server from the last zxid that it saw.
+    // One watcher is cancelled repeatedly, and each time resumes on another server from the last
+    // zxid it saw.
     const told: { zxid: bigint; path: string }[] = [];
     let resumes = 0;
     const watcher = (async () => {
@@ -297,7 +299,7 @@ describe('watches of a cluster', () => {
     expect(told.map(({ path }) => path).sort()).toEqual([...acknowledged].sort());
   });
 
-  it('are reset if they resume on a server that has caught up from the leader’s snapshot', async () => {
+  it('a watch is reset if it resumes on a server that has caught up from a snapshot of the leader', async () => {
     await using cleanup = new Cleanup();
     const limits = { snapshotEveryBytes: 64 * 1024, logSegmentBytes: 64 * 1024, logRetainedBytes: 0 };
     const cluster = await startCluster(cleanup, 3, { limits });
@@ -313,7 +315,7 @@ describe('watches of a cluster', () => {
       await cluster.start(laggard)
     ).ready;
     const transport = connectTo(cleanup, cluster.url(laggard));
-    // It asks for what this server never had as changes.
+    // The watch asks for changes that this server received only as part of a snapshot.
     const watch = await TestWatch.start(cleanup, transport, { ...SUBTREE, fromZxid: header!.zxid });
     const nodes = (): string[] =>
       watch.batches.flatMap(({ snapshot }) => snapshot?.nodes.map(({ path }) => path) ?? []);

@@ -1,4 +1,4 @@
-// A server process whose disk fails or fills up. These tests need bash and unshare.
+// Tests of a server process whose disk fails or fills up. They need bash and unshare.
 import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ConnectError } from '@connectrpc/connect';
@@ -30,7 +30,7 @@ async function fillUp(path: string): Promise<void> {
 }
 
 describe('zkl-server run', () => {
-  it('exits with 3 at the first write that the disk refuses, and loses nothing that it acknowledged', async () => {
+  it('zkl-server exits with 3 at the first failed disk write, and loses no acknowledged write', async () => {
     await using cleanup = new Cleanup();
     const args = [
       '--port',
@@ -45,7 +45,8 @@ describe('zkl-server run', () => {
     before.child.kill('SIGTERM');
     await before.ended;
 
-    // Nothing may be written beyond 256 KiB of any file: in the middle of the log file that there is, writes begin to fail with EFBIG.
+    // Limit file offsets to 256 KiB, so that writes start to fail with EFBIG in the middle of the
+    // existing log file.
     const server = new ServerProcess(cleanup, [
       'bash',
       '-c',
@@ -77,7 +78,9 @@ describe('zkl-server run', () => {
     expect((await (await after.client()).read({})).version).toBeGreaterThanOrEqual(acknowledged);
   });
 
-  it('refuses writes while the disk is full, goes on serving reads, and recovers by itself', async ({ skip }) => {
+  it('zkl-server rejects writes while the disk is full, keeps serving reads, and recovers automatically', async ({
+    skip,
+  }) => {
     await using cleanup = new Cleanup();
     const folder = await temporaryDirectory(cleanup);
     const mount = [
@@ -103,11 +106,12 @@ describe('zkl-server run', () => {
       String(MIB),
     ]);
     const client = await server.client();
-    // From outside, the small disk is seen through the process.
+    // The small disk is mounted in the server's namespace, so the test reaches it through /proc.
     const ballast = `/proc/${server.child.pid}/root${folder}/ballast`;
     await fillUp(ballast);
     const value = new Uint8Array(100_000);
-    // The write that finds the disk full is in the log's hands: it waits for room, or its deadline. Those after it are refused.
+    // The first write that finds the disk full is already in the log, and waits for space or for
+    // its deadline. Later writes are rejected.
     const error = await until('a write to be refused', () =>
       client.write({ value }, { timeoutMs: 500 }).then(
         () => undefined,

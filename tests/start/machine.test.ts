@@ -9,7 +9,10 @@ import { stop } from './own-network.js';
 const SERVER = [process.execPath, ...NODE_ARGS, '--port', '0'];
 const works = ([program = '', ...args]: readonly string[]): boolean => spawnSync(program, args).status === 0;
 
-/** Runs a command for which socket(AF_INET6) fails with EAFNOSUPPORT, as with `ipv6.disable=1`. */
+/**
+ * A Python wrapper that runs a command with socket(AF_INET6) failing with EAFNOSUPPORT, as with
+ * `ipv6.disable=1`.
+ */
 const NO_IPV6 = `import ctypes, os, struct, sys
 socket = {'x86_64': 41, 'aarch64': 198}[os.uname().machine]
 LOAD, EQUAL, RETURN, ERRNO, ALLOW = 0x20, 0x15, 0x06, 0x50000, 0x7fff0000
@@ -19,12 +22,12 @@ code = ctypes.create_string_buffer(b''.join(struct.pack('HBBI', *step) for step 
 assert ctypes.CDLL(None).prctl(22, 2, struct.pack('HP', len(steps), ctypes.addressof(code))) == 0
 os.execvp(sys.argv[1], sys.argv[1:])`;
 
-/** The build is in a folder that only root may enter, so the user changes once it is loaded. */
+/** Only root can read the build directory, so the process switches user after it has loaded. */
 const AS_NOBODY = `data:text/javascript,process.on('newListener', (event) => {
   if (event === 'SIGTERM') { process.setgroups([]); process.setgid(65534); process.setuid(65534); }
 })`;
 
-it('listens on every address of a machine without IPv6', async ({ skip }) => {
+it('a server listens on all addresses of a machine without IPv6', async ({ skip }) => {
   const machine = ['unshare', '--map-root-user', '--net', 'python3', '-c', NO_IPV6];
   skip(!works([...machine, 'true']), 'it needs namespaces, seccomp and python3');
   await using cleanup = new Cleanup();
@@ -36,7 +39,9 @@ it('listens on every address of a machine without IPv6', async ({ skip }) => {
   await expectRefusal([...command, '--host', '::1'], 'ADDRESS_NOT_AVAILABLE: ::1 needs IPv6');
 });
 
-it('names the owner of what it may not use, and starts once the advice is followed', async ({ skip }) => {
+it('a server names the owner of a file that it cannot access, and starts once the ownership is fixed', async ({
+  skip,
+}) => {
   skip(process.getuid?.() !== 0, 'only root can make files of two users');
   await using cleanup = new Cleanup();
   const folder = await temporaryDirectory(cleanup);
@@ -58,7 +63,7 @@ it('names the owner of what it may not use, and starts once the advice is follow
   await new ServerProcess(cleanup, [...command, folder]).event('serving');
 });
 
-it('says that its volume is read-only', async ({ skip }) => {
+it('a server reports that its data volume is read-only', async ({ skip }) => {
   await using cleanup = new Cleanup();
   const folder = await temporaryDirectory(cleanup);
   const mount = 'mount -t tmpfs -o ro none "$0" && exec "$@"';

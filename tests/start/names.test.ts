@@ -16,7 +16,7 @@ const zkl = (network: OwnNetwork, id: number, ...args: string[]): Promise<string
 const says = (server: ServerProcess, words: string): Promise<unknown> =>
   until(words, () => server.stdout.includes(words));
 
-/** Three servers that listen on every address, as in pods. */
+/** Starts three servers that listen on all addresses, as they do in Kubernetes pods. */
 async function serve(network: OwnNetwork): Promise<[ServerProcess, ServerProcess, ServerProcess]> {
   const start = async (id: number): Promise<ServerProcess> => {
     await network.address('add', 10 + id);
@@ -29,7 +29,7 @@ async function serve(network: OwnNetwork): Promise<[ServerProcess, ServerProcess
   return Promise.all([start(1), start(2), start(3)]);
 }
 
-it('waits for its name and then for its interface, and tells probes so', async ({ skip }) => {
+it('a server waits for its DNS name and then for its interface, and reports this in /readyz', async ({ skip }) => {
   skip(obstacle !== undefined, obstacle);
   await using cleanup = new Cleanup();
   const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
@@ -45,7 +45,9 @@ it('waits for its name and then for its interface, and tells probes so', async (
   expect(await probe(network, '/readyz')).toBe('200\nok\n');
 });
 
-it('finds a member that has moved, and shows its leader through a tunnel', async ({ skip }) => {
+it('servers find a member whose address has changed, and `zkl status` shows the leader through a tunnel', async ({
+  skip,
+}) => {
   skip(obstacle !== undefined, obstacle);
   await using cleanup = new Cleanup();
   const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
@@ -58,20 +60,21 @@ it('finds a member that has moved, and shows its leader through a tunnel', async
   expect(await probe(network, '/readyz')).toMatch(/^503\n.*quorum/);
   network.name(1, 21);
   await moved.event('serving');
-  // At the other end of a tunnel the names of the members mean nothing.
+  // A client at the other end of a tunnel cannot resolve the members' names.
   network.dns.addresses.clear();
   const reported = /server ([23]) leads in epoch[^]*server \1 cannot be asked from here, so server 1 reported/;
   await expect.poll(() => zkl(network, 1, 'status'), { timeout: PATIENCE_MS }).toMatch(reported);
 });
 
-it('goes on writing while DNS is silent, and ends soon after it has stopped', async ({ skip }) => {
+it('a cluster keeps writing while DNS does not respond, and a stopped server exits promptly', async ({ skip }) => {
   skip(obstacle !== undefined, obstacle);
   await using cleanup = new Cleanup();
   const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
   const [first, second] = await serve(network);
   network.dns.isSilent = true;
   await stop(first);
-  // It reaches the others by their addresses. They reach it by the one that its name had.
+  // Server 1 reaches its peers by IP address. They reach it at the address that its name last
+  // resolved to.
   const members = '1=zkl-1.zkl.test:7001,2=10.77.0.12:7002,3=10.77.0.13:7003';
   await network.start(1, '--host', '*', '--members', members).event('serving');
   const write = `fetch('http://127.0.0.1:7002/zkl.v1.ZnodeService/Create', {
@@ -80,20 +83,20 @@ it('goes on writing while DNS is silent, and ends soon after it has stopped', as
   await expect.poll(() => network.run(process.execPath, '-e', write), { timeout: PATIENCE_MS }).toBe('200');
   const exited = stop(second);
   await second.event('stopped');
-  // The process exits before a lookup of 8 s fails. With glibc's default timeouts, the lookup that
-  // it has in progress would take 20 s.
+  // The process must exit before this 8 s lookup fails. With glibc's default timeouts, its own
+  // pending lookup would take 20 s.
   const lookup = ['RES_OPTIONS=timeout:2 attempts:2', process.execPath, '-e', "dns.lookup('a.zkl.test', () => {})"];
   expect(await Promise.race([exited, network.run('env', ...lookup)])).toBe(0);
 });
 
-it('has its disk while more lookups hang than Node.js has threads', async ({ skip }) => {
+it('a server can use its disk while more DNS lookups hang than Node.js has threads', async ({ skip }) => {
   skip(obstacle !== undefined, obstacle);
   await using cleanup = new Cleanup();
   const network = await OwnNetwork.make(cleanup, NODE_ARGS[0]!);
   network.dns.isSilent = true;
   network.resolverOptions = 'timeout:30 attempts:5';
   const members = [1, 2, 3, 4, 5, 6, 7].map((id) => `${id}=zkl-${id}.zkl.test:700${id}`);
-  // It asks the others, and then syncs a note, before it says this.
+  // Before the server logs `listening`, it has started to look up its peers and has synced a file.
   await network.start(1, '--host', '*', '--members', members.join()).event('listening');
   await until('two questions', () => new Set(network.dns.asked).size >= 2);
   expect(new Set(network.dns.asked).size).toBe(2);

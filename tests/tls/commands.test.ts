@@ -6,14 +6,14 @@ import { expect, it } from 'vitest';
 import { temporaryFolder, zkl } from '../cli/run-zkl.js';
 import { PATIENCE_MS } from '../support/until.js';
 
-/** The last answer of a command that succeeds. */
+/** Runs a `zkl` command that must succeed, and returns the last JSON object that it prints. */
 async function answerOf(...words: string[]): Promise<Record<string, unknown>> {
   const done = await zkl([...words, '--json'], { timeoutMs: 2 * PATIENCE_MS });
   expect(done.code, done.stdout + done.stderr).toBe(0);
   return done.json().at(-1) ?? {};
 }
 
-it('zkl cert makes an authority and a certificate, shows it, and overwrites nothing', async () => {
+it('`zkl cert` creates a CA and a certificate, shows the certificate, and overwrites nothing', async () => {
   await using out = await temporaryFolder();
   await answerOf('cert', 'ca', '--out', out.path);
   const { certFile, keyFile } = await answerOf('cert', 'server', 'db1.example', '10.0.0.1', '--out', out.path);
@@ -26,7 +26,7 @@ it('zkl cert makes an authority and a certificate, shows it, and overwrites noth
   expect([again.code, again.stderr]).toEqual([2, expect.stringContaining('ca.pem exists')]);
 });
 
-it('zkl cluster start --tls makes all that is needed, and later commands are ops', async () => {
+it('`zkl cluster start --tls` creates all certificates, and later commands authenticate as `ops`', async () => {
   await using folder = await temporaryFolder();
   const here = ['--folder', folder.path];
   await answerOf('cluster', 'start', '--tls', '--size', '2', ...here);

@@ -1,5 +1,5 @@
-// Which server a client with TLS uses. Each move costs a handshake, so light clients stay on
-// followers.
+// Tests of which server a TLS client uses. Each move costs a handshake, so clients that make few
+// calls ("light" clients) stay on followers.
 import { connect, type LookupFunction, type Socket } from 'node:net';
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 import { FileLogStore } from '@zkl/log-store';
@@ -28,7 +28,9 @@ function portOf(id: number): number {
   return Number(cluster.members[id]!.split(':')[1]);
 }
 
-/** A client that starts on one server and discovers the others, and the ports that it dials. */
+/**
+ * Returns a client that starts on one server and discovers the others, and the ports that it dials.
+ */
 function clientOf(id: number, options: Partial<NodeClientOptions> = {}): { client: Client; dialed: number[] } {
   const dialed: number[] = [];
   const client = cluster.client({
@@ -54,7 +56,7 @@ async function serverOfWrite(client: Client): Promise<number> {
   return (await client.set('/value', 'x')).serverId;
 }
 
-it('a light client stays on a follower through an election, with one handshake', async () => {
+it('a TLS client with few calls stays on a follower through an election, with one handshake', async () => {
   await elect(1);
   const { client, dialed } = clientOf(3);
   expect(await client.set('/value', 'x')).toMatchObject({ serverId: 3, leaderId: 1 });
@@ -63,7 +65,7 @@ it('a light client stays on a follower through an election, with one handshake',
   expect(dialed).toEqual([portOf(3)]);
 });
 
-it('a busy client moves to the leader, and after an election writes before it moves again', async () => {
+it('a busy TLS client moves to the leader, and after an election keeps writing before it moves again', async () => {
   await elect(1);
   const { client } = clientOf(3);
   const { stat } = await client.get('/value');
@@ -84,7 +86,7 @@ it('a busy client moves to the leader, and after an election writes before it mo
 it.each([
   ['a session', (client: Client) => client.session()],
   ['a watch', (client: Client) => client.watch('/value').ready()],
-])('a client with %s uses the leader, however few calls it makes', async (_, open) => {
+])('a TLS client with %s uses the leader, however few calls it makes', async (_, open) => {
   await elect(1);
   const { client } = clientOf(3, { leaderAfterCalls: 1_000_000 });
   expect(await serverOfWrite(client)).toBe(3);
@@ -95,7 +97,7 @@ it.each([
   await client.close();
 });
 
-it('a client that only watches moves to the leader without another call', async () => {
+it('a TLS client that only watches moves to the leader without making another call', async () => {
   await elect(1);
   const { client } = clientOf(3);
   expect(await serverOfWrite(client)).toBe(3);
@@ -105,10 +107,11 @@ it('a client that only watches moves to the leader without another call', async 
   await client.close();
 });
 
-it('a light client opens no second connection while it reconnects slowly', async () => {
+it('a TLS client with few calls opens no second connection while it reconnects slowly', async () => {
   await elect(1);
   const sockets: Socket[] = [];
-  // Longer than the 500 ms of silence after which an open stream asks another server.
+  // The test sets this delay above 500 ms, the silence after which an open stream tries another
+  // server.
   let delayMs = 0;
   const lookup: LookupFunction = (_host, _options, done) => void setTimeout(() => done(null, '127.0.0.1', 4), delayMs);
   const { client } = clientOf(3, {
@@ -124,7 +127,7 @@ it('a light client opens no second connection while it reconnects slowly', async
   expect(sockets).toHaveLength(2);
 });
 
-it('a light client moves to the leader after a call has timed out on a follower', async () => {
+it('a TLS client with few calls moves to the leader after a call has timed out on a follower', async () => {
   await elect(1);
   const { client } = clientOf(3);
   const { zxid } = await client.set('/value', 'x');
@@ -133,7 +136,7 @@ it('a light client moves to the leader after a call has timed out on a follower'
   expect(await serverOfWrite(client)).toBe(1);
 });
 
-it('a light client leaves a follower whose disk is frozen', async ({ onTestFinished }) => {
+it('a TLS client with few calls leaves a follower whose disk is frozen', async ({ onTestFinished }) => {
   await elect(1);
   const { client } = clientOf(3);
   expect(await serverOfWrite(client)).toBe(3);

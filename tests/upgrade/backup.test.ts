@@ -9,7 +9,7 @@ import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, RELEASE_0_1 } from './release-source.js';
 
 it.skipIf(!isInHistory(RELEASE_0_1.commit))(
-  `a cluster of release ${RELEASE_0_1.name} can be saved as soon as one server is upgraded`,
+  `a cluster of release ${RELEASE_0_1.name} can be backed up as soon as one server is upgraded`,
   async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'old.zklb');

@@ -9,7 +9,7 @@ import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, RELEASE_0_2 } from './release-source.js';
 
 it.skipIf(!isInHistory(RELEASE_0_2.commit))(
-  'inspects a cluster whose other servers run release 0.2',
+  'the inspector works on a cluster whose other servers run release 0.2',
   async () => {
     await using cleanup = new Cleanup();
     const release = await BuiltRelease.build(RELEASE_0_2);
@@ -32,7 +32,7 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
       [1, 2].map(() => ({ absence: 'earlierRelease', version: '0.2.0', status: undefined })),
     );
 
-    // The earlier release ignores the client's name and the option of the watch.
+    // Release 0.2 ignores the client's name and the watch option `reportGaps`.
     const session = await old.session({ timeoutMs: 60_000 });
     await old.watch('/', { scope: 'subtree', reportGaps: true }).ready();
     await new Lock(session, '/lock').acquire();

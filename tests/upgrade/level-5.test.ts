@@ -13,7 +13,7 @@ import { changeServer } from './trial.js';
 const RELEASE_0_3 = 'aa637197';
 
 it.skipIf(!isInHistory(RELEASE_0_3))(
-  'upgrades release 0.3, rolls it back and reaches feature level 5 under load, and no call fails',
+  'a cluster of release 0.3 is upgraded, rolled back and raised to feature level 5 under load, and no call fails',
   async () => {
     await using cleanup = new Cleanup();
     const source = await ReleaseSource.of(RELEASE_0_3);

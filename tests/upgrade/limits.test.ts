@@ -8,7 +8,7 @@ import { membersOf } from '../support/ports.js';
 const AS_RELEASE_0_1 = { peerVersions: { min: 1, max: 1 } };
 const OTHER_LIMITS = { limits: { valueBytesMax: 2_048 } };
 
-it('a server with other limits does not slip in by a leader of the last release, which compares none', async () => {
+it('a server with different limits cannot join through a leader of an old release that does not compare limits', async () => {
   await using cleanup = new Cleanup();
   const members = await membersOf(3);
   const folder = await temporaryDirectory(cleanup);

@@ -23,7 +23,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit)).each([RELEASE_0_1, PREVIOUS_RE
     });
 
     it(
-      'have one holder of one lock at a time while leaders and holders are killed',
+      'old and new clients never hold a lock at the same time while leaders and holders are killed',
       async () => {
         await using cluster = await MixedCluster.start(now);
         const sdks = [last.sdkModule, programs.sdk, last.sdkModule, programs.sdk];
@@ -36,7 +36,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit)).each([RELEASE_0_1, PREVIOUS_RE
     );
 
     it(
-      'would be noticed with two holders, if every end of a place counted as that of the first',
+      "the mixed-release lock test detects two holders if a client treats every deleted queue entry as the holder's",
       async () => {
         await using cluster = await MixedCluster.start(now);
         const sdks = [last.sdkModule, programs.sdk, programs.sdk];
@@ -50,7 +50,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit)).each([RELEASE_0_1, PREVIOUS_RE
   },
 );
 
-it('two holders at a time and a token that does not grow are faults, a hand-over is none', () => {
+it('the lock checker flags overlapping holders and non-increasing tokens, but not a normal handover', () => {
   const held = (token: bigint, beginMs: number, endMs: number): Held => ({ token, pid: 1, beginMs, endMs });
   expect(faultsOf([held(2n, 5, 9), held(1n, 1, 5), held(3n, 9, 9)])).toEqual([]);
   expect(faultsOf([held(1n, 1, 5), held(2n, 4, 9)])).toHaveLength(1);

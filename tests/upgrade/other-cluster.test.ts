@@ -7,11 +7,11 @@ import { BuiltRelease } from './programs.js';
 import { isInHistory, RELEASE_0_1 } from './release-source.js';
 
 const WRITES = 100;
-/** Six processes, of a program that is built first. */
+/** The time limit for building the old release and starting its six server processes. */
 const STARTED_WITHIN_MS = 300_000;
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
-  `clusters of release ${RELEASE_0_1.name}, which name no history`,
+  `clusters of release ${RELEASE_0_1.name}, which have no cluster UUID`,
   () => {
     let release: BuiltRelease;
     let inside: MixedCluster;
@@ -35,11 +35,11 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
     };
     const portOf = (endpoint: string | undefined): number => Number(endpoint?.split(':')[1]);
 
-    it('whose members have addresses at which another cluster answers: that gets nothing', async () => {
+    it('a client sends no write to member addresses of an old cluster that lead to another cluster', async () => {
       const leader = await inside.leader();
       const published = portOf(inside.endpoints[leader === 1 ? 1 : 0]);
       const before = await countOf(inside);
-      // Both have the same name: only their lists of members differ.
+      // Both clusters have the same name. Only their member lists differ.
       const ports = new Map(inside.endpoints.map((inner, at) => [portOf(inner), portOf(outside.endpoints[at])]));
       const dial: NodeClientOptions['connect'] = ({ port }) =>
         connect(port === 1 ? published : (ports.get(port) ?? port), '127.0.0.1');
@@ -48,7 +48,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
       expect([(await countOf(inside)) - before, await countOf(outside)]).toEqual([WRITES, 0]);
     });
 
-    it('reaches the leader at the address that the cluster told, when that is right', async () => {
+    it('a client reaches the leader of an old cluster at its advertised address, if that address is correct', async () => {
       const leader = await inside.leader();
       const other = inside.endpoints[leader === 1 ? 1 : 0]!;
       const ports = new Set<number>();
@@ -61,7 +61,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
       expect(ports).toContain(portOf(inside.endpoints[leader - 1]));
     });
 
-    it('says what to upgrade to one that makes requests in place of a stream, and stores nothing', async () => {
+    it('a client with `stream: false` is told to upgrade the old servers, and nothing is written', async () => {
       const before = await countOf(inside);
       await using client = createClient({ endpoints: inside.endpoints, stream: false });
       await expect(client.create('/request', '')).rejects.toMatchObject({

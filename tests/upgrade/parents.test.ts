@@ -29,7 +29,7 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
 
     expect(await current.put('/a/b/c', '1')).toMatchObject({ created: true });
     await current.create('/d/e', '2', { parents: true });
-    // The writes behind a rejected one are still applied.
+    // Writes that are queued after a rejected write are still applied.
     const calls = [old.put('/f/g', '3'), old.create('/f/g', '3', { parents: true }), old.set('/a/b/c', '4')];
     const rejected = { reason: { code: 'UNIMPLEMENTED', outcome: 'rejected' } };
     expect(await Promise.allSettled(calls)).toMatchObject([rejected, rejected, { value: { stat: { version: 1 } } }]);

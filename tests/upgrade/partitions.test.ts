@@ -7,7 +7,7 @@ import { BuiltRelease } from './programs.js';
 import { isInHistory, RELEASE_0_2 } from './release-source.js';
 
 it.skipIf(!isInHistory(RELEASE_0_2.commit))(
-  'shares partitions on servers of release 0.2',
+  'withPartitions works with servers of release 0.2',
   async () => {
     await using cleanup = new Cleanup();
     const release = await BuiltRelease.build(RELEASE_0_2);

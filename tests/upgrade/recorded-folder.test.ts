@@ -11,7 +11,10 @@ import { startServer } from '../support/cluster.js';
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 const releases = await readdir(join(packages, 'log-store/testdata/releases'));
 
-/** What a release says is in the folder that it wrote: its snapshot of the same log. */
+/**
+ * Loads the expected state: the snapshot that a release recorded of the same log as its data
+ * directory.
+ */
 async function stateOf(release: string): Promise<ZnodeStateMachine> {
   const machine = new ZnodeStateMachine();
   const snapshot = await readFile(join(packages, 'state-machine/testdata/releases', release, 'snapshot.bin'));
@@ -29,8 +32,8 @@ async function read(client: Client, path: string, found: Map<string, unknown>): 
   for await (const child of client.children(path)) await read(client, child.path, found);
 }
 
-describe.each(releases)('the data folder of a server of release %s', (release) => {
-  it('serves what was written, when this release starts with it', async () => {
+describe.each(releases)('the data directory of a server of release %s', (release) => {
+  it("this release starts from an old release's data directory and serves its data", async () => {
     await using cleanup = new Cleanup();
     const dataFolder = await temporaryDirectory(cleanup);
     await cp(join(packages, 'log-store/testdata/releases', release, 'data'), dataFolder, { recursive: true });

@@ -13,10 +13,10 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release
   });
   afterAll(() => last.remove());
 
-  it('are upgraded, rolled back and upgraded again under load, and no call fails', () =>
+  it('servers of the previous release are upgraded, rolled back and upgraded again under load, and no call fails', () =>
     expectRollingUpgrade(last, { createClient, Lock }));
 
-  it('refuse a data directory of a later format, and say why', async () => {
+  it('servers of the previous release refuse a data directory of a later format, and say why', async () => {
     const { status, output } = await startOnFormat(last, 6);
     expect(output).toContain('format 6, but this version reads formats up to 5');
     expect(status).toBe(2);

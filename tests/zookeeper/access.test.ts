@@ -1,5 +1,5 @@
-// Every operation, watch and word: without a grant, without the ACL's permission, and through
-// zkl's own protocols with the right `zookeeper` alone.
+// Tests access control for every ZooKeeper operation, watch and four-letter word: without a grant,
+// without the ACL permission, and through zkl's own protocols with only the `zookeeper` right.
 import { createClient } from '@connectrpc/connect';
 import { AuthService, SessionService, WatchService, ZnodeService } from '@zkl/protocol';
 import * as wire from '@zkl/wire';
@@ -35,7 +35,7 @@ async function treeWith(permissions: number): Promise<string> {
   return path;
 }
 
-/** The error of a request, or of the only operation of a multi. */
+/** Returns the error code of a request, or of the only operation of a multi. */
 async function errorOf(client: RawClient, request: RawRequest): Promise<number> {
   const { error, value } = await client.send(request);
   const isMulti = request.op === OP.multi || request.op === OP.multiRead;
@@ -65,7 +65,7 @@ const OPERATIONS: [name: string, permissions: number, request: (path: string) =>
 ];
 
 describe.each(OPERATIONS)('%s', (_name, permissions, request) => {
-  it('needs a grant, and reveals nothing without one', async () => {
+  it('a ZooKeeper operation needs a grant, and reveals nothing without one', async () => {
     const path = await treeWith(ALL);
     const { digest } = site.server.status();
     expect(await errorOf(anyone, request(path))).toBe(ERROR.noAuth);
@@ -73,7 +73,7 @@ describe.each(OPERATIONS)('%s', (_name, permissions, request) => {
     expect(site.server.status().digest).toBe(digest);
   });
 
-  it("needs the ACL's permission and no other, unless the caller has admin at the root", async () => {
+  it('a ZooKeeper operation needs exactly its own ACL permission, unless the caller has admin at the root', async () => {
     const closed = await treeWith(ALL & ~permissions);
     expect(await errorOf(app, request(closed))).toBe(ERROR.noAuth);
     expect(await errorOf(ops, request(closed))).toBe(ERROR.ok);
@@ -94,7 +94,9 @@ describe('watch events', () => {
     ['setWatches', (path, seen) => requests.setWatches(seen, { data: [path], child: [path], exists: [`${path}/new`] })],
   ];
 
-  /** One client without a grant, one without the ACL's permission, and one with both. */
+  /**
+   * Returns three clients: one without a grant, one without the ACL permission, and one with both.
+   */
   async function watchers(): Promise<RawClient[]> {
     const clients = await Promise.all(['anyone', 'app', 'app'].map(async (name) => (await site.as(name)).client));
     for (const index of [0, 2]) await clients[index]!.call(requests.auth('digest', SECRET));
@@ -113,14 +115,17 @@ describe('watch events', () => {
     return clients.map(({ events }) => events.length > 0);
   }
 
-  it.each(WATCHES)('of %s reach only the watcher that may read when the change happens', async (_name, watch) => {
-    const [clients, path] = [await watchers(), await treeWith(ALL)];
-    for (const client of clients) await client.send(watch(path, ops.lastZxid));
-    await closeAndChange(path);
-    expect(await receivedEvents(clients)).toEqual([false, false, true]);
-  });
+  it.each(WATCHES)(
+    'events for %s reach only watchers that may read the znode at the time of the change',
+    async (_name, watch) => {
+      const [clients, path] = [await watchers(), await treeWith(ALL)];
+      for (const client of clients) await client.send(watch(path, ops.lastZxid));
+      await closeAndChange(path);
+      expect(await receivedEvents(clients)).toEqual([false, false, true]);
+    },
+  );
 
-  it('that were missed between two connections follow the same rule', async () => {
+  it('events missed between two connections reach only watchers that may read the znode', async () => {
     const [clients, path] = [await watchers(), await treeWith(ALL)];
     const seen = ops.lastZxid;
     await closeAndChange(path);
@@ -128,7 +133,7 @@ describe('watch events', () => {
     expect(await receivedEvents(clients)).toEqual([false, false, true]);
   });
 
-  it('of a deletion follow the ACL that the znode had', async () => {
+  it("a deletion event reaches only watchers that the deleted znode's ACL allowed to read", async () => {
     const [clients, path] = [await watchers(), await treeWith(ALL)];
     for (const client of clients) await client.call(requests.addWatch(`${path}/child`));
     await ops.call(requests.setAcl(`${path}/child`, [digestEntry(SECRET)]));
@@ -138,7 +143,7 @@ describe('watch events', () => {
   });
 });
 
-it('lets the grant at /zookeeper open a session, and write nothing', async () => {
+it('a grant at /zookeeper lets a caller open a session, but write nothing', async () => {
   for (const path of ['/zookeeper/new', '/new'])
     expect(await errorOf(anyone, requests.create(path))).not.toBe(ERROR.ok);
   expect(await errorOf(anyone, requests.setData('/zookeeper/config', 'x'))).not.toBe(ERROR.ok);
@@ -146,7 +151,7 @@ it('lets the grant at /zookeeper open a session, and write nothing', async () =>
   expect(await errorOf(anyone, requests.getData('/zookeeper/config'))).toBe(ERROR.ok);
 });
 
-it('gives the figures of four-letter words only to those who may observe', async () => {
+it('four-letter words return statistics only to callers with the `observe` right', async () => {
   const send = (words: string[]) => Promise.all(words.map((word) => sendWord(cleanup, site.address, word)));
   const words = ['srvr', 'stat', 'mntr', 'conf', 'envi'];
   expect(await send(['ruok', 'isro', 'dump'])).toEqual(['imok', 'rw', '']);
@@ -158,7 +163,7 @@ it('gives the figures of four-letter words only to those who may observe', async
   await site.setPolicy(POLICY);
 });
 
-it.each(WAYS)('gives the right "zookeeper" no meaning over %s', async (way) => {
+it.each(WAYS)('the `zookeeper` right grants nothing over %s', async (way) => {
   const path = await treeWith(ALL);
   const transport = transportOf(cleanup, site.server.address.port, way, tokenOf('app'));
   const znodes = createClient(ZnodeService, transport);
@@ -177,7 +182,7 @@ it.each(WAYS)('gives the right "zookeeper" no meaning over %s', async (way) => {
   expect(grants).toContainEqual(expect.objectContaining({ path: '/app', allow: ['zookeeper'] }));
 });
 
-it("keeps other protocols from using a ZooKeeper session, even with the session's password", async () => {
+it("other protocols cannot use a ZooKeeper session, even with the session's password", async () => {
   const { client, connected } = await site.as('app');
   const sessions = createClient(SessionService, transportOf(cleanup, site.server.address.port, 'gRPC'));
   const sessionId = (BigInt(connected.session.epoch) << 32n) | BigInt(connected.session.counter);
@@ -185,7 +190,7 @@ it("keeps other protocols from using a ZooKeeper session, even with the session'
   expect(await errorOf(client, requests.create('/app/alive', '', { flags: 1 }))).toBe(ERROR.ok);
 });
 
-it('audits sessions, writes and refusals with their caller', async () => {
+it('the audit log records ZooKeeper sessions, writes and refusals with their caller', async () => {
   site.log.clear();
   const { client } = await site.as('app');
   const path = await treeWith(ALL);

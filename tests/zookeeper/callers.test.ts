@@ -1,4 +1,5 @@
-// How ZooKeeper clients become callers and stop being them, and where ACLs are accepted.
+// Tests of how ZooKeeper clients are authenticated as callers, how they are revoked, and when ACLs
+// are accepted.
 import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { OPEN_ACL, PERMISSION_ALL, PERMISSION_READ } from '@zkl/wire';
@@ -36,7 +37,7 @@ async function startWithTls(policy = POLICY) {
   return { ...site, authority, socketOf };
 }
 
-it('takes a token as the password of a digest, also after writes, and for this connection only', async () => {
+it('a ZooKeeper client can send a token as its digest password, even after writes, for that connection only', async () => {
   const site = await startWithPolicy(cleanup, {}, `${POLICY}  - { to: anyone, path: /public, allow: [zookeeper] }\n`);
   const { client, connected } = await site.as('anyone');
   await client.call(requests.create('/public'));
@@ -52,7 +53,7 @@ it('takes a token as the password of a digest, also after writes, and for this c
   expect((await resumed.client.send(requests.getData('/app'))).error).toBe(ERROR.noAuth);
 });
 
-it("rejects a second caller's token, and keeps the session", async () => {
+it("a second caller's token is rejected on a ZooKeeper connection, and the session survives", async () => {
   const site = await startWithPolicy(cleanup);
   const { client, connected } = await site.as('app');
   expect((await client.send(tokenAuth('ops'))).error).toBe(ERROR.authFailed);
@@ -60,14 +61,14 @@ it("rejects a second caller's token, and keeps the session", async () => {
   await (await site.as('app', connected)).client.call(requests.create('/app'));
 });
 
-it('rejects a token in clear text from another machine, but not a mere password', async () => {
+it('a token sent in plaintext from another machine is rejected, but an ordinary digest password is accepted', async () => {
   const { client } = await (await startWithPolicy(cleanup, beyondLoopback(OTHER_MACHINE))).as('anyone');
   await client.call(requests.auth('digest', 'user:password'));
   expect((await client.send(tokenAuth('app'))).error).toBe(ERROR.authFailed);
   await eventually('the connection to close', client.closed);
 });
 
-it('serves only within TLS if that is required, where certificates and tokens make callers', async () => {
+it('if TLS is required, ZooKeeper clients are served only over TLS, and authenticate by certificate or token', async () => {
   const { address, authority, socketOf } = await startWithTls();
   expect((await tryConnect(cleanup, address)).connected).toBeUndefined();
   expect(await sendWord(cleanup, address, 'ruok')).toBe('');
@@ -91,7 +92,7 @@ it('serves only within TLS if that is required, where certificates and tokens ma
   expect((await tryConnect(cleanup, await socketOf(foreign))).connected).toBeUndefined();
 });
 
-it('opens a session only for a caller who may write somewhere', async () => {
+it('only a caller with write permission somewhere can open a ZooKeeper session', async () => {
   const site = await startWithPolicy(
     cleanup,
     {},
@@ -102,7 +103,7 @@ it('opens a session only for a caller who may write somewhere', async () => {
   expect(site.log.events('audit')).toMatchObject([{ method: 'Open', caller: 'anyone', code: 'NO_AUTH' }]);
 });
 
-it('applies changed grants to open connections and their watches', async () => {
+it('changed grants apply to open ZooKeeper connections and their watches', async () => {
   const site = await startWithPolicy(cleanup);
   const [ops, app] = [(await site.as('ops')).client, (await site.as('app')).client];
   await ops.call(requests.create('/app', '', PRIVATE));
@@ -118,7 +119,7 @@ it('applies changed grants to open connections and their watches', async () => {
   expect(app.events).toHaveLength(1);
 });
 
-it('ends the session of a revoked token, although its client keeps reconnecting as anyone', async () => {
+it('the ZooKeeper session of a revoked token ends, even if its client keeps reconnecting anonymously', async () => {
   const site = await startWithPolicy(cleanup);
   const ops = (await site.as('ops')).client;
   const { client, connected } = await site.as('app', { timeoutMs: 2_000 });
@@ -136,7 +137,7 @@ it('ends the session of a revoked token, although its client keeps reconnecting 
   );
 });
 
-it('lets a revoked certificate neither resume its session nor write to the log', async () => {
+it('a revoked certificate can neither resume its ZooKeeper session nor write to the log', async () => {
   const site = await startWithTls();
   const files = await site.authority.client('zkl:app');
   const { client, connected } = await openSession(cleanup, await site.socketOf(files));
@@ -147,7 +148,7 @@ it('lets a revoked certificate neither resume its session nor write to the log',
   expect(site.server.status().applied).toEqual(applied);
 });
 
-it('accepts no ACL beyond loopback without a policy, and logs why once', async () => {
+it('a server that listens beyond loopback without a policy rejects ACLs, and logs why once', async () => {
   const { address, log } = await startZklServer(cleanup, beyondLoopback());
   const { client } = await openSession(cleanup, address);
   await client.call(requests.create('/a'));
@@ -160,13 +161,13 @@ it('accepts no ACL beyond loopback without a policy, and logs why once', async (
   ]);
 });
 
-it('warns while a later policy opens a znode that has an ACL', async () => {
+it('the server warns while a changed policy lets callers bypass the ACL of a znode', async () => {
   const site = await startWithPolicy(cleanup, beyondLoopback());
   const native = cleanup.use(createClient({ endpoints: [site.address], credentials: { token: tokenOf('ops') } }));
   const isWarned = async () => (await native.cluster.status()).security?.aclsUnprotected;
   const readable = (path: string): string => `${POLICY}  - { to: anyone, path: ${path}, allow: [read] }\n`;
   const { client } = await site.as('ops');
-  // More znodes with an ACL than one step of the search looks at.
+  // Create more znodes with ACLs than the server's scan for unprotected ACLs covers in one step.
   const others = Array.from({ length: 2_100 }, (_, index) => requests.create(`/other-${index}`, '', PRIVATE));
   await client.call(requests.multi(...others, requests.create('/app'), requests.create('/app/key', '', PRIVATE)));
   await site.setPolicy(readable('/public'));

@@ -1,4 +1,4 @@
-// ZooKeeper clients while servers fail, are cut off, catch up and leave.
+// Tests of ZooKeeper clients while servers fail, are partitioned, catch up and leave.
 import { connect, type Socket } from 'node:net';
 import { startTestCluster, type TestClusterOptions } from '@zkl/testing';
 import { CONNECTION_LOSS, CREATE_FLAGS, ERROR, EVENT, requests } from '@zkl/zookeeper/testing';
@@ -11,21 +11,21 @@ const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());
 
 const EPHEMERAL = { flags: CREATE_FLAGS.ephemeral };
-/** A server without a quorum keeps its connections for longer than a test takes. */
+/** With this grace period, a server without a quorum keeps its connections until the test ends. */
 const LONG_GRACE = { leaderGraceMs: 60_000 };
 
-/** Three servers on the in-memory network, which can be partitioned. */
+/** Starts three servers on the in-memory network, which can be partitioned. */
 async function startInMemory(server: TestClusterOptions['server']) {
   const cluster = cleanup.use(await startTestCluster({ zookeeper: true, timeoutMs: 60_000, server }));
   const at = (id: number): string => cluster.zookeeperConnectString.split(',')[id - 1]!;
-  // A session on each server shows that all have reached the feature level.
+  // Opening a session on each server shows that all have reached the required feature level.
   for (const { id } of cluster.servers) await openSession(cleanup, at(id));
   const leader = (await cluster.leader()).id;
   const [follower, other] = cluster.servers.map(({ id }) => id).filter((id) => id !== leader) as [number, number];
   return { cluster, at, leader, follower, other };
 }
 
-it('hides the loss of the leader from the clients of other servers', async () => {
+it('ZooKeeper clients of the other servers do not notice the loss of the leader', async () => {
   const { cluster, at, leader, follower } = await startInMemory({ timing: LONG_GRACE });
   expect(await sendWord(cleanup, at(follower), 'srvr')).toContain('Mode: follower');
   const { client } = await openSession(cleanup, at(follower));
@@ -40,7 +40,7 @@ it('hides the loss of the leader from the clients of other servers', async () =>
   expect(client.isClosed).toBe(false);
 });
 
-it("rejects a write that reaches the leader after its client's next connection", async () => {
+it('a ZooKeeper write is rejected if it reaches the leader after its client has reconnected elsewhere', async () => {
   const timing = { ...LONG_GRACE, electionTimeoutMs: 30_000 };
   const { cluster, at, leader, follower, other } = await startInMemory({ timing });
   const old = await openSession(cleanup, at(follower));
@@ -56,7 +56,7 @@ it("rejects a write that reaches the leader after its client's next connection",
   expect(await client.call(requests.getEphemerals())).toEqual(['/new']);
 });
 
-it('sends nothing from a server that is cut off, once the session may have expired', async () => {
+it('a partitioned server closes a ZooKeeper connection before the session can expire', async () => {
   const { cluster, at, follower, other } = await startInMemory({ timing: LONG_GRACE });
   const watcher = await openSession(cleanup, at(other));
   const { client } = await openSession(cleanup, at(follower), { timeoutMs: 3_000 });
@@ -67,7 +67,7 @@ it('sends nothing from a server that is cut off, once the session may have expir
   expect((await watcher.client.send(requests.exists('/lock'))).error).toBe(ERROR.ok);
 });
 
-it('neither confirms a sync nor reports a session as expired without a quorum', async () => {
+it('a server without a quorum neither confirms a ZooKeeper sync nor reports a session as expired', async () => {
   const timing = { electionTimeoutMs: 1_000, leaderGraceMs: 0 };
   const { cluster, at, follower, other } = await startInMemory({ timing });
   const { client } = await openSession(cleanup, at(follower));
@@ -81,7 +81,7 @@ it('neither confirms a sync nor reports a session as expired without a quorum', 
   expect((await openSession(cleanup, at(follower), connected)).connected).toEqual(connected);
 });
 
-it('closes the connections of a server that stops or is removed, and keeps their sessions', async () => {
+it('a server that stops or is removed closes its ZooKeeper connections, and their sessions survive', async () => {
   const { cluster, at, leader, follower } = await startInMemory({});
   const first = await openSession(cleanup, at(follower));
   await first.client.call(requests.create('/held', '', EPHEMERAL));
@@ -96,12 +96,12 @@ it('closes the connections of a server that stops or is removed, and keeps their
   expect(await third.client.call(requests.getEphemerals())).toEqual(['/held']);
 });
 
-it('makes watchers reconnect when a snapshot has skipped changes', async () => {
+it('ZooKeeper watchers are made to reconnect when their server skips changes by installing a snapshot', async () => {
   let isCutOff = false;
   const peerSockets = new Set<Socket>();
   const limits = { snapshotEveryBytes: 64 << 10, logSegmentBytes: 64 << 10, logRetainedBytes: 0 };
   const cluster = await startZklCluster(cleanup, 3, { limits, timing: LONG_GRACE });
-  // Only the follower's own connections are cut, which is enough: peers need both directions.
+  // Cutting only the follower's outgoing connections is enough, because peers need both directions.
   const follower = cluster.ids.find((id) => id !== cluster.leaderId)!;
   const address = cluster.members[follower]!;
   const dial = ({ host, port }: { host: string; port: number }): Socket => {

@@ -20,7 +20,7 @@ import { hasZooKeeper, startZooKeeper } from './real-zookeeper.js';
 
 const SESSION = zxid(0x8100_0001, 7);
 
-/** A tree with one session, whose ephemeral znode has an ACL. */
+/** Writes a ZooKeeper data directory with one session, whose ephemeral znode has an ACL. */
 async function smallSource(cleanup: Cleanup, { timeoutMs = 4_000, epoch = 3 } = {}): Promise<string> {
   const acl = [{ permissions: 1, scheme: 'world', id: 'anyone' }];
   const create = { ...txn.create('/lock', 1, { acl, isEphemeral: true }), session: SESSION };
@@ -30,8 +30,8 @@ async function smallSource(cleanup: Cleanup, { timeoutMs = 4_000, epoch = 3 } = 
   });
 }
 
-describe('the import', () => {
-  it('ends the sessions, and waits for the longest timeout', async () => {
+describe('the import of ZooKeeper data', () => {
+  it('an import ends the ZooKeeper sessions, and waits for the longest session timeout', async () => {
     await using cleanup = new Cleanup();
     const server = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
     const source = await smallSource(cleanup, { timeoutMs: NEVER_MS });
@@ -55,7 +55,7 @@ describe('the import', () => {
     expect((await tryConnect(cleanup, address, { session: SESSION })).connected?.timeoutMs).toBe(0);
   });
 
-  it('does not wait if it keeps the sessions, and warns about tokens beyond 53 bits', async () => {
+  it('an import that keeps the sessions does not wait, and warns about fencing tokens beyond 53 bits', async () => {
     await using cleanup = new Cleanup();
     const source = await smallSource(cleanup, { timeoutMs: NEVER_MS, epoch: 2 ** 21 });
     const server = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
@@ -65,9 +65,9 @@ describe('the import', () => {
     expect(report.warnings).toEqual([expect.stringContaining('password'), expect.stringContaining('53 bits')]);
   });
 
-  it('refuses ACLs that strangers could bypass, and changes nothing', async () => {
+  it('an import refuses ACLs that unauthenticated clients could bypass, and changes nothing', async () => {
     await using cleanup = new Cleanup();
-    // The import listens nowhere, and probes no address with the port 0.
+    // The import opens no listener, and probes no address because the port is 0.
     const server = { host: '0.0.0.0', port: 0, dataFolder: await temporaryDirectory(cleanup) };
     await expect(runImport(server, await smallSource(cleanup))).rejects.toMatchObject({
       code: 'CONFIGURATION',
@@ -80,7 +80,7 @@ describe('the import', () => {
 });
 
 describe('zkl-server import', () => {
-  it('reads two directories and prints a report, or exits with 4 if files are missing', async () => {
+  it('`zkl-server import` reads separate snapshot and log directories, and exits with 4 if files are missing', async () => {
     await using cleanup = new Cleanup();
     const [snapshots, logs] = [await smallSource(cleanup), await temporaryDirectory(cleanup)];
     await rename(join(snapshots, 'version-2', 'log.300000001'), join(logs, 'log.300000001'));
@@ -108,7 +108,7 @@ describe('zkl-server import', () => {
 });
 
 describe.skipIf(!hasZooKeeper)('the import of a real ZooKeeper', () => {
-  it('that was killed amid writes equals that server after its restart', async () => {
+  it("the import of a ZooKeeper that was killed during writes equals that server's state after a restart", async () => {
     await using cleanup = new Cleanup();
     const config = { snapCount: 100, maxSessionTimeout: NEVER_MS, 'znode.container.checkIntervalMs': NEVER_MS };
     const zookeeper = await startZooKeeper(cleanup, { config });

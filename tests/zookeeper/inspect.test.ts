@@ -6,7 +6,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS } from '../support/until.js';
 import { openSession, startZklServer } from './harness.js';
 
-it("lists a ZooKeeper client's lock with its protocol and address, and ends its session", async () => {
+it("the inspector lists a ZooKeeper client's lock with its protocol and address, and ends its session", async () => {
   await using cleanup = new Cleanup();
   const { address } = await startZklServer(cleanup);
   const { client } = await openSession(cleanup, address, { timeoutMs: 4_000 });

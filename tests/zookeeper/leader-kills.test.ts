@@ -15,8 +15,9 @@ const FLAGS = ['--zookeeper-enabled'];
 const WRITES_IN_FLIGHT = 16;
 
 /**
- * Sets its ephemeral znode to 1, 2, 3 and so on, and reads it after each write. The writes are
- * unconditional, so a lost, repeated or reordered one makes the version differ from the value.
+ * A client that sets its ephemeral znode to 1, 2, 3 and so on, and reads it after each write. The
+ * writes are unconditional, so a lost, repeated or reordered one makes the version differ from the
+ * value.
  */
 class Writer {
   /** The numbers of the last write that was sent, and of the last one that was acknowledged. */
@@ -68,7 +69,7 @@ class Writer {
 }
 
 test(
-  `clients of the other servers notice nothing of ${KILLS} killed leaders, and each write is applied once and in order`,
+  `ZooKeeper clients of the followers do not notice ${KILLS} leader kills, and each write is applied once and in order`,
   async () => {
     await using cleanup = new Cleanup();
     const cluster = await ProcessCluster.of(cleanup, IDS.length);

@@ -1,4 +1,4 @@
-// The ZooKeeper protocol as a part of one server: the option, the port, limits and metrics.
+// Tests of the ZooKeeper protocol on a single server: the option, the port, limits and metrics.
 import { ERROR, requests } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -13,7 +13,7 @@ afterEach(() => cleanup[Symbol.asyncDispose]());
 
 const metricsOf = async (baseUrl: string): Promise<string> => (await fetch(`${baseUrl}/metrics`)).text();
 
-it('closes the connections while the option is off, and logs once what to do', async () => {
+it('a server closes ZooKeeper connections while zookeeper.enabled is off, and logs the fix once', async () => {
   const log = new ServerLog();
   const { server, baseUrl } = await startServer(cleanup, { logger: log });
   const address = `127.0.0.1:${server.address.port}`;
@@ -23,7 +23,7 @@ it('closes the connections while the option is off, and logs once what to do', a
   expect(await metricsOf(baseUrl)).not.toContain('zkl_zookeeper');
 });
 
-it('opens no session below feature level 4, and logs which server is in the way', async () => {
+it('no ZooKeeper session opens below the required feature level, and the server that blocks it is logged', async () => {
   const cluster = await planCluster(cleanup, 2, { zookeeper: { enabled: true } });
   await cluster.start(1);
   await cluster.start(2, { dependencies: { levelMax: 3 } });
@@ -35,7 +35,7 @@ it('opens no session below feature level 4, and logs which server is in the way'
   ]);
 });
 
-it("shares the znodes with zkl's own clients, and reports its figures", async () => {
+it("ZooKeeper clients share the znodes with zkl's own clients, and appear in the metrics", async () => {
   const { address, baseUrl } = await startZklServer(cleanup);
   const native = cleanup.use(createClient({ endpoints: [address] }));
   const { client } = await openSession(cleanup, address);
@@ -54,7 +54,7 @@ it("shares the znodes with zkl's own clients, and reports its figures", async ()
   expect(String((await client.call(requests.getData('/a'))).data)).toBe('two');
 });
 
-it('counts partial frames against the memory for requests, and drops the oldest', async () => {
+it('partial ZooKeeper frames count against the memory for requests, and the oldest is dropped', async () => {
   const { address, log } = await startZklServer(cleanup, { limits: { requestBytesInFlightMax: 8 << 20 } });
   const partial = Buffer.alloc(1_000_000);
   partial.writeInt32BE(1_000_000);
@@ -69,7 +69,7 @@ it('counts partial frames against the memory for requests, and drops the oldest'
   expect((await client.send(requests.create('/small'))).error).toBe(ERROR.ok);
 });
 
-it('clamps the session timeout, and keeps the first one when a session is resumed', async () => {
+it("a ZooKeeper session's timeout is clamped, and stays the same when the session is resumed", async () => {
   const { address } = await startZklServer(cleanup);
   expect((await openSession(cleanup, address, { timeoutMs: 1 })).connected.timeoutMs).toBe(500);
   const { connected } = await openSession(cleanup, address, { timeoutMs: 3_600_000 });
@@ -77,7 +77,7 @@ it('clamps the session timeout, and keeps the first one when a session is resume
   expect((await openSession(cleanup, address, { ...connected, timeoutMs: 5_000 })).connected).toEqual(connected);
 });
 
-it('reports a wrong password as an expired session, without disturbing its owner', async () => {
+it('a wrong ZooKeeper session password is reported as an expired session, without disturbing the owner', async () => {
   const { address } = await startZklServer(cleanup);
   const { client, connected } = await openSession(cleanup, address);
   const guess = await tryConnect(cleanup, address, { ...connected, password: new Uint8Array(16) });
@@ -87,7 +87,7 @@ it('reports a wrong password as an expired session, without disturbing its owner
   expect((await tryConnect(cleanup, address, connected)).connected?.timeoutMs).toBe(0);
 });
 
-it('gives no response to a client that has seen more than the cluster has', async () => {
+it('a ZooKeeper client that has seen a higher zxid than the cluster has gets no response', async () => {
   const { address, log } = await startZklServer(cleanup);
   const { connected } = await openSession(cleanup, address);
   const lastSeen = { epoch: 1_000, counter: 1 };
@@ -97,7 +97,7 @@ it('gives no response to a client that has seen more than the cluster has', asyn
   ]);
 });
 
-it('deletes TTL znodes and empty containers without further options', async () => {
+it('TTL znodes and empty containers of ZooKeeper clients are deleted without extra options', async () => {
   const { address } = await startZklServer(cleanup, { timing: { emptyContainerMs: 0 } });
   const { client } = await openSession(cleanup, address);
   await client.call(requests.createTtl('/ttl', '', 1));

@@ -13,7 +13,7 @@ import { IDENTITY, startClickHouse, type ClickHouse } from './clickhouse.js';
 const IDS = [1, 2, 3];
 const FLAGS = ['--zookeeper-enabled'];
 const TABLE_PATH = '/clickhouse/events';
-/** Keeps the load light. Nothing depends on it. */
+/** The pause between inserts. It only keeps the load light; no assertion depends on it. */
 const INSERT_PAUSE_MS = 100;
 
 /**
@@ -84,7 +84,7 @@ async function expectRowsMerged(inserters: readonly Inserter[]): Promise<void> {
 }
 
 describe.skipIf(!hasApplications || !hasZooKeeper)('two ClickHouse replicas', { timeout: NEVER_MS }, () => {
-  it('move from ZooKeeper to zkl while they insert, and then outlive a killed leader', async () => {
+  it('ClickHouse replicas migrate from ZooKeeper to zkl while inserting, and then survive a killed leader', async () => {
     await using cleanup = new Cleanup();
     const cluster = await ProcessCluster.of(cleanup, IDS.length);
     const ports = IDS.map((id) => Number(cluster.members[id]!.split(':')[1]));
@@ -115,7 +115,7 @@ describe.skipIf(!hasApplications || !hasZooKeeper)('two ClickHouse replicas', { 
     await untilMoreRows();
     for (const [number, inserter] of inserters.entries()) {
       expect(inserter.failures).toBeGreaterThan(0);
-      // Only the imported block hashes keep this row from being doubled.
+      // Only the imported block hashes keep this repeated insert from creating a duplicate row.
       await inserter.replica.application.until('a repeated insert', () => inserter.insert(rowsInZooKeeper[number]!));
     }
 

@@ -15,7 +15,7 @@ function untilResult(member: Patroni, statement: string, result: string): Promis
 }
 
 describe.skipIf(!hasApplications)('Patroni with PostgreSQL', { timeout: NEVER_MS }, () => {
-  it('demotes nobody when zkl servers are killed, and replaces a killed primary', async () => {
+  it('Patroni demotes no primary when zkl servers are killed, and replaces a killed primary', async () => {
     await using cleanup = new Cleanup();
     const cluster = await ProcessCluster.of(cleanup, IDS.length);
     await cluster.serve(IDS, ...FLAGS);
@@ -38,7 +38,8 @@ describe.skipIf(!hasApplications)('Patroni with PostgreSQL', { timeout: NEVER_MS
     expect(lock.holder).toBe('first');
     const startTime = await primary.sql('SELECT pg_postmaster_start_time()');
 
-    // The leader comes first. Killing the others too makes each Patroni lose its connection.
+    // Kill the leader first. Killing the others too makes sure that each Patroni loses its
+    // connection.
     const leaderId = await cluster.untilLeader();
     for (const id of [leaderId, ...IDS.filter((other) => other !== leaderId)]) {
       const survivor = (id % IDS.length) + 1;

@@ -1,4 +1,4 @@
-// Unmodified ZooKeeper clients against three servers. Each server is killed once while they run.
+// Runs unmodified ZooKeeper clients against three servers. Each server is killed once during a run.
 import { spawnSync } from 'node:child_process';
 import { once, type EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -11,7 +11,7 @@ import { startZklCluster } from '../harness.js';
 import { CURATOR_CLASS_PATH, hasCurator, hasZooKeeper, JAVA_FLAGS } from '../real-zookeeper.js';
 import { killEachServer, sourceOf, startProgram, zkCli, type Program } from './programs.js';
 
-/** Debian's packages are invisible to a Python that comes earlier in `PATH`. */
+/** Use the system Python: another Python earlier in `PATH` would not see Debian's packages. */
 const PYTHON = '/usr/bin/python3';
 const hasKazoo = spawnSync(PYTHON, ['-c', 'import kazoo']).status === 0;
 const C_CLIENT = '/usr/lib/zookeeper/bin/cli_mt';
@@ -33,7 +33,7 @@ async function runAcrossKills(command: readonly string[]): Promise<string> {
   return (await program.finish()).lines.join(', ');
 }
 
-test.skipIf(!hasCurator)("Curator's recipes", async () => {
+test.skipIf(!hasCurator)("Curator's recipes work while each server is killed in turn", async () => {
   const java = ['java', ...JAVA_FLAGS, '-cp', CURATOR_CLASS_PATH];
   expect(await runAcrossKills([...java, sourceOf('CuratorRecipes.java'), servers])).toBe(
     'ready, contended mutex, held mutex, read-write lock, leader latch, leader selector, cache, shared count, ' +
@@ -41,14 +41,14 @@ test.skipIf(!hasCurator)("Curator's recipes", async () => {
   );
 });
 
-test.skipIf(!hasKazoo)("kazoo's recipes", async () => {
+test.skipIf(!hasKazoo)("kazoo's recipes work while each server is killed in turn", async () => {
   expect(await runAcrossKills([PYTHON, sourceOf('kazoo_recipes.py'), servers])).toBe(
     'ready, lock, read_write_lock, semaphore, election, party, locking_queue, counter, watchers, transaction, ' +
       'digest_acl',
   );
 });
 
-/** Types each line and waits for its output. */
+/** Types each line into an interactive program and waits for the expected output. */
 async function converse(program: Program, dialogue: Record<string, string>): Promise<void> {
   for (const [line, output] of Object.entries(dialogue)) {
     program.type(line);
@@ -56,7 +56,7 @@ async function converse(program: Program, dialogue: Record<string, string>): Pro
   }
 }
 
-test.skipIf(!hasZooKeeper)('zkCli', async () => {
+test.skipIf(!hasZooKeeper)("ZooKeeper's zkCli shell works against zkl", async () => {
   await using processes = new Cleanup();
   const program = startProgram(processes, [...zkCli(), '-server', servers]);
   await program.printed('state:SyncConnected');
@@ -86,7 +86,7 @@ test.skipIf(!hasZooKeeper)('zkCli', async () => {
   expect((await cluster.client().get('/cli')).text()).toBe('two');
 });
 
-test.skipIf(!existsSync(C_CLIENT))('the C client', async () => {
+test.skipIf(!existsSync(C_CLIENT))("ZooKeeper's C client works against zkl", async () => {
   await using processes = new Cleanup();
   const program = startProgram(processes, ['stdbuf', '-oL', C_CLIENT, '--host', servers]);
   await program.printed('Got a new session id');
@@ -117,7 +117,7 @@ type NodeClient = EventEmitter &
   };
 type Transaction = Record<'create' | 'setData' | 'check' | 'commit', (...args: unknown[]) => Transaction>;
 
-test('node-zookeeper-client', async () => {
+test('node-zookeeper-client works against zkl', async () => {
   const { createClient, CreateMode } = createRequire(import.meta.url)('node-zookeeper-client') as {
     createClient: (servers: string, options: object) => NodeClient;
     CreateMode: { EPHEMERAL_SEQUENTIAL: number };

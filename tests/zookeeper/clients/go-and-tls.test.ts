@@ -1,4 +1,5 @@
-// The real clients that cost too much CPU time for every change: Go compiles, and TLS loads Netty.
+// Tests of real clients that are too slow to run on every change: the Go client must be compiled,
+// and Java's TLS loads Netty.
 import { spawnSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';

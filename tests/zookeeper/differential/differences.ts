@@ -25,7 +25,10 @@ const session = (which: string, timeoutMs: number): string => `${which} session,
 /** The known differences, keyed by the first column of the table in docs/from-zookeeper.md. */
 export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
   'the leader fails': {
-    test: ['tests/zookeeper/cluster.test.ts', 'hides the loss of the leader from the clients of other servers'],
+    test: [
+      'tests/zookeeper/cluster.test.ts',
+      'ZooKeeper clients of the other servers do not notice the loss of the leader',
+    ],
   },
   'session timeouts': {
     script: () => [1, 1_000_000].map((timeoutMs) => (run) => connectWith(run, { timeoutMs })),
@@ -50,10 +53,13 @@ export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
     zkl: [session('no', 0)],
   },
   '`sync`': {
-    test: ['tests/zookeeper/cluster.test.ts', 'neither confirms a sync nor reports a session as expired'],
+    test: ['tests/zookeeper/cluster.test.ts', 'neither confirms a ZooKeeper sync nor reports a session as expired'],
   },
   'TTL znodes and empty containers': {
-    test: ['tests/zookeeper/server.test.ts', 'deletes TTL znodes and empty containers without further options'],
+    test: [
+      'tests/zookeeper/server.test.ts',
+      'TTL znodes and empty containers of ZooKeeper clients are deleted without extra options',
+    ],
   },
   'a value just over 1 MiB': {
     script: ({ top }) => [r.setData(top, new Uint8Array(1_048_577))],

@@ -16,7 +16,7 @@ import { WATCH_SCRIPTS } from './watch-scripts.js';
 const SEEDS = Array.from({ length: Number(process.env.DIFFERENTIAL_SEEDS ?? 2) }, (_, at) => at + 1);
 const read = (file: string): Promise<string> => readFile(new URL(`../../../${file}`, import.meta.url), 'utf8');
 
-it('the docs list exactly the known differences, and each has a test', async () => {
+it('the docs list exactly the known differences from ZooKeeper, and each has a test', async () => {
   const section = /^## What differs\n(.*?)^## /ms.exec(await read('docs/from-zookeeper.md'))![1]!;
   const rows = [...section.matchAll(/^\| (.*?) \|/gm)].map((match) => match[1]).slice(2);
   expect(rows).toEqual(Object.keys(DIFFERENCES));
@@ -30,7 +30,7 @@ function compareServers(): void {
   let addresses: string[];
   let scripts = 0;
   beforeAll(async () => {
-    // Empty containers would disappear at different moments.
+    // Keep empty containers, because the two servers would delete them at different times.
     const zookeeper = await startZooKeeper(cleanup, { config: { 'znode.container.checkIntervalMs': NEVER_MS } });
     const zkl = await startZklServer(cleanup, { timing: { emptyContainerMs: NEVER_MS } });
     addresses = [zookeeper.connectString, zkl.address];
@@ -43,25 +43,31 @@ function compareServers(): void {
   }
 
   const random = SEEDS.map((seed): [string, Script] => [`random requests, seed ${seed}`, randomScript(seed, 250)]);
-  it.each([...Object.entries({ ...DATA_SCRIPTS, ...WATCH_SCRIPTS }), ...random])('agree: %s', async (_, script) => {
-    const [zookeeper, zkl] = await runOnBoth(script);
-    expect(zkl).toEqual(zookeeper);
-  });
+  it.each([...Object.entries({ ...DATA_SCRIPTS, ...WATCH_SCRIPTS }), ...random])(
+    'ZooKeeper and zkl give the same results: %s',
+    async (_, script) => {
+      const [zookeeper, zkl] = await runOnBoth(script);
+      expect(zkl).toEqual(zookeeper);
+    },
+  );
 
-  it.each(['ruok', 'isro', 'srvr', 'stat', 'mntr', 'conf', 'envi'])('agree on the lines of %s', async (word) => {
-    const [zookeeper, zkl] = await Promise.all(
-      addresses.map(async (address) => {
-        const text = await sendWord(cleanup, address, word);
-        return text.replace(/3\.8\.0-.*?, built on/, 'built on').replaceAll(/0x\w+|\d[\d.]*/g, 'N');
-      }),
-    );
-    expect(zkl).not.toBe('');
-    expect(zookeeper!.split('\n')).toEqual(expect.arrayContaining(zkl!.split('\n')));
-    if (word === 'srvr') expect(zkl).toBe(zookeeper);
-  });
+  it.each(['ruok', 'isro', 'srvr', 'stat', 'mntr', 'conf', 'envi'])(
+    'ZooKeeper and zkl print the same lines for the four-letter word %s',
+    async (word) => {
+      const [zookeeper, zkl] = await Promise.all(
+        addresses.map(async (address) => {
+          const text = await sendWord(cleanup, address, word);
+          return text.replace(/3\.8\.0-.*?, built on/, 'built on').replaceAll(/0x\w+|\d[\d.]*/g, 'N');
+        }),
+      );
+      expect(zkl).not.toBe('');
+      expect(zookeeper!.split('\n')).toEqual(expect.arrayContaining(zkl!.split('\n')));
+      if (word === 'srvr') expect(zkl).toBe(zookeeper);
+    },
+  );
 
   const shown = Object.entries(DIFFERENCES).flatMap(([name, one]) => ('script' in one ? [[name, one] as const] : []));
-  it.each(shown)('differ: %s', async (_, { script, ...expected }) => {
+  it.each(shown)('ZooKeeper and zkl differ as documented: %s', async (_, { script, ...expected }) => {
     const [zookeeper, zkl] = (await runOnBoth(script)).map((lines) =>
       lines
         .slice(-expected.zkl.length)
@@ -71,8 +77,8 @@ function compareServers(): void {
   });
 }
 
-// The expectations hold for one version. Where a distribution ships another, as Ubuntu does, the
-// comparison is left out rather than skipped, because a skipped test fails CI.
+// The expectations hold for ZooKeeper 3.8.0 only. If the distribution ships another version, as
+// Ubuntu does, the comparison is omitted rather than skipped, because a skipped test fails CI.
 if (!hasZooKeeper || existsSync('/usr/share/java/zookeeper-3.8.0.jar')) {
   describe.skipIf(!hasZooKeeper)('ZooKeeper and zkl', compareServers);
 }
