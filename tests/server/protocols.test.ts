@@ -185,7 +185,7 @@ describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
       code: Code.AlreadyExists,
       detail: { code: 'NODE_EXISTS' },
     });
-    for (const path of ['', 'a', '/a/', '/a//b', '/a/./b', '/a/../b', '/a\u0001', `/${'x'.repeat(5_000)}`]) {
+    for (const path of ['', 'a', '/a/', '/a//b', '/a/./b', '/a/../b', '/a\u0001', `/${'x'.repeat(16_000)}`]) {
       expect(await failureOf(znodes.create({ path }))).toMatchObject({
         code: Code.InvalidArgument,
         detail: { code: 'BAD_ARGUMENTS' },

@@ -84,3 +84,4 @@ export {
 } from '@zkl/wire';
 export { LockIndex, type LockAnswer, type LockQuery } from './locks/lock-index.js';
 export type { LockEntry } from './locks/lock-queue.js';
+export { isElection } from './locks/lock-names.js';

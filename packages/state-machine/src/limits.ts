@@ -11,7 +11,8 @@ export interface StateLimits {
   /** The maximum size of a value in bytes. Default 1 MiB, as in ZooKeeper. */
   readonly valueBytesMax: number;
   /**
-   * The maximum length of a path in UTF-8 bytes. Default 4,096, which is also the highest allowed.
+   * The maximum length of a path in UTF-8 bytes below feature level 5. Default 4,096. From that
+   * level on, the limit is PATH_BYTES_MAX.
    */
   readonly pathBytesMax: number;
   /**

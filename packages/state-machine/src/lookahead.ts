@@ -1,7 +1,6 @@
 import { CommandReader, KIND_DELETE, KIND_PUT, KIND_SET, PathScanner, type Name } from '@zkl/wire';
 import type { ColumnStore } from './store/column-store.js';
 import { endOfWrite } from './committed-block.js';
-import type { StateLimits } from './limits.js';
 import { NO_SLOT } from './store/slot-index.js';
 
 /**
@@ -34,10 +33,10 @@ export class Lookahead {
   #parent = NO_SLOT;
 
   /** @param znodesMin - Prefetching is skipped while the tree has fewer znodes than this. */
-  constructor(store: ColumnStore, limits: StateLimits, seed: number, znodesMin = ZNODES_MIN) {
+  constructor(store: ColumnStore, seed: number, znodesMin = ZNODES_MIN) {
     this.#store = store;
     this.#znodesMin = znodesMin;
-    this.#scanner = new PathScanner(seed, limits.pathBytesMax);
+    this.#scanner = new PathScanner(seed);
   }
 
   /** Prefetches for up to LOOKAHEAD_WRITES of the `count` writes at offset `start` of a payload. */

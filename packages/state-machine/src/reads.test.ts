@@ -116,7 +116,7 @@ describe('children', () => {
       { limit: PAGE_CHILDREN_MAX + 1 },
       { limit: 1.5 },
       { maxBytes: 0 },
-      { startAfter: 'x'.repeat(5000) },
+      { startAfter: 'x'.repeat(16_001) },
     ]) {
       expect(machine.children('/f', options)).toMatchObject({ kind: 'error', code: 'BAD_ARGUMENTS' });
     }

@@ -49,6 +49,8 @@ export interface ImportedSession {
 
 /** What `TreeBuilder.finish` adds to the tree. */
 export interface ImportedState {
+  /** The feature level that the tree needs. Default: the first that has ACLs. */
+  readonly level?: number | undefined;
   readonly zxid: Zxid;
   readonly timeMs: number;
   /** The open sessions. They must include the owner of every ephemeral znode. */
@@ -228,14 +230,14 @@ export class TreeBuilder {
     }
   }
 
-  /** Completes the state, at the first feature level that has ACLs. */
+  /** Completes the state. */
   finish(imported: ImportedState): void {
     const state = this.#state;
     const { table, extras, acls } = this.#store;
     state.epoch = imported.zxid.epoch;
     state.counter = imported.zxid.counter;
     state.timeMs = imported.timeMs;
-    state.rules.set({ level: LEVEL_OF_ZOOKEEPER });
+    state.rules.set({ level: imported.level ?? LEVEL_OF_ZOOKEEPER });
     for (const { id, timeoutMs, secretHash } of imported.sessions) {
       extras.sessions.add(id.epoch, id.counter, (i) => (i === 0 ? timeoutMs : secretWord(secretHash, 0, i - 1)));
     }

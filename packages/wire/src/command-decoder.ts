@@ -219,6 +219,8 @@ function operationOf(reader: CommandReader): TransactionOperation {
       return { kind: 'deleteRecursive', path: pathOf(reader), expectedVersion };
     case k.KIND_CHECK:
       return { kind: 'check', path: pathOf(reader), expectedVersion };
+    case k.KIND_ADVANCE_SEQUENCE:
+      return { kind: 'advanceSequence', path: pathOf(reader), next: reader.nextSequence };
     case k.KIND_CHECK_ABSENT:
       return { kind: 'checkAbsent', path: pathOf(reader) };
     case k.KIND_GET:

@@ -27,7 +27,7 @@
  *           nameHistory:                   history
  * history   16 bytes id, 1 byte: 1 when the 16 bytes of its parent follow, else 0
  * operation 1 byte kind: create, set, delete, deleteRecursive as above, with sized data; check (8): as delete;
- *           checkAbsent (9), get (10), exists (11): path
+ *           checkAbsent (9), get (10), exists (11): path; advanceSequence (29): varint, path
  * compare   see CompareReader
  * mode      1 byte: ZooKeeper's number in the low four bits, 0x10 if absent, 0x20 with an ACL;
  *           for the modes with a TTL, a varint of milliseconds; with 0x20, which needs a guard, an
@@ -38,7 +38,7 @@
  * acl       see acl-codec.ts, also for auth IDs
  * ```
  *
- * Kinds 23 to 26 have neither a write id nor a session. Kinds 28 to 31 are unused.
+ * Kinds 23 to 26 have neither a write id nor a session. Kinds 28, 30 and 31 are unused.
  * An unknown kind results in MARSHALLING_ERROR and changes nothing. `levels.ts` lists the feature
  * level that each kind needs. In the layout, `history` is the cluster UUID.
  */
@@ -68,6 +68,8 @@ export const KIND_SESSION_OPEN = 20;
 export const KIND_SESSION_CLOSE = 21;
 export const KIND_SESSIONS_EXPIRE = 22;
 export const KIND_AS = 27;
+/** Valid only inside a transaction. */
+export const KIND_ADVANCE_SEQUENCE = 29;
 
 export const KIND_MASK = 0x1f;
 export const IS_ORDERED = 0x20;

@@ -2,7 +2,7 @@ import { isEncodedOpenAcl, skipAcl, skipAuthIds, skipText } from './acl-codec.js
 import * as k from './command-layout.js';
 import { CompareReader } from './compare-reader.js';
 import { Cursor } from './cursor.js';
-import { CALLER_BYTES_MAX, CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES } from './limits.js';
+import { CALLER_BYTES_MAX, CLIENT_ID_CHARS_MAX, SECRET_HASH_BYTES, SEQUENCE_MAX } from './limits.js';
 import { isRuleKind, readRuleCommand, type RuleCommand } from './rule-commands.js';
 import { countCodePoints } from './utf8.js';
 
@@ -73,6 +73,9 @@ export class CommandReader {
   thenStart = 0;
   elseCount = 0;
   elseStart = 0;
+  /** Whether a transaction has an advanceSequence step, and the operand of such a step. */
+  advancesSequence = false;
+  nextSequence = 0;
   /**
    * For setQuota: one bit for each limit that is present, or -1 to remove the quota. The next field
    * is the offset of the first limit.
@@ -129,7 +132,7 @@ export class CommandReader {
     this.#in.reset(bytes, start, end);
     this.bytes = bytes;
     this.kind = kind;
-    this.hasPath = this.sequential = this.ifAbsent = this.isGuarded = false;
+    this.hasPath = this.sequential = this.ifAbsent = this.isGuarded = this.advancesSequence = false;
     this.mode = this.ttlMs = this.aclEnd = 0;
     this.expectedVersion = this.dataLength = -1;
     this.sessionEpoch = this.sessionCounter = 0;
@@ -227,6 +230,10 @@ export class CommandReader {
       case k.KIND_CHECK:
         this.expectedVersion = this.#in.int32();
         return this.#readPath();
+      case k.KIND_ADVANCE_SEQUENCE:
+        this.nextSequence = this.#in.varint();
+        if (this.nextSequence > SEQUENCE_MAX) this.#in.fail();
+        return this.#readPath();
       case k.KIND_CHECK_ABSENT:
       case k.KIND_GET:
       case k.KIND_EXISTS:
@@ -258,6 +265,7 @@ export class CommandReader {
     for (let i = 0; i < count && !cursor.failed; i++) {
       this.#proceed(operation.readOperation(cursor.bytes, cursor.at, cursor.end));
       if (this.isGuarded ? !isGuardableOperation(operation) : operation.aclEnd !== 0) cursor.fail();
+      this.advancesSequence ||= operation.kind === k.KIND_ADVANCE_SEQUENCE;
     }
   }
 

@@ -187,9 +187,27 @@ export interface PathOperation {
   readonly path: string;
 }
 
+/**
+ * Raises a znode's counter for sequential names to `next`, as if children had been created and
+ * deleted. It never lowers the counter, changes no zxid of the znode and triggers no watch. A copy
+ * of a queue needs it, or new entries would collide with the copied ones or overtake them.
+ */
+export interface AdvanceSequenceOperation {
+  readonly kind: 'advanceSequence';
+  readonly path: string;
+  /** At most SEQUENCE_MAX. */
+  readonly next: number;
+}
+
 /** A step of a transaction. */
 export type TransactionOperation =
-  CreateCommand | SetCommand | DeleteCommand | DeleteRecursiveCommand | CheckOperation | PathOperation;
+  | CreateCommand
+  | SetCommand
+  | DeleteCommand
+  | DeleteRecursiveCommand
+  | CheckOperation
+  | PathOperation
+  | AdvanceSequenceOperation;
 
 /**
  * Runs the `then` operations if all comparisons are true, and the `else` operations otherwise. The

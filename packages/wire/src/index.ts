@@ -39,6 +39,7 @@ export {
   isEphemeralMode,
   KIND_AS,
   KIND_CHECK,
+  KIND_ADVANCE_SEQUENCE,
   KIND_CHECK_ABSENT,
   KIND_CREATE,
   KIND_CREATE_WITH_PARENTS,
@@ -134,6 +135,9 @@ export {
   HISTORY_ID_BYTES,
   PARENTS_DEPTH_MAX,
   PATH_BYTES_MAX,
+  PATH_DEPTH_MAX,
+  SEQUENCE_MAX,
+  SHORT_PATH_BYTES_MAX,
   REQUEST_ID_MAX,
   SECRET_HASH_BYTES,
   SESSION_TIMEOUT_MS_MAX,
@@ -168,6 +172,8 @@ export {
   LEVEL_OF_ZOOKEEPER,
   LEVEL_WITHOUT_POLICY,
   LEVEL_RELEASES,
+  LEVEL_OF_LONG_PATHS,
+  LEVEL_OF_SEQUENCES,
   levelOfKind,
 } from './levels.js';
 export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';

@@ -16,7 +16,7 @@ import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS }
  * - Level 4 (0.3.0): guarded writes, setAcl and sessionAttach, and ACLs and attachment numbers as
  *   part of the state.
  * - Level 5 (0.4.0): sessionsCheckpoint, the idle time of sessions as part of the state, and data
- *   incarnations in member lists.
+ *   incarnations in member lists. Also advanceSequence, and paths of more than 4,096 bytes.
  */
 export const LEVEL_RELEASES: readonly string[] = ['0.1.0', '0.2.0', '0.2.0', '0.3.0', '0.3.0', '0.4.0'];
 
@@ -34,6 +34,12 @@ export const LEVEL_OF_MEMBERS = 3;
  * only if the servers are configured for them.
  */
 export const LEVEL_OF_ZOOKEEPER = 4;
+
+/** From this feature level on, a transaction may have `advanceSequence` steps. */
+export const LEVEL_OF_SEQUENCES = 5;
+
+/** From this feature level on, a write may have a path longer than SHORT_PATH_BYTES_MAX. */
+export const LEVEL_OF_LONG_PATHS = 5;
 
 /**
  * From this feature level on, the log has checkpoints of idle sessions, and a member list records
@@ -66,7 +72,7 @@ const KINDS_OF_LEVELS: readonly (readonly number[])[] = [
   [k.KIND_AS],
   [k.KIND_CREATE_WITH_PARENTS, k.KIND_PUT],
   [k.KIND_GUARDED, k.KIND_SET_ACL, k.KIND_SESSION_ATTACH],
-  [k.KIND_SESSIONS_CHECKPOINT],
+  [k.KIND_SESSIONS_CHECKPOINT, k.KIND_ADVANCE_SEQUENCE],
 ];
 
 const LEVEL_OF_KIND: readonly (number | undefined)[] = Array.from({ length: k.KIND_MASK + 1 }, (_, kind) => {

@@ -7,8 +7,20 @@ export const CALLER_BYTES_MAX = 64;
 /** The highest request id and `answeredThrough`: 2^53 - 1. */
 export const REQUEST_ID_MAX = Number.MAX_SAFE_INTEGER;
 
-/** The maximum length of a path in UTF-8 bytes, unless a lower limit is configured. */
-export const PATH_BYTES_MAX = 4_096;
+/**
+ * The maximum length of a path in UTF-8 bytes. V8 does not hash strings of more than 16,383
+ * characters, so a Map with longer paths as its keys would take quadratic time.
+ */
+export const PATH_BYTES_MAX = 16_000;
+
+/** The maximum length of a path that a write may have below LEVEL_OF_LONG_PATHS. */
+export const SHORT_PATH_BYTES_MAX = 4_096;
+
+/** The maximum number of components of a path. Some costs grow with the square of it. */
+export const PATH_DEPTH_MAX = 2_048;
+
+/** The highest value to which a znode's counter for sequential names can be advanced. */
+export const SEQUENCE_MAX = 2 ** 31 - 1;
 
 /** The maximum time to live: 2^40 - 1 milliseconds, as in ZooKeeper. The minimum is 1. */
 export const TTL_MS_MAX = 2 ** 40 - 1;

@@ -1,4 +1,4 @@
-import { PATH_BYTES_MAX } from './limits.js';
+import { PATH_BYTES_MAX, PATH_DEPTH_MAX } from './limits.js';
 import { sequenceLength } from './utf8.js';
 
 const SLASH = 0x2f;
@@ -46,7 +46,7 @@ export class PathScanner {
   #ends = new Int32Array(COMPONENTS_AT_FIRST);
   #hashes = new Int32Array(COMPONENTS_AT_FIRST);
 
-  constructor(seed: number, bytesMax: number) {
+  constructor(seed: number, bytesMax = PATH_BYTES_MAX) {
     this.#seed = seed;
     this.#bytesMax = Math.min(bytesMax, PATH_BYTES_MAX);
   }
@@ -55,9 +55,9 @@ export class PathScanner {
    * Returns false if the path is invalid. With `sequential`, the path is a prefix to which ten
    * digits will be appended.
    */
-  scan(bytes: Uint8Array, start: number, end: number, sequential: boolean): boolean {
+  scan(bytes: Uint8Array, start: number, end: number, sequential: boolean, bytesMax = this.#bytesMax): boolean {
     this.count = 0;
-    if (end - start + (sequential ? 10 : 0) > this.#bytesMax) return false;
+    if (end - start + (sequential ? 10 : 0) > bytesMax) return false;
     if (start >= end || bytes[start] !== SLASH) return false;
     if (end - start === 1 && !sequential) return true;
     let hash = this.#seed;
@@ -81,7 +81,7 @@ export class PathScanner {
     }
     if (!sequential && isRefusedName(bytes, first, end)) return false;
     this.#push(first, end, hash);
-    return true;
+    return this.count <= PATH_DEPTH_MAX;
   }
 
   /** Points `name` at one component. `bytes` must be the bytes that were scanned. */

@@ -77,13 +77,14 @@ describe('Paths', () => {
   });
 
   it('are bounded', () => {
-    expect(isValidPath(`/${'x'.repeat(4095)}`)).toBe(true);
-    expect(isValidPath(`/${'x'.repeat(4096)}`)).toBe(false);
-    expect(isValidPath(`/${'é'.repeat(2048)}`)).toBe(false);
+    expect(isValidPath(`/${'x'.repeat(15_999)}`)).toBe(true);
+    expect(isValidPath(`/${'x'.repeat(16_000)}`)).toBe(false);
+    expect(isValidPath(`/${'é'.repeat(8_000)}`)).toBe(false);
     expect(isValidPath('/a'.repeat(2048))).toBe(true);
+    expect(isValidPath('/a'.repeat(2049))).toBe(false);
     expect(isValidPath('x'.repeat(10_000_000))).toBe(false);
-    expect(isValidPath(`/${'x'.repeat(4085)}`, true)).toBe(true);
-    expect(isValidPath(`/${'x'.repeat(4086)}`, true)).toBe(false);
+    expect(isValidPath(`/${'x'.repeat(15_989)}`, true)).toBe(true);
+    expect(isValidPath(`/${'x'.repeat(15_990)}`, true)).toBe(false);
   });
 
   it('names like __proto__ and constructor are ordinary', () => {

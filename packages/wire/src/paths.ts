@@ -8,7 +8,7 @@ import { utf8Length, writeUtf8 } from './utf8.js';
  * `pathBytesMax`:
  *
  * - It starts with `/`, and does not end with `/` unless it is the root or a sequential prefix.
- * - No component is empty, `.` or `..`.
+ * - It has at most PATH_DEPTH_MAX components, and none is empty, `.` or `..`.
  * - It contains none of U+0000-001F, U+007F-009F, U+D800-F8FF and U+FFF0-FFFF, and so nothing above
  *   U+FFFF.
  */

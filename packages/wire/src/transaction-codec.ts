@@ -85,6 +85,7 @@ const OPERATION_KINDS: Readonly<Record<TransactionOperation['kind'], number>> = 
   checkAbsent: k.KIND_CHECK_ABSENT,
   get: k.KIND_GET,
   exists: k.KIND_EXISTS,
+  advanceSequence: k.KIND_ADVANCE_SEQUENCE,
 };
 
 /** Appends an operation of a transaction: see CommandReader for the layout. */
@@ -103,6 +104,9 @@ export function writeOperation(operation: TransactionOperation, writer: ByteWrit
     case 'deleteRecursive':
     case 'check':
       writer.int32(checkedVersion(operation.expectedVersion));
+      return writer.text(operation.path);
+    case 'advanceSequence':
+      writer.varint(checkedCount(operation.next));
       return writer.text(operation.path);
     case 'checkAbsent':
     case 'get':

@@ -139,7 +139,7 @@ describe('the tree', () => {
       client.get('/a/../b'),
       client.get('/\u0000'),
       client.get('/\ud800'),
-      client.get(`/${'x'.repeat(4_096)}`),
+      client.get(`/${'x'.repeat(16_000)}`),
       client.get('/a', { timeoutMs: 0 }),
       client.get('/a', { consistency: 'strong' as never }),
       client.get('/a', { atLeast: 5 as never }),

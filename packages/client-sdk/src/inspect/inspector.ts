@@ -164,8 +164,9 @@ export class Inspector {
       cursor: text('cursor', options.cursor),
       atLeastZxid: zxid('atLeast', options.atLeast),
     };
-    const result = ({ header, znodes, nextCursor }: ListAttributesResponse): AttributesPage => ({
+    const result = ({ header, znodes, nextCursor, featureLevel }: ListAttributesResponse): AttributesPage => ({
       zxid: requireHeader(header).zxid,
+      featureLevel,
       znodes: znodes.map(({ path: full, czxid, container, ttlMs, hasQuota, hasAcl }) => ({
         path: this.#caller.unrooted(full),
         ...{ czxid, container, ttlMs: Number(ttlMs) || undefined, hasQuota, hasAcl },

@@ -14,6 +14,18 @@ export interface RoleChange {
   readonly reason: string;
 }
 
+/** A server was added or removed, or got or lost its vote. */
+export interface MemberChange {
+  /** The responding server's wall clock, in milliseconds since the Unix epoch. */
+  readonly atMs: number;
+  readonly epoch: number;
+  readonly serverId: number;
+  /** Its role after the change; undefined if it was removed. */
+  readonly role: Member['role'] | undefined;
+  /** True if it was not a member before. */
+  readonly added: boolean;
+}
+
 /** A server's status, with its load. */
 export interface MemberStatus extends ServerStatus {
   /** The number of open sessions in the cluster. */
@@ -81,6 +93,8 @@ export interface Overview {
   readonly members: readonly MemberOverview[];
   /** Up to 32 former members that the responding server has known since it started. */
   readonly removedIds: readonly number[];
+  /** The last 32 that the responding server saw while it served, oldest first. */
+  readonly memberChanges: readonly MemberChange[];
   /** The zxid of the member list; 0 if the members have never changed. */
   readonly membersZxid: bigint;
   /** Whether a membership change is in progress. */
@@ -131,6 +145,8 @@ export interface ZnodeAttributes extends Pick<ZnodeDescription, 'container' | 't
 export interface AttributesPage {
   /** The zxid of the state that this page shows. */
   readonly zxid: bigint;
+  /** The cluster's feature level, which decides what a copy can carry. 0 from release 0.3. */
+  readonly featureLevel: number;
   /** Parents first. May be empty although more pages follow. */
   readonly znodes: readonly ZnodeAttributes[];
   /** The cursor of the next page; undefined after the last. */

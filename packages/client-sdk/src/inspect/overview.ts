@@ -1,3 +1,4 @@
+import { MemberRole } from '@zkl/protocol/lean';
 import type { MemberReport, OverviewResponse } from '@zkl/protocol/lean-inspect';
 import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-results.js';
 import { GarbledReply, requireHeader } from '../engine/cluster/question.js';
@@ -30,6 +31,10 @@ export function toOverview(reply: OverviewResponse): Overview {
     epoch: newest?.epoch ?? list.epoch,
     members,
     removedIds: reply.removedIds,
+    memberChanges: reply.memberChanges.map(({ role, ...change }) => ({
+      ...fieldsOf(change),
+      role: role === MemberRole.VOTER ? 'voter' : role === MemberRole.OBSERVER ? 'observer' : undefined,
+    })),
     level,
     seconds: reply.seconds.map(fieldsOf),
     changesSinceMs: reply.changesSinceMs || undefined,

@@ -87,6 +87,8 @@ export interface LockInfo {
   readonly waiters: readonly LockEntry[];
   readonly holderCount: number;
   readonly waiterCount: number;
+  /** True for an election of this SDK that created its parent znode, and for Curator's latch. */
+  readonly isElection?: boolean | undefined;
 }
 
 /** Options of {@link Inspector.listLocks}. */

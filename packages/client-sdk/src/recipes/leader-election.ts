@@ -79,6 +79,8 @@ export class LeaderElection {
     this.#session = session;
     this.path = path;
     this.#lock = new Lock(session, path, { data: options.data });
+    // The console tells an election from a lock by this.
+    this.#lock.parentData = 'election';
   }
 
   /** Joins the election, and waits until this candidate is the leader. */

@@ -54,6 +54,8 @@ export interface LockOptions {
  */
 export class Lock {
   readonly path: string;
+  /** @internal Marks the parent znode of a recipe that is built on a lock. */
+  parentData: string | undefined;
   readonly #session: Session;
   readonly #options: LockOptions;
   /** For a re-entrant lock: the real holding, and the number of unreleased acquisitions. */
@@ -122,6 +124,6 @@ export class Lock {
   }
 
   get #terms(): QueueTerms {
-    return { folder: this.path, prefix: 'lock-', data: this.#options.data };
+    return { folder: this.path, folderData: this.parentData, prefix: 'lock-', data: this.#options.data };
   }
 }

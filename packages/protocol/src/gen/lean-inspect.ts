@@ -27,6 +27,7 @@ const registry = /*@__PURE__*/ describeOutline({
       nowMs: 1,
       changesSinceMs: 1,
       level: "Level",
+      memberChanges: [9,"MemberChange","repeated"],
     },
     ListSessionsRequest: {
       pageSize: 13,
@@ -72,6 +73,7 @@ const registry = /*@__PURE__*/ describeOutline({
       header: "ResponseHeader",
       znodes: [2,"ZnodeAttributes","repeated"],
       nextCursor: 9,
+      featureLevel: 13,
     },
     EndSessionRequest: {
       sessionId: 4,
@@ -122,6 +124,13 @@ const registry = /*@__PURE__*/ describeOutline({
       risesInMs: [5,4,"optional"],
       leaderId: 13,
     },
+    MemberChange: {
+      atMs: 1,
+      epoch: 13,
+      serverId: 13,
+      role: "MemberRole",
+      added: 8,
+    },
     SessionInfo: {
       sessionId: 4,
       timeoutMs: 13,
@@ -137,6 +146,7 @@ const registry = /*@__PURE__*/ describeOutline({
       waiters: [3,"LockEntry","repeated"],
       holderCount: 13,
       waiterCount: 13,
+      isElection: 8,
     },
     ZnodeAttributes: {
       path: 9,
@@ -289,6 +299,8 @@ export type WriteSecond = full.WriteSecond;
 export const WriteSecondSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.WriteSecond") as typeof full.WriteSecondSchema;
 export type Level = full.Level;
 export const LevelSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Level") as typeof full.LevelSchema;
+export type MemberChange = full.MemberChange;
+export const MemberChangeSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.MemberChange") as typeof full.MemberChangeSchema;
 export type SessionInfo = full.SessionInfo;
 export const SessionInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SessionInfo") as typeof full.SessionInfoSchema;
 export type LockInfo = full.LockInfo;

@@ -249,6 +249,7 @@ const registry = /*@__PURE__*/ describeOutline({
       deleted: 8,
       stat: "Stat",
       data: [4,12,"optional"],
+      caller: 9,
     },
     WriteId: {
       clientId: 9,

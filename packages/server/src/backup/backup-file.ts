@@ -2,7 +2,7 @@ import { createHash, randomInt, type Hash } from 'node:crypto';
 import { readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { formatZxid, sameZxid, type Block } from '@zkl/consensus';
-import { ZnodeStateMachine } from '@zkl/state-machine';
+import { ZnodeStateMachine, type ChangeHistory } from '@zkl/state-machine';
 import { DigestCheck } from './digest-check.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
 import { beginBackup, encodeHead, type BackupHead } from './heads.js';
@@ -46,11 +46,16 @@ export async function* encodeBackup(
  * Rebuilds the state stored in a backup file, and verifies all checksums and the state digest.
  *
  * @param check - If given, a digest that differs is recorded there instead of being thrown.
+ * @param history - Records the changes that the state goes through.
  * @throws BackupError
  */
-export async function decodeBackup(frames: FrameReader, check?: DigestCheck): Promise<RestoredFile> {
+export async function decodeBackup(
+  frames: FrameReader,
+  check?: DigestCheck,
+  history?: ChangeHistory,
+): Promise<RestoredFile> {
   const head = await beginBackup(frames);
-  const state = new ZnodeStateMachine({ limits: head.firstLimits, hashSeed: randomInt(2 ** 32) });
+  const state = new ZnodeStateMachine({ limits: head.firstLimits, hashSeed: randomInt(2 ** 32), history });
   state.recall({ historyId: idOf(head.history), parentId: idOf(head.parentHistory), plan: head.plan });
   let frame = await frames.next();
   async function* snapshot(): AsyncGenerator<Uint8Array> {

@@ -10,5 +10,7 @@ export { readBackupHead } from './backup-file.js';
 export { followCluster, type FollowEvent, type FollowOptions, type FollowSource } from './follow-cluster.js';
 export { isFollowFolder } from './follow-files.js';
 export type { BackupHead } from './heads.js';
-export { loadBackup, type LoadedBackup, type Until } from './load-backup.js';
+export { isAfter, loadBackup, type LoadedBackup, type Moment, type Until } from './load-backup.js';
+export { replayChanges, type ChangeVisitor } from './replay-changes.js';
+export { parseUntil } from './restore/parse-until.js';
 export { verifyBackup, type VerifiedRange } from './verify-backup.js';

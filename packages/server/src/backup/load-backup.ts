@@ -11,6 +11,7 @@ import {
   type LoggedMemberList,
   type Zxid,
 } from '@zkl/consensus';
+import type { ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
 import { BackupError, unusable } from './backup-error.js';
 import { decodeBackup, readBackupHead, type RestoredFile } from './backup-file.js';
 import { DigestCheck } from './digest-check.js';
@@ -115,10 +116,25 @@ export interface Replay extends RestoredFile {
   readonly isReached: boolean;
 }
 
+/** Follows a replay step by step. */
+export interface ReplayObserver {
+  readonly history: ChangeHistory;
+  /** Called with the state of the full backup, before any log is applied. */
+  readonly onLoaded: (state: ZnodeStateMachine) => void;
+  /** Called after each block of the log. */
+  readonly onApplied: (state: ZnodeStateMachine) => void;
+}
+
 /** Loads a full backup and applies log files to it. The caller must check `digests`. */
-export async function replayFrom(backup: FollowFile, logs: readonly FollowFile[], until?: Until): Promise<Replay> {
+export async function replayFrom(
+  backup: FollowFile,
+  logs: readonly FollowFile[],
+  until?: Until,
+  observer?: ReplayObserver,
+): Promise<Replay> {
   const digests = new DigestCheck();
-  const { head, state } = await withFrames(backup.path, (frames) => decodeBackup(frames, digests));
+  const { head, state } = await withFrames(backup.path, (frames) => decodeBackup(frames, digests, observer?.history));
+  observer?.onLoaded(state);
   const isAtZxid = (): boolean => until !== undefined && 'zxid' in until && sameZxid(state.appliedZxid, until.zxid);
   let isReached = isAtZxid();
   const visitor: LogVisitor = {
@@ -126,6 +142,7 @@ export async function replayFrom(backup: FollowFile, logs: readonly FollowFile[]
       if (!endsAfter(block, head.zxid)) return true;
       const count = writesWanted(block, until);
       if (count > 0) state.apply({ ...block, count }, false);
+      observer?.onApplied(state);
       isReached = count < block.count || isAtZxid();
       return !isReached;
     },
@@ -178,7 +195,8 @@ export interface Moment {
   readonly timeMs: number;
 }
 
-function isAfter({ zxid, timeMs }: Moment, until: Until | undefined): boolean {
+/** Whether a write comes after `until`. Nothing comes after an undefined one. */
+export function isAfter({ zxid, timeMs }: Moment, until: Until | undefined): boolean {
   if (until === undefined) return false;
   return 'zxid' in until ? compareZxid(zxid, until.zxid) > 0 : timeMs > until.timeMs;
 }

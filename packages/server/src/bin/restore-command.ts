@@ -14,6 +14,7 @@ interface Flags {
   readonly copy?: boolean;
   readonly json?: boolean;
   readonly keepSessions?: boolean;
+  readonly withoutLog?: boolean;
 }
 
 type Request = Omit<RestoreRequest, 'from'> & { readonly keepSessions: boolean | undefined };
@@ -44,9 +45,16 @@ export function addImportCommand(program: Command): void {
     .description("create this server's data directory from the files of a stopped ZooKeeper server")
     .argument('<dir>', "ZooKeeper's dataDir")
     .argument('[log-dir]', "ZooKeeper's dataLogDir, if it has one")
-    .option('--keep-sessions', "keep ZooKeeper's sessions and ephemeral znodes, instead of waiting until they expire");
+    .option('--keep-sessions', "keep ZooKeeper's sessions and ephemeral znodes, instead of waiting until they expire")
+    .option('--without-log', 'accept a snapshot without a transaction log, as from a backup; later writes are lost');
   addAction(command, (options, { keepSessions = false, ...request }) =>
-    importZooKeeper(options, { ...request, directories: command.args, keepSessions, onFileProgress }),
+    importZooKeeper(options, {
+      ...request,
+      directories: command.args,
+      keepSessions,
+      withoutLog: command.opts<Flags>().withoutLog,
+      onFileProgress,
+    }),
   );
 }
 

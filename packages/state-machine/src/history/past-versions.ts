@@ -14,6 +14,8 @@ export interface PastVersion {
   readonly stat: Stat | undefined;
   /** A copy, which the caller may keep. */
   readonly data: Uint8Array | null;
+  /** Who wrote it. Empty or absent if the log or the change history does not say. */
+  readonly caller?: string;
 }
 
 /** Selects the versions that {@link pastVersions} returns. */
@@ -66,7 +68,7 @@ export function pastVersions(
     const isDeleted = view.type === 'deleted';
     const data = isDeleted ? null : copyOf(view.data);
     length += data?.length ?? 0;
-    versions.push({ zxid, stat: isDeleted ? undefined : view.stat, data });
+    versions.push({ zxid, stat: isDeleted ? undefined : view.stat, data, caller: view.caller });
   }
   const first = oldest === undefined ? presentVersion(present) : replacedBy(history, oldest, view);
   if (first === undefined || !isWanted(first.zxid)) return { versions, more: false };

@@ -1,3 +1,5 @@
+import type { ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
+
 /** How a holder or a waiter uses a lock. `permit` is one permit of a semaphore. */
 export type LockMode = 'exclusive' | 'read' | 'write' | 'permit';
 
@@ -40,3 +42,21 @@ export const SEMAPHORE_LAYOUTS: readonly { readonly permits: string; readonly qu
   { permits: '/leases', queue: '/locks' },
   { permits: '', queue: KAZOO_QUEUE },
 ];
+
+/**
+ * The data that the SDK gives the parent znode of an election, whose entries are those of a lock.
+ */
+const ELECTION_MARK = 'election';
+
+/** Whether a lock is known to be a leader election: one of the SDK, or Curator's leader latch. */
+export function isElection(
+  state: { exists(path: string): ExistsAnswer | ReadError; get(path: string): NodeAnswer | ReadError },
+  { path, holders }: { readonly path: string; readonly holders: readonly { readonly path: string }[] },
+): boolean {
+  if (/latch-\d{10}$/.test(holders[0]?.path ?? '')) return true;
+  const found = state.exists(path);
+  // The data of another parent may be large, and reading copies it.
+  const parent =
+    found.kind === 'exists' && found.stat?.dataLength === ELECTION_MARK.length ? state.get(path) : undefined;
+  return parent?.kind === 'node' && String.fromCharCode(...(parent.data ?? [])) === ELECTION_MARK;
+}

@@ -1,5 +1,5 @@
 import { type Name, PATH_BYTES_MAX, PathScanner, utf8Length, writeUtf8 } from '@zkl/wire';
-import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX, type StateLimits } from '../limits.js';
+import { PAGE_BYTES_DEFAULT, PAGE_CHILDREN_DEFAULT, PAGE_CHILDREN_MAX } from '../limits.js';
 import type { ChildEntry, ChildrenAnswer, ChildrenOptions, ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { ZnodeStore } from '../store/znode-store.js';
@@ -21,9 +21,9 @@ export class TreeReader {
   /** A buffer for the path in UTF-8, with up to three bytes per UTF-16 code unit. */
   readonly #bytes = new Uint8Array(PATH_BYTES_MAX * 3);
 
-  constructor(store: ZnodeStore, limits: StateLimits, seed: number) {
+  constructor(store: ZnodeStore, seed: number) {
     this.#store = store;
-    this.#scanner = new PathScanner(seed, limits.pathBytesMax);
+    this.#scanner = new PathScanner(seed);
   }
 
   get(path: string): NodeAnswer | ReadError {

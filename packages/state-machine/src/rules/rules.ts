@@ -1,6 +1,8 @@
 import {
   LEVEL_MAX,
+  LEVEL_OF_LONG_PATHS,
   LEVEL_PLANS,
+  PATH_BYTES_MAX,
   SESSIONS_LIMIT_MAX,
   VALUE_BYTES_LIMIT_MAX,
   type ClusterLimits,
@@ -75,6 +77,11 @@ export class Rules {
 
   get current(): ClusterRules {
     return this.#current;
+  }
+
+  /** The maximum length of the path of a write, which depends on the feature level. */
+  get pathBytesMax(): number {
+    return this.#current.level >= LEVEL_OF_LONG_PATHS ? PATH_BYTES_MAX : this.#limits.pathBytesMax;
   }
 
   /** The hash of the rules. Zero at level 0. */

@@ -2,6 +2,7 @@ import {
   CommandReader,
   CompareReader,
   GUARDED_OPERATIONS_MAX,
+  KIND_ADVANCE_SEQUENCE,
   KIND_CHECK,
   KIND_CHECK_ABSENT,
   KIND_CREATE,
@@ -28,6 +29,7 @@ import {
 import type { ChangeHistory } from '../history/change-history.js';
 import type { ColumnStore } from '../store/column-store.js';
 import type { StateLimits } from '../limits.js';
+import { CREATES, CVERSION, FAMILY } from '../store/node-fields.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import { UndoLog } from '../store/undo-log.js';
@@ -94,7 +96,7 @@ export class TransactionApplier {
       at = compare.read(bytes, at, bytes.length);
       const node = this.#writer.find(bytes, compare.pathStart, compare.pathEnd);
       if (node === undefined) {
-        const isShown = compare.pathEnd - compare.pathStart <= this.#limits.pathBytesMax;
+        const isShown = compare.pathEnd - compare.pathStart <= this.#writer.pathBytesMax;
         const path = isShown ? readUtf8(bytes, compare.pathStart, compare.pathEnd) : undefined;
         return errorAt(moment, 'BAD_ARGUMENTS', path);
       }
@@ -155,9 +157,27 @@ export class TransactionApplier {
         return writer.delete(operation, moment);
       case KIND_DELETE_RECURSIVE:
         return writer.deleteRecursive(operation, moment, this.#limits.transactionBytesMax);
+      case KIND_ADVANCE_SEQUENCE:
+        return this.#advanceSequence(operation, moment);
       default:
         return this.#executeRead(operation, moment);
     }
+  }
+
+  #advanceSequence(operation: CommandReader, moment: Moment): OperationResult {
+    const node = this.#writer.find(operation.bytes, operation.pathStart, operation.pathEnd);
+    if (node === undefined) return this.#writer.refuse('BAD_ARGUMENTS', operation, moment);
+    if (node === NO_SLOT) return this.#writer.refuse('NO_NODE', operation, moment);
+    const skipped = operation.nextSequence - this.#store.creates(node);
+    if (skipped > 0) {
+      const family = this.#undo.onFamily(node);
+      // Each skipped number counts as a create and a delete, so that clients can still compute the
+      // counter from the stat.
+      const cversion = (family[CVERSION - FAMILY]! + 2 * skipped) | 0;
+      const advanced = family.with(CVERSION - FAMILY, cversion === -1 ? 0 : cversion);
+      this.#store.setFamily(node, advanced.with(CREATES - FAMILY, operation.nextSequence));
+    }
+    return { kind: 'ok', zxid: zxidOf(moment) };
   }
 
   /** Executes a read-only operation: `get`, `exists`, `check` or `checkAbsent`. */

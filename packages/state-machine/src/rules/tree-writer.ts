@@ -33,6 +33,7 @@ import { copyBytes } from '../store/node-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { Moment } from '../store/znode-store.js';
 import type { AclGuard } from './acl-guard.js';
+import type { Rules } from './rules.js';
 
 /** The number of digits in a sequential znode's suffix, which is formatted like `%010d`. */
 const SUFFIX_DIGITS = 10;
@@ -51,6 +52,7 @@ export class TreeWriter {
   /** Set while a guarded write is applied. ACLs do not apply to other writes. */
   guard: AclGuard | undefined;
   readonly #store: ColumnStore;
+  readonly #rules: Rules;
   readonly #limits: StateLimits;
   readonly #scanner: PathScanner;
   readonly #pathBuilder: PathBuilder;
@@ -61,12 +63,18 @@ export class TreeWriter {
   /** The path of the znode that is being written. The object is reused to avoid allocations. */
   readonly #path = { bytes: this.#sequentialPath, start: 0, end: 0 };
 
-  constructor(store: ColumnStore, limits: StateLimits, seed: number, recorder: ChangeRecorder | undefined) {
+  constructor(store: ColumnStore, rules: Rules, seed: number, recorder: ChangeRecorder | undefined) {
     this.#store = store;
-    this.#limits = limits;
-    this.#scanner = new PathScanner(seed, limits.pathBytesMax);
+    this.#rules = rules;
+    this.#limits = rules.limits;
+    this.#scanner = new PathScanner(seed);
     this.#pathBuilder = new PathBuilder(store);
     this.#recorder = recorder;
+  }
+
+  /** The maximum length of the path of a write at the current feature level. */
+  get pathBytesMax(): number {
+    return this.#rules.pathBytesMax;
   }
 
   /**
@@ -79,7 +87,7 @@ export class TreeWriter {
     if (mode !== MODE_PERSISTENT || reader.ifAbsent) {
       if (!hasAllowedFlags(reader, sessionCounter)) return this.refuse('BAD_ARGUMENTS', reader, moment);
     }
-    if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, reader.sequential)) {
+    if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, reader.sequential, this.pathBytesMax)) {
       return this.#badPath(reader, moment);
     }
     if (dataLength > this.#limits.valueBytesMax) return this.refuse('VALUE_TOO_LARGE', reader, moment);
@@ -224,7 +232,8 @@ export class TreeWriter {
   /** Like `set`, but returns the znode's slot, so that the result is built only if it is needed. */
   setNode(reader: CommandReader, moment: Moment): number | ErrorResult {
     const { bytes, dataStart, dataLength } = reader;
-    if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, false)) return this.#badPath(reader, moment);
+    if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, false, this.pathBytesMax))
+      return this.#badPath(reader, moment);
     if (dataLength > this.#limits.valueBytesMax) return this.refuse('VALUE_TOO_LARGE', reader, moment);
     const node = this.#walk(bytes, this.#scanner.count);
     if (node === NO_SLOT) return this.refuse('NO_NODE', reader, moment);
@@ -274,7 +283,8 @@ export class TreeWriter {
 
   #findForRemoval(reader: CommandReader, moment: Moment): number | ErrorResult {
     const { bytes } = reader;
-    if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, false)) return this.#badPath(reader, moment);
+    if (!this.#scanner.scan(bytes, reader.pathStart, reader.pathEnd, false, this.pathBytesMax))
+      return this.#badPath(reader, moment);
     const last = this.#scanner.count - 1;
     if (last < 0) return this.refuse('BAD_ARGUMENTS', reader, moment);
     const parent = this.#walk(bytes, last);
@@ -298,7 +308,7 @@ export class TreeWriter {
    * path.
    */
   find(bytes: Uint8Array, start: number, end: number): number | undefined {
-    if (!this.#scanner.scan(bytes, start, end, false)) return undefined;
+    if (!this.#scanner.scan(bytes, start, end, false, this.pathBytesMax)) return undefined;
     return this.#walk(bytes, this.#scanner.count);
   }
 
@@ -334,7 +344,7 @@ export class TreeWriter {
    */
   refuse(code: ErrorCode, reader: CommandReader, moment: Moment): ErrorResult {
     const { hasPath, bytes, pathStart, pathEnd } = reader;
-    const isShown = hasPath && pathEnd - pathStart <= this.#limits.pathBytesMax;
+    const isShown = hasPath && pathEnd - pathStart <= this.pathBytesMax;
     const isText = isShown && countCodePoints(bytes, pathStart, pathEnd) >= 0;
     return errorAt(moment, code, isText ? readUtf8(bytes, pathStart, pathEnd) : undefined);
   }

@@ -66,7 +66,7 @@ export class WriteApplier {
     this.#limits = limits;
     this.#rules = rules;
     this.#recorder = history === undefined ? undefined : new ChangeRecorder(history, store);
-    this.#tree = new TreeWriter(store, limits, seed, this.#recorder);
+    this.#tree = new TreeWriter(store, rules, seed, this.#recorder);
     this.#sessions = new SessionApplier(store, limits, this.#tree);
     this.#transactions = new TransactionApplier(store, limits, this.#tree, history);
   }

@@ -1,6 +1,5 @@
-import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, type ByteReader, type Quota } from '@zkl/wire';
+import { MODE_CONTAINER, MODE_EPHEMERAL, MODE_TTL, PATH_BYTES_MAX, type ByteReader, type Quota } from '@zkl/wire';
 import type { ColumnStore } from '../store/column-store.js';
-import type { StateLimits } from '../limits.js';
 import * as f from '../store/node-fields.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import { SnapshotDamagedError } from './snapshot-format.js';
@@ -23,7 +22,6 @@ interface Special {
  */
 export class NodeRestorer {
   readonly #store: ColumnStore;
-  readonly #limits: StateLimits;
   readonly #image = new Int32Array(f.IMAGE_WORDS);
   #end = 0;
   #valueBytesMax = 0;
@@ -36,9 +34,8 @@ export class NodeRestorer {
   /** The znodes whose path hash is still pending, keyed by the slot of their parent. */
   readonly #waiting = new Map<number, number[]>();
 
-  constructor(store: ColumnStore, limits: StateLimits) {
+  constructor(store: ColumnStore) {
     this.#store = store;
-    this.#limits = limits;
   }
 
   /**
@@ -74,7 +71,7 @@ export class NodeRestorer {
   #check(slot: number, parent: number, nameLength: number, dataLength: number): void {
     const isRoot = slot === f.ROOT_SLOT;
     const isPlace = slot < this.#end && parent < this.#end && (isRoot ? parent === slot : parent !== slot);
-    const isName = isRoot ? nameLength === 0 : nameLength > 0 && nameLength < this.#limits.pathBytesMax;
+    const isName = isRoot ? nameLength === 0 : nameLength > 0 && nameLength < PATH_BYTES_MAX;
     if (!isPlace || !isName)
       throw new SnapshotDamagedError('a znode in the snapshot has an invalid slot, parent or name');
     const isData = dataLength >= -1 && dataLength <= this.#valueBytesMax;

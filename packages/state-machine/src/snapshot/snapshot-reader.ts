@@ -79,7 +79,7 @@ export class SnapshotReader {
 
   constructor(limits: StateLimits, seed: number) {
     this.#state = new State(limits, seed, new ColumnStore(seed));
-    this.#nodes = new NodeRestorer(this.#state.store, limits);
+    this.#nodes = new NodeRestorer(this.#state.store);
     this.#acls = new AclRestorer(this.#state);
   }
 

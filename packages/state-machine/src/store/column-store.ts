@@ -194,10 +194,9 @@ export class ColumnStore implements ZnodeStore {
 
   /** Undoes an insert. `family` holds the parent's earlier pzxid, cversion and create counter. */
   undoInsert(slot: number, parent: number, family: readonly number[]): void {
-    const { rows } = this.table;
     this.take(slot, parent);
-    rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
-    this.#restoreFamily(parent, family);
+    this.table.rows.set(parent, f.CHILD_COUNT, this.childCount(parent) - 1);
+    this.setFamily(parent, family);
   }
 
   /** Undoes a set. `words` holds the earlier data fields of the znode's row. */
@@ -229,14 +228,15 @@ export class ColumnStore implements ZnodeStore {
     table.digestNode(slot, 1);
     if (node.params !== undefined) this.extras.setMode(slot, node.mode, node.params[0], node.params[1]);
     this.acls.set(slot, node.acl);
-    this.#restoreFamily(parent, family);
+    this.setFamily(parent, family);
     if (node.quota !== undefined) this.quotas.set(slot, node.quota);
     // Charge only this znode to the quotas. Its descendants are charged when they are restored.
     if (this.quotas.count !== 0) this.quotas.charge(slot, 1, Math.max(0, length));
   }
 
-  #restoreFamily(parent: number, family: readonly number[]): void {
+  setFamily(parent: number, family: readonly number[]): void {
     const { table } = this;
+    this.#beforeChange?.(parent);
     table.digestFamily(parent, -1);
     table.rows.chunk(parent).set(family, table.rows.at(parent) + f.FAMILY);
     table.digestFamily(parent, 1);

@@ -13,6 +13,7 @@ interface Family {
 }
 
 type Change =
+  | ({ readonly kind: 'family' } & Family)
   | ({ readonly kind: 'inserted'; readonly slot: number } & Family)
   | { readonly kind: 'set'; readonly slot: number; readonly words: readonly number[]; readonly value: Uint8Array }
   | ({ readonly kind: 'removed'; readonly node: RemovedNode } & Family);
@@ -35,6 +36,13 @@ export class UndoLog implements Journal {
   /** Records an insert. Called before the new znode's row is filled in. */
   onInsert(slot: number, parent: number): void {
     this.#note({ kind: 'inserted', slot, parent, words: this.#words(parent, f.FAMILY, f.FAMILY_WORDS) }, 0);
+  }
+
+  /** Call before `setFamily`. Returns the words that it will replace. */
+  onFamily(parent: number): readonly number[] {
+    const words = this.#words(parent, f.FAMILY, f.FAMILY_WORDS);
+    this.#note({ kind: 'family', parent, words }, 0);
+    return words;
   }
 
   onSet(slot: number): void {
@@ -67,6 +75,9 @@ export class UndoLog implements Journal {
       switch (change.kind) {
         case 'inserted':
           store.undoInsert(change.slot, change.parent, change.words);
+          break;
+        case 'family':
+          store.setFamily(change.parent, change.words);
           break;
         case 'set':
           store.undoSet(change.slot, change.words, change.value);

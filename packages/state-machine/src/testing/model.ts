@@ -249,6 +249,8 @@ export class Model {
     switch (command.kind) {
       case 'exists':
         return { kind: 'existed', zxid, stat: node?.stat };
+      case 'advanceSequence':
+        throw new Error('the model has no advanceSequence: see rules/sequences.test.ts');
       case 'checkAbsent':
         return node === undefined ? { kind: 'ok', zxid } : refuse('NODE_EXISTS');
       case 'get':

@@ -61,6 +61,7 @@ const operation: fc.Arbitrary<TransactionOperation> = fc.oneof(
   remove,
   fc.record({ kind: fc.constant('check' as const), path, expectedVersion: i32 }),
   fc.record({ kind: fc.constantFrom('checkAbsent' as const, 'get' as const, 'exists' as const), path }),
+  fc.record({ kind: fc.constant('advanceSequence' as const), path, next: fc.nat() }),
 );
 
 const operator = fc.constantFrom('=' as const, '!=' as const, '<' as const, '>' as const);

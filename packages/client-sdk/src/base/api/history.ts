@@ -30,6 +30,12 @@ export interface ZnodeVersion {
    * undefined, `mzxid` and `mtime` are 0.
    */
   readonly stat: Stat | undefined;
+  /**
+   * Who wrote it, by the name in the access policy. Undefined for writes without a policy or a
+   * write id, of `anyone`, of ZooKeeper clients and of the cluster itself, for writes that have
+   * dropped out of the change history, and if this client lacks the right `observe`.
+   */
+  readonly caller?: string | undefined;
   /** Null is distinct from empty data. The caller owns the bytes. */
   readonly data: Uint8Array | null;
   /** The data as UTF-8; `''` when it is null. */

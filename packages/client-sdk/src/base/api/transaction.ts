@@ -40,6 +40,14 @@ export interface TransactionSteps<Self> {
   /** Fails the transaction if the znode exists (`NODE_EXISTS`). */
   checkAbsent(path: string): Self;
   /**
+   * Makes the znode's next sequential child get at least the number `next` (below 2^31). A copy of
+   * a queue needs this, or new entries would collide with the copied ones. It triggers no watch,
+   * and fails with `UNIMPLEMENTED` below feature level 5.
+   *
+   * @internal For `zkl cp`, `mv` and `import`. A counter can never be lowered again.
+   */
+  advanceSequence(path: string, next: number): Self;
+  /**
    * Reads the data and stat, including the effects of the preceding steps. Fails the transaction if
    * the znode does not exist.
    */

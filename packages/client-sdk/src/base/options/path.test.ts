@@ -1,9 +1,12 @@
 import { expect, it } from 'vitest';
 import { requirePath } from './path.js';
 
-it.each(['/', '/a', '/a/b', '/a b', '/.x', '/...', '/a/..b', '/é', `/${'x'.repeat(4_095)}`])('%s is a path', (path) => {
-  expect(requirePath(path)).toBe(path);
-});
+it.each(['/', '/a', '/a/b', '/a b', '/.x', '/...', '/a/..b', '/é', `/${'x'.repeat(15_999)}`])(
+  '%s is a path',
+  (path) => {
+    expect(requirePath(path)).toBe(path);
+  },
+);
 
 it.each([
   ['', 'does not start with /'],
@@ -18,8 +21,9 @@ it.each([
   ['/a\u007f', 'has an invalid character'],
   ['/a\ud83d\ude00', 'has an invalid character'],
   ['/a\ufff0', 'has an invalid character'],
-  [`/${'x'.repeat(4_096)}`, 'longer than 4096 bytes'],
-  [`/${'é'.repeat(2_048)}`, 'longer than 4096 bytes'],
+  [`/${'x'.repeat(16_000)}`, 'longer than 16000 bytes'],
+  [`/${'é'.repeat(8_000)}`, 'longer than 16000 bytes'],
+  ['/a'.repeat(2_049), 'more than 2048 segments'],
   [5, 'Pass a string'],
 ])('%j is none', (path, reason) => {
   expect(() => requirePath(path)).toThrow(reason);

@@ -1,7 +1,5 @@
+import { PATH_BYTES_MAX, PATH_DEPTH_MAX } from '@zkl/wire';
 import { badArguments, show } from './validate.js';
-
-/** The maximum length of a path, in UTF-8 bytes. */
-const PATH_BYTES_MAX = 4_096;
 
 /** The characters that ZooKeeper forbids in names. They include lone and paired surrogates. */
 // eslint-disable-next-line no-control-regex -- control characters are what it looks for
@@ -37,6 +35,8 @@ export function findPathProblem(path: string, prefix = false): string | undefine
   if (path.length * 3 > PATH_BYTES_MAX && encoder.encode(path).byteLength > PATH_BYTES_MAX) {
     return `is longer than ${PATH_BYTES_MAX} bytes`;
   }
+  if (path.length > 2 * PATH_DEPTH_MAX && path.split('/').length > PATH_DEPTH_MAX + 1)
+    return `has more than ${PATH_DEPTH_MAX} segments`;
   if (path === '/') return undefined;
   const whole = prefix && path.endsWith('/') ? path.slice(0, -1) : path;
   if (!ODD_NAME.test(whole)) return undefined;

@@ -164,11 +164,12 @@ function toHistory({ header, versions, more, rememberedAfterZxid }: GetHistoryRe
   };
 }
 
-function toVersion({ zxid: at, deleted, stat, data: bytes }: Version): ZnodeVersion {
+function toVersion({ zxid: at, deleted, stat, data: bytes, caller }: Version): ZnodeVersion {
   const data = ownBytes(bytes);
   return {
     zxid: at === 0n ? undefined : at,
     stat: deleted ? undefined : toStat(toWireStat(stat)),
+    caller: caller === '' ? undefined : caller,
     data,
     text: () => decodeText(data),
   };

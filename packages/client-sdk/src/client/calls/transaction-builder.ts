@@ -1,6 +1,7 @@
 import {
   ERROR_CODES,
   isSequential,
+  SEQUENCE_MAX,
   type Compare,
   type OperationResult,
   type Reply,
@@ -92,6 +93,14 @@ export class TransactionBuilder implements Transaction {
 
   checkAbsent(path: string): Transaction {
     return this.#add({ kind: 'checkAbsent', path: this.#rooted(path) });
+  }
+
+  advanceSequence(path: string, next: number): Transaction {
+    return this.#add({
+      kind: 'advanceSequence',
+      path: this.#rooted(path),
+      next: wholeNumber('next', next, 0, SEQUENCE_MAX, 0),
+    });
   }
 
   get(path: string): Transaction {

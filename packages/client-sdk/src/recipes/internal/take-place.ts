@@ -9,6 +9,8 @@ import { placeOf, type Place } from './places.js';
 export interface PlaceTerms {
   /** The parent znode of the queue, which is created on demand. */
   readonly folder: string;
+  /** The data of the parent znode, if it has to be created. Default: none. */
+  readonly folderData?: string | undefined;
   /** The part of the entry's name before the sequence number. */
   readonly prefix: string;
   /** The data of the entry. Default: none. */
@@ -122,7 +124,10 @@ function joining(session: Session, terms: PlaceTerms, missing: readonly string[]
   if (missing !== undefined) {
     steps.when(folder, { exists: false });
     for (const above of missing) steps.create(above, null, { mode: 'container', ifAbsent: true });
-    steps.create(folder, null, { mode: 'container' }).create(path, data, SEQUENTIAL).otherwise();
+    steps
+      .create(folder, terms.folderData ?? null, { mode: 'container' })
+      .create(path, data, SEQUENTIAL)
+      .otherwise();
   }
   return steps.exists(folder).create(path, data, SEQUENTIAL);
 }

@@ -1,5 +1,6 @@
 import { Code } from '@connectrpc/connect';
 import type { AccessControl } from '../../security/auth/access-control.js';
+import { authorizationOf } from '../../security/auth/tokens.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { Failure } from '../../base/failure.js';
 import { BrowserGuard, type BrowserGuardOptions } from './browser-guard.js';
@@ -91,7 +92,7 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     if (!accessControl.isActive) return serve(path, request, response, undefined);
     // Responses depend on the caller's grants, so no HTTP cache may serve them to another caller.
     if (request.method === 'GET') response.setHeader('cache-control', 'no-store');
-    const permit = accessControl.ofRequest(request.socket, request.headers.authorization);
+    const permit = accessControl.ofRequest(request.socket, authorizationOf(request.headers));
     if (!(permit instanceof Promise)) return serve(path, request, response, permit);
     void permit.then((checked) => {
       // Skip a client that disconnected while its token was verified: nothing would ever close its

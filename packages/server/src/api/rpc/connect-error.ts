@@ -2,7 +2,8 @@ import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { ErrorDetailSchema, Outcome, type ErrorDetail } from '@zkl/protocol';
 import { ERROR_CODES, type ErrorCode } from '@zkl/state-machine';
-import type { Failure } from '../../base/failure.js';
+import { SHORT_PATH_BYTES_MAX } from '@zkl/wire';
+import { shownPath, type Failure } from '../../base/failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
 /**
@@ -79,12 +80,14 @@ export function toConnectError(failure: Failure, leaderId: number): ConnectError
 /** Converts a failure to the `ErrorDetail` message from which clients read its code and outcome. */
 export function errorDetail(failure: Failure, leaderId: number): ErrorDetail {
   const entry = ERROR_CODES[failure.code];
+  // gRPC sends the detail in a header, and many clients accept only 8 KiB of those.
+  const { path = '' } = failure;
   return create(ErrorDetailSchema, {
     code: failure.code,
     number: entry.number,
     outcome: failure.outcome === 'rejected' ? Outcome.REJECTED : Outcome.UNKNOWN,
     retryable: failure.retryable,
-    path: failure.path ?? '',
+    path: Buffer.byteLength(path) > SHORT_PATH_BYTES_MAX ? shownPath(path) : path,
     leaderId,
     zxid: failure.zxid === undefined ? 0n : zxidToBigint(failure.zxid),
     hint: failure.hint ?? entry.hint,

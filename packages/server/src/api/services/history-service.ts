@@ -50,9 +50,10 @@ export function historyService(
           bytesMax: PAGE_BYTES_DEFAULT,
         });
         const rememberedAfterZxid = zxidToBigint(history.floor);
+        const showsCallers = permit?.allows(NEEDS.callers) !== false;
         return create(GetHistoryResponseSchema, {
           ...{ header, more, rememberedAfterZxid },
-          versions: versions.map(versionMessage),
+          versions: versions.map((version) => versionMessage(version, showsCallers)),
         });
       };
       return unary.read(context, read, respond, invalid);
@@ -60,9 +61,10 @@ export function historyService(
   };
 }
 
-function versionMessage({ zxid, stat, data }: PastVersion): Version {
+function versionMessage({ zxid, stat, data, caller = '' }: PastVersion, showsCaller: boolean): Version {
   const message = create(VersionSchema, { zxid: zxidToBigint(zxid), deleted: stat === undefined });
   if (stat !== undefined) message.stat = statToProto(stat);
   if (data !== null) message.data = data;
+  if (showsCaller) message.caller = caller;
   return message;
 }

@@ -2,7 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import type { HandlerContext, ServiceImpl } from '@connectrpc/connect';
 import { sameZxid } from '@zkl/consensus';
 import * as p from '@zkl/protocol';
-import { LockIndex, type LockEntry, type SessionAnswer } from '@zkl/state-machine';
+import { isElection, LockIndex, type LockEntry, type SessionAnswer } from '@zkl/state-machine';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
@@ -99,6 +99,7 @@ class Inspector {
     const page = index.list({ ...request, path, locksMax: pageSize || 50, entriesMax: entriesMax || 10, mayRead });
     const locks = page.locks.map((lock) => ({
       ...lock,
+      isElection: isElection(unary.state, lock),
       holders: lock.holders.map(this.#toEntry),
       waiters: lock.waiters.map(this.#toEntry),
     }));
@@ -136,7 +137,12 @@ class Inspector {
     const list = (header: p.ResponseHeader): p.ListAttributesResponse => {
       const { found, next = '' } = unary.state.scanAttributes(path, cursor || undefined);
       const znodes = found.map((each) => ({ ...each, czxid: zxidToBigint(each.czxid), ttlMs: BigInt(each.ttlMs) }));
-      return create(p.ListAttributesResponseSchema, { header, znodes, nextCursor: next });
+      return create(p.ListAttributesResponseSchema, {
+        header,
+        znodes,
+        nextCursor: next,
+        featureLevel: unary.state.rules.level,
+      });
     };
     const denial = (): Failure | undefined => permitOf(context)?.check(NEEDS.attributes, path);
     return unary.read(context, read, (header) => denial() ?? list(header), invalid);

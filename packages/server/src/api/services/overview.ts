@@ -1,5 +1,11 @@
 import { create } from '@bufbuild/protobuf';
-import { MemberReportSchema, OverviewResponseSchema, type Level, type OverviewResponse } from '@zkl/protocol';
+import {
+  MemberReportSchema,
+  MemberRole,
+  OverviewResponseSchema,
+  type Level,
+  type OverviewResponse,
+} from '@zkl/protocol';
 import type { Coordination } from '../../coordination/coordination.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { ROLES, statusToProto, type ClusterServiceDependencies } from './cluster-service.js';
@@ -54,6 +60,10 @@ async function collect(dependencies: OverviewDependencies): Promise<OverviewResp
     level: leader?.level ?? dependencies.level(),
     reports: reports.map(({ memberList: _list, level: _level, ...report }) => report),
     removedIds: inspection.activity.removedIds,
+    memberChanges: inspection.activity.memberChanges.map(({ votes, ...change }) => ({
+      ...change,
+      role: votes === undefined ? MemberRole.UNSPECIFIED : votes ? MemberRole.VOTER : MemberRole.OBSERVER,
+    })),
     seconds: inspection.activity.seconds,
     nowMs: Date.now(),
     changesSinceMs: inspection.activity.changesSinceMs,

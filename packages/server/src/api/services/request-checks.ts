@@ -32,4 +32,4 @@ export function pathFailure(path: string, sequential: boolean): Failure | undefi
 }
 
 const PATH_RULES =
-  'The path is not allowed: a path must start with a slash, must not end with one, must have no empty, . or .. segment and no control characters, and may have at most 4,096 bytes.';
+  'The path is not allowed: a path must start with a slash, must not end with one, must have no empty, . or .. segment and no control characters, and may have at most 16,000 bytes and 2,048 segments.';

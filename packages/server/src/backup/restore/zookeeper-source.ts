@@ -11,6 +11,7 @@ import { oldMembersOf, type Source } from './source.js';
 export interface ImportRequest {
   readonly directories: readonly string[];
   readonly keepSessions: boolean;
+  readonly withoutLog?: boolean | undefined;
   readonly onFileProgress?: ((path: string, fraction: number) => void) | undefined;
 }
 

@@ -4,6 +4,15 @@ import type { Replica } from '../../replica/replica.js';
 
 type RoleChange = Pick<NodeStatus, 'role' | 'serving' | 'epoch'> & { atMs: number; leaderId: number; reason: string };
 
+/** A server was added or removed, or got or lost its vote. `votes` is undefined after a removal. */
+interface MemberChange {
+  readonly atMs: number;
+  readonly epoch: number;
+  readonly serverId: number;
+  readonly votes: boolean | undefined;
+  readonly added: boolean;
+}
+
 const KEPT_MAX = 32;
 const SECONDS = 60;
 /** A deletion has no time of its own, so this many changes are searched for one that has. */
@@ -15,6 +24,11 @@ export class RecentActivity {
   readonly roleChanges: RoleChange[] = [];
   /** The former members that this server has known since it started. */
   removedIds: number[] = [];
+  /**
+   * Oldest first. The changes that a server catches up with are left out, as their time is unknown.
+   */
+  memberChanges: MemberChange[] = [];
+  #votes: ReadonlyMap<number, boolean> = new Map();
   readonly #replica: Replica;
   readonly #seconds: { readonly second: number; writes: number; epoch: number }[] = [];
   #applied: Zxid | undefined;
@@ -30,13 +44,32 @@ export class RecentActivity {
         .filter((id) => !ids.includes(id))
         .slice(-KEPT_MAX);
       before = ids;
+      this.#recordMembers(this.roleChanges.at(-1));
     });
+  }
+
+  #recordMembers(current: RoleChange | undefined): void {
+    const { members, voters } = this.#replica.membership.committedList;
+    const [before, after] = [this.#votes, new Map(members.map(({ id }) => [id, voters.flat().includes(id)]))];
+    this.#votes = after;
+    if (current?.serving !== true) return;
+    const changes = [...new Set([...before.keys(), ...after.keys()])]
+      .filter((id) => before.get(id) !== after.get(id))
+      .map((id) => ({
+        atMs: Date.now(),
+        epoch: current.epoch,
+        serverId: id,
+        votes: after.get(id),
+        added: !before.has(id),
+      }));
+    this.memberChanges = [...this.memberChanges, ...changes].slice(-KEPT_MAX);
   }
 
   onStatus({ role, caughtUp: serving, epoch, leader: leaderId = 0, lookingBecause }: NodeStatus): void {
     if (this.roleChanges.at(-1)?.serving === serving) return;
     const change = { atMs: Date.now(), role, serving, epoch, leaderId, reason: serving ? '' : lookingBecause };
     if (this.roleChanges.push(change) > KEPT_MAX) this.roleChanges.shift();
+    this.#recordMembers(undefined);
   }
 
   onApplied(): void {

@@ -1,4 +1,12 @@
-import { CommandReader, createsParents, KIND_MASK, levelOfKind } from '@zkl/wire';
+import {
+  CommandReader,
+  createsParents,
+  KIND_ADVANCE_SEQUENCE,
+  KIND_MASK,
+  LEVEL_OF_LONG_PATHS,
+  levelOfKind,
+  SHORT_PATH_BYTES_MAX,
+} from '@zkl/wire';
 import { rejected, type Failure } from '../../base/failure.js';
 import { writeTooLargeMessage } from '../../options/message-sizes.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
@@ -19,6 +27,8 @@ export interface WriteRules {
  * command, possibly rewritten, or the failure that rejects it.
  */
 export type PrepareWrite = (reader: CommandReader, command: Uint8Array) => Uint8Array | Failure;
+
+const PATH_TOO_LONG = `A path may have at most ${SHORT_PATH_BYTES_MAX} bytes until the cluster is at feature level ${LEVEL_OF_LONG_PATHS}: see "zkl level".`;
 
 /** Shared by all calls, which are synchronous, so that parsing a command allocates nothing. */
 const reader = new CommandReader();
@@ -47,7 +57,13 @@ export function admitWrite(
   if ('code' in prepared) return prepared;
   const failure = permit?.checkCommand(reader);
   if (failure !== undefined) return failure;
-  const levelFailure = rules.levelGate.refusal(command[0]);
+  if (
+    reader.hasPath &&
+    reader.pathEnd - reader.pathStart > SHORT_PATH_BYTES_MAX &&
+    rules.state.rules.level < LEVEL_OF_LONG_PATHS
+  )
+    return rejected('BAD_ARGUMENTS', { message: PATH_TOO_LONG });
+  const levelFailure = rules.levelGate.refusal(reader.advancesSequence ? KIND_ADVANCE_SEQUENCE : command[0]);
   const logged = createsParents(reader.kind)
     ? admitParents(reader, prepared, permit?.requiredDepth(reader) ?? 0, levelFailure, rules.writeBytesMax)
     : (levelFailure ?? prepared);

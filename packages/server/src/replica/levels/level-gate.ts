@@ -1,4 +1,5 @@
 import {
+  KIND_ADVANCE_SEQUENCE,
   KIND_CREATE_WITH_PARENTS,
   KIND_MASK,
   KIND_PUT,
@@ -26,6 +27,7 @@ const CHANGES: ReadonlyMap<number, string> = new Map([
   [KIND_SET_LIMITS, 'Limits can be changed'],
   [KIND_PUT, 'A put with a value this large or a path this deep can be written'],
   [KIND_CREATE_WITH_PARENTS, 'The parents of a path this deep can be created'],
+  [KIND_ADVANCE_SEQUENCE, 'A counter for sequential names can be advanced'],
   [KIND_SESSION_ATTACH, 'ZooKeeper clients can connect'],
 ]);
 

@@ -75,6 +75,7 @@ export const KIND_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requ
   [w.KIND_SET_ACL, { method: 'SetAcl', rights: WRITE }],
   [w.KIND_SET_QUOTA, { method: 'SetQuota', rights: ADMIN }],
   [w.KIND_TRANSACTION, { method: 'Transact', need: 'write somewhere' }],
+  [w.KIND_ADVANCE_SEQUENCE, { method: 'AdvanceSequence', rights: WRITE }],
   [w.KIND_CHECK, { method: 'Check', rights: READ }],
   [w.KIND_CHECK_ABSENT, { method: 'CheckAbsent', rights: READ }],
   [w.KIND_GET, { method: 'Get', rights: READ }],
@@ -127,6 +128,8 @@ export const NEEDS = {
    */
   watch: { method: 'Watch', rights: READ },
   history: { method: 'GetHistory', rights: READ },
+  /** The callers of a znode's versions. */
+  callers: { method: 'GetHistory', need: 'observe' },
   describe: { method: 'DescribeZnode', rights: READ },
   attributes: { method: 'ListAttributes', rights: READ },
   locks: { method: 'ListLocks', rights: READ },

@@ -28,6 +28,21 @@ export function bearerOf(header: string | undefined): string | undefined {
 }
 
 /**
+ * Chooses the header with the credentials for zkl. Behind a proxy with basic authentication, the
+ * browser needs `authorization` for the proxy, so the console uses `zkl-authorization`. Without a
+ * token it sends `none` there, and only then are the proxy's credentials ignored.
+ */
+export function authorizationOf(headers: {
+  readonly authorization?: string | undefined;
+  readonly 'zkl-authorization'?: unknown;
+}): string | undefined {
+  const { authorization, 'zkl-authorization': own } = headers;
+  if (typeof own !== 'string') return authorization;
+  if (own !== 'none') return own;
+  return /^basic /i.test(authorization ?? '') ? undefined : authorization;
+}
+
+/**
  * Hashes a bearer token in the form that the policy uses, or returns why the token is malformed.
  */
 export function readToken(text: string): PresentedToken {

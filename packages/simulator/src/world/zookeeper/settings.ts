@@ -128,6 +128,7 @@ function drawLimits(random: Random, seed: number): FrontEndLimits {
     responseBytesMax: draw('responseBytesMax', 0.1, 80),
     watchesMax: draw('watchesMax', 0.1, 4, 8),
     watchBytesMax: draw('watchBytesMax', 0.1, 100),
+    setWatchesBytesMax: DEFAULT_FRONT_END_LIMITS.setWatchesBytesMax,
     authIdsMax: draw('authIdsMax', 0.5, 1),
     tickMs: draw('tickMs', 0.4, 20, 200),
     lingerMs: draw('lingerMs', 0.5, 1, 100),

@@ -14,7 +14,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/history.proto.
  */
 export const file_zkl_v1_history: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaGlzdG9yeS5wcm90bxIGemtsLnYxIn8KEUdldEhpc3RvcnlSZXF1ZXN0EgwKBHBhdGgYASABKAkSIQoEcmVhZBgCIAEoCzITLnprbC52MS5SZWFkT3B0aW9ucxIXCgp1bnRpbF96eGlkGAMgASgESACIAQESEQoJcGFnZV9zaXplGAQgASgNQg0KC191bnRpbF96eGlkIowBChJHZXRIaXN0b3J5UmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiEKCHZlcnNpb25zGAIgAygLMg8uemtsLnYxLlZlcnNpb24SDAoEbW9yZRgDIAEoCBIdChVyZW1lbWJlcmVkX2FmdGVyX3p4aWQYBCABKAQiYAoHVmVyc2lvbhIMCgR6eGlkGAEgASgEEg8KB2RlbGV0ZWQYAiABKAgSGgoEc3RhdBgDIAEoCzIMLnprbC52MS5TdGF0EhEKBGRhdGEYBCABKAxIAIgBAUIHCgVfZGF0YTJaCg5IaXN0b3J5U2VydmljZRJICgpHZXRIaXN0b3J5EhkuemtsLnYxLkdldEhpc3RvcnlSZXF1ZXN0GhouemtsLnYxLkdldEhpc3RvcnlSZXNwb25zZSIDkAIBQg5aDHprbC92MTt6a2x2MWIGcHJvdG8z", [file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaGlzdG9yeS5wcm90bxIGemtsLnYxIn8KEUdldEhpc3RvcnlSZXF1ZXN0EgwKBHBhdGgYASABKAkSIQoEcmVhZBgCIAEoCzITLnprbC52MS5SZWFkT3B0aW9ucxIXCgp1bnRpbF96eGlkGAMgASgESACIAQESEQoJcGFnZV9zaXplGAQgASgNQg0KC191bnRpbF96eGlkIowBChJHZXRIaXN0b3J5UmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiEKCHZlcnNpb25zGAIgAygLMg8uemtsLnYxLlZlcnNpb24SDAoEbW9yZRgDIAEoCBIdChVyZW1lbWJlcmVkX2FmdGVyX3p4aWQYBCABKAQicAoHVmVyc2lvbhIMCgR6eGlkGAEgASgEEg8KB2RlbGV0ZWQYAiABKAgSGgoEc3RhdBgDIAEoCzIMLnprbC52MS5TdGF0EhEKBGRhdGEYBCABKAxIAIgBARIOCgZjYWxsZXIYBSABKAlCBwoFX2RhdGEyWgoOSGlzdG9yeVNlcnZpY2USSAoKR2V0SGlzdG9yeRIZLnprbC52MS5HZXRIaXN0b3J5UmVxdWVzdBoaLnprbC52MS5HZXRIaXN0b3J5UmVzcG9uc2UiA5ACAUIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.GetHistoryRequest
@@ -128,6 +128,14 @@ export type Version = Message<"zkl.v1.Version"> & {
    * @generated from field: optional bytes data = 4;
    */
   data?: Uint8Array | undefined;
+
+  /**
+   * The caller that wrote this version, by its name in the access policy. Empty if the write had no
+   * named caller, if it predates the change history, or if the reader lacks the right observe.
+   *
+   * @generated from field: string caller = 5;
+   */
+  caller: string;
 };
 
 /**

@@ -6,7 +6,7 @@
 
 import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobuf/codegenv2";
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
-import type { Level, ListMembersResponse, Role, StatusResponse } from "./cluster_pb.js";
+import type { Level, ListMembersResponse, MemberRole, Role, StatusResponse } from "./cluster_pb.js";
 import { file_zkl_v1_cluster } from "./cluster_pb.js";
 import type { ResponseHeader } from "./common_pb.js";
 import { file_zkl_v1_common } from "./common_pb.js";
@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCKWAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsItwBCgxNZW1iZXJSZXBvcnQSJgoGc3RhdHVzGAEgASgLMhYuemtsLnYxLlN0YXR1c1Jlc3BvbnNlEigKDHJvbGVfY2hhbmdlcxgCIAMoCzISLnprbC52MS5Sb2xlQ2hhbmdlEhIKCmRhdGFfYnl0ZXMYAyABKAQSFgoOZGF0YV9ieXRlc19tYXgYBCABKAQSMAoLbWVtYmVyX2xpc3QYBSABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIcCgVsZXZlbBgGIAEoCzINLnprbC52MS5MZXZlbCJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCJ9ChBMaXN0TG9ja3NSZXF1ZXN0EgwKBHBhdGgYASABKAkSEQoJcGFnZV9zaXplGAIgASgNEg4KBmN1cnNvchgDIAEoCRIRCgljb250ZW5kZWQYBCABKAgSEAoIY29udGFpbnMYBSABKAkSEwoLZW50cmllc19tYXgYBiABKA0imAEKEUxpc3RMb2Nrc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIfCgVsb2NrcxgCIAMoCzIQLnprbC52MS5Mb2NrSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoCRIlCghzZXNzaW9ucxgEIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyKMAQoITG9ja0luZm8SDAoEcGF0aBgBIAEoCRIiCgdob2xkZXJzGAIgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIiCgd3YWl0ZXJzGAMgAygLMhEuemtsLnYxLkxvY2tFbnRyeRIUCgxob2xkZXJfY291bnQYBCABKA0SFAoMd2FpdGVyX2NvdW50GAUgASgNIo8BCglMb2NrRW50cnkSDAoEcGF0aBgBIAEoCRIeCgRtb2RlGAIgASgOMhAuemtsLnYxLkxvY2tNb2RlEhIKCnNlc3Npb25faWQYAyABKAQSDQoFY3p4aWQYBCABKAQSFQoNY3JlYXRlZF9hdF9tcxgFIAEoARIRCgRkYXRhGAYgASgMSACIAQFCBwoFX2RhdGEiJAoURGVzY3JpYmVabm9kZVJlcXVlc3QSDAoEcGF0aBgBIAEoCSJ8ChVEZXNjcmliZVpub2RlUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhEKCWNvbnRhaW5lchgCIAEoCBIOCgZ0dGxfbXMYAyABKAQSGAoQY2hhbmdlc19zaW5jZV9tcxgEIAEoASJMChVMaXN0QXR0cmlidXRlc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSFQoNYXRfbGVhc3RfenhpZBgDIAEoBCJ+ChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJInUKD1pub2RlQXR0cmlidXRlcxIMCgRwYXRoGAEgASgJEg0KBWN6eGlkGAIgASgEEhEKCWNvbnRhaW5lchgDIAEoCBIOCgZ0dGxfbXMYBCABKAQSEQoJaGFzX3F1b3RhGAUgASgIEg8KB2hhc19hY2wYBiABKAgiOAoRRW5kU2Vzc2lvblJlcXVlc3QSEgoKc2Vzc2lvbl9pZBgBIAEoBBIPCgdoaXN0b3J5GAIgASgMImoKEkVuZFNlc3Npb25SZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISGgoNZXhwaXJlc19pbl9tcxgCIAEoDUgAiAEBQhAKDl9leHBpcmVzX2luX21zKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDLeAwoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEkUKCUxpc3RMb2NrcxIYLnprbC52MS5MaXN0TG9ja3NSZXF1ZXN0GhkuemtsLnYxLkxpc3RMb2Nrc1Jlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCLcAQoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLHAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQifQoQTGlzdExvY2tzUmVxdWVzdBIMCgRwYXRoGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoDRIOCgZjdXJzb3IYAyABKAkSEQoJY29udGVuZGVkGAQgASgIEhAKCGNvbnRhaW5zGAUgASgJEhMKC2VudHJpZXNfbWF4GAYgASgNIpgBChFMaXN0TG9ja3NSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoFbG9ja3MYAiADKAsyEC56a2wudjEuTG9ja0luZm8SEwoLbmV4dF9jdXJzb3IYAyABKAkSJQoIc2Vzc2lvbnMYBCADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8ioQEKCExvY2tJbmZvEgwKBHBhdGgYASABKAkSIgoHaG9sZGVycxgCIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSIgoHd2FpdGVycxgDIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSFAoMaG9sZGVyX2NvdW50GAQgASgNEhQKDHdhaXRlcl9jb3VudBgFIAEoDRITCgtpc19lbGVjdGlvbhgGIAEoCCKPAQoJTG9ja0VudHJ5EgwKBHBhdGgYASABKAkSHgoEbW9kZRgCIAEoDjIQLnprbC52MS5Mb2NrTW9kZRISCgpzZXNzaW9uX2lkGAMgASgEEg0KBWN6eGlkGAQgASgEEhUKDWNyZWF0ZWRfYXRfbXMYBSABKAESEQoEZGF0YRgGIAEoDEgAiAEBQgcKBV9kYXRhIiQKFERlc2NyaWJlWm5vZGVSZXF1ZXN0EgwKBHBhdGgYASABKAkifAoVRGVzY3JpYmVabm9kZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhgKEGNoYW5nZXNfc2luY2VfbXMYBCABKAEiTAoVTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0EgwKBHBhdGgYASABKAkSDgoGY3Vyc29yGAIgASgJEhUKDWF0X2xlYXN0X3p4aWQYAyABKAQilQEKFkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEicKBnpub2RlcxgCIAMoCzIXLnprbC52MS5abm9kZUF0dHJpYnV0ZXMSEwoLbmV4dF9jdXJzb3IYAyABKAkSFQoNZmVhdHVyZV9sZXZlbBgEIAEoDSJ1Cg9abm9kZUF0dHJpYnV0ZXMSDAoEcGF0aBgBIAEoCRINCgVjenhpZBgCIAEoBBIRCgljb250YWluZXIYAyABKAgSDgoGdHRsX21zGAQgASgEEhEKCWhhc19xdW90YRgFIAEoCBIPCgdoYXNfYWNsGAYgASgIIjgKEUVuZFNlc3Npb25SZXF1ZXN0EhIKCnNlc3Npb25faWQYASABKAQSDwoHaGlzdG9yeRgCIAEoDCJqChJFbmRTZXNzaW9uUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhoKDWV4cGlyZXNfaW5fbXMYAiABKA1IAIgBAUIQCg5fZXhwaXJlc19pbl9tcyp9CghMb2NrTW9kZRIZChVMT0NLX01PREVfVU5TUEVDSUZJRUQQABIXChNMT0NLX01PREVfRVhDTFVTSVZFEAESEgoOTE9DS19NT0RFX1JFQUQQAhITCg9MT0NLX01PREVfV1JJVEUQAxIUChBMT0NLX01PREVfUEVSTUlUEAQy3gMKDkluc3BlY3RTZXJ2aWNlEkIKCE92ZXJ2aWV3EhcuemtsLnYxLk92ZXJ2aWV3UmVxdWVzdBoYLnprbC52MS5PdmVydmlld1Jlc3BvbnNlIgOQAgESTgoMTGlzdFNlc3Npb25zEhsuemtsLnYxLkxpc3RTZXNzaW9uc1JlcXVlc3QaHC56a2wudjEuTGlzdFNlc3Npb25zUmVzcG9uc2UiA5ACARJFCglMaXN0TG9ja3MSGC56a2wudjEuTGlzdExvY2tzUmVxdWVzdBoZLnprbC52MS5MaXN0TG9ja3NSZXNwb25zZSIDkAIBElEKDURlc2NyaWJlWm5vZGUSHC56a2wudjEuRGVzY3JpYmVabm9kZVJlcXVlc3QaHS56a2wudjEuRGVzY3JpYmVabm9kZVJlc3BvbnNlIgOQAgESVAoOTGlzdEF0dHJpYnV0ZXMSHS56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0Gh4uemtsLnYxLkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2UiA5ACARJICgpFbmRTZXNzaW9uEhkuemtsLnYxLkVuZFNlc3Npb25SZXF1ZXN0GhouemtsLnYxLkVuZFNlc3Npb25SZXNwb25zZSIDkAICQg5aDHprbC92MTt6a2x2MWIGcHJvdG8z", [file_zkl_v1_cluster, file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -91,6 +91,14 @@ export type OverviewResponse = Message<"zkl.v1.OverviewResponse"> & {
    * @generated from field: zkl.v1.Level level = 8;
    */
   level?: Level | undefined;
+
+  /**
+   * The last 32 changes of the members that the responding server saw while it served, oldest
+   * first.
+   *
+   * @generated from field: repeated zkl.v1.MemberChange member_changes = 9;
+   */
+  memberChanges: MemberChange[];
 };
 
 /**
@@ -99,6 +107,49 @@ export type OverviewResponse = Message<"zkl.v1.OverviewResponse"> & {
  */
 export const OverviewResponseSchema: GenMessage<OverviewResponse> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 1);
+
+/**
+ * @generated from message zkl.v1.MemberChange
+ */
+export type MemberChange = Message<"zkl.v1.MemberChange"> & {
+  /**
+   * The responding server's wall clock, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: double at_ms = 1;
+   */
+  atMs: number;
+
+  /**
+   * @generated from field: uint32 epoch = 2;
+   */
+  epoch: number;
+
+  /**
+   * @generated from field: uint32 server_id = 3;
+   */
+  serverId: number;
+
+  /**
+   * The role after the change. Unspecified if the member was removed.
+   *
+   * @generated from field: zkl.v1.MemberRole role = 4;
+   */
+  role: MemberRole;
+
+  /**
+   * True if the server was not a member before.
+   *
+   * @generated from field: bool added = 5;
+   */
+  added: boolean;
+};
+
+/**
+ * Describes the message zkl.v1.MemberChange.
+ * Use `create(MemberChangeSchema)` to create a new message.
+ */
+export const MemberChangeSchema: GenMessage<MemberChange> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 2);
 
 /**
  * MemberReport is what one server reports about itself.
@@ -148,7 +199,7 @@ export type MemberReport = Message<"zkl.v1.MemberReport"> & {
  * Use `create(MemberReportSchema)` to create a new message.
  */
 export const MemberReportSchema: GenMessage<MemberReport> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 2);
+  messageDesc(file_zkl_v1_inspect, 3);
 
 /**
  * @generated from message zkl.v1.RoleChange
@@ -194,7 +245,7 @@ export type RoleChange = Message<"zkl.v1.RoleChange"> & {
  * Use `create(RoleChangeSchema)` to create a new message.
  */
 export const RoleChangeSchema: GenMessage<RoleChange> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 3);
+  messageDesc(file_zkl_v1_inspect, 4);
 
 /**
  * @generated from message zkl.v1.WriteSecond
@@ -223,7 +274,7 @@ export type WriteSecond = Message<"zkl.v1.WriteSecond"> & {
  * Use `create(WriteSecondSchema)` to create a new message.
  */
 export const WriteSecondSchema: GenMessage<WriteSecond> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 4);
+  messageDesc(file_zkl_v1_inspect, 5);
 
 /**
  * @generated from message zkl.v1.ListSessionsRequest
@@ -263,7 +314,7 @@ export type ListSessionsRequest = Message<"zkl.v1.ListSessionsRequest"> & {
  * Use `create(ListSessionsRequestSchema)` to create a new message.
  */
 export const ListSessionsRequestSchema: GenMessage<ListSessionsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 5);
+  messageDesc(file_zkl_v1_inspect, 6);
 
 /**
  * @generated from message zkl.v1.ListSessionsResponse
@@ -301,7 +352,7 @@ export type ListSessionsResponse = Message<"zkl.v1.ListSessionsResponse"> & {
  * Use `create(ListSessionsResponseSchema)` to create a new message.
  */
 export const ListSessionsResponseSchema: GenMessage<ListSessionsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 6);
+  messageDesc(file_zkl_v1_inspect, 7);
 
 /**
  * @generated from message zkl.v1.SessionInfo
@@ -356,7 +407,7 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
  * Use `create(SessionInfoSchema)` to create a new message.
  */
 export const SessionInfoSchema: GenMessage<SessionInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 7);
+  messageDesc(file_zkl_v1_inspect, 8);
 
 /**
  * SessionClient describes the client that attached a session last.
@@ -417,7 +468,7 @@ export type SessionClient = Message<"zkl.v1.SessionClient"> & {
  * Use `create(SessionClientSchema)` to create a new message.
  */
 export const SessionClientSchema: GenMessage<SessionClient> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 8);
+  messageDesc(file_zkl_v1_inspect, 9);
 
 /**
  * @generated from message zkl.v1.ListLocksRequest
@@ -472,7 +523,7 @@ export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
  * Use `create(ListLocksRequestSchema)` to create a new message.
  */
 export const ListLocksRequestSchema: GenMessage<ListLocksRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 9);
+  messageDesc(file_zkl_v1_inspect, 10);
 
 /**
  * @generated from message zkl.v1.ListLocksResponse
@@ -510,7 +561,7 @@ export type ListLocksResponse = Message<"zkl.v1.ListLocksResponse"> & {
  * Use `create(ListLocksResponseSchema)` to create a new message.
  */
 export const ListLocksResponseSchema: GenMessage<ListLocksResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 10);
+  messageDesc(file_zkl_v1_inspect, 11);
 
 /**
  * LockInfo describes a lock, a read-write lock, a semaphore or a leader election. The server
@@ -545,6 +596,14 @@ export type LockInfo = Message<"zkl.v1.LockInfo"> & {
    * @generated from field: uint32 waiter_count = 5;
    */
   waiterCount: number;
+
+  /**
+   * True for Curator's leader latch, and for a parent znode with the data "election", as zkl's SDK
+   * creates it. Other elections cannot be told from locks.
+   *
+   * @generated from field: bool is_election = 6;
+   */
+  isElection: boolean;
 };
 
 /**
@@ -552,7 +611,7 @@ export type LockInfo = Message<"zkl.v1.LockInfo"> & {
  * Use `create(LockInfoSchema)` to create a new message.
  */
 export const LockInfoSchema: GenMessage<LockInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 11);
+  messageDesc(file_zkl_v1_inspect, 12);
 
 /**
  * LockEntry is the ephemeral znode of one holder or waiter.
@@ -602,7 +661,7 @@ export type LockEntry = Message<"zkl.v1.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 12);
+  messageDesc(file_zkl_v1_inspect, 13);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeRequest
@@ -619,7 +678,7 @@ export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
  * Use `create(DescribeZnodeRequestSchema)` to create a new message.
  */
 export const DescribeZnodeRequestSchema: GenMessage<DescribeZnodeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 13);
+  messageDesc(file_zkl_v1_inspect, 14);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeResponse
@@ -655,7 +714,7 @@ export type DescribeZnodeResponse = Message<"zkl.v1.DescribeZnodeResponse"> & {
  * Use `create(DescribeZnodeResponseSchema)` to create a new message.
  */
 export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 14);
+  messageDesc(file_zkl_v1_inspect, 15);
 
 /**
  * @generated from message zkl.v1.ListAttributesRequest
@@ -688,7 +747,7 @@ export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
  * Use `create(ListAttributesRequestSchema)` to create a new message.
  */
 export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 15);
+  messageDesc(file_zkl_v1_inspect, 16);
 
 /**
  * @generated from message zkl.v1.ListAttributesResponse
@@ -713,6 +772,13 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
    * @generated from field: string next_cursor = 3;
    */
   nextCursor: string;
+
+  /**
+   * The cluster's feature level, which decides what a copy can carry. 0 from release 0.3.
+   *
+   * @generated from field: uint32 feature_level = 4;
+   */
+  featureLevel: number;
 };
 
 /**
@@ -720,7 +786,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
  * Use `create(ListAttributesResponseSchema)` to create a new message.
  */
 export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 16);
+  messageDesc(file_zkl_v1_inspect, 17);
 
 /**
  * ZnodeAttributes holds what the stat of a znode does not show.
@@ -770,7 +836,7 @@ export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
  * Use `create(ZnodeAttributesSchema)` to create a new message.
  */
 export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 17);
+  messageDesc(file_zkl_v1_inspect, 18);
 
 /**
  * @generated from message zkl.v1.EndSessionRequest
@@ -796,7 +862,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 18);
+  messageDesc(file_zkl_v1_inspect, 19);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -821,7 +887,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 19);
+  messageDesc(file_zkl_v1_inspect, 20);
 
 /**
  * @generated from enum zkl.v1.LockMode
