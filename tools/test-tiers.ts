@@ -67,6 +67,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/upgrade/partitions.test.ts',
   'tests/zookeeper/applications/clickhouse.test.ts',
   'tests/zookeeper/applications/patroni.test.ts',
+  'tests/zookeeper/applications/solr.test.ts',
   'tests/zookeeper/clients/go-and-tls.test.ts',
   'tests/zookeeper/import-ensemble.test.ts',
   'tests/zookeeper/leader-kills.test.ts',

@@ -36,6 +36,11 @@ export interface FrontEndLimits {
   /** The number and total length of the paths that all connections watch. One may use half. */
   readonly watchesMax: number;
   readonly watchBytesMax: number;
+  /**
+   * The size limit of a request that restores watches. Some clients send all their watches in one
+   * request after a reconnect, and would reconnect forever if it were refused.
+   */
+  readonly setWatchesBytesMax: number;
   /** The auth IDs that one connection can add with auth requests. At most 16. */
   readonly authIdsMax: number;
   /** How often timeouts are checked. */
@@ -59,6 +64,7 @@ export const DEFAULT_FRONT_END_LIMITS: FrontEndLimits = {
   responseBytesMax: 16 * MIB,
   watchesMax: 2_000_000,
   watchBytesMax: 256 * MIB,
+  setWatchesBytesMax: 16 * MIB,
   authIdsMax: 16,
   tickMs: 50,
   lingerMs: 1_000,

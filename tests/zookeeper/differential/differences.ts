@@ -66,9 +66,9 @@ export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
     zookeeper: [CLOSED],
     zkl: ['badArguments'],
   },
-  'a path over 4,096 bytes': {
-    script: ({ top }) => [r.create2(`${top}/${'x'.repeat(4_096)}`, '', { flags: 1 })],
-    zookeeper: [`ok {~/${'x'.repeat(4_096)} stat}`],
+  'a path over 16,000 bytes': {
+    script: ({ top }) => [r.create2(`${top}/${'x'.repeat(16_000)}`, '', { flags: 1 })],
+    zookeeper: [`ok {~/${'x'.repeat(16_000)} stat}`],
     zkl: ['badArguments'],
   },
   'an invalid path, such as `/a//b`': {

@@ -30,6 +30,8 @@ export interface SessionConnection {
   drop(reason: string): void;
   /** Closes the connection because of an exception. */
   fail(error: unknown): void;
+  /** Logs why the client is refused, since it sees only AUTHFAILED. */
+  onSaslRequest(): void;
 }
 
 /** The requests, watches and heartbeats of a connection whose session is attached. */
@@ -116,6 +118,7 @@ export class ClientSession implements ClientContext {
     if (op === OP.ping) return this.#pings.push({ xid: request.xid, heartbeat: this.heartbeats.onPing() });
     if (op === OP.auth) this.#decodeAuth(request, frame);
     else decodeBody(request, frame, this);
+    if (op === OP.sasl) this.#connection.onSaslRequest();
     if (op === OP.closeSession || request.response === ERROR.authFailed) this.#state = 'closing';
     this.queue.add(request);
     if (request.write !== undefined || request.syncPath !== undefined) this.#writes.add(request);

@@ -107,7 +107,7 @@ describe('frames', () => {
     );
   });
 
-  it.each([7, -1, 1_048_576 + 65_537])('with the length %i close the connection', async (length) => {
+  it.each([7, -1, (16 << 20) + 1])('with the length %i close the connection', async (length) => {
     const host = new MemoryHost();
     const { client, socket, link } = await host.connect();
     socket.receive(lengthOf(length));
@@ -220,4 +220,27 @@ describe('an exception', () => {
       expect(healthy.client.events).toHaveLength(version);
     },
   );
+});
+
+describe('a request that the server cannot serve', () => {
+  it('is logged if it asks for SASL', async () => {
+    const host = new MemoryHost();
+    const { client } = await host.connect();
+    await expect(client.call({ op: 102, write: (out) => out.int(0), read: () => undefined })).rejects.toThrow();
+    expect(host.lines).toMatchObject([
+      { ...REFUSED, reason: expect.stringContaining('SASL is not supported') as string },
+    ]);
+  });
+
+  it('is logged with the option to raise if it is too long, unless it restores watches', async () => {
+    const host = new MemoryHost();
+    const { client } = await host.connect();
+    const exists = Array.from({ length: 12_000 }, (_, index) => `/${String(index).padStart(120, 'w')}`);
+    await client.call(r.setWatches({ epoch: 0, counter: 0 }, { exists }));
+    expect(host.frontEnd.stats).toMatchObject({ watches: exists.length });
+    await expect(client.call(r.create('/a', new Uint8Array(1_048_576 + 65_537)))).rejects.toThrow();
+    expect(host.lines).toMatchObject([
+      { ...DROPPED, reason: expect.stringContaining('limits.valueBytesMax') as string },
+    ]);
+  });
 });

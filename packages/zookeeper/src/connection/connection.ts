@@ -140,6 +140,15 @@ export class Connection implements SessionConnection {
     this.#abort(reason);
   }
 
+  onSaslRequest(): void {
+    const reason =
+      'SASL is not supported: start the client with -Dzookeeper.sasl.client=false, or without its SASL settings';
+    this.#shared.log.warn(
+      { event: 'zookeeper_connect_refused', address: this.#socket.remoteAddress, reason },
+      'refused a ZooKeeper client that asked for SASL authentication',
+    );
+  }
+
   fail(error: unknown): void {
     this.#logFailure(error);
     // The output may end with an incomplete frame.
@@ -202,14 +211,15 @@ export class Connection implements SessionConnection {
 
   /** Handles buffered frames while there is room. Returns true if it ran out of whole frames. */
   #readFrames(nowMs: number): boolean {
-    const { host, counters } = this.#shared;
+    const { host, counters, limits } = this.#shared;
     const session = this.#session;
     const frameBytesMax = session === undefined ? CONNECT_BYTES_MAX : host.frameBytesMax;
     while (!this.#isClosed && (session?.acceptsRequests ?? this.#connectRequest === undefined)) {
-      const next = this.#input.next(frameBytesMax);
+      const next = this.#input.next(frameBytesMax, session && limits.setWatchesBytesMax);
       if (next === 'incomplete') return true;
-      if (next === 'invalid') {
-        this.#closeAndLog(`the length of a frame is not between 8 and ${frameBytesMax} bytes`);
+      if (next !== 'frame') {
+        const advice = next === 'tooLong' && session ? ': raise limits.valueBytesMax, which this limit follows' : '';
+        this.#closeAndLog(`the length of a frame is not between 8 and ${frameBytesMax} bytes${advice}`);
         break;
       }
       this.#partialFrame?.end();

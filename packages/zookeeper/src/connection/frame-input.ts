@@ -1,4 +1,5 @@
 import { JuteReader } from '../jute.js';
+import { OP } from '../protocol.js';
 
 const NO_BYTES = Buffer.alloc(0);
 /** Every request has an xid and an operation code. */
@@ -34,11 +35,21 @@ export class FrameInput {
     this.#end += chunk.length;
   }
 
-  /** Advances to the next frame. After `invalid`, the rest of the stream cannot be read. */
-  next(frameBytesMax: number): 'frame' | 'incomplete' | 'invalid' {
+  /**
+   * Advances to the next frame. After `tooShort` or `tooLong`, the rest of the stream cannot be
+   * read.
+   *
+   * @param watchesBytesMax - A higher limit for a request that restores watches.
+   */
+  next(frameBytesMax: number, watchesBytesMax = 0): 'frame' | 'incomplete' | 'tooShort' | 'tooLong' {
     const { frame } = this;
     const length = this.bufferedBytes < 4 ? undefined : frame.reset(this.#bytes, this.#at, this.#end).int();
-    if (length !== undefined && (length < FRAME_BYTES_MIN || length > frameBytesMax)) return 'invalid';
+    if (length !== undefined && length < FRAME_BYTES_MIN) return 'tooShort';
+    if (length !== undefined && length > frameBytesMax) {
+      if (length > watchesBytesMax) return 'tooLong';
+      const op = frame.left < FRAME_BYTES_MIN ? undefined : this.#bytes.readInt32BE(frame.at + 4);
+      if (op !== undefined && op !== OP.setWatches && op !== OP.setWatches2) return 'tooLong';
+    }
     if (length !== undefined && length <= frame.left) {
       this.#at = frame.end = frame.at + length;
       return 'frame';

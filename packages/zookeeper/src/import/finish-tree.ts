@@ -6,9 +6,11 @@ import {
   ACL_ENTRIES_MAX,
   encodeAcl,
   isValidAclEntry,
+  LEVEL_OF_LONG_PATHS,
   PATH_BYTES_MAX,
   PathScanner,
   SESSION_TIMEOUT_MS_MAX,
+  SHORT_PATH_BYTES_MAX,
   VALUE_BYTES_LIMIT_MAX,
   type Acl,
   type Zxid,
@@ -49,10 +51,12 @@ class Findings {
  * @throws ImportError if zkl cannot store a znode.
  */
 export function finishTree(tree: DataTree, zxid: Zxid, timeMs: number): string[] {
-  const warnings = [...dropOrphans(tree, zxid), ...checkZnodes(tree)];
+  const orphans = dropOrphans(tree, zxid);
+  const { warnings, hasLongPath } = checkZnodes(tree);
   tree.removeSystemZnodes();
   tree.builder.finish({
     zxid,
+    level: hasLongPath ? LEVEL_OF_LONG_PATHS : undefined,
     // The state's time never decreases, so it must not come from a clock that was ahead.
     timeMs: Math.min(timeMs, Date.now()),
     sessions: Array.from(tree.sessions.values(), ({ id, timeoutMs }) => ({
@@ -64,7 +68,7 @@ export function finishTree(tree: DataTree, zxid: Zxid, timeMs: number): string[]
     aclOf: (node) => tree.aclOf(node),
     lifetimeOf: (node) => lifetimeOf(tree, node),
   });
-  return warnings;
+  return [...orphans, ...warnings];
 }
 
 function lifetimeOf({ owners, sessions }: DataTree, node: number): ImportedLifetime | undefined {
@@ -90,7 +94,7 @@ function dropOrphans(tree: DataTree, zxid: Zxid): string[] {
   return warnings;
 }
 
-function checkZnodes(tree: DataTree): string[] {
+function checkZnodes(tree: DataTree): { readonly warnings: string[]; readonly hasLongPath: boolean } {
   const { builder } = tree;
   const { valueBytesMax } = tree.state.rules.limits;
   const scanner = new PathScanner(0, PATH_BYTES_MAX);
@@ -98,6 +102,7 @@ function checkZnodes(tree: DataTree): string[] {
   const ofAcls = { tooLarge: new Findings(), unmatched: new Findings(), missing: damaged, valid: undefined };
   const verdicts = new Map<Acl, keyof typeof ofAcls>();
   let largestBytes = 0;
+  let hasLongPath = false;
   builder.forEach((node, path, length) => {
     if (isBelowSystemZnode(path, length)) {
       const text = textOf(path, length);
@@ -107,6 +112,7 @@ function checkZnodes(tree: DataTree): string[] {
       return;
     }
     if (node !== builder.root && !scanner.scan(path, 0, length, false)) paths.add(path, length);
+    hasLongPath ||= length > SHORT_PATH_BYTES_MAX;
     const dataBytes = builder.dataLength(node);
     if (dataBytes > valueBytesMax) values.add(path, length);
     largestBytes = Math.max(largestBytes, dataBytes);
@@ -141,7 +147,7 @@ function checkZnodes(tree: DataTree): string[] {
     ),
   ];
   if (refusals.length > 0) throw new ImportError('CONFIGURATION', refusals.join('\n'));
-  return [
+  const warnings = [
     ...quotas.describe((list) => `The quotas of these znodes were left out: ${list}. Set them with "zkl quota set".`),
     ...system.describe((list) => `These znodes were left out, because /zookeeper is read-only in zkl: ${list}.`),
     ...ofAcls.unmatched.describe(
@@ -150,6 +156,7 @@ function checkZnodes(tree: DataTree): string[] {
         'Replace them with setAcl, as a caller with the right admin at /.',
     ),
   ];
+  return { warnings, hasLongPath };
 }
 
 type FiveFindings = [Findings, Findings, Findings, Findings, Findings];

@@ -36,6 +36,8 @@ export interface ReadOptions {
   readonly dataBytesMax: number;
   /** Whether the caller will keep the sessions. They are always read. */
   readonly keepSessions: boolean;
+  /** Accept a snapshot without a transaction log, although later writes are then lost. */
+  readonly withoutLog?: boolean | undefined;
   /** The option `zookeeper.enabled`. */
   readonly isProtocolEnabled: boolean;
   /** Why an ACL at this path would protect nothing in the new cluster. Undefined if it would. */
@@ -62,7 +64,7 @@ export async function readZooKeeperData(options: ReadOptions): Promise<ZooKeeper
   }
   await Promise.all(addresses.map(refuseRunningZooKeeper));
   const files = await findDataFiles(directories, onFileProgress);
-  const replayed = await replayFiles(files, limits).finally(async () => {
+  const replayed = await replayFiles(files, limits, options.withoutLog).finally(async () => {
     // This also replaces an error about damage, because a file that is being written looks damaged.
     if ((await findDataFiles(directories)).fingerprint === files.fingerprint) return;
     refuse('the files changed while they were read: stop ZooKeeper first');

@@ -5,6 +5,7 @@ import { OP } from '../protocol.js';
 import type { DataFile } from './data-files.js';
 import { DataTree } from './data-tree.js';
 import { CONTAINER_OWNER } from './owners.js';
+import { replayFiles } from './replay.js';
 import { decodeSnapshot } from './snapshot-file.js';
 import { encodeLog, encodeSnapshot, memoryFile, numbered, TIME_MS, txn, zxid } from './test-files.js';
 import type { TestSnapshot, TestTransaction, TestZnode } from './test-files.js';
@@ -64,6 +65,21 @@ describe('a snapshot', () => {
     });
     expect(all['/a/null']).toMatchObject({ data: null, acl: OPEN_ACL });
     expect(all['/a/é']).toMatchObject({ data: '', stat: { ephemeralOwner: SESSION } });
+  });
+
+  it('is imported without a log only on request, up to the latest write that it shows', async () => {
+    const files = { snapshots: [snapshot(zxid(0, 2), znodes, content)], logs: [] };
+    await expect(replayFiles(files, LIMITS)).rejects.toMatchObject(refusal('CONFIGURATION', /--without-log/));
+    const { state, warnings } = await replayFiles(files, LIMITS, true);
+    expect([Object.keys(dump(state)).length, state.appliedZxid]).toEqual([4, zxid(0, 3)]);
+    expect(warnings).toEqual([
+      expect.stringMatching(/writes after transaction 0x2 are missing.*0x3 may be present in part/),
+    ]);
+  });
+
+  it('with a path of more than 4,096 bytes gives a state at feature level 5', async () => {
+    const { state } = await replay([snapshot(ZXID_ZERO, [{ path: `/${'a'.repeat(5_000)}` }]), IDLE]);
+    expect([state.rules.level, state.znodeCount]).toEqual([5, 2]);
   });
 
   it("gives a state that survives zkl's own snapshot", async () => {
@@ -229,7 +245,7 @@ describe("zkl's limits", () => {
   const longAcl = Array.from({ length: 257 }, (_, at) => ({ permissions: 1, scheme: 'digest', id: `${at}:x` }));
   const creates: [string, string, object, RegExp][] = [
     ['a value', '/a', { data: Buffer.alloc(11) }, /more than 10 bytes of data: "\/a". Set limits.valueBytesMax to 11/],
-    ['a long path', `/${'a'.repeat(4_096)}`, {}, /paths have more than 4096 bytes.*a…"/],
+    ['a long path', `/${'a'.repeat(16_000)}`, {}, /paths have more than 16000 bytes.*a…"/],
     ['a character that 3.4 allowed', '/a\u001f', {}, /not allowed: "\/a\\u001f"/],
     ['an ACL', '/a', { acl: longAcl }, /more than 256 entries.*"\/a"/],
   ];

@@ -25,21 +25,27 @@ export interface Replayed {
 /**
  * Builds a state machine from ZooKeeper's files.
  *
+ * @param withoutLog - Accept a snapshot that no log continues.
  * @throws ImportError
  */
-export async function replayFiles({ snapshots, logs }: DataFiles, limits: ClusterLimits): Promise<Replayed> {
-  if (logs.length === 0) {
+export async function replayFiles(
+  { snapshots, logs }: DataFiles,
+  limits: ClusterLimits,
+  withoutLog = false,
+): Promise<Replayed> {
+  if (logs.length === 0 && (snapshots.length === 0 || !withoutLog)) {
     throw new ImportError(
       'CONFIGURATION',
       snapshots.length === 0
         ? 'found no snapshot and no transaction log of ZooKeeper: name the dataDir of its zoo.cfg'
         : 'found no transaction log, so the latest writes would be lost. If zoo.cfg has a dataLogDir, name it as ' +
-            `the second argument. If there is no log at all, ${RESTART}`,
+            'the second argument. To import the snapshot alone, as from a backup, pass --without-log',
     );
   }
   const replay = new Replay(limits);
-  await replay.loadSnapshot(snapshots, logs[0]!);
-  await replay.applyLogs(logs);
+  await replay.loadSnapshot(snapshots, logs[0]);
+  if (logs.length > 0) await replay.applyLogs(logs);
+  else replay.skipLogs();
   return replay.finish();
 }
 
@@ -63,7 +69,7 @@ class Replay {
     this.#tree = new DataTree(limits);
   }
 
-  async loadSnapshot(snapshots: readonly DataFile[], firstLog: DataFile): Promise<void> {
+  async loadSnapshot(snapshots: readonly DataFile[], firstLog: DataFile | undefined): Promise<void> {
     const failures: string[] = [];
     for (const [at, file] of snapshots.toReversed().entries()) {
       const chunks = file.open();
@@ -76,7 +82,9 @@ class Replay {
         for (const skipped of snapshots.slice(snapshots.length - at)) this.#expect(skipped.zxid, skipped.path);
         this.#expect(end.zxid, file.path);
         // ZooKeeper leaves a partial snapshot behind whenever it is killed while writing one.
-        this.#warnings.push(...failures.map((failure) => `${failure}. An older snapshot and the log were used.`));
+        this.#warnings.push(
+          ...failures.map((failure) => `${failure}. An older snapshot ${firstLog ? 'and the log were' : 'was'} used.`),
+        );
         return;
       } catch (error) {
         if (!(error instanceof FormatError)) throw error;
@@ -86,7 +94,8 @@ class Replay {
         await chunks.return();
       }
     }
-    if (failures.length > 0) throw new ImportError('DAMAGE', [...failures, USE_OTHER_FILES].join('\n'));
+    if (failures.length > 0 || firstLog === undefined)
+      throw new ImportError('DAMAGE', [...failures, USE_OTHER_FILES].join('\n'));
     // ZooKeeper 3.4 writes its first snapshot only after many transactions.
     if (firstLog.zxid.epoch > 1 || firstLog.zxid.counter !== 1) {
       const cause = `found no snapshot, and the log starts only at transaction ${hex(firstLog.zxid)}`;
@@ -121,6 +130,17 @@ class Replay {
     } else if (end === 'nothing') {
       this.#warnings.push(`${path} lacks the usual padding. Make sure that it was copied completely.`);
     }
+  }
+
+  /** Ends at the latest write that the snapshot shows, so that no znode is newer than the state. */
+  skipLogs(): void {
+    const started = this.#zxid;
+    for (const { zxid } of this.#expected.values()) if (compareZxids(zxid, this.#zxid) > 0) this.#zxid = zxid;
+    const partly =
+      compareZxids(started, this.#zxid) === 0
+        ? 'are missing'
+        : `are missing, and those up to ${hex(this.#zxid)} may be present in part, even a part of a multi`;
+    this.#warnings.push(`There is no transaction log, so the writes after transaction ${hex(started)} ${partly}.`);
   }
 
   finish(): Replayed {

@@ -15,12 +15,19 @@ const TYPES = [undefined, WATCH.child, WATCH.data, WATCH.any, WATCH.persistent, 
 const LISTS = ['data', 'exists', 'child', 'persistent', 'recursive'] as const;
 type List = (typeof LISTS)[number];
 
+/** The watches of one request are restored in one step, which blocks the event loop. */
+const RESTORED_WATCHES_MAX = 300_000;
+
 /** Decodes a watch request. Returns undefined for other operations. Throws `JuteError`. */
 export function decodeWatchRequest(op: number, body: JuteReader): Read | undefined {
   if (op === OP.setWatches || op === OP.setWatches2) {
     const lastSeen = body.zxid();
-    const lists = LISTS.slice(0, op === OP.setWatches ? 3 : 5).map(() => body.vector(() => body.text()));
-    const parts = lists.reduce((sum, { length }) => sum + length, 0);
+    let parts = 0;
+    const readPath = (): string => {
+      if (++parts > RESTORED_WATCHES_MAX) throw new JuteError('the request has too many watches');
+      return body.text();
+    };
+    const lists = LISTS.slice(0, op === OP.setWatches ? 3 : 5).map(() => body.vector(readPath));
     return { path: undefined, isScan: true, parts, run: (client) => setWatches(client, lastSeen, lists) };
   }
   if (op !== OP.addWatch && op !== OP.checkWatches && op !== OP.removeWatches) return undefined;

@@ -125,7 +125,7 @@ export class RawClient {
     const input = this.#input;
     input.push(Buffer.from(bytes));
     for (let next = input.next(Infinity); next !== 'incomplete'; next = input.next(Infinity)) {
-      if (next === 'invalid') throw new JuteError('the server sent an invalid frame length');
+      if (next !== 'frame') throw new JuteError('the server sent an invalid frame length');
       if (this.#onConnected === undefined) this.#onFrame(input.frame);
       else this.#onConnectResponse(input.frame, this.#onConnected);
     }

@@ -162,7 +162,7 @@ describe('the table', () => {
 
   it('does not store a path that is too long to exist', async () => {
     const { host, client } = await start();
-    await client.call(r.addWatch(`/${'x'.repeat(5_000)}`));
+    await client.call(r.addWatch(`/${'x'.repeat(16_000)}`));
     expect(host.frontEnd.stats.watches).toBe(0);
   });
 
