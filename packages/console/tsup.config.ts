@@ -3,7 +3,7 @@ import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../../tools/con
 import { library } from '../../tools/tsup.js';
 
 export default defineConfig({
-  ...library({ index: 'src/index.ts' }),
+  ...library({ index: 'src/index.ts', syntax: 'src/syntax.ts' }),
   esbuildPlugins: [prebuiltConsole(`./${PREBUILT_FILE}`)],
   onSuccess: () => prebuildConsole('dist'),
 });

@@ -3,15 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ChangingCluster } from '../members/changing-cluster.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
-import {
-  allowEdits,
-  expectAccessible,
-  expectNoOverflow,
-  hasChromium,
-  screenshot,
-  tabTo,
-  useChromium,
-} from './harness.js';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
 
 const roles = (page: Page) => () => page.locator('.members .role').allTextContents();
 
@@ -37,6 +29,8 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await cluster.kill([other]);
     await page.getByText(`A quorum needs 2 of 3 voters, and server ${own} can reach 1`).waitFor();
     await page.getByRole('alert').getByText('writes fail').waitFor();
+    await page.getByText('The quorum was lost').waitFor();
+    await page.getByText(/start server \d, \d again/i).waitFor();
     await expectAccessible(page);
     await screenshot(page, 'no-quorum');
 
@@ -56,10 +50,8 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     const page = await open(cluster.url(1));
     await changing.run(4);
     await expect.poll(async () => (await roles(page)()).sort()).toEqual(['follower', 'follower', 'leader', 'observer']);
-    expect(await page.getByRole('button', { name: 'Remove' }).count()).toBe(0);
+    await page.getByText('Server 4 was added as an observer').waitFor();
 
-    await tabTo(page, 'Allow edits');
-    await page.keyboard.press('Space');
     const next = ((await cluster.untilLeader()) % 3) + 1;
     await tabTo(page, `Make leader: server ${next}`);
     await screenshot(page, 'observer');
@@ -76,6 +68,7 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await tabTo(page, 'Remove server');
     await page.keyboard.press('Enter');
     await page.getByText('Removed: server 4').waitFor();
+    await page.getByText('Server 4 was removed').waitFor();
     await changing.untilMembers([1, 2, 3]);
   });
 
@@ -88,7 +81,6 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await cluster.kill([15, 14, 13].filter((id) => id !== cluster.leaderId).slice(0, 2));
     await page.getByText('The cluster tolerates 5 more failures.').waitFor();
     await screenshot(page, 'fifteen');
-    await allowEdits(page);
     await expectNoOverflow(page);
   });
 });

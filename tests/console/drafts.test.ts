@@ -8,7 +8,6 @@ import { expectAccessible, hasChromium, screenshot, signIn, useChromium } from '
 import { append, button, confirm, dialog, editor, expectText, goTo, startConsole } from './tree-support.js';
 
 async function startTyping(page: Page, text: string): Promise<void> {
-  await button(page, 'Edit').click();
   await append(page, text);
 }
 

@@ -57,10 +57,6 @@ export async function signIn(page: Page, token: string): Promise<void> {
   await page.keyboard.press('Enter');
 }
 
-export async function allowEdits(page: Page): Promise<void> {
-  await page.getByRole('button', { name: 'Allow edits' }).click();
-}
-
 /** Expects that axe-core finds nothing, with the light and with the dark theme. */
 export async function expectAccessible(page: Page): Promise<void> {
   if (await page.evaluate('typeof axe === "undefined"'))
@@ -99,6 +95,7 @@ export async function tabTo(page: Page, name: string): Promise<void> {
   await page
     .getByRole('button', { name, exact: true })
     .or(page.getByRole('link', { name, exact: true }))
+    .or(page.getByRole('textbox', { name, exact: true }))
     .first()
     .waitFor();
   for (let presses = 0; presses < 100; presses++) {

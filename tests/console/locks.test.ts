@@ -1,9 +1,13 @@
 import { randomUUID } from 'node:crypto';
+import { once } from 'node:events';
+import { createClient } from '@zkl/client-sdk';
+import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { startServer } from '../support/cluster.js';
+import { startCluster, startServer } from '../support/cluster.js';
 import { openSession as openZooKeeperSession, startZklServer } from '../zookeeper/harness.js';
 import { openSession, waitInQueue } from './clients.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
@@ -32,6 +36,12 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     );
     expect(await row.getByRole('list', { name: 'Waiters' }).innerText()).toMatch(/billing-2.*waiting \d/s);
 
+    await page.getByRole('link', { name: 'Cluster' }).click();
+    await page.getByText('Deadlock? The holders of /locks/invoices, /locks/ledger wait for each other.').waitFor();
+    await expectAccessible(page);
+    await screenshot(page, 'cluster-deadlock');
+    await page.getByRole('link', { name: 'Show the holders' }).click();
+
     await expectAccessible(page);
     await tabTo(page, 'End session of billing-1');
     await page.keyboard.press('Enter');
@@ -43,6 +53,35 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await acquired;
     expect(held.signal.aborted).toBe(true);
     await page.getByRole('heading', { name: '2 locks, 0 waiters.' }).waitFor();
+  });
+
+  it('the locks page names an election, folds a group of partitions, and marks the holders as outdated without a quorum', async () => {
+    await using cleanup = new Cleanup();
+    const cluster = await startCluster(cleanup, 3, { console: 'on', timing: { electionTimeoutMs: 2_000 } });
+    const { endpoints } = cluster;
+    await new LeaderElection(await openSession(cleanup, { endpoints, name: 'mailer-1' }), '/mailer').lead();
+    const stop = new AbortController();
+    for (const name of ['worker-1', 'worker-2']) {
+      const client = cleanup.use(createClient({ endpoints, name }));
+      const options = { signal: stop.signal, onError: () => undefined };
+      withPartitions(client, '/orders', 120, ({ signal }) => once(signal, 'abort'), options).catch(() => undefined);
+    }
+    cleanup.add(() => stop.abort());
+    const page = await open(cluster.url(1), '#/locks');
+    await page.locator('.lock', { hasText: '/mailer' }).getByText('leader election').waitFor();
+    await page.getByText(/^120 partitions · 2 workers$/).waitFor();
+    expect(await page.locator('.lock').count()).toBe(2);
+    await expectAccessible(page);
+    await screenshot(page, 'locks-folded');
+    await expectNoOverflow(page);
+    await page.getByRole('button', { name: 'Show partitions' }).click();
+    await page.getByRole('link', { name: '/orders/partitions/119' }).waitFor();
+    await page.getByRole('button', { name: 'Hide partitions' }).click();
+
+    await cluster.kill([2, 3]);
+    await page.getByRole('heading', { name: 'The current holders are unknown.' }).waitFor();
+    expect(await page.getByRole('button', { name: /End session/ }).count()).toBe(0);
+    await screenshot(page, 'locks-no-quorum');
   });
 
   it('the locks page shows Curator and kazoo locks, and counts down for a silent holder', async () => {

@@ -4,15 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { NAMES_MAX } from '../../packages/console/src/page/tree/name-range.js';
 import { POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
-import {
-  allowEdits,
-  expectAccessible,
-  expectNoOverflow,
-  hasChromium,
-  screenshot,
-  signIn,
-  useChromium,
-} from './harness.js';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
 import { button, dialog, editor, expectText, goTo, setHidden, startConsole, treeRow } from './tree-support.js';
 import { childName, createAll, createChildren } from './znodes.js';
 
@@ -86,8 +78,7 @@ describe.skipIf(!hasChromium)("the console's tree", () => {
     expect(await treeRow(page, 'y').getAttribute('id')).toBe(active);
     await screenshot(page, 'tree-keyboard');
 
-    await tabTo(page, 'Edit');
-    await press('Enter');
+    await tabTo(page, 'Value');
     await expect.poll(() => focused(page).getAttribute('aria-label')).toBe('Value');
     await press('End', '!', 'Control+s');
     await dialog(page).waitFor();
@@ -175,7 +166,6 @@ describe.skipIf(!hasChromium)("the console's tree", () => {
       '/top/app',
       'a',
     ]);
-    await allowEdits(page);
     await page.getByText('Read-only').waitFor();
     await editor(page).press('x');
     expect(await editor(page).textContent()).toBe('two');

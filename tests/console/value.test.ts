@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { allowEdits, expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, useChromium } from './harness.js';
 import {
   append,
   button,
@@ -86,7 +86,6 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
       '/controls': ['a\rb\0\u202e\u00a0\u2028e\u0301😀 \t\nc\r', 'a\rb\0\u202e\u00a0\u2028e\u0301😀 \tX\n\nc\r'],
     } as const;
     const page = await open(baseUrl, '#/tree');
-    await allowEdits(page);
     for (const [path, [before, after]] of Object.entries(values)) {
       await client.create(path, before);
       await goTo(page, path);
@@ -132,7 +131,6 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const [download] = await Promise.all([page.waitForEvent('download'), button(page, 'Download').click()]);
     expect([download.suggestedFilename(), await readFile(await download.path())]).toEqual(['table.bin', before]);
 
-    await allowEdits(page);
     const upload = async (buffer: Buffer): Promise<void> => {
       const [chooser] = await Promise.all([page.waitForEvent('filechooser'), button(page, 'Upload').click()]);
       await chooser.setFiles({ name: 'file', mimeType: 'application/octet-stream', buffer });
@@ -153,7 +151,6 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const { baseUrl, client } = await startConsole(cleanup);
     await client.create('/a', 'first');
     const page = await open(baseUrl, '#/tree/a');
-    await button(page, 'Edit').click();
     await append(page, ' mine');
     await client.set('/a', 'second');
     await page.getByText('This znode was changed after you started editing').waitFor();
@@ -185,7 +182,6 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const { baseUrl, client } = await startConsole(cleanup, { timing: { emptyContainerMs: 100 } });
     await client.create('/app');
     const page = await open(baseUrl, '#/tree/app');
-    await allowEdits(page);
     const startChild = async (name: string): Promise<void> => {
       await goTo(page, '/app');
       await button(page, 'New child').click();
@@ -241,7 +237,6 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const session = await client.session();
     const holder = await session.create('/locks/orders/lock-', null, { mode: 'ephemeralSequential' });
     const page = await open(baseUrl, `#/tree${holder.path}`);
-    await allowEdits(page);
     await button(page, 'Delete').click();
     await expectText(dialog(page), 'two holders at once');
     expect(await dialog(page).getByRole('link').getAttribute('href')).toBe(
@@ -271,7 +266,6 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     const page = await open(baseUrl, `#/tree${path.split('/').map(encodeURIComponent).join('/')}`);
     await expectText(editor(page), '<script>alert(1)</script>\\u{202a}\\u{202e}\\u{1b}[31m');
     await treeRow(page, name.replace('\u202e', '\\u{202e}')).waitFor();
-    await button(page, 'Edit').click();
     await screenshot(page, 'value-long-names');
     await expectNoOverflow(page, 'value-long-names');
     await editor(page).fill('plain');

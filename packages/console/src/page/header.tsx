@@ -1,9 +1,9 @@
-import { KeyRound, Lock, LogOut, Pencil } from 'lucide';
+import { KeyRound, LogOut } from 'lucide';
 import { summarizeHealth } from './cluster/health.js';
 import { escapeControls } from './format.js';
 import { Icon, Logo } from './ui/icon.js';
 import { leadership, overview } from './frame/cluster-state.js';
-import { identity, isEditing } from './frame/connection.js';
+import { identity } from './frame/connection.js';
 import { isProxied, signOut } from './frame/credentials.js';
 import { outage } from './frame/heartbeat.js';
 import { linkTo } from './frame/links.js';
@@ -27,9 +27,6 @@ export function Header({ pages, current, onSignIn }: HeaderProps) {
         ))}
       </nav>
       <Health />
-      <button class="edit-switch" aria-pressed={isEditing.value} onClick={() => (isEditing.value = !isEditing.value)}>
-        <Icon of={isEditing.value ? Pencil : Lock} /> Allow edits
-      </button>
       <Caller onSignIn={onSignIn} />
     </header>
   );

@@ -111,7 +111,7 @@ it('derives one event per election, with its first reason, and one per later joi
   const starts = (atMs: number, epoch: number, leaderId: number) =>
     ({ atMs, epoch, leaderId, serving: true }) as RoleChange;
   const stops = (atMs: number, reason: string) => ({ atMs, reason, serving: false }) as RoleChange;
-  const events = eventsOf([
+  const members = [
     { serverId: 1, roleChanges: [stops(50_000, 'starting'), starts(60_000, 2, 2)] },
     {
       serverId: 2,
@@ -127,13 +127,43 @@ it('derives one event per election, with its first reason, and one per later joi
         starts(90_000, 2, 2),
       ],
     },
-  ]);
+  ];
+  const events = eventsOf({ members, leaderId: 2, nowMs: 100_000, memberChanges: [] });
   expect(events.map(({ title, details }) => `${title}: ${details}`)).toEqual([
     'Server 3 rejoined: 20 s after a gap',
     'Server 1 joined: after it was started',
     'Server 2 became the leader: Epoch 2, 250 ms after the leader sent no heartbeats',
     'Server 1 became the leader: Epoch 1',
   ]);
+});
+
+it('reports a lost quorum while it lasts and afterwards, and changes of the members', () => {
+  const serves = (atMs: number, epoch: number) => ({ atMs, epoch, leaderId: 1, serving: true }) as RoleChange;
+  const stops = (atMs: number, epoch: number) => ({ atMs, epoch, reason: 'x', serving: false }) as RoleChange;
+  const members = [{ serverId: 1, roleChanges: [serves(0, 1), stops(5_000, 1), serves(25_000, 2), stops(40_000, 2)] }];
+  const memberChanges = [
+    { atMs: 1_000, epoch: 1, serverId: 4, role: 'observer', added: true },
+    { atMs: 2_000, epoch: 1, serverId: 4, role: 'voter', added: false },
+    { atMs: 30_000, epoch: 2, serverId: 4, role: undefined, added: false },
+  ] as const;
+  const events = eventsOf({ members, leaderId: 0, nowMs: 50_000, memberChanges });
+  expect(events.map(({ title, details }) => (title.includes('quorum') ? details : title))).toEqual([
+    'No leader and no writes, so far for 10 s',
+    'Server 4 was removed',
+    'Server 1 became the leader',
+    'No leader and no writes, for 20 s',
+    'Server 4 became a voter',
+    'Server 4 was added as an observer',
+    'Server 1 became the leader',
+  ]);
+});
+
+it('advises a restart only while all members are up, and otherwise to start those that are down', () => {
+  const adviceOf = (overview: Overview): string[] => warningsOf(overview).map(([text]) => text.split(' ', 3).join(' '));
+  const unsafe = { ...UP, mayBootstrap: true };
+  expect(adviceOf(overviewOf([unsafe, UP, UP]))).toEqual(['restart server 1']);
+  expect(adviceOf(overviewOf([unsafe, UP, DOWN]))).toEqual([]);
+  expect(adviceOf(overviewOf([unsafe, DOWN, DOWN], { leaderId: 0 }))).toEqual(['start server 2,']);
 });
 
 it('places any number of members inside the picture, without overlaps', () => {

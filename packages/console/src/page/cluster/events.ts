@@ -1,5 +1,5 @@
-/** Derives the cluster's recent events from the role changes that each member remembers. */
-import type { MemberOverview, RoleChange } from '@zkl/client-sdk/inspect';
+/** Derives the cluster's recent events from the changes that its members remember. */
+import type { MemberChange, MemberOverview, Overview, RoleChange } from '@zkl/client-sdk/inspect';
 import { count, duration } from '../format.js';
 
 export interface ClusterEvent {
@@ -28,8 +28,13 @@ const REASONS: Readonly<Record<string, string>> = {
   'the leader stops': 'the leader shut down',
 };
 
-/** One event for each election and for each member that joined later, newest first. */
-export function eventsOf(members: readonly Pick<MemberOverview, 'serverId' | 'roleChanges'>[]): ClusterEvent[] {
+type Remembered = Pick<Overview, 'leaderId' | 'nowMs' | 'memberChanges'> & {
+  readonly members: readonly Pick<MemberOverview, 'serverId' | 'roleChanges'>[];
+};
+
+/** Elections, lost quorums, member changes, and members that joined late, newest first. */
+export function eventsOf(overview: Remembered): ClusterEvent[] {
+  const { members, memberChanges } = overview;
   const startsByEpoch = new Map<number, Start[]>();
   for (const start of members.flatMap(startsOf).sort((a, b) => a.change.atMs - b.change.atMs)) {
     startsByEpoch.set(start.change.epoch, [...(startsByEpoch.get(start.change.epoch) ?? []), start]);
@@ -45,10 +50,36 @@ export function eventsOf(members: readonly Pick<MemberOverview, 'serverId' | 'ro
       title: `Server ${start.serverId} ${start.stop === undefined ? 'joined' : 'rejoined'}`,
       details: start.stop === undefined ? 'after it was started' : explain(start),
     }));
-    return [{ atMs, epoch, title: `Server ${leaderId} became the leader`, details }, ...joins];
+    const stops = starts.flatMap((start) => (isLate(start) ? [] : (start.stop ?? [])));
+    return [
+      { atMs, epoch, title: `Server ${leaderId} became the leader`, details },
+      ...joins,
+      ...lostQuorum(stops, atMs, 'for'),
+    ];
   });
+  if (overview.leaderId === 0) {
+    const stops = members.flatMap(({ roleChanges }) =>
+      roleChanges.length > 1 && !roleChanges.at(-1)!.serving ? roleChanges.at(-1)! : [],
+    );
+    events.push(...lostQuorum(stops, overview.nowMs, 'so far for'));
+  }
+  events.push(...memberChanges.map(describeChange));
   // The members' clocks may differ, but epochs are ordered.
   return events.sort((a, b) => b.epoch - a.epoch || b.atMs - a.atMs);
+}
+
+/** An election takes less time, so a longer one means that too few voters could take part. */
+function lostQuorum(stops: readonly RoleChange[], untilMs: number, preposition: string): ClusterEvent[] {
+  const last = stops.toSorted((a, b) => a.atMs - b.atMs).at(-1);
+  if (last === undefined || untilMs - last.atMs < ELECTION_MS) return [];
+  const details = `No leader and no writes, ${preposition} ${duration(untilMs - last.atMs)}`;
+  return [{ atMs: last.atMs, epoch: last.epoch, title: 'The quorum was lost', details }];
+}
+
+function describeChange({ atMs, epoch, serverId, role, added }: MemberChange): ClusterEvent {
+  const asRole = role === 'voter' ? 'a voter' : 'an observer';
+  const what = role === undefined ? 'was removed' : added ? `was added as ${asRole}` : `became ${asRole}`;
+  return { atMs, epoch, title: `Server ${serverId} ${what}`, details: 'A change of the members' };
 }
 
 function startsOf({ serverId, roleChanges }: Pick<MemberOverview, 'serverId' | 'roleChanges'>): Start[] {

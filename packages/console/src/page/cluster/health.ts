@@ -80,7 +80,16 @@ export function warningsOf(overview: Overview): Note[] {
     notes.push([`the data takes ${bytes(used)} of ${bytes(limit)}: writes beyond that limit are rejected`, 'warn']);
   if (overview.changing) notes.push(['a membership change is in progress', 'warn']);
   const unsafe = overview.members.filter(({ mayBootstrap }) => mayBootstrap).map(({ serverId }) => serverId);
-  if (unsafe.length > 0) {
+  const away = overview.members.filter(({ absence }) => absence === 'unreachable').map(({ serverId }) => serverId);
+  if (overview.leaderId === 0 && away.length > 0) {
+    const lost = 'if too many are lost for good, run zkl-server restore on the data directory of a surviving server';
+    notes.push([
+      `start server ${away.join(', ')} again, or repair the network to ${away.length === 1 ? 'it' : 'them'}; ${lost}`,
+      'bad',
+    ]);
+  }
+  // While a member is away, a restart could cost the quorum.
+  if (unsafe.length > 0 && overview.leaderId !== 0 && away.length === 0) {
     const risk = 'without that, it may bootstrap a second cluster if it loses its data directory';
     notes.push([`restart server ${unsafe.join(', ')} with --initial-cluster-state existing: ${risk}`, 'warn']);
   }

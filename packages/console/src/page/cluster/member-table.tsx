@@ -2,7 +2,7 @@ import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
 import type { ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
 import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.js';
-import { isOperating } from '../frame/connection.js';
+import { mayInCluster } from '../frame/connection.js';
 import { Zxid } from '../ui/zxid.js';
 import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.js';
 import { classOf, isSafeToStop, lagOf, stateOf, votersOf } from './members.js';
@@ -56,11 +56,8 @@ function MemberRow(props: RowProps) {
         <div class="server">
           <span class="badge">{serverId}</span>
           <code title={address}>{escapeControls(address)}</code>
-          {isOperating.value ? (
-            <Actions {...props} />
-          ) : (
-            serverId === overview.serverId && <span class="tag">this page</span>
-          )}
+          {serverId === overview.serverId && <span class="tag">this page</span>}
+          {mayInCluster('operate') && overview.leaderId !== 0 && <Actions {...props} />}
         </div>
       </td>
       <td class="role">{state}</td>

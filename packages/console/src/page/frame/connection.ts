@@ -18,17 +18,11 @@ export const identity = signal<Identity | undefined>(undefined);
 /** Why the server refuses the credentials, for example because the token has expired. */
 export const refusal = signal<string | undefined>(undefined);
 
-/** The switch "Allow edits". It prevents mistakes, and is no access control. */
-export const isEditing = signal(false);
-
 export const may = (right: 'read' | 'write' | 'admin', path: string): boolean =>
   allowsPath(identity.value ?? NO_RIGHTS, right, path);
 
 export const mayInCluster = (right: 'observe' | 'operate'): boolean =>
   allowsCluster(identity.value ?? NO_RIGHTS, right);
-
-/** True if the buttons that change the cluster are shown. */
-export const isOperating = computed(() => isEditing.value && mayInCluster('operate'));
 
 /** Where the tree starts for this caller: at `/`, or at each of its topmost grants. */
 export const readableRoots = computed(() => readableRootsOf(identity.value ?? NO_RIGHTS));

@@ -19,6 +19,20 @@ let proxySecret = originStorage?.getItem(SECRET_KEY) ?? undefined;
 /** True if `zkl console` serves this page, and adds the credentials to its calls. */
 export const isProxied = (): boolean => proxySecret !== undefined;
 
+/**
+ * Sends the token in a header of its own. A proxy with basic authentication rejects a request whose
+ * `authorization` is a bearer token, and passes its own credentials on if there is none.
+ */
+function avoidAuthorizationHeader(): void {
+  const send = fetch;
+  globalThis.fetch = (address, request) => {
+    const headers = new Headers(request?.headers);
+    headers.set('zkl-authorization', headers.get('authorization') ?? 'none');
+    headers.delete('authorization');
+    return send(address, { ...request, headers });
+  };
+}
+
 /** Redeems the link that `zkl console` has printed, or continues with stored credentials. */
 export async function restoreCredentials(): Promise<void> {
   const code = LOGIN_FRAGMENT.exec(location.hash)?.[1];
@@ -32,6 +46,7 @@ export async function restoreCredentials(): Promise<void> {
       originStorage?.setItem(SECRET_KEY, proxySecret);
     }
   }
+  if (proxySecret === undefined) avoidAuthorizationHeader();
   const token = proxySecret ?? tabStorage?.getItem(TOKEN_KEY);
   if (token) adoptClient(connect(token));
 }

@@ -1,5 +1,6 @@
 import type { LockEntry, LockInfo, LockMode, SessionInfo } from '@zkl/client-sdk/inspect';
-import { BookOpen, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
+import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
+import { useState } from 'preact/hooks';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
 import { mayInCluster } from '../frame/connection.js';
 import { linkTo } from '../frame/links.js';
@@ -8,9 +9,10 @@ import { clientLabel } from '../sessions/client-label.js';
 import { SessionState } from '../sessions/session-state.js';
 import { Icon } from '../ui/icon.js';
 import { PathLink } from '../ui/path-link.js';
-import type { LockRow } from './read-locks.js';
+import { groupOf, type GroupRow, type LockRow } from './read-locks.js';
 
 const SHOWN_MAX = 3;
+const OWNERS_SHOWN_MAX = 6;
 
 const KINDS: Readonly<Record<LockMode, readonly [IconNode, string]>> = {
   exclusive: [Lock, 'lock'],
@@ -22,12 +24,55 @@ const KINDS: Readonly<Record<LockMode, readonly [IconNode, string]>> = {
 interface LockItemProps extends LockRow {
   /** The time on the servers' clock. */
   readonly nowMs: number;
-  readonly onEnd: (session: SessionInfo) => void;
+  /** Undefined while sessions cannot be ended. */
+  readonly onEnd: ((session: SessionInfo) => void) | undefined;
+}
+
+function kindOf({ path, holders, waiters, isElection }: LockInfo): readonly [IconNode, string] {
+  if (groupOf(path) !== undefined) return [LayoutGrid, 'partition'];
+  return isElection ? [Crown, 'leader election'] : KINDS[(holders[0] ?? waiters[0])?.mode ?? 'exclusive'];
+}
+
+/** The partitions of a group, as the number that each worker owns. A button lists them all. */
+export function GroupItem({ group, rows, ...shared }: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd'>) {
+  const [isOpen, setOpen] = useState(false);
+  const owners = new Map<bigint, { readonly entry: LockEntry; readonly owned: number }>();
+  for (const entry of rows.flatMap(({ lock }) => lock.holders))
+    owners.set(entry.sessionId, { entry, owned: (owners.get(entry.sessionId)?.owned ?? 0) + 1 });
+  const moving = rows.filter(({ lock }) => lock.waiterCount > 0).length;
+  return (
+    <>
+      <li class="lock">
+        <div class="lock-name">
+          <Icon of={LayoutGrid} />
+          <PathLink path={group} />
+          <small>
+            {plural(rows.length, 'partition')} · {plural(owners.size, 'worker')}
+            {moving > 0 && ` · ${count(moving)} changing owner`}
+          </small>
+        </div>
+        <ul class="owners" aria-label="Workers">
+          {[...owners.values()].slice(0, OWNERS_SHOWN_MAX).map(({ entry, owned }) => (
+            <li key={entry.path}>
+              <ClientName entry={entry} /> <small>owns {count(owned)}</small>
+            </li>
+          ))}
+          {owners.size > OWNERS_SHOWN_MAX && <li class="quiet">{count(owners.size - OWNERS_SHOWN_MAX)} more</li>}
+        </ul>
+        <div>
+          <button class="small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            {isOpen ? 'Hide' : 'Show'} partitions
+          </button>
+        </div>
+      </li>
+      {isOpen && rows.map((row) => <LockItem key={row.lock.path} {...row} {...shared} />)}
+    </>
+  );
 }
 
 export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProps) {
   const { path, holders, waiters, holderCount, waiterCount } = lock;
-  const [icon, kind] = KINDS[(holders[0] ?? waiters[0])?.mode ?? 'exclusive'];
+  const [icon, kind] = kindOf(lock);
   return (
     <li class={`lock ${problem ?? ''}`}>
       <div class="lock-name">
@@ -96,7 +141,7 @@ function Holder({ entry, nowMs, onEnd }: Pick<LockItemProps, 'nowMs' | 'onEnd'> 
       <small>
         fencing token {String(token)} · requested {duration(nowMs - createdAtMs)} ago
       </small>
-      {session && mayInCluster('operate') && (
+      {session && onEnd && mayInCluster('operate') && (
         <button class="small" aria-label={`End session of ${clientLabel(session)}`} onClick={() => onEnd(session)}>
           End session
         </button>

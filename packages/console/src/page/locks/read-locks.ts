@@ -1,7 +1,9 @@
 /** Reads the locks that the page shows, and puts those that need attention first. */
 import { findDeadlocks, type Inspector, type ListLocksOptions, type LockInfo } from '@zkl/client-sdk/inspect';
 
+/** The number of rows. The partitions of a group are one row, and are read in larger pages. */
 const PAGE_SIZE = 50;
+const PARTITIONS_PAGE_SIZE = 200;
 /** A response may be empty although more follow. This limits the calls per root and poll. */
 const CALLS_MAX = 8;
 
@@ -51,12 +53,39 @@ export async function readLocks(source: Source, query: LockQuery): Promise<LockV
   return { rows, next, isComplete: hasAllContended && !query.contended, isFullyExamined: contended.next === undefined };
 }
 
+/** The path of the group of workers, if this is the lock of one of its partitions. */
+export function groupOf(path: string): string | undefined {
+  return /^(.+)\/partitions\/[^/]+$/.exec(path)?.[1];
+}
+
+/** The rows of a group's partitions. */
+export interface GroupRow {
+  readonly group: string;
+  readonly rows: LockRow[];
+}
+
+/** Puts the partitions of each group into one row, except those that need attention. */
+export function foldGroups(rows: readonly LockRow[]): (LockRow | GroupRow)[] {
+  const groups = new Map<string, GroupRow>();
+  return rows.flatMap((row): (LockRow | GroupRow)[] => {
+    const group = row.problem === undefined ? groupOf(row.lock.path) : undefined;
+    if (group === undefined) return [row];
+    if (groups.get(group)?.rows.push(row)) return [];
+    const folded = { group, rows: [row] };
+    groups.set(group, folded);
+    return [folded];
+  });
+}
+
 async function readPage(source: Source, { roots, from, ...options }: LockQuery) {
   const locks: LockInfo[] = [];
   let { rootIndex, cursor } = from ?? { rootIndex: 0, cursor: undefined };
-  for (let calls = 0; rootIndex < roots.length && locks.length < PAGE_SIZE && calls < CALLS_MAX;) {
-    const page = await source.listLocks(roots[rootIndex], { ...options, cursor, pageSize: PAGE_SIZE - locks.length });
+  const rows = new Set<string>();
+  for (let calls = 0; rootIndex < roots.length && rows.size < PAGE_SIZE && calls < CALLS_MAX;) {
+    const pageSize = groupOf(locks.at(-1)?.path ?? '') === undefined ? PAGE_SIZE - rows.size : PARTITIONS_PAGE_SIZE;
+    const page = await source.listLocks(roots[rootIndex], { ...options, cursor, pageSize });
     locks.push(...page.locks);
+    for (const { path } of page.locks) rows.add(groupOf(path) ?? path);
     cursor = page.next;
     if (cursor === undefined) rootIndex += 1;
     else calls += 1;

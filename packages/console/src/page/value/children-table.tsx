@@ -26,11 +26,7 @@ async function readChildren(client: Client, path: string, signal: AbortSignal) {
 export function ChildrenTable({ path, total }: { readonly path: string; readonly total: number }) {
   const { value: children = [] } = usePolled((client, signal) => readChildren(client, path, signal), 1_000, [path]);
   if (total === 0)
-    return (
-      <Empty title="No znodes yet">
-        {may('write', path) && 'To create one, turn on Allow edits and choose New child.'}
-      </Empty>
-    );
+    return <Empty title="No znodes yet">{may('write', path) && 'To create one, choose New child.'}</Empty>;
   return (
     <div class="children">
       <ul aria-label="Children">

@@ -1,6 +1,6 @@
 import type { ZnodeVersion } from '@zkl/client-sdk/web';
 import { useState } from 'preact/hooks';
-import { bytes, clock, messageOf, zxidText } from '../format.js';
+import { bytes, clock, escapeControls, messageOf, zxidText } from '../format.js';
 import { Zxid } from '../ui/zxid.js';
 import { useHistory } from './use-znode.js';
 import type { Znode } from './writes.js';
@@ -36,12 +36,13 @@ export function HistoryList({ path, znode, sinceMs, selected, onSelect }: Histor
     <section class="history" aria-label="History">
       <h2>History</h2>
       {history?.versions.map((version, index) => {
-        const { zxid, stat } = version;
+        const { zxid, stat, caller } = version;
+        const by = caller !== undefined && <small class="written-by">by {escapeControls(caller)}</small>;
         const key = String(zxid);
         if (stat === undefined)
           return (
             <div key={key} class="version">
-              <b class="bad">Deleted</b> {zxid !== undefined && <Zxid of={zxid} />}
+              <b class="bad">Deleted</b> {zxid !== undefined && <Zxid of={zxid} />} {by}
             </div>
           );
         // The history can be one read behind the znode. A version without a zxid is the oldest.
@@ -57,7 +58,7 @@ export function HistoryList({ path, znode, sinceMs, selected, onSelect }: Histor
             onClick={() => onSelect(isCurrent ? undefined : version)}
           >
             <b>Version {stat.version}</b> <small>{isCurrent ? 'current' : bytes(stat.dataLength)}</small>{' '}
-            <small>{mtime > 0 && timeText(mtime)}</small> {zxid !== undefined && <Zxid of={zxid} />}
+            <small>{mtime > 0 && timeText(mtime)}</small> {zxid !== undefined && <Zxid of={zxid} />} {by}
           </button>
         );
       })}

@@ -1,5 +1,6 @@
 import { isZklError } from '@zkl/client-sdk/web';
 import { useLayoutEffect, useMemo, useState } from 'preact/hooks';
+import { findSyntaxProblem } from '../../syntax.js';
 import { escapeControls, plural } from '../format.js';
 import { client } from '../frame/connection.js';
 import { parentOf } from '../paths.js';
@@ -8,7 +9,7 @@ import { createCommand, setCommand } from './commands.js';
 import { CreateFields, type CreateForm } from './create-fields.js';
 import { DiffView } from './editor.js';
 import { parseTtl } from './form-numbers.js';
-import { decodeText, equalData, jsonProblem, type Format } from './value-text.js';
+import { decodeText, equalData, type Format } from './value-text.js';
 import { createZnode, isSameWrite, replaceValue, type CreateSettings, type Znode } from './writes.js';
 
 /** A value that the user wants to write. */
@@ -92,8 +93,9 @@ export function ReviewDialog({ path, znode, proposal, format, onWritten, onClose
   const isStored = phase !== 'writing' && znode !== undefined && equalData(znode.data, data);
   const isOverwrite =
     proposal.source === 'draft' && reviewed !== undefined && proposal.baseMzxid !== reviewed.stat.mzxid;
-  const invalidJson = useMemo(
-    () => (format === 'JSON' && data ? jsonProblem(decodeText(data) ?? '') : undefined),
+  const problem = useMemo(
+    () =>
+      (format === 'JSON' || format === 'YAML') && data ? findSyntaxProblem(format, decodeText(data) ?? '') : undefined,
     [data],
   );
   // A write whose outcome was unknown has been applied after all.
@@ -116,7 +118,7 @@ export function ReviewDialog({ path, znode, proposal, format, onWritten, onClose
   return (
     <ConfirmDialog
       title={`${verb} ${escapeControls(path)}${target}`}
-      verb={invalidJson === undefined ? verb : `${verb} anyway`}
+      verb={problem === undefined ? verb : `${verb} anyway`}
       command={commandOf(path, reviewed, proposal, settings)}
       isWide
       isDanger={isOverwrite}
@@ -130,8 +132,11 @@ export function ReviewDialog({ path, znode, proposal, format, onWritten, onClose
       {isOverwrite && !isOutdated && (
         <p class="notice">The znode has changed since you started editing. This write undoes that change.</p>
       )}
-      {invalidJson !== undefined && (
-        <p class="notice">The new value is not valid JSON: {escapeControls(invalidJson)}</p>
+      {problem !== undefined && (
+        <p class="notice">
+          The new value is not valid {format}
+          {problem.line !== undefined && `, in line ${problem.line}`}: {escapeControls(problem.reason)}
+        </p>
       )}
       {(reviewed !== undefined || data !== null) && (
         <DiffView before={reviewed?.data ?? null} after={data} format={format} />

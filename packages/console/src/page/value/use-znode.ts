@@ -1,7 +1,7 @@
 import { isZklError, type Client, type ZnodeHistory } from '@zkl/client-sdk/web';
 import { useRef } from 'preact/hooks';
 import { usePolled, type Polled } from '../frame/activity.js';
-import { LOCAL } from '../frame/connection.js';
+import { identity, LOCAL } from '../frame/connection.js';
 import { isSameWrite, type Znode } from './writes.js';
 
 const POLL_MS = 500;
@@ -55,7 +55,7 @@ export function useHistory(path: string, mzxid: bigint | undefined, limit: numbe
   const last = useRef<{ key: string; atMs: number; history: ZnodeHistory }>(undefined);
   return usePolled(
     async (from, signal) => {
-      const key = `${wanted.current} ${limit}`;
+      const key = `${wanted.current} ${limit} ${identity.peek()?.caller}`;
       if (last.current?.key !== key || performance.now() - last.current.atMs > HISTORY_REFRESH_MS)
         last.current = { key, history: await from.history(path, { ...LOCAL, signal, limit }), atMs: performance.now() };
       return last.current.history;

@@ -1,7 +1,7 @@
 import { Pencil, Plus } from 'lucide';
 import { useMemo, useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
-import { isEditing, may } from '../frame/connection.js';
+import { may } from '../frame/connection.js';
 import { Empty } from '../ui/empty.js';
 import { Icon } from '../ui/icon.js';
 import { ChildrenTable } from './children-table.js';
@@ -51,11 +51,10 @@ export function ValuePanel({ path, znode, isSaving, onReview }: ValuePanelProps)
   const [focusRequests, setFocusRequests] = useState(draft?.text === '' && znode === undefined ? 1 : 0);
   const { views, view } = selectView(path, znode, editing, chosen);
   const invalidJson = useMemo(() => (view === 'JSON' && text ? jsonProblem(text) : undefined), [view, text]);
-  const canEdit = may('write', path) && isEditing.value;
+  const canEdit = may('write', path);
   const isMissing = znode === undefined && draft === undefined;
 
   const startEditing = (): void => {
-    isEditing.value = true;
     if (isMissing) edit('');
     if (view === 'Children') choose(detected);
     setFocusRequests(focusRequests + 1);

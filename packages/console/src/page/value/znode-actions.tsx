@@ -1,7 +1,7 @@
 import type { QuotaResult } from '@zkl/client-sdk/web';
 import { Gauge, Plus, Trash2 } from 'lucide';
 import { useState } from 'preact/hooks';
-import { isEditing, may } from '../frame/connection.js';
+import { may } from '../frame/connection.js';
 import { Icon } from '../ui/icon.js';
 import { ChildDialog } from './child-dialog.js';
 import { DeleteDialog } from './delete-dialog.js';
@@ -21,7 +21,7 @@ export function ZnodeActions({ path, znode, usage, onWrite }: ZnodeActionsProps)
   const close = (): void => setDialog(undefined);
   return (
     <>
-      {znode && isEditing.value && may('write', path) && (
+      {znode && may('write', path) && (
         <div class="actions">
           {znode.stat.ephemeralOwner === 0n && (
             <button onClick={() => setDialog({ kind: 'child', znode })}>

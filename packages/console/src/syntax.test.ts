@@ -1,0 +1,21 @@
+import { expect, it } from 'vitest';
+import { findSyntaxProblem } from './syntax.js';
+
+it.each([
+  ['JSON', '\ufeff{"a": [1]}\r\n'],
+  ['YAML', ''],
+  ['YAML', 'a: !Ref b\n---\n- &x 1\n- *x\n'],
+] as const)('accepts the %s %j', (language, text) => expect(findSyntaxProblem(language, text)).toBeUndefined());
+
+it.each([
+  ['JSON', '{\n"a": 1,\n}', 3],
+  ['YAML', 'a: 1\nhosts: [db1, db2', 2],
+  ['YAML', 'a: 1\n---\nb: 1\nb: 2\n', 4],
+] as const)('finds the line of the error in the %s %j', (language, text, line) =>
+  expect(findSyntaxProblem(language, text)).toMatchObject({ line }),
+);
+
+it.each(['{"password": hunter2}', 'hunter2', `{"a": "${'x'.repeat(50)}", "b": hunter2, "c": "${'x'.repeat(50)}"}`])(
+  'does not quote the text of %j',
+  (text) => expect(findSyntaxProblem('JSON', text)?.reason).toMatch(/^Unexpected token(?: '.')?$/),
+);
