@@ -142,7 +142,9 @@ test('`export` includes containers and TTLs, and omits ephemeral znodes and quot
   await session.setQuota(root, { countHard: 10 });
   expect((await site.run(['export', root])).stderr).toContain(`Left out 1 ephemeral znode (${root}/lock/holder)`);
   const exported = await site.run(['export', root, '--json']);
-  expect(exported.lines()).toMatchObject([{ ok: true, count: 3, ephemerals: 1, notes: [/ephemeral/, /1 quota/] }]);
+  expect(exported.lines()).toMatchObject([
+    { ok: true, count: 3, ephemerals: 1, notes: [/ephemeral/, /1 quota/, /sequence counter/] },
+  ]);
   await site.run(['import', copy, '--from-file', await saved(exported.stdout)]);
   expect(await site.dump(copy)).toEqual({ '.': null, lease: 'x', lock: null });
   expect((await new Inspector(site.client).listAttributes(copy)).znodes).toMatchObject([

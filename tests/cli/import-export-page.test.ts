@@ -14,6 +14,8 @@ test('every command in docs/import-export.md does what the page says', async () 
   let printed = '';
   for (const { language, text } of blocks) {
     if (language === 'js') await project.save('follow.mjs', text);
+    // A workflow, and output with times in it.
+    else if (language === 'yaml' || language === 'console') continue;
     // Any other block shows the output of the command before it.
     else if (language !== 'sh') expect(printed).toContain(text);
     else for (const line of text.trim().split('\n')) printed = await project.run(line);

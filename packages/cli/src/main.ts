@@ -93,9 +93,12 @@ async function printCompletions(request: readonly string[], { stdout, variables 
   const lines = await answerRequest(request, {
     table: commandTable,
     variables,
-    connect: async (flags) => {
-      const parsed = parseInvocation([], flags, { where: 'oneShot', version: manifest.version, colors: false });
-      const settings = toSettings('globals' in parsed ? parsed.globals : {}, variables);
+    connect: async (flags, lineVariables) => {
+      // The parser reads this variable from the process, but the line may assign another value.
+      const { ZKL_ENDPOINTS: assigned } = lineVariables;
+      const words = assigned === variables.ZKL_ENDPOINTS ? flags : [`--endpoints=${assigned}`, ...flags];
+      const parsed = parseInvocation([], words, { where: 'oneShot', version: manifest.version, colors: false });
+      const settings = toSettings('globals' in parsed ? parsed.globals : {}, lineVariables);
       // Reading a named pipe would block, or take a secret that is meant for the command itself.
       for (const file of ACCESS_FILES.flatMap(({ key }) => settings.access?.[key] ?? []))
         if (!statSync(file).isFile()) throw new Error(`${file} is not a regular file`);

@@ -41,16 +41,24 @@ export function decodeText(bytes: Uint8Array): string | undefined {
   }
 }
 
+/** Small binary files are often valid UTF-8, but text has no controls other than tab, LF and CR. */
+// eslint-disable-next-line no-control-regex -- control characters are what it looks for
+const CONTROL = /[\u0000-\u0008\u000b\u000c\u000e-\u001f\u007f]/;
+
 /** The text of a file that may also be binary; undefined if it is. */
 export function decodeIfText(bytes: Uint8Array): string | undefined {
   // Without a byte-order mark, a zero byte more likely means binary data than UTF-16.
-  return beginningOf(bytes).markBytes === 0 && bytes.includes(0) ? undefined : decodeText(bytes);
+  const text = beginningOf(bytes).markBytes === 0 && bytes.includes(0) ? undefined : decodeText(bytes);
+  return text === undefined || CONTROL.test(text) ? undefined : text;
 }
 
 /** Names the invisible bytes that Windows editors add, if this is a text file that has them. */
-export function invisibleBytesOf(bytes: Uint8Array): string[] {
+export function invisibleBytesOf(bytes: Uint8Array): ('a byte-order mark' | 'CRLF line ends')[] {
   const hasMark = beginningOf(bytes).markBytes > 0;
   const text = hasMark || bytes.includes(13) ? decodeIfText(bytes) : undefined;
   if (text === undefined) return [];
-  return [...(hasMark ? ['a byte-order mark'] : []), ...(text.includes('\r\n') ? ['CRLF line ends'] : [])];
+  return [
+    ...(hasMark ? ['a byte-order mark' as const] : []),
+    ...(text.includes('\r\n') ? ['CRLF line ends' as const] : []),
+  ];
 }

@@ -1,6 +1,7 @@
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Client } from '@zkl/client-sdk';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
 import { commandTable } from '../commands/table.js';
 import { answerRequest, type RequestEnvironment } from './answer-request.js';
@@ -53,7 +54,7 @@ test('zsh and fish get summaries, and complete local files themselves', async ()
 test('connects with the options on both sides of the cursor, but not those of a job', async () => {
   const connect = vi.fn(offline);
   await ask(['bash', 'zkl --endpoints $PROD lock /a', ' --token-file=~/t -- job --ca-file x', '/a'], connect);
-  expect(connect.mock.calls).toEqual([[['--endpoints=h:1', `--token-file=${home}/t`]]]);
+  expect(connect.mock.calls.map(([flags]) => flags)).toEqual([['--endpoints=h:1', `--token-file=${home}/t`]]);
 });
 
 test('gives up on a cluster that does not respond', async () => {
@@ -65,4 +66,24 @@ test('gives up on a cluster that does not respond', async () => {
   } finally {
     vi.useRealTimers();
   }
+});
+
+test.each([
+  ['zp get /', "alias zp='zkl --endpoints '\\''h:2'\\'''", ['--endpoints=h:2'], undefined],
+  ['zp get /', "alias zp='ZKL_ENDPOINTS=$PROD npx zkl'", [], 'h:1'],
+  ['ZKL_ENDPOINTS=h:3 zkl get /', '', [], 'h:3'],
+])('%j asks the cluster that the line would use, with %j', async (line, alias, globals, endpoints) => {
+  const connect = vi.fn(offline);
+  await ask(['bash', line, '', '/', alias], connect);
+  expect(connect.mock.calls.map(([flags, { ZKL_ENDPOINTS }]) => [flags, ZKL_ENDPOINTS])).toEqual([
+    [globals, endpoints],
+  ]);
+});
+
+test('the shell inserts the slash after a parent only for a command that accepts it', async () => {
+  const children = [{ name: 'app', stat: { numChildren: 1 } }];
+  const client = { exists: () => Promise.resolve(undefined), listChildren: () => Promise.resolve({ children }) };
+  const connect = () => Promise.resolve(client as unknown as Client);
+  expect(await ask(['bash', 'zkl ls /a', '', '/a'], connect)).toEqual(['/app/']);
+  expect(await ask(['bash', 'zkl apply config /a', '', '/a'], connect)).toEqual(['/app', '/app/']);
 });

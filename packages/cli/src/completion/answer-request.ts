@@ -11,32 +11,34 @@ const FISH_ESCAPES: Escapes = { "'": { "'": "'", '\\': '\\' }, '"': { '"': '"', 
 
 /** Every ASCII character that is not known to be harmless in bash. */
 const BASH_SPECIAL = /[^\w/.,:=@%+\u0080-\uffff-]/g;
+const ASSIGNMENT = /^([A-Za-z_]\w*)=(.*)$/s;
 const REDIRECTION = /^[\d&]?[<>]+[&|]?/;
 
 /** What a request needs from its environment. */
 export interface RequestEnvironment {
   readonly table: readonly CommandSpec[];
   readonly variables: NodeJS.ProcessEnv;
-  /** Connects to the cluster that these global options and the environment name. */
-  readonly connect: (globals: readonly string[]) => Promise<Client>;
+  /** Connects to the cluster that these global options and variables name. */
+  readonly connect: (globals: readonly string[], variables: NodeJS.ProcessEnv) => Promise<Client>;
 }
 
 /**
  * Answers one request of a script in `scripts.ts`.
  *
  * @param request - The shell, the command line before and after the cursor, and for bash the end
- *   of the line that readline will replace.
+ *   of the line that readline will replace and what `alias` prints for the line's first word.
  * @returns The lines to print, in the format of that shell's script.
  */
 export async function answerRequest(
   request: readonly string[],
   { table, variables, connect }: RequestEnvironment,
 ): Promise<string[]> {
-  const [shell, typed = '', after = '', replaced = ''] = request;
+  const [shell, typed = '', after = '', replaced = '', alias = ''] = request;
   const escapes = shell === 'fish' ? FISH_ESCAPES : POSIX_ESCAPES;
-  const [line = '', rest = ''] = [typed, after].map((text) => text.replaceAll('\\\n', ''));
+  const [line = '', rest = ''] = [expandAlias(typed, alias), after].map((text) => text.replaceAll('\\\n', ''));
   const { before, current, open } = splitAtCursor(line, escapes);
-  const { words, isTarget } = withoutRedirections(line, before.slice(1));
+  const program = programIndex(before);
+  const { words, isTarget } = withoutRedirections(line, before.slice(program + 1));
   const operator = REDIRECTION.exec(line.slice(current.start))?.[0];
   const role: WordRole =
     isTarget || operator
@@ -47,11 +49,19 @@ export async function answerRequest(
   if (local && shell !== 'bash') return [local];
   const expand = (text: string): string => expandVariables(text, variables);
   const client = (): Promise<Client> => {
-    const all = withoutRedirections(line + rest, splitWords(line + rest, escapes).words.slice(1)).words;
-    return connect(scanWords(table, all, 'oneShot').globals.map(expand));
+    const all = withoutRedirections(line + rest, splitWords(line + rest, escapes).words.slice(program + 1)).words;
+    const assigned = before.slice(0, program).flatMap(({ text }) => {
+      const [, name, value = ''] = ASSIGNMENT.exec(text) ?? [];
+      return name === undefined ? [] : [[name, expand(value)] as const];
+    });
+    return connect(scanWords(table, all, 'oneShot').globals.map(expand), {
+      ...variables,
+      ...Object.fromEntries(assigned),
+    });
   };
-  const candidates = await findCandidates(role, current.text, { client, expand });
-  if (shell === 'zsh') return candidates.map((candidate) => forZsh(candidate, role.head));
+  const found = await findCandidates(role, current.text, { client, expand });
+  if (shell === 'zsh') return found.map((candidate) => forZsh(candidate, role.head));
+  const candidates = role.rejectsSlash && !local ? withoutSlashes(found) : found;
   if (shell === 'fish') return ['words', ...candidates.map(({ text, summary = '' }) => `${text}\t${summary}`)];
   return candidates.map(({ text, isPartial }) => {
     const word = replaced + continueWord(text.slice(current.text.length), open, BASH_SPECIAL);
@@ -59,6 +69,34 @@ export async function answerRequest(
     const quote = replaced === '' && word[0] === open ? open : '';
     // After a closing quote, a space would make readline add another quote.
     return `${quote}${word}${isPartial || open === '"' || open === "'" ? '' : ' '}`;
+  });
+}
+
+/** Replaces the first word by its alias, which zsh and fish do themselves. */
+function expandAlias(line: string, printed: string): string {
+  const definition = splitWords(printed, POSIX_ESCAPES).words.at(-1)?.text;
+  if (definition === undefined) return line;
+  return line.replace(/^\s*\S+/, () => definition.slice(definition.indexOf('=') + 1));
+}
+
+/** The position of zkl among the words: after any variables, and after a program such as npx. */
+function programIndex(words: readonly Word[]): number {
+  const isPrefix = ({ text }: Word): boolean => ASSIGNMENT.test(text) || /^(?:env|npx|command)$/.test(text);
+  return Math.max(
+    0,
+    words.findIndex((word) => !isPrefix(word)),
+  );
+}
+
+/**
+ * Keeps the shell from inserting the slash after a parent, which a write would reject. A single
+ * parent is offered in both forms, so that the shell inserts their common part and no space.
+ */
+function withoutSlashes(candidates: readonly Candidate[]): Candidate[] {
+  return candidates.flatMap((candidate) => {
+    if (!candidate.isPartial || !/.\/$/.test(candidate.text)) return [candidate];
+    const bare = { ...candidate, text: candidate.text.slice(0, -1) };
+    return candidates.length === 1 ? [bare, candidate] : [bare];
   });
 }
 

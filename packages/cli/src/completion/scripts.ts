@@ -1,7 +1,7 @@
 /**
  * The scripts that `zkl completion` prints. They contain no command names, so they stay valid after
- * an upgrade: each Tab runs `zkl __complete SHELL BEFORE [AFTER [WORD]]` with the text before and
- * after the cursor. No script evaluates or expands that text, or the response.
+ * an upgrade: each Tab runs `zkl __complete SHELL BEFORE [AFTER [WORD [ALIAS]]]` with the text
+ * before and after the cursor. No script evaluates or expands that text, or the response.
  */
 
 /** The hidden command that the scripts call. */
@@ -14,7 +14,8 @@ _zkl_request() {
   if ((BASH_VERSINFO[0] * 100 + BASH_VERSINFO[1] < 403)); then local LC_ALL=C; fi
   local program=$1
   type -P -- "$program" >/dev/null || program=zkl
-  command "$program" ${COMPLETE_COMMAND} bash "\${COMP_LINE:0:COMP_POINT}" "\${COMP_LINE:COMP_POINT}" "$2"
+  command "$program" ${COMPLETE_COMMAND} bash "\${COMP_LINE:0:COMP_POINT}" "\${COMP_LINE:COMP_POINT}" "$2" \\
+    "$(alias -- "$1")"
 }
 
 _zkl() {

@@ -2,7 +2,7 @@ import { Option } from 'commander';
 import type { CommandSpec, OptionSpec, ValueType } from '../framework/command.js';
 import { GROUP_SUMMARIES, globalOptions, type ParseOptions } from '../framework/program.js';
 import { nextWordType } from '../framework/transaction-text.js';
-import { argumentType } from '../framework/znode-paths.js';
+import { argumentType, writesAtPath } from '../framework/znode-paths.js';
 import type { Candidate } from './candidate.js';
 
 /** What may stand at the cursor, as far as the command table says. */
@@ -12,6 +12,8 @@ export interface WordRole {
   readonly type: ValueType;
   /** The start of the word that is not part of the value: `--scope=`, or empty. */
   readonly head: string;
+  /** Whether the command rejects a znode path that ends with a slash. */
+  readonly rejectsSlash?: boolean;
 }
 
 interface Scan {
@@ -75,6 +77,7 @@ export function roleOf(
     // `quota set` is a command of its own, beside `quota`.
     words: nextWords(table, type === 'command' ? args : operands),
     type: type === 'statement' ? nextWordType(args) : type,
+    rejectsSlash: spec !== undefined && where === 'oneShot' && writesAtPath(spec),
     head: '',
   };
 }

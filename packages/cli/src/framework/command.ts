@@ -32,8 +32,11 @@ export interface OptionSpec {
   readonly summary: string;
   /** The type of its value. Default: text. */
   readonly type?: ValueType;
-  /** Converts the argument to the value that `run` receives. @throws UsageError */
-  readonly parse?: (text: string) => unknown;
+  /**
+   * Converts the argument. `previous` is the result for the same option before it. @throws
+   * UsageError
+   */
+  readonly parse?: (text: string, previous: unknown) => unknown;
 }
 
 /**

@@ -79,3 +79,22 @@ export function endpoints(text: string): string[] {
   if (list.length > 0) return list.map((entry) => scheme + entry);
   throw new UsageError('the list of endpoints is empty', 'Use host:port,host:port, or zkl+srv://name.');
 }
+
+/**
+ * Converts a pattern of the shell, such as `*.json`. `*` and `?` match no slash. @throws UsageError
+ */
+export function glob(name: string, pattern: string): RegExp {
+  const source = pattern.replace(
+    /\*+|\?|\[([!^]?)([^\]]+)\]|\\?([^])/g,
+    (match, not: string, set?: string, literal?: string) => {
+      if (literal !== undefined) return literal.replace(/\W/, '\\$&');
+      if (set !== undefined) return `[${not && '^'}${set.replaceAll('\\', '\\\\')}]`;
+      return match === '?' ? '[^/]' : match === '*' ? '[^/]*' : '.*';
+    },
+  );
+  try {
+    return new RegExp(`^${source}$`, 's');
+  } catch {
+    throw new UsageError(`${name} has an invalid range: "${pattern}"`, 'For example: "*.json" or "job-[0-9]*".');
+  }
+}

@@ -36,9 +36,19 @@ export function toUsageError(
   const equivalent = EQUIVALENTS.get(command);
   if (equivalent) return new UsageError(`unknown command '${command}'`, `Use \`${equivalent}\`. ${help}`);
   const message = error.message.replace(/^error: /, '').replace(/\n/g, ' ');
-  const what = error.code === 'commander.excessArguments' ? '...' : /^unknown option '([^']+)'/.exec(message)?.[1];
+  const what = error.code === 'commander.excessArguments' ? '...' : /^unknown option '(.+)'/s.exec(message)?.[1];
+  if (what !== undefined && what !== '...' && mayBeData(command, what)) {
+    const hint = 'If it is the data, put -- before it, or use --from-file, which also hides it from other users.';
+    return new UsageError('an argument starts with a dash, but is not an option', `${hint} ${help}`);
+  }
   const hint = HINTS.find(([mistake]) => mistake.test(`${command} ${what}`))?.[1] ?? subcommandHint(table, message);
   return new UsageError(message, hint === undefined ? help : `${hint} ${help}`);
+}
+
+/** Data may be a secret, such as a PEM key, so an error must not repeat what could be data. */
+function mayBeData(command: string, option: string): boolean {
+  const isOptionLike = /^(?:-[a-zA-Z]|--[a-z]{1,12}(?:-[a-z]{1,12}){0,2})$/.test(option);
+  return /^(?:put|set|create|write|guess)$/.test(command) && !isOptionLike;
 }
 
 /** Commander reports an unknown subcommand, as in `sessions kill ID`, as too many arguments. */

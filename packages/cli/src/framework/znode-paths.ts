@@ -58,6 +58,11 @@ export function argumentType({ args, argTypes = [] }: CommandSpec, index: number
   return argTypes[Math.min(index, declared.length - 1)] ?? 'text';
 }
 
+/** Running a program under the wrong lock is as harmful as writing to the wrong znode. */
+export function writesAtPath(spec: CommandSpec): boolean {
+  return spec.isWrite === true || spec.argTypes?.includes('program') === true;
+}
+
 /** Resolves every argument and option value that the command declares as a znode path. */
 export function resolvePaths(
   spec: CommandSpec,
@@ -65,8 +70,7 @@ export function resolvePaths(
   args: readonly string[],
   options: Options,
 ): { readonly args: readonly string[]; readonly options: Options } {
-  // Running a program under the wrong lock is as harmful as writing to the wrong znode.
-  const isWrite = spec.isWrite === true || spec.argTypes?.includes('program') === true;
+  const isWrite = writesAtPath(spec);
   const resolve = (path: string): string =>
     resolvePath(context, path, { isWrite, isPrefix: options.sequential === true });
   const resolved = args.map((arg, index) => (argumentType(spec, index) === 'znode' ? resolve(arg) : arg));

@@ -15,6 +15,8 @@ export interface Entry {
   readonly ephemeral?: boolean;
   readonly container?: boolean;
   readonly ttlMs?: number | undefined;
+  /** The number that its next sequential child gets. 0 or undefined if it never had a child. */
+  readonly sequence?: number | undefined;
   readonly hasAcl?: boolean;
   readonly hasQuota?: boolean;
 }

@@ -1,4 +1,4 @@
-import { comparePaths, type Entry, isBelow, nameOf, toAbsolute } from './entry.js';
+import { comparePaths, type Entry, isBelow, toAbsolute } from './entry.js';
 import { refused } from './errors.js';
 
 /** The state that a plan changes. */
@@ -11,9 +11,9 @@ export interface Destination extends Iterable<Entry> {
 export interface Step {
   /**
    * `extra` is a znode that the source does not have, and that stays because nothing is pruned.
-   * `kept` is one that pruning must not delete.
+   * `kept` is one that pruning must not delete. `advance` raises a counter: see `sequences.ts`.
    */
-  readonly kind: 'create' | 'update' | 'delete' | 'unchanged' | 'extra' | 'kept';
+  readonly kind: 'create' | 'update' | 'delete' | 'advance' | 'unchanged' | 'extra' | 'kept';
   /** Absolute. */
   readonly path: string;
   /** The znode in the source, if it is there. */
@@ -24,17 +24,20 @@ export interface Step {
   readonly since: bigint;
   /** For a deletion by `mv`: the absolute path of the copy. The step fails if that is gone. */
   readonly copy?: string;
+  /** For `advance`: the counter, and whether sequential names would clash without it. */
+  readonly next?: number;
+  readonly wouldCollide?: boolean;
 }
 
 export interface PlanOptions {
   /** Delete the znodes, and clear the data, that the source does not have. */
   readonly prune: boolean;
-  /** Names that pruning leaves alone, together with their descendants. */
-  readonly isProtected?: ((name: string) => boolean) | undefined;
+  /** Relative paths that pruning leaves alone, together with their descendants. */
+  readonly isProtected?: ((path: string) => boolean) | undefined;
 }
 
 export function isWrite({ kind }: Step): boolean {
-  return kind === 'create' || kind === 'update' || kind === 'delete';
+  return kind === 'create' || kind === 'update' || kind === 'delete' || kind === 'advance';
 }
 
 /**
@@ -60,7 +63,7 @@ export function* plan(source: Iterable<Entry>, destination: Destination, options
     else if (wanted) yield { kind: 'create', path, wanted, since };
     else if (!options.prune) yield { kind: 'extra', path, current: current!, since };
     else {
-      const isProtected = open.at(-1)?.isProtected === true || options.isProtected?.(nameOf(relative)) === true;
+      const isProtected = open.at(-1)?.isProtected === true || options.isProtected?.(relative) === true;
       open.push({ current: current!, isProtected, isKept: isProtected || current!.ephemeral === true || path === '/' });
     }
   }

@@ -1,24 +1,33 @@
+import { spawnSync } from 'node:child_process';
 import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { decodeIfText, invisibleBytesOf } from '../base/decode-text.js';
-import { type Entry, forEachItem, toAbsolute, type Tree } from './entry.js';
+import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { spooled } from './spool.js';
 
-export interface ReadDirectoryOptions {
+/** Which files become znodes. */
+export interface FileFilter {
+  /** Include hidden files and backups. */
+  readonly all: boolean;
+  /**
+   * Patterns for the relative path, without its first slash, of a file or directory to leave out.
+   */
+  readonly exclude: readonly RegExp[];
+}
+
+/** What can be surprising about a file. */
+export type Remark = 'skipped' | 'gitIgnored' | 'notText' | 'decomposed' | 'a byte-order mark' | 'CRLF line ends';
+
+export interface ReadDirectoryOptions extends FileFilter {
   /** Where the znodes will be created. It counts towards the length of their paths. */
   readonly root: string;
   readonly valueBytesMax: number;
   /** Normalize text files: see `normalizeText`. */
   readonly text: boolean;
-  /** Include hidden files and backups. */
-  readonly all: boolean;
   readonly signal: AbortSignal;
-  /** Called for each file that is skipped, other than those of git and Kubernetes. */
-  readonly onSkipped: (file: string) => void;
-  /** Called for each result of `invisibleBytesOf` in a file that is stored unchanged. */
-  readonly onInvisibleBytes: (what: string, file: string) => void;
+  readonly onRemark: (remark: Remark, file: string) => void;
 }
 
 /** The file that holds the data of a znode that also has children. */
@@ -27,12 +36,48 @@ const VALUE_FILE = '.value';
 const KUBERNETES_DATA = '..data';
 const INTERNAL = /^(?:\.git$|\.\.)/i;
 const HIDDEN_OR_BACKUP = /^\.|~$|^#.*#$|\.(?:bak|orig|rej|swp)$|^(?:thumbs\.db|desktop\.ini)$/i;
+/** Formats whose small files can consist of printable bytes and line ends alone. */
+const BINARY_NAME = /\.(?:bin|binpb|pb|der|msgpack|cbor|avro)$/i;
 /** UTF-16 with CRLF can shrink to a quarter. */
 const TEXT_SHRINKS_MAX = 4;
 
-/** Whether a file of this name would not become a znode. `--prune` keeps znodes of such names. */
-export function isSkippedName(name: string, all: boolean): boolean {
-  return name === VALUE_FILE || INTERNAL.test(name) || (!all && HIDDEN_OR_BACKUP.test(name));
+/** Whether a file at this relative path would not become a znode. `--prune` keeps such znodes. */
+export function isSkipped(path: string, filter: FileFilter): boolean {
+  const name = nameOf(path);
+  return (
+    name === VALUE_FILE ||
+    INTERNAL.test(name) ||
+    (!filter.all && HIDDEN_OR_BACKUP.test(name)) ||
+    isExcluded(path, filter)
+  );
+}
+
+function isExcluded(path: string, { exclude }: FileFilter): boolean {
+  return exclude.some((pattern) => pattern.test(path.slice(1)));
+}
+
+/** The relative paths of the files and directories that git ignores. Empty outside a repository. */
+function ignoredByGit(directory: string): ReadonlySet<string> {
+  // The configuration of a repository can name a program as its file system monitor.
+  const words = [
+    '-c',
+    'core.fsmonitor=false',
+    '-C',
+    directory,
+    'ls-files',
+    '-z',
+    '--others',
+    '--ignored',
+    '--exclude-standard',
+    '--directory',
+  ];
+  const { status, stdout } = spawnSync('git', words, {
+    encoding: 'utf8',
+    stdio: ['ignore', 'pipe', 'ignore'],
+    maxBuffer: 2 ** 26,
+  });
+  const names = status === 0 ? stdout.split('\0').slice(0, -1) : [];
+  return new Set(names.map((name) => (name === './' ? '' : `/${name.replace(/\/$/, '')}`)));
 }
 
 /** Reads a directory of files completely. @throws CommandError INVALID_INPUT */
@@ -49,6 +94,7 @@ class DirectoryReader {
   readonly #typed: string;
   readonly #real: string;
   readonly #options: ReadDirectoryOptions;
+  readonly #gitIgnored: ReadonlySet<string>;
 
   constructor(directory: string, options: ReadDirectoryOptions) {
     this.#typed = directory;
@@ -59,6 +105,7 @@ class DirectoryReader {
     const volume = join(directory, KUBERNETES_DATA);
     const real = this.#attempt('', () => realpathSync(directory));
     this.#real = existsSync(volume) ? this.#resolve(volume, `/${KUBERNETES_DATA}`, real) : real;
+    this.#gitIgnored = ignoredByGit(real);
   }
 
   entries(): Generator<Entry> {
@@ -74,7 +121,7 @@ class DirectoryReader {
       for (let item; (item = this.#attempt(path, () => listing.readSync())) !== null;) {
         const { name } = item;
         const child = `${path}/${name}`;
-        if (name !== VALUE_FILE && !this.#isIncluded(name, child)) continue;
+        if (name === VALUE_FILE ? isExcluded(child, this.#options) : !this.#isIncluded(name, child)) continue;
         const file = item.isSymbolicLink() ? this.#resolve(join(real, name), child, this.#real) : join(real, name);
         const stats = this.#attempt(child, () => statSync(file));
         if (name === VALUE_FILE) data = this.#file(file, child, stats);
@@ -88,11 +135,12 @@ class DirectoryReader {
   }
 
   #isIncluded(name: string, path: string): boolean {
-    const { all, root, onSkipped } = this.#options;
-    if (isSkippedName(name, all)) {
-      if (!INTERNAL.test(name)) onSkipped(path.slice(1));
+    const { root, onRemark } = this.#options;
+    if (isSkipped(path, this.#options)) {
+      if (!INTERNAL.test(name) && !isExcluded(path, this.#options)) onRemark('skipped', path.slice(1));
       return false;
     }
+    if (name !== name.normalize()) onRemark('decomposed', path.slice(1));
     const problem = findPathProblem(toAbsolute(root, path));
     if (problem === undefined) return true;
     const hint = 'Rename the file. A name must be UTF-8, without control characters, emoji or private-use characters.';
@@ -108,9 +156,11 @@ class DirectoryReader {
     const way = relative(within, real);
     const names = way.split(sep);
     const isOutside = names[0] === '..' || isAbsolute(way);
-    const isSkipped = (name: string): boolean =>
-      name !== VALUE_FILE && !name.startsWith('..') && isSkippedName(name, this.#options.all);
-    if (!isOutside && !names.some(isSkipped)) return real;
+    const isLeftOut = (name: string, index: number): boolean =>
+      name !== VALUE_FILE &&
+      !name.startsWith('..') &&
+      isSkipped(`/${names.slice(0, index + 1).join('/')}`, this.#options);
+    if (!isOutside && !names.some(isLeftOut)) return real;
     const hint = 'Replace the link by the file, or apply a copy that was made with `cp -RL`.';
     throw this.#invalid(
       path,
@@ -120,7 +170,7 @@ class DirectoryReader {
   }
 
   #file(file: string, path: string, stats: Stats): Uint8Array {
-    const { text, valueBytesMax, onInvisibleBytes } = this.#options;
+    const { text, valueBytesMax, onRemark } = this.#options;
     if (!stats.isFile()) throw this.#invalid(path, 'not a regular file', 'Move it out of the directory.');
     const tooLarge = (): Error =>
       this.#invalid(
@@ -130,10 +180,17 @@ class DirectoryReader {
       );
     if (stats.size > valueBytesMax * TEXT_SHRINKS_MAX) throw tooLarge();
     const bytes = this.#attempt(path, () => readFileSync(file));
-    const data = text ? normalizeText(bytes) : bytes;
+    const normalized = text && !BINARY_NAME.test(path) ? normalizeText(bytes) : undefined;
+    const data = normalized ?? bytes;
     if (data.length > valueBytesMax) throw tooLarge();
-    if (!text) for (const what of invisibleBytesOf(bytes)) onInvisibleBytes(what, path.slice(1));
+    if (!text) for (const what of invisibleBytesOf(bytes)) onRemark(what, path.slice(1));
+    else if (normalized === undefined) onRemark('notText', path.slice(1));
+    if (this.#isGitIgnored(path)) onRemark('gitIgnored', path.slice(1));
     return data;
+  }
+
+  #isGitIgnored(path: string): boolean {
+    return this.#gitIgnored.has(path) || (path !== '' && this.#isGitIgnored(parentOf(path)));
   }
 
   #attempt<T>(path: string, call: () => T): T {
@@ -152,9 +209,9 @@ class DirectoryReader {
 
 /**
  * Converts a text file to UTF-8 with LF, without a byte-order mark and without its final newline,
- * so that the value does not depend on the editor. Binary files stay as they are.
+ * so that the value does not depend on the editor. Returns undefined for any other file.
  */
-function normalizeText(bytes: Uint8Array): Uint8Array {
+function normalizeText(bytes: Uint8Array): Uint8Array | undefined {
   const text = decodeIfText(bytes);
-  return text === undefined ? bytes : Buffer.from(text.replaceAll('\r\n', '\n').replace(/\n$/, ''));
+  return text === undefined ? undefined : Buffer.from(text.replaceAll('\r\n', '\n').replace(/\n$/, ''));
 }

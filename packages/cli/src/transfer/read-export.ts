@@ -2,6 +2,7 @@ import { findPathProblem } from '@zkl/client-sdk/inspect';
 import { type Entry, isBelow, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { InputProblem, parseJson, type Position, type Token } from './json-tokens.js';
+import { SEQUENCE_MAX } from './sequences.js';
 import { spooled } from './spool.js';
 import { FORMAT } from './write-export.js';
 
@@ -22,6 +23,13 @@ const TTL_MS_MAX = 2 ** 40 - 1;
 const isString = (value: unknown): value is string => typeof value === 'string';
 const isBoolean = (value: unknown): boolean => typeof value === 'boolean';
 
+function integerUpTo(max: number): readonly [string, (value: Scalar) => boolean] {
+  return [
+    `an integer from 1 to ${max}`,
+    (value) => typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= max,
+  ];
+}
+
 /** The fields of a znode: what each must be, and the check for it. */
 const FIELDS = new Map<string, readonly [string, (value: Scalar) => boolean]>([
   ['path', ['a string', isString]],
@@ -29,13 +37,8 @@ const FIELDS = new Map<string, readonly [string, (value: Scalar) => boolean]>([
   ['valueBase64', ['a string', isString]],
   ['container', ['true or false', isBoolean]],
   ['hasAcl', ['true or false', isBoolean]],
-  [
-    'ttlMs',
-    [
-      `an integer from 1 to ${TTL_MS_MAX}`,
-      (value) => typeof value === 'number' && Number.isInteger(value) && value >= 1 && value <= TTL_MS_MAX,
-    ],
-  ],
+  ['ttlMs', integerUpTo(TTL_MS_MAX)],
+  ['sequence', integerUpTo(SEQUENCE_MAX)],
 ]);
 
 /**
@@ -167,7 +170,8 @@ function toEntry(fields: ReadonlyMap<string, Scalar>, position: Position, option
   const container = fields.get('container') === true;
   const ttlMs = fields.get('ttlMs') as number | undefined;
   if (container && ttlMs !== undefined) fail('a container cannot have a TTL');
-  return { ...entry, container, ttlMs, hasAcl: fields.get('hasAcl') === true };
+  const sequence = fields.get('sequence') as number | undefined;
+  return { ...entry, container, ttlMs, sequence, hasAcl: fields.get('hasAcl') === true };
 }
 
 function toData(fields: ReadonlyMap<string, Scalar>, fail: (problem: string) => never): Uint8Array | null {

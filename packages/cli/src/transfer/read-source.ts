@@ -5,6 +5,7 @@ import { CommandError, missingZnodeHint, UsageError } from '../output/explain-er
 import { hexZxid } from '../base/zxid.js';
 import { type Entry, toAbsolute } from './entry.js';
 import { Examples, progress } from './report.js';
+import { findSkippedSequences } from './sequences.js';
 import { readSnapshot, type Snapshot, type SnapshotOptions } from './snapshot.js';
 
 /** Checks a path before any long work starts. @throws UsageError */
@@ -23,7 +24,10 @@ export async function readSubtree(
   return readSnapshot(await context.connection.client(), root, { ...options, call: callOptions(context), onProgress });
 }
 
-/** The subtree that `export`, `cp` or `mv` reads. Iterating it skips ephemeral znodes. */
+/**
+ * The subtree that `export`, `cp` or `mv` reads. Iterating it skips ephemeral znodes, and
+ * the counters that a copy reaches by itself.
+ */
 export class Source implements Iterable<Entry>, Disposable {
   readonly snapshot: Snapshot;
   /** These describe the latest pass, so they are complete once that has ended. */
@@ -31,9 +35,17 @@ export class Source implements Iterable<Entry>, Disposable {
   ephemerals = new Examples();
   quotas = new Examples();
   acls = new Examples();
+  /**
+   * If set, it collects the znodes without a sequential child, whose counters are then left out.
+   * Every deleted child raises a counter, so equal trees would otherwise give different exports.
+   */
+  omittedSequences: Examples | undefined;
 
-  private constructor(snapshot: Snapshot) {
+  readonly #skippedSequences: ReadonlyMap<number, boolean>;
+
+  constructor(snapshot: Snapshot) {
     this.snapshot = snapshot;
+    this.#skippedSequences = findSkippedSequences(snapshot);
   }
 
   /** @throws CommandError NO_NODE, and what `readSnapshot` throws. */
@@ -49,6 +61,7 @@ export class Source implements Iterable<Entry>, Disposable {
 
   *[Symbol.iterator](): Generator<Entry> {
     [this.count, this.ephemerals, this.quotas, this.acls] = [0, new Examples(), new Examples(), new Examples()];
+    this.omittedSequences &&= new Examples();
     const { root } = this.snapshot;
     for (const entry of this.snapshot) {
       if (entry.ephemeral) {
@@ -57,17 +70,24 @@ export class Source implements Iterable<Entry>, Disposable {
       }
       if (entry.hasQuota) this.quotas.add(toAbsolute(root, entry.path));
       if (entry.hasAcl) this.acls.add(toAbsolute(root, entry.path));
-      this.count += 1;
-      yield entry;
+      const isQueue = this.#skippedSequences.get(this.count++);
+      if (isQueue === false) this.omittedSequences?.add(toAbsolute(root, entry.path));
+      const isCarried = this.omittedSequences ? isQueue === true : isQueue !== undefined;
+      yield isCarried || entry.sequence === undefined ? entry : { ...entry, sequence: undefined };
     }
   }
 
   /** What a copy of the subtree lacks. */
   get notes(): string[] {
-    const { ephemerals, quotas, snapshot } = this;
+    const { ephemerals, quotas, omittedSequences: omitted, snapshot } = this;
     return [
       ...(ephemerals.count > 0 ? [`Left out ${ephemerals.describe('ephemeral znode')}.`] : []),
       ...(quotas.count > 0 ? [`Left out ${quotas.describe('quota')}: see \`quota\` and \`quota set\`.`] : []),
+      ...(omitted?.count
+        ? [
+            `Left out the sequence counter of ${omitted.describe('znode')} without sequential children: see --all-counters.`,
+          ]
+        : []),
       ...snapshot.notes,
     ];
   }

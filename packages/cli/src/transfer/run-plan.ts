@@ -4,8 +4,8 @@ import { CommandError, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '..
 import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 import { forEachItem, parentOf } from './entry.js';
-import { refused } from './errors.js';
 import { isWrite, type Step } from './plan.js';
+import { PlanCheck } from './plan-check.js';
 import { Examples, printAll, progress, showNotes } from './report.js';
 import { diffLines, writtenLines } from './show-changes.js';
 import type { Snapshot } from './snapshot.js';
@@ -29,7 +29,11 @@ export interface Job {
   /** Returns the steps. It is called for each pass: to check, to write and to print. */
   readonly steps: () => Iterable<Step>;
   /** Called before the first write. Throws to refuse the plan, or returns notes for the user. */
-  readonly review: (totals: Totals) => readonly string[];
+  readonly review: (totals: Totals) => Promise<readonly string[]>;
+  /** Called for each step, before `review`. */
+  readonly inspect?: (step: Step) => void;
+  /** Called after the last write, with its zxid. Throws if the result is not the wanted one. */
+  readonly verify?: (zxid: bigint) => Promise<void>;
   /** For `cp` and `mv`: the result in place of the list of writes. A dry run then shows no data. */
   readonly summary?: () => string;
   /** What to do if the command has stopped after a part of its writes. */
@@ -46,9 +50,11 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const { destination, options } = job;
   const client = await context.connection.client();
   const parents = await missingParents(context, client, destination);
+  const check = new PlanCheck(options);
   function* steps(): Generator<Step> {
     let isFirst = true;
     for (const step of job.steps()) {
+      if (step.kind === 'advance' && !check.canAdvance) continue;
       if (isFirst && step.kind === 'create') yield* parents;
       isFirst = false;
       yield step;
@@ -57,16 +63,25 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   function* writes(): Generator<Step> {
     for (const step of steps()) if (isWrite(step)) yield step;
   }
-  const { totals, transactions, acls } = await survey(steps(), signal);
-  const notes = [...job.review(totals), ...checkAcls(acls, options)];
+  const inspect = (step: Step): void => {
+    check.add(step);
+    job.inspect?.(step);
+  };
+  let { totals, transactions } = await survey(steps(), signal, inspect);
+  const reviewed = await job.review(totals).catch((error: unknown) => {
+    throw explainFailure(error, job, 0, 0);
+  });
+  const notes = [...reviewed, ...(await check.finish(context, destination.root))];
+  if (!check.canAdvance) ({ totals, transactions } = await survey(steps(), signal));
   showNotes(output, notes);
-  const count = totals.create.count + totals.update.count + totals.delete.count;
+  const count = totals.create.count + totals.update.count + totals.delete.count + totals.advance.count;
   const dryRun = options.dryRun === true || options.check === true;
   const exitCode = options.check === true && count > 0 ? EXIT_DIFFERENT : EXIT_OK;
   let written = { zxid: destination.zxid, transactions };
   if (count > 0 && !dryRun) written = await write(context, job, writes(), count, transactions);
   using _exit = exitCodeOnClosedPipe(context, exitCode);
-  if (count > 0 && dryRun) await printAll(output, await diffLines(output, writes(), !job.summary), signal);
+  if (count > 0 && dryRun)
+    await printAll(output, await diffLines(output, writes(), !job.summary && options.hideValues !== true), signal);
   // Ctrl-C must not turn a finished write into exit code 130, which says that nothing was written.
   else if (count > 0 && !job.summary)
     await printAll(output, writtenLines(output, writes(), LISTED_MAX), signal).catch(() => undefined);
@@ -97,33 +112,27 @@ async function missingParents(context: Context, client: Client, { root, zxid }: 
 async function survey(
   steps: Iterable<Step>,
   signal: AbortSignal,
-): Promise<{ totals: Totals; transactions: number; acls: Examples }> {
-  const kinds = ['create', 'update', 'delete', 'unchanged', 'extra', 'kept'];
+  inspect?: (step: Step) => void,
+): Promise<{ totals: Totals; transactions: number }> {
+  const kinds = ['create', 'update', 'delete', 'advance', 'unchanged', 'extra', 'kept'];
   const totals = Object.fromEntries(kinds.map((kind) => [kind, new Examples()])) as Totals;
   const batcher = new Batcher();
-  const acls = new Examples();
   await forEachItem(steps, signal, (step) => {
     totals[step.kind].add(step.path);
     if (isWrite(step)) batcher.add(step);
-    if (step.wanted?.hasAcl && !step.current?.hasAcl) acls.add(step.path);
+    inspect?.(step);
   });
-  return { totals, transactions: batcher.count, acls };
-}
-
-function checkAcls(acls: Examples, { dropAcls }: Job['options']): string[] {
-  if (acls.count === 0) return [];
-  const what = `${acls.describe('znode')} would lack the ZooKeeper ACL of the original, which cannot be copied`;
-  if (dropAcls === true) return [`No ACL protects ${acls.describe('znode')}. Set it with a ZooKeeper client.`];
-  throw refused('HAS_ACL', what, 'Use a ZooKeeper client, or pass --drop-acls and set the ACLs afterwards.');
+  return { totals, transactions: batcher.count };
 }
 
 function summarize(totals: Totals, dryRun: boolean, transactions: number): string {
-  const { create, update, delete: remove, unchanged } = totals;
+  const { create, update, delete: remove, advance, unchanged } = totals;
+  const counters = advance.count === 0 ? '' : `, ${countOf(advance.count, 'sequence counter', 'sequence counters')}`;
   if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode', 'znodes')} up to date`;
   if (!dryRun)
-    return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged`;
+    return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged${counters && `${counters} advanced`}`;
   const split = transactions > 1 ? `, in ${transactions} transactions` : '';
-  return `dry run: ${create.count} to create, ${update.count} to update, ${remove.count} to delete${split}`;
+  return `dry run: ${create.count} to create, ${update.count} to update, ${remove.count} to delete${counters && `${counters} to advance`}${split}`;
 }
 
 async function write(
@@ -156,6 +165,7 @@ async function write(
         show((done += writesCommitted));
       },
     });
+    await job.verify?.(written.zxid);
   } catch (error) {
     throw explainFailure(error, job, done, count);
   }
@@ -173,7 +183,9 @@ function explainFailure(error: unknown, job: Job, done: number, count: number): 
   const effect =
     done === 0
       ? 'UNKNOWN: the first transaction may have been applied, or may yet be'
-      : `PARTIAL: ${done} of ${count} changes were applied${isUnknown ? ', and perhaps one more transaction' : ''}`;
+      : done === count
+        ? 'APPLIED: all changes were applied, but the subtree may not match the input'
+        : `PARTIAL: ${done} of ${count} changes were applied${isUnknown ? ', and perhaps one more transaction' : ''}`;
   return new CommandError(code, happened, advice, { effect, exitCode: EXIT_UNKNOWN });
 }
 

@@ -4,7 +4,12 @@ import type { Output } from '../output/output.js';
 import type { Style } from '../output/style.js';
 import type { Step } from './plan.js';
 
-const DONE: Readonly<Record<string, string>> = { create: 'created', update: 'updated', delete: 'deleted' };
+const DONE: Readonly<Record<string, string>> = {
+  create: 'created',
+  update: 'updated',
+  delete: 'deleted',
+  advance: 'advanced',
+};
 /** Comparing texts that differ in more lines takes too long, so they are shown as replaced. */
 const EDITS_MAX = 2_000;
 
@@ -31,7 +36,12 @@ export async function diffLines(
   const { structuredPatch: patch } = await import('diff');
   const { json, style } = output;
   return (function* () {
-    for (const { kind, path, wanted, current } of writes) {
+    for (const { kind, path, wanted, current, next } of writes) {
+      if (kind === 'advance') {
+        const object = { ok: true, change: kind, path, sequence: next };
+        yield `${json ? JSON.stringify(object) : style.strong(`advance ${showName(path)} to sequence number ${next}`)}\n`;
+        continue;
+      }
       const [before, after] = [current && (current.data ?? null), wanted && (wanted.data ?? null)];
       if (json) {
         const values = withValues && { before: current && jsonValue(before), after: wanted && jsonValue(after) };

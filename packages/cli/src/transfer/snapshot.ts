@@ -12,6 +12,7 @@ import { CommandError, UsageError } from '../output/explain-error.js';
 import { countOf } from '../output/stat.js';
 import { hexZxid } from '../base/zxid.js';
 import { type Entry, parentOf, toAbsolute, toRelative, type Tree } from './entry.js';
+import { sequenceOf } from './sequences.js';
 import { type Spool, spooled } from './spool.js';
 import { walk } from './walk.js';
 
@@ -34,10 +35,13 @@ export interface SnapshotOptions {
 
 /**
  * What is known about a path. Without `from`, this is the znode as it was listed. `before` is its
- * state before a change, and `absent` says that a change created it.
+ * state before a change, and `absent` says that a change created it. `child` says that a child was
+ * created in it, which `sequence` must not count.
  */
 interface Fact extends Entry {
-  readonly from?: 'before' | 'absent' | 'attributes';
+  readonly from?: 'before' | 'absent' | 'attributes' | 'child';
+  /** For `child`: the zxid of the create. For a listed znode that has had children: its pzxid. */
+  readonly zxid?: bigint;
 }
 
 /** How many changed paths are remembered, so that a busy znode is not spooled again and again. */
@@ -173,7 +177,9 @@ class SnapshotReader implements Disposable {
   }
 
   #onZnode(path: string, stat: Stat, data: Uint8Array | null): void {
-    this.#spool.add(stat.ephemeralOwner === 0n ? { path, data } : { path, data, ephemeral: true });
+    const sequence = sequenceOf(stat);
+    if (sequence > 0) this.#spool.add({ path, data, sequence, zxid: stat.pzxid });
+    else this.#spool.add(stat.ephemeralOwner === 0n ? { path, data } : { path, data, ephemeral: true });
     this.#listed += 1;
     this.#need(stat);
   }
@@ -215,10 +221,18 @@ class SnapshotReader implements Disposable {
       const wasScanned = this.#attributesZxid !== undefined && zxid > this.#attributesZxid;
       if (!ephemeral && stat!.czxid <= this.#zxid && !wasScanned) this.#withoutAttributes += 1;
     }
+    if (type === 'created' && path !== '')
+      this.#spool.add({ path: parentOf(path), data: undefined, from: 'child', zxid });
     if (this.#changed.has(path)) return;
     if (this.#changed.size === CHANGED_PATHS_MAX) this.#changed.clear();
     this.#changed.add(path);
-    this.#spool.add({ path, data: previousData, ephemeral, from: type === 'created' ? 'absent' : 'before' });
+    this.#spool.add({
+      path,
+      data: previousData,
+      ephemeral,
+      sequence: sequenceOf(stat!),
+      from: type === 'created' ? 'absent' : 'before',
+    });
   }
 }
 
@@ -228,13 +242,19 @@ function* combine(facts: Iterable<Fact>): Generator<Entry> {
   for (let next = iterator.next(); !next.done;) {
     const { path } = next.value;
     let [listed, undone, attributes]: (Fact | undefined)[] = [];
+    const creates: bigint[] = [];
     for (; !next.done && next.value.path === path; next = iterator.next()) {
       if (next.value.from === undefined) listed = next.value;
-      else if (next.value.from === 'attributes') attributes = next.value;
+      else if (next.value.from === 'child') {
+        if (undone === undefined) creates.push(next.value.zxid!);
+      } else if (next.value.from === 'attributes') attributes = next.value;
       else undone ??= next.value;
     }
     const znode = undone ?? listed;
-    if (znode !== undefined && znode.from !== 'absent') yield attributes ? { ...attributes, ...znode } : znode;
+    if (znode === undefined || znode.from === 'absent') continue;
+    const entry = attributes ? { ...attributes, ...znode } : znode;
+    const counted = creates.filter((zxid) => undone !== undefined || zxid <= (listed?.zxid ?? 0n)).length;
+    yield counted === 0 ? entry : { ...entry, sequence: Math.max(0, (znode.sequence ?? 0) - counted) };
   }
 }
 

@@ -93,7 +93,7 @@ async function commit(client: Client, batch: readonly Step[], options: WriteOpti
     const moved = batch.find(({ copy }) => copy !== undefined && copy === error.path);
     if (moved && !step && error.code === 'NO_NODE')
       throw new CommandError('CHANGED', `${moved.copy}, the copy of ${moved.path}, was deleted by another client`);
-    const what = CONFLICTS[error.code];
+    const what = step?.kind === 'advance' && error.code === 'NO_NODE' ? 'was deleted' : CONFLICTS[error.code];
     throw step && what ? changed(step, what) : error;
   }
   throw await findChanged(client, batch, call);
@@ -106,11 +106,12 @@ const CONFLICTS: Readonly<Record<string, string>> = {
   NOT_EMPTY: 'has a new child',
 };
 
-function addOperation(transaction: Transaction, { kind, path, wanted, copy }: Step): void {
+function addOperation(transaction: Transaction, { kind, path, wanted, copy, next = 0 }: Step): void {
   const data = wanted?.data ?? null;
   // Unlike a comparison, a check also sees a copy that this transaction creates.
   if (copy !== undefined) transaction.check(copy);
   if (kind === 'delete') transaction.delete(path);
+  else if (kind === 'advance') transaction.advanceSequence(path, next);
   else if (kind === 'update') transaction.set(path, data);
   else if (wanted?.container) transaction.create(path, data, { mode: 'container' });
   else transaction.create(path, data, { ttlMs: wanted?.ttlMs });
@@ -126,6 +127,7 @@ async function findChanged(client: Client, batch: readonly Step[], call: CallOpt
   return changed(step, !stat ? 'was deleted' : stat.czxid > step.since ? 'was deleted and created again' : 'was set');
 }
 
-function changed({ path, since }: Step, what: string): CommandError {
+/** The error for a znode that another client has changed since the plan was made. */
+export function changed({ path, since }: Step, what: string): CommandError {
   return new CommandError('CHANGED', `${path} ${what} after it was compared at zxid ${hexZxid(since)}`);
 }

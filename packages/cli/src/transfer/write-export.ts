@@ -30,10 +30,11 @@ export function* exportText(entries: Iterable<Entry>, result?: () => JsonObject)
   yield `${newline}]${result ? `, ${JSON.stringify({ ok: true, ...result() }).slice(1)}` : '}'}\n`;
 }
 
-function formatEntry({ path, data, container, ttlMs, hasAcl }: Entry): string {
+function formatEntry({ path, data, container, ttlMs, sequence, hasAcl }: Entry): string {
   let fields = `"path": ${quote(path.slice(1) || '.')}, ${formatValue(data)}`;
   if (container) fields += ', "container": true';
   if (ttlMs !== undefined) fields += `, "ttlMs": ${ttlMs}`;
+  if (sequence !== undefined) fields += `, "sequence": ${sequence}`;
   if (hasAcl) fields += ', "hasAcl": true';
   return `{${fields}}`;
 }

@@ -10,6 +10,7 @@ import { refused } from '../../transfer/errors.js';
 import { dropAcls } from './import-commands.js';
 import { plan, type Step } from '../../transfer/plan.js';
 import { readSubtree, requirePath, Source } from '../../transfer/read-source.js';
+import { withSequences } from '../../transfer/sequences.js';
 import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
 
 type Options = Readonly<Record<string, unknown>>;
@@ -29,7 +30,7 @@ export const copyCommands: readonly CommandSpec[] = [
     summary: 'copy a znode and its descendants',
     teaches:
       'The second path is that of the copy itself, and its missing parents are created. The ' +
-      'source is read at one zxid. Ephemeral znodes and quotas are left out. Up to 1,024 new znodes ' +
+      'source is read at one zxid. Counters for sequential names are copied. Ephemeral znodes and quotas are left out. Up to 1,024 new znodes ' +
       'and 4 MiB are one transaction. A larger copy says that it is not atomic, and can be ' +
       'repeated if it stops.',
     examples: ['cp /app /staging/app', 'cp /staging/app /app --overwrite'],
@@ -78,7 +79,7 @@ async function copy(
   return await runPlan(context, {
     ...{ result: { command, from, to }, destination, options, beganMs },
     *steps() {
-      for (const step of plan(source, destination, { prune: false })) yield checked(step, valueBytesMax);
+      for (const step of withSequences(plan(source, destination, { prune: false }))) yield checked(step, valueBytesMax);
       if (!isMove) return;
       for (const step of plan([], source.snapshot, { prune: true }))
         yield { ...step, copy: toAbsolute(to, step.current!.path) };
@@ -86,7 +87,7 @@ async function copy(
     review: (totals) => {
       if (isMove) checkMovable(source, options);
       if (options.overwrite !== true) checkVacant(totals, isMove, from, to);
-      return source.notes;
+      return Promise.resolve(source.notes);
     },
     summary: () =>
       `${style.good(isMove ? 'moved' : 'copied')} ${countOf(source.count, 'znode', 'znodes')} from ${showName(from)} to ${showName(to)}`,

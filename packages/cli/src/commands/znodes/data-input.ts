@@ -1,6 +1,7 @@
-import { createReadStream } from 'node:fs';
+import { createReadStream, fstatSync } from 'node:fs';
 import { invisibleBytesOf } from '../../base/decode-text.js';
 import { UsageError } from '../../output/explain-error.js';
+import { hasSyntax, loadSyntaxCheck } from '../../transfer/check-syntax.js';
 import { showNotes } from '../../transfer/report.js';
 import type { OptionSpec } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
@@ -19,16 +20,34 @@ const DATA_BYTES_MAX = 64 * 1024 * 1024;
  * Returns the data for a write: the argument, or the unmodified content of `--from-file`. Returns
  * undefined if neither was given.
  *
- * @throws UsageError if both were given, or the file is too large.
+ * @throws UsageError if both were given, or the file is too large, or a dash stands for a pipe.
  */
 export async function readData(
   context: Context,
+  path: string,
   word: string | undefined,
   { fromFile: file }: Readonly<Record<string, unknown>>,
 ): Promise<Uint8Array | string | undefined> {
-  if (typeof file !== 'string') return word;
-  if (word !== undefined)
+  if (typeof file === 'string' && word !== undefined)
     throw new UsageError('the data is given twice', 'Pass it either as an argument or with --from-file.');
+  if (word === '-' && !context.shell) checkDash(context);
+  const data = typeof file === 'string' ? await readFile(context, file) : word;
+  const problem = data !== undefined && hasSyntax(path) ? (await loadSyntaxCheck())(path, data) : undefined;
+  if (problem !== undefined) showNotes(context.output, [`${problem}.`]);
+  return data;
+}
+
+/**
+ * Many programs read standard input for a dash, so a dash beside a pipe is almost never the data.
+ */
+function checkDash({ output }: Context): void {
+  const input = fstatSync(0);
+  const hint = 'To read the data from standard input, pass --from-file -.';
+  if (input.isCharacterDevice()) return showNotes(output, [`The data is a dash. ${hint}`]);
+  throw new UsageError('the data is a dash, and standard input is redirected', `${hint} To store a dash, pipe it in.`);
+}
+
+async function readFile(context: Context, file: string): Promise<Uint8Array> {
   if (file === '-' && context.shell)
     throw new UsageError(
       'cannot read data from standard input, because the shell reads its commands there',

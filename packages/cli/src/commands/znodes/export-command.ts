@@ -4,12 +4,13 @@ import type { CommandSpec } from '../../framework/command.js';
 import { answer, type Context } from '../../framework/context.js';
 import { zxid } from '../../framework/option-parsers.js';
 import { showName } from '../../output/bytes.js';
-import { CommandError } from '../../output/explain-error.js';
+import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
-import { Source } from '../../transfer/read-source.js';
-import { inChunks, printAll, showNotes } from '../../transfer/report.js';
+import { isZxidLike, parseMoment, readBackupSubtree } from '../../transfer/read-backup.js';
+import { requirePath, Source } from '../../transfer/read-source.js';
+import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
 
 /** `export`: a subtree as JSON. */
@@ -20,25 +21,55 @@ export const exportCommand: CommandSpec = {
   summary: 'write a subtree as JSON, as it was at one zxid',
   teaches:
     'The export is consistent even while other clients write. It has one line per znode, sorted by ' +
-    'path, so that it can be kept in git. Binary values are stored as base64. Containers and TTLs ' +
-    'are included. Ephemeral znodes, quotas and ZooKeeper ACLs are left out, with a note.',
-  examples: ['export /app', 'export /app --at 1:42 --to-file app.json'],
+    'path, so that it can be kept in git. Binary values are stored as base64. Containers, TTLs ' +
+    'and the counters of queues are included. Ephemeral znodes, quotas and ZooKeeper ACLs are ' +
+    'left out, with a note. --from needs no server, but about as much memory as one.',
+  examples: [
+    'export /app',
+    'export /app --at 1:42 --to-file app.json',
+    'export /app --from followed --at 2026-03-14T09:30Z',
+  ],
   options: [
-    { flags: '--at <zxid>', summary: 'export the state at this zxid, from the change history', parse: zxid },
+    { flags: '--at <zxid>', summary: 'export the state at this zxid or, with --from, at this time' },
+    {
+      flags: '--from <backup>',
+      type: 'file',
+      summary: 'read a backup file or a directory of `backup follow` instead of the cluster',
+    },
+    { flags: '--all-counters', summary: 'also keep the sequence counters of znodes that have no sequential child now' },
     {
       flags: '--to-file <file>',
       type: 'file',
       summary: 'write to this file, which is replaced only if the export succeeds; default: standard output',
     },
   ],
-  run: (context, [path = ''], { at, toFile }) =>
-    exportSubtree(context, path, at as bigint | undefined, toFile === '-' ? undefined : (toFile as string | undefined)),
+  run: (context, [path = ''], options) => exportSubtree(context, path, options),
 };
 
-async function exportSubtree(context: Context, path: string, at?: bigint, file?: string): Promise<void> {
+interface Options {
+  readonly at?: string;
+  readonly from?: string;
+  readonly toFile?: string;
+  readonly allCounters?: boolean;
+}
+
+async function readSource(context: Context, path: string, { at, from }: Options): Promise<Source> {
+  if (from !== undefined) {
+    requirePath(path);
+    return new Source(
+      await readBackupSubtree(from, path, at === undefined ? undefined : await parseMoment('--at', at)),
+    );
+  }
+  if (at === undefined || isZxidLike(at)) return Source.read(context, path, at === undefined ? undefined : zxid(at));
+  throw new UsageError(`"${at}" is not a zxid`, 'Use the format that zkl prints, such as 1:2. A time requires --from.');
+}
+
+async function exportSubtree(context: Context, path: string, options: Options): Promise<void> {
+  const file = options.toFile === '-' ? undefined : options.toFile;
   const { output, signal } = context;
   const beganMs = performance.now();
-  using source = await Source.read(context, path, at);
+  using source = await readSource(context, path, options);
+  if (options.allCounters !== true) source.omittedSequences = new Examples();
   const { zxid: exportedAt } = source.snapshot;
   const notes = (): string[] => {
     const acls = `Left out the ZooKeeper ACL of ${source.acls.describe('znode')}. \`import\` will require --drop-acls.`;
@@ -61,6 +92,9 @@ async function exportSubtree(context: Context, path: string, at?: bigint, file?:
   showNotes(output, notes());
   const what = `exported ${countOf(source.count, 'znode', 'znodes')} of ${showName(path)}`;
   if (file === undefined) return output.note(output.style.quiet(`${what} at zxid ${formatZxid(exportedAt)}`));
+  // `answer` would ask the cluster for its leader.
+  if (options.from !== undefined)
+    return output.answer(result(), () => `${what} at zxid ${formatZxid(exportedAt)} to ${showName(file)}`);
   const facts = { zxid: exportedAt, elapsedMs: performance.now() - beganMs };
   await answer(context, facts, result(), () => [`${what} to ${showName(file)}`]);
 }

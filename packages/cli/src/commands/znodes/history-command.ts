@@ -7,6 +7,7 @@ import { historyPath, loadHistory } from '../../shell/history-file.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
+import { showBackupHistory } from './backup-history.js';
 import { readOptions, toReadOptions } from './register-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
 
@@ -16,17 +17,16 @@ type Options = Readonly<Record<string, unknown>>;
 export const historyCommand: CommandSpec = {
   name: 'history',
   args: '[path]',
-  summary: 'show earlier values of a znode; with a number instead of a path, show recent shell commands',
+  summary:
+    'show earlier values of a znode, and who wrote them; with a number instead of a path, show recent shell commands',
   teaches:
-    'Versions are listed newest first, each with the zxid of the write that produced it. They ' +
-    'come from the change history that servers keep for resuming watches: by default the last ' +
-    '100,000 changes of the whole tree (limits.historyChangesMax), in memory only. The last ' +
-    'line shows how far back it reaches. A restarted server has a shorter change history, in ' +
-    'which case the other servers are queried. `get --at` reads one version in full, and `set ' +
-    '--from-zxid` restores it with an ordinary write. Outside the shell you can also use a ' +
-    'pipe, which works for a deleted znode too: `zkl get /app --at 1:5 --raw | zkl create ' +
-    '/app --from-file -`.',
-  examples: ['history /app/config', 'history /app/config --limit 3', 'history 10'],
+    'Versions are listed newest first, each with its zxid and its caller. The caller is - if the ' +
+    'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
+    '100,000 changes of the whole tree (limits.historyChangesMax), in memory only, and the last ' +
+    'line shows how far back that reaches. --from replays a directory of `backup follow` instead, ' +
+    'oldest first. That needs no server, but about as much memory as one. `get --at` reads one ' +
+    'version in full, `set --from-zxid` restores it, and `export --at` a whole subtree.',
+  examples: ['history /app/config', 'history /app -R --from followed --since 2026-03-14T09:30Z', 'history 10'],
   argTypes: ['unresolvedZnode'],
   options: [
     {
@@ -34,6 +34,13 @@ export const historyCommand: CommandSpec = {
       summary: 'maximum number of versions (default: 100)',
       parse: integerIn('--limit', 1, 10_000),
     },
+    {
+      flags: '--from <directory>',
+      type: 'directory',
+      summary: 'read a directory of `backup follow` instead of the cluster',
+    },
+    { flags: '--since <zxid|time>', summary: 'with --from: start at the version that was current then' },
+    { flags: '-R, --recursive', summary: 'with --from: also show the changes below the path' },
     ...readOptions,
   ],
   run: async (context, [what = '20'], options) =>
@@ -44,6 +51,12 @@ export const historyCommand: CommandSpec = {
 
 async function showVersions(context: Context, path: string, options: Options): Promise<void> {
   const { connection, output } = context;
+  const { from, since, recursive } = options as { from?: string; since?: string; recursive?: boolean };
+  if (from !== undefined && options.limit !== undefined)
+    throw new UsageError('--limit does not work with --from', 'Use --since, or pipe the output to tail.');
+  if (from !== undefined) return showBackupHistory(context, path, { from, since, recursive });
+  if (since !== undefined || recursive === true)
+    throw new UsageError('--since and --recursive require --from', 'Name a directory of `backup follow` with --from.');
   const client = await connection.client();
   const limit = options.limit as number | undefined;
   const found = await client.history(path, { ...toReadOptions(options), limit, ...callOptions(context) });
@@ -59,15 +72,15 @@ async function showVersions(context: Context, path: string, options: Options): P
   });
 }
 
-function formatVersion({ zxid, stat, data }: ZnodeVersion, { output: { style } }: Context): string {
+function formatVersion({ zxid, stat, data, caller = '-' }: ZnodeVersion, { output: { style } }: Context): string {
   const when = zxid === undefined ? 'earlier' : formatZxid(zxid);
-  if (stat === undefined) return `${style.quiet(when)}  ${style.bad('deleted')}`;
+  if (stat === undefined) return `${style.quiet(when)}  ${showName(caller)}  ${style.bad('deleted')}`;
   const time = stat.mtime === 0 ? '' : `${new Date(stat.mtime).toISOString()}  `;
-  return `${style.quiet(`${when}  ${time}version ${stat.version}`)}  ${style.value(showValue(data))}`;
+  return `${style.quiet(`${when}  ${time}`)}${showName(caller)}  ${style.quiet(`version ${stat.version}`)}  ${style.value(showValue(data))}`;
 }
 
-function jsonVersion({ zxid, stat, data }: ZnodeVersion) {
-  const at = { at: zxid === undefined ? null : hexZxid(zxid) };
+function jsonVersion({ zxid, stat, data, caller }: ZnodeVersion) {
+  const at = { at: zxid === undefined ? null : hexZxid(zxid), caller: caller ?? null };
   return stat === undefined ? { ...at, deleted: true } : { ...at, ...jsonValue(data), stat: jsonStat(stat) };
 }
 

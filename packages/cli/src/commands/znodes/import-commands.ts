@@ -2,18 +2,23 @@ import { createReadStream } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
 import type { CommandSpec, OptionSpec } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { zxid } from '../../framework/option-parsers.js';
+import { glob, integerIn, zxid } from '../../framework/option-parsers.js';
 import { showName } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
-import type { Tree } from '../../transfer/entry.js';
-import { invalidInput, refused } from '../../transfer/errors.js';
-import { plan } from '../../transfer/plan.js';
-import { isSkippedName, readDirectory } from '../../transfer/read-directory.js';
+import { loadSyntaxCheck } from '../../transfer/check-syntax.js';
+import { forEachItem, parentOf, type Tree } from '../../transfer/entry.js';
+import { InputCheck } from '../../transfer/input-check.js';
+import { invalidInput } from '../../transfer/errors.js';
+import { isWrite, plan, type Step } from '../../transfer/plan.js';
+import { isSkipped, readDirectory, type Remark } from '../../transfer/read-directory.js';
 import { readExport } from '../../transfer/read-export.js';
 import { readSubtree, requirePath } from '../../transfer/read-source.js';
 import { Examples, progress } from '../../transfer/report.js';
-import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
+import { RESUME_HINT, runPlan } from '../../transfer/run-plan.js';
+import { withSequences } from '../../transfer/sequences.js';
+import type { Snapshot } from '../../transfer/snapshot.js';
+import { changed } from '../../transfer/write-changes.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -25,11 +30,21 @@ export const dropAcls: OptionSpec = {
 const sharedOptions: readonly OptionSpec[] = [
   { flags: '--dry-run', summary: 'print the differences, and change nothing' },
   { flags: '--check', summary: 'like --dry-run, but exit with 4 if there are differences' },
+  { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
+  { flags: '--strict', summary: 'fail if a value named *.json, *.yaml or *.yml has a syntax error; default: a note' },
   { flags: '--prune', summary: 'also delete the znodes that the input does not have, except ephemeral ones' },
-  { flags: '--force', summary: 'prune even at /, or if the input has no znode in common with the subtree' },
+  {
+    flags: '--max-delete <n>',
+    summary: 'change nothing if --prune would delete or clear more znodes than this',
+    parse: integerIn('--max-delete', 0, 2 ** 31),
+  },
+  {
+    flags: '--force',
+    summary: 'prune even at /, or with no value in common with the subtree; accept names that look the same',
+  },
   {
     flags: '--base <zxid>',
-    summary: 'apply the differences that a dry run showed at this zxid, and fail if one of those znodes has changed',
+    summary: 'apply the differences that a dry run showed at this zxid, and fail if they are no longer the same',
     parse: zxid,
   },
 ];
@@ -70,6 +85,11 @@ export const importCommands: readonly CommandSpec[] = [
       ...sharedOptions,
       { flags: '--text', summary: 'store text files as UTF-8 with LF, without a byte-order mark or a final newline' },
       { flags: '--all', summary: 'include hidden files and editor backups, but not .git' },
+      {
+        flags: '--exclude <pattern>',
+        summary: 'leave out files of this name, or with a slash this path, and never prune their znodes; repeatable',
+        parse: (text, previous = []) => [...(previous as RegExp[]), ...excludePatterns(text)],
+      },
     ],
     run: (context, [directory = '', path = ''], options) => applyDirectory(context, directory, path, options),
   },
@@ -103,22 +123,41 @@ async function* chunksOf(input: Readable, name: string): AsyncGenerator<Uint8Arr
 
 async function applyDirectory(context: Context, directory: string, root: string, options: Options): Promise<number> {
   const beganMs = performance.now();
-  const all = options.all === true;
-  const skipped = new Examples();
-  const invisible: Record<string, Examples> = {};
+  const filter = { all: options.all === true, exclude: (options.exclude ?? []) as readonly RegExp[] };
+  const remarks: Partial<Record<Remark, Examples>> = {};
   using source = await readDirectory(directory, {
-    ...{ root, all, text: options.text === true, signal: context.signal },
+    ...{ root, ...filter, text: options.text === true, signal: context.signal },
     valueBytesMax: await prepare(context, root),
-    onSkipped: (file) => skipped.add(file),
-    onInvisibleBytes: (what, file) => (invisible[what] ??= new Examples()).add(file),
+    onRemark: (remark, file) => (remarks[remark] ??= new Examples()).add(file),
   });
-  const notes: string[] = [];
-  if (skipped.count > 0) notes.push(`Skipped ${skipped.describe('hidden or backup file')}: see --all.`);
-  for (const [what, files] of Object.entries(invisible))
-    notes.push(`Kept ${what} in ${files.describe('file')}: see --text.`);
+  const notes = Object.entries(remarks).map(([remark, files]) => describeRemark(remark as Remark, files));
   const result = { command: 'apply', directory, path: root };
-  const isProtected = (name: string): boolean => isSkippedName(name, all);
+  const isProtected = (path: string): boolean => isSkipped(path, filter);
   return await synchronize(context, { source, root, result, options, beganMs, notes, isProtected });
+}
+
+/** As in .gitignore, a pattern matches at any depth unless it has a slash before its end. */
+function excludePatterns(text: string): RegExp[] {
+  const pattern = text.replace(/\/$/, '');
+  const patterns = pattern.includes('/')
+    ? [pattern.replace(/^\.?\//, ''), pattern.replace(/^\*\*\//, '')]
+    : [pattern, `**/${pattern}`];
+  return patterns.map((each) => glob('--exclude', each));
+}
+
+function describeRemark(remark: Remark, files: Examples): string {
+  switch (remark) {
+    case 'skipped':
+      return `Skipped ${files.describe('hidden or backup file')}: see --all.`;
+    case 'gitIgnored':
+      return `Included ${files.describe('file')} that git ignores: see --exclude.`;
+    case 'notText':
+      return `Kept the bytes of ${files.describe('file')}, being binary or not UTF-8.`;
+    case 'decomposed':
+      return `Kept the decomposed Unicode of ${files.describe('name')}, which differs from the same name as it is typed.`;
+    default:
+      return `Kept ${remark} in ${files.describe('file')}: see --text.`;
+  }
 }
 
 /** Checks the path and the connection before the input is read. Returns the limit for a value. */
@@ -135,36 +174,47 @@ interface Request {
   readonly options: Options;
   readonly beganMs: number;
   readonly notes: readonly string[];
-  readonly isProtected?: (name: string) => boolean;
+  readonly isProtected?: (path: string) => boolean;
 }
 
 async function synchronize(context: Context, request: Request): Promise<number> {
   const { source, root, result, options, beganMs, isProtected } = request;
   const at = options.base as bigint | undefined;
-  using destination = await readSubtree(context, root, { at, withAttributes: result.command === 'import' });
+  const isImport = result.command === 'import';
+  using destination = await readSubtree(context, root, { at, withAttributes: isImport });
+  const compare = (snapshot: Snapshot): Iterable<Step> =>
+    plan(source, snapshot, { prune: options.prune === true, isProtected });
+  /**
+   * A transaction guards only the znodes that it writes. Without this check, two jobs that write
+   * different znodes would both succeed, and leave a mixture of their inputs.
+   */
+  const requireOnly = async (reviewed: ReadonlyMap<string, Step['kind']>, zxid?: bigint): Promise<void> => {
+    using later = await readSubtree(context, root, { at: zxid, withAttributes: false });
+    await forEachItem(compare(later), context.signal, (step) => {
+      // The deletion of a parent fails by itself if it has a new child.
+      if (!isWrite(step) || reviewed.has(step.path) || reviewed.get(parentOf(step.path)) === 'delete') return;
+      const what = step.kind === 'create' ? 'was deleted' : step.kind === 'delete' ? 'was created' : 'was set';
+      throw changed({ ...step, since: destination.zxid }, what);
+    });
+  };
+  const check = new InputCheck(root, options, await loadSyntaxCheck());
+  const reviewed = new Map<string, Step['kind']>();
   const reviewHint = `Review the differences with --dry-run, then run the command again${at === undefined ? '' : ' with the new zxid'}.`;
   return await runPlan(context, {
     ...{ result, destination, options, beganMs },
-    steps: () => plan(source, destination, { prune: options.prune === true, isProtected }),
-    review: (totals) => [...request.notes, ...reviewPruning(root, totals, options)],
+    steps: () => (isImport ? withSequences(compare(destination)) : compare(destination)),
+    inspect: (step) => {
+      check.add(step);
+      if (at !== undefined && isWrite(step) && step.kind !== 'advance') reviewed.set(step.path, step.kind);
+    },
+    review: async (totals) => {
+      const notes = [...request.notes, ...check.finish(totals)];
+      if (at !== undefined) await requireOnly(reviewed);
+      return notes;
+    },
+    ...(at !== undefined && { verify: (zxid) => requireOnly(new Map(), zxid) }),
     // With the same --base, a second run would conflict with the writes of the first.
     resumeHint: at === undefined ? RESUME_HINT : reviewHint,
     changedHint: () => reviewHint,
   });
-}
-
-/** Refuses a prune that looks like a mistake: an empty or wrong input, or the wrong path. */
-function reviewPruning(root: string, totals: Totals, { force, dryRun, check }: Options): string[] {
-  const { update, unchanged, delete: deleted, extra, kept } = totals;
-  const notes: string[] = [];
-  if (extra.count > 0) notes.push(`The input does not have ${extra.describe('znode')}: see --prune.`);
-  if (kept.count > 0)
-    notes.push(`Not pruned: ${kept.describe('znode')}, being ephemeral, hidden, or a parent of such.`);
-  // The roots always match each other.
-  const isUnrelated = update.count + unchanged.count <= 1;
-  if (deleted.count === 0 || force === true || (root !== '/' && !isUnrelated)) return notes;
-  const reason = isUnrelated ? `the input has no znode in common with ${root}` : '/ holds the data of all applications';
-  if (dryRun === true || check === true) return [...notes, `Pruning will require --force, because ${reason}.`];
-  const what = `--prune would delete ${deleted.describe('znode')}, and ${reason}`;
-  throw refused('PRUNE_REFUSED', what, 'Check the input and the path with --dry-run. If they are right, add --force.');
 }

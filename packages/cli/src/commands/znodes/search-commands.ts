@@ -1,7 +1,7 @@
 import type { Stat } from '@zkl/client-sdk';
 import type { CommandSpec } from '../../framework/command.js';
 import { answer, callOptions, type Context } from '../../framework/context.js';
-import { byteSize, duration, integerIn } from '../../framework/option-parsers.js';
+import { byteSize, duration, integerIn, glob } from '../../framework/option-parsers.js';
 import { readOptions, toReadOptions } from './register-commands.js';
 import { showName } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
@@ -204,21 +204,8 @@ async function find(context: Context, root: string, options: Options): Promise<v
   ]);
 }
 
-/** Converts a pattern as in `find -name`. @throws UsageError */
 function globToRegExp(pattern: string): RegExp {
   const hint = 'The pattern applies to the last part of the path, such as "*.json" or "job-[0-9]*".';
   if (pattern.includes('/')) throw new UsageError('--name cannot contain a slash', hint);
-  const source = pattern.replace(
-    /\*+|\?|\[([!^]?)([^\]]+)\]|\\?([^])/g,
-    (match, not: string, set?: string, literal?: string) => {
-      if (literal !== undefined) return literal.replace(/\W/, '\\$&');
-      if (set !== undefined) return `[${not && '^'}${set.replaceAll('\\', '\\\\')}]`;
-      return match === '?' ? '.' : '.*';
-    },
-  );
-  try {
-    return new RegExp(`^${source}$`, 's');
-  } catch {
-    throw new UsageError(`--name has an invalid range: "${pattern}"`, hint);
-  }
+  return glob('--name', pattern);
 }

@@ -121,7 +121,7 @@ export const treeCommands: readonly CommandSpec[] = [
     ],
     run: async (context, [path = '', word], options) => {
       const mode = createMode(options);
-      const data = await readData(context, word, options);
+      const data = await readData(context, path, word, options);
       const session = mode.mode === 'ephemeral' ? await useSession(context, options) : undefined;
       const calls = session ?? (await context.connection.client());
       const flags = { ifAbsent: options.ifAbsent === true, parents: options.parents === true };
@@ -148,7 +148,7 @@ export const treeCommands: readonly CommandSpec[] = [
     isWrite: true,
     options: [fromFile],
     run: async (context, [path = '', word], options) => {
-      const data = await readData(context, word, options);
+      const data = await readData(context, path, word, options);
       if (data === undefined) throw missingData();
       const client = await context.connection.client();
       const { result, elapsedMs } = await timed(() => client.put(path, data, callOptions(context)));
@@ -182,7 +182,7 @@ export const treeCommands: readonly CommandSpec[] = [
       { flags: '--from-zxid <zxid>', summary: 'restore the data that the znode had at this zxid', parse: parsers.zxid },
     ],
     run: async (context, [path = '', word], options) => {
-      const given = await readData(context, word, options);
+      const given = await readData(context, path, word, options);
       const at = options.fromZxid as bigint | undefined;
       if (given === undefined && at === undefined) throw missingData();
       if (given !== undefined && at !== undefined)

@@ -1,0 +1,97 @@
+import type { Moment } from '@zkl/server/backup';
+import { formatZxid, hexZxid } from '../../base/zxid.js';
+import type { Context } from '../../framework/context.js';
+import { jsonValue, showName, showValue } from '../../output/bytes.js';
+import { countOf } from '../../output/stat.js';
+import { isBelow } from '../../transfer/entry.js';
+import { describeMoment, parseMoment, toBigint } from '../../transfer/read-backup.js';
+import { requirePath } from '../../transfer/read-source.js';
+import { showNotes } from '../../transfer/report.js';
+
+/** The options of `history --from`. */
+export interface BackupHistoryOptions {
+  readonly from: string;
+  readonly since?: string | undefined;
+  readonly recursive?: boolean | undefined;
+}
+
+/** A change, or for `existing` a value whose change is not in the directory. */
+interface Line extends Moment {
+  readonly change: 'created' | 'set' | 'deleted' | 'existing';
+  readonly path: string;
+  readonly caller: string;
+  readonly data: Uint8Array | null;
+}
+
+/** Prints the changes at a path that a directory of `backup follow` has, oldest first. */
+export async function showBackupHistory(context: Context, path: string, options: BackupHistoryOptions): Promise<void> {
+  const { output, signal } = context;
+  requirePath(path);
+  const { isAfter, replayChanges } = await import('@zkl/server/backup');
+  const since = options.since === undefined ? undefined : await parseMoment('--since', options.since);
+  const counts = { changes: 0, gaps: 0 };
+  /** The znode's last version before the range that is shown. */
+  let earlier: Line | undefined;
+  const showEarlier = (): void => {
+    if (earlier !== undefined) show(context, earlier);
+    earlier = undefined;
+  };
+  const { from, to, warnings } = await replayChanges(options.from, since, {
+    onState: (state) => {
+      const znode = state.get(path);
+      if (znode.kind === 'error') return;
+      earlier = {
+        change: 'existing',
+        path,
+        caller: '',
+        data: znode.data,
+        zxid: znode.stat.mzxid,
+        timeMs: znode.stat.mtimeMs,
+      };
+    },
+    onChange: (view, timeMs) => {
+      signal.throwIfAborted();
+      const changed = view.path;
+      if (changed !== path && !(options.recursive === true && isBelow(changed, path))) return;
+      const { type: change, zxid, caller, data } = view;
+      const line = { change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null };
+      if (since === undefined || isAfter(line, since)) {
+        showEarlier();
+        show(context, line);
+        counts.changes += 1;
+      } else if (changed === path) earlier = line;
+    },
+    onGap: (after, through) => {
+      showEarlier();
+      counts.gaps += 1;
+      const gap = { after: hexZxid(toBigint(after.zxid)), through: hexZxid(toBigint(through.zxid)) };
+      output.answer({ command: 'history', gap }, () =>
+        output.style.warn(
+          `gap: the changes after ${describeMoment(after)}, up to ${describeMoment(through)}, are unknown`,
+        ),
+      );
+    },
+  });
+  showEarlier();
+  showNotes(output, warnings);
+  const range = { rememberedAfter: hexZxid(toBigint(from.zxid)), zxid: hexZxid(toBigint(to.zxid)) };
+  output.answer({ command: 'history', path, ...counts, ...range, notes: warnings }, () => {
+    const gaps = counts.gaps === 0 ? '' : ` and ${countOf(counts.gaps, 'gap', 'gaps')}`;
+    const found = `${countOf(counts.changes, 'change', 'changes')}${gaps}`;
+    return output.style.quiet(`${found}; read the log after ${describeMoment(from)}, up to ${describeMoment(to)}`);
+  });
+}
+
+function show({ output }: Context, { change, path, zxid, timeMs, caller, data }: Line): void {
+  const { style } = output;
+  const [at, time] = [toBigint(zxid), new Date(timeMs).toISOString()];
+  const value = change === 'deleted' ? undefined : jsonValue(data);
+  output.verbatim({ command: 'history', path, at: hexZxid(at), time, caller: caller || null, change, ...value }, () =>
+    [
+      style.quiet(`${formatZxid(at)}  ${time}`),
+      showName(caller) || '-',
+      `${change} ${showName(path)}`,
+      ...(value ? [style.value(showValue(data))] : []),
+    ].join('  '),
+  );
+}

@@ -1,0 +1,68 @@
+import type { SyntaxCheck } from './check-syntax.js';
+import { invalidInput, refused } from './errors.js';
+import type { Step } from './plan.js';
+import { Examples } from './report.js';
+import type { Totals } from './run-plan.js';
+
+const PROBLEMS_SHOWN_MAX = 10;
+
+/** Finds signs that the input of `apply` or `import` is broken, or is meant for another path. */
+export class InputCheck {
+  readonly #root: string;
+  readonly #options: Readonly<Record<string, unknown>>;
+  readonly #checkSyntax: SyntaxCheck;
+  readonly #problems: string[] = [];
+  #problemCount = 0;
+  /** The znodes that pruning deletes, or whose data it clears. */
+  readonly #lost = new Examples();
+  #hasCommonValue = false;
+
+  constructor(root: string, options: Readonly<Record<string, unknown>>, checkSyntax: SyntaxCheck) {
+    this.#root = root;
+    this.#options = options;
+    this.#checkSyntax = checkSyntax;
+  }
+
+  add({ kind, path, wanted, current }: Step): void {
+    if (kind === 'delete' || (kind === 'update' && wanted?.data === undefined)) this.#lost.add(path);
+    if (wanted?.data === undefined) return;
+    // Unrelated trees often share the names of parents, such as `db`, and they always share a root.
+    const isValue = !current?.sequence || Boolean(wanted.data?.length && current.data?.length);
+    this.#hasCommonValue ||= current !== undefined && wanted.path !== '' && isValue;
+    const problem = wanted.data && this.#checkSyntax(path, wanted.data, this.#options.hideValues === true);
+    if (problem && ++this.#problemCount <= PROBLEMS_SHOWN_MAX) this.#problems.push(problem);
+  }
+
+  /** Returns notes for the user. @throws CommandError INVALID_INPUT, PRUNE_REFUSED */
+  finish({ extra, kept }: Totals): string[] {
+    const more = this.#problemCount - this.#problems.length;
+    const problems = more > 0 ? [...this.#problems, `${more} more values have syntax errors`] : this.#problems;
+    if (problems.length > 0 && this.#options.strict === true)
+      throw invalidInput('--strict', problems.join('; '), 'Correct the input.');
+    const notes = problems.map((problem) => `${problem}. --strict would refuse it.`);
+    if (extra.count > 0) notes.push(`The input does not have ${extra.describe('znode')}: see --prune.`);
+    if (kept.count > 0)
+      notes.push(`Not pruned: ${kept.describe('znode')}, being ephemeral, hidden, excluded, or a parent of such.`);
+    return [...notes, ...this.#checkPruning()];
+  }
+
+  #checkPruning(): string[] {
+    const { force, dryRun, check, maxDelete = Infinity } = this.#options;
+    const [root, lost] = [this.#root, this.#lost];
+    const isTooMany = lost.count > (maxDelete as number);
+    if (!isTooMany && (lost.count === 0 || force === true || (root !== '/' && this.#hasCommonValue))) return [];
+    const suspicion = this.#hasCommonValue
+      ? '/ holds the data of all applications'
+      : `the input has no value in common with ${root}`;
+    const [reason, remedy] = isTooMany
+      ? [`--max-delete is ${maxDelete as number}`, `--max-delete ${lost.count}`]
+      : [suspicion, '--force'];
+    if (dryRun === true || check === true) return [`Pruning will require ${remedy}, because ${reason}.`];
+    const what = `--prune would delete ${lost.describe('znode')}, and ${reason}`;
+    throw refused(
+      'PRUNE_REFUSED',
+      what,
+      `Check the input and the path with --dry-run. If they are right, add ${remedy}.`,
+    );
+  }
+}

@@ -1,0 +1,107 @@
+import type { LoadedBackup, Moment, Until } from '@zkl/server/backup';
+import { formatZxid } from '../base/zxid.js';
+import { zxid } from '../framework/option-parsers.js';
+import { CommandError, UsageError } from '../output/explain-error.js';
+import { type Entry, toAbsolute, toRelative } from './entry.js';
+import { sequenceOf } from './sequences.js';
+import type { Snapshot } from './snapshot.js';
+
+type State = LoadedBackup['state'];
+
+/** Whether the value of an option has the form of a zxid, and so is not a time. */
+export function isZxidLike(text: string): boolean {
+  return /^(?:0x|\d+:\d+$)/i.test(text);
+}
+
+/** Parses a zxid, or a time with its zone. @throws UsageError */
+export async function parseMoment(option: string, text: string): Promise<Until> {
+  const { parseUntil } = await import('@zkl/server/backup');
+  const given = isZxidLike(text) ? zxid(text) : text;
+  try {
+    return parseUntil(given, Date.now());
+  } catch (error) {
+    throw new UsageError((error as Error).message.replace('--until', option), 'See `help` for the usage.');
+  }
+}
+
+/** Converts a zxid of the server's packages to the form that the client uses. */
+export function toBigint({ epoch, counter }: Moment['zxid']): bigint {
+  return (BigInt(epoch) << 32n) | BigInt(counter);
+}
+
+/** Such as `zxid 0x100000002 (1:2), written 2026-03-14T09:30:00.000Z`. */
+export function describeMoment({ zxid: at, timeMs }: Moment): string {
+  return `zxid ${formatZxid(toBigint(at))}${timeMs === 0 ? '' : `, written ${new Date(timeMs).toISOString()}`}`;
+}
+
+/**
+ * Reads a subtree from a backup file, or from a directory of `backup follow`.
+ *
+ * @throws CommandError NO_NODE; BackupError.
+ */
+export async function readBackupSubtree(from: string, root: string, until: Until | undefined): Promise<Snapshot> {
+  const { loadBackup } = await import('@zkl/server/backup');
+  const { state, warnings, latestZxid } = await loadBackup(from, until);
+  const moment = describeMoment({ zxid: state.appliedZxid, timeMs: state.timeMs });
+  if (state.get(root).kind === 'error')
+    throw new CommandError(
+      'NO_NODE',
+      `there was no znode ${root} at ${moment}`,
+      'Check the path and --at with `history <path> --from`.',
+    );
+  const at = toBigint(state.appliedZxid);
+  const mayBeStale = until !== undefined && 'timeMs' in until && at === toBigint(latestZxid);
+  const notes = mayBeStale ? [...warnings, `${from} ends at ${moment}, and has no later writes.`] : warnings;
+  const attributes = attributesOf(state, root);
+  return {
+    root,
+    zxid: at,
+    notes,
+    [Symbol.iterator]: () => entriesOf(state, root, attributes),
+    [Symbol.dispose]: () => undefined,
+  };
+}
+
+function attributesOf(state: State, root: string): ReadonlyMap<string, Partial<Entry>> {
+  const attributes = new Map<string, Partial<Entry>>();
+  let cursor: string | undefined;
+  do {
+    const { found, next } = state.scanAttributes(root, cursor);
+    for (const { path, container, ttlMs, hasQuota, hasAcl } of found)
+      attributes.set(toRelative(root, path), { container, ttlMs: ttlMs || undefined, hasQuota, hasAcl });
+    cursor = next;
+  } while (cursor !== undefined);
+  return attributes;
+}
+
+function* entriesOf(state: State, root: string, attributes: ReadonlyMap<string, Partial<Entry>>): Generator<Entry> {
+  const levels: Iterator<string>[] = [[''].values()];
+  while (levels.length > 0) {
+    const next = levels.at(-1)!.next();
+    if (next.done) {
+      levels.pop();
+      continue;
+    }
+    const path = next.value;
+    const znode = state.get(toAbsolute(root, path));
+    if (znode.kind === 'error') throw new Error(`the backup lists ${path}, but does not have it`);
+    const { data, stat } = znode;
+    yield {
+      ...attributes.get(path),
+      path,
+      data,
+      ephemeral: stat.ephemeralOwner.counter !== 0,
+      sequence: sequenceOf(stat),
+    };
+    if (stat.numChildren > 0) levels.push(childrenOf(state, root, path));
+  }
+}
+
+function* childrenOf(state: State, root: string, parent: string): Generator<string> {
+  for (let startAfter = '', more = true; more;) {
+    const page = state.children(toAbsolute(root, parent), { startAfter });
+    if (page.kind === 'error') throw new Error(`the backup cannot list ${parent}`);
+    for (const { name } of page.children) yield `${parent}/${(startAfter = name)}`;
+    more = page.more;
+  }
+}
