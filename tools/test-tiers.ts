@@ -28,6 +28,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/cli/etcd-page.test.ts',
   'tests/cli/examples.test.ts',
   'tests/cli/import-export-page.test.ts',
+  'tests/cli/job-pages.test.ts',
   'tests/cli/other-languages-page.test.ts',
   'tests/cli/security-page.test.ts',
   'tests/cli/testing-page.test.ts',

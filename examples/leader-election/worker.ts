@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import { createClient, isZklError } from '@zkl/client-sdk';
-import { fencedSet } from '@zkl/client-sdk/recipes/fencing';
+import { fencedGet, fencedSet } from '@zkl/client-sdk/recipes/fencing';
 import { leaderTerms } from '@zkl/client-sdk/recipes/leader-election';
 
 /**
@@ -13,9 +13,10 @@ await using client = createClient({ endpoints: (process.env.ZKL_ENDPOINTS ?? '')
 for await (const term of leaderTerms(client, `${root}/leader`, { data: name, sessionTimeoutMs: 1_000 })) {
   await report(`${name} leads`);
   while (!term.signal.aborted) {
-    const task = Number((await client.get(`${root}/done`)).text()) + 1;
+    let task: number;
     try {
-      // Rejected if a later leader has written, so two leaders never complete the same task.
+      // Both fail once a later leader has read, so two leaders never complete the same task.
+      task = Number((await fencedGet(client, `${root}/done`, term.token)).text()) + 1;
       await fencedSet(client, `${root}/done`, String(task), term.token);
     } catch (error) {
       if (isZklError(error, 'BAD_VERSION')) break;

@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@zkl/client-sdk';
-import { fencedSet } from '@zkl/client-sdk/recipes/fencing';
+import { fencedGet, fencedSet } from '@zkl/client-sdk/recipes/fencing';
 import { withPartitions, type OwnedPartition } from '@zkl/client-sdk/recipes/partitions';
 
 /** A worker process. It consumes the partitions that it receives, until it gets SIGTERM. */
@@ -14,11 +14,11 @@ await withPartitions(client, `${root}/group`, 6, consume, { signal: stop.signal,
 /** Continues at the offset that the partition's previous owner has saved. */
 async function consume({ partition, signal, token }: OwnedPartition<number>): Promise<void> {
   const path = `${root}/offset-${partition}`;
-  let offset = Number((await client.get(path)).text());
+  let offset = Number((await fencedGet(client, path, token)).text());
   process.send?.(partition);
   while (!signal.aborted) {
     await delay(100); // stands for the processing of one message
-    // Rejected if a later owner has written, so a frozen worker cannot overwrite its progress.
+    // Rejected once a later owner has read, so a frozen worker cannot overwrite its progress.
     await fencedSet(client, path, String(++offset), token);
   }
 }

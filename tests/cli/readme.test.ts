@@ -88,7 +88,7 @@ test('every command of the guided tour does what the tour says, including the ex
 });
 
 test.each([
-  ['README.md', 'js', /^token \d+\n$/],
+  ['README.md', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
   ['docs/tour.md', 'ts', /^hello, world\n$/],
   ['docs/operating/run.md', 'ts', /^\d+ leading\n$/],
 ])('the program in %s runs', async (name, language, printed) => {
@@ -97,6 +97,7 @@ test.each([
   const file = join(parent, `${basename(name, '.md')}.m${language}`);
   const local = programs[0]!
     .replace(/zkl:\/\/[^']+/, `zkl://${cluster.endpoints.join(',')}`)
+    .replace('createClient()', `createClient('${cluster.endpoints.join(',')}')`)
     .replace('./data', join(parent, 'embedded'));
   await writeFile(file, local);
   const done = await runSnippet(file);

@@ -13,7 +13,7 @@ async function findExamples(): Promise<ReadonlyMap<string, string>> {
   const paths = [
     ...files.map((file) => join(source, file)),
     join(source, '../README.md'),
-    ...['client', 'browsers', 'recipes'].map((page) => join(root, `docs/${page}.md`)),
+    ...['client', 'browsers', 'recipes', 'reference/client'].map((page) => join(root, `docs/${page}.md`)),
   ];
   const examples = new Map<string, string>();
   for (const path of paths) {

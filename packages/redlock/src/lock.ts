@@ -12,8 +12,8 @@ export class Lock {
   readonly resources: string[];
   /**
    * The fencing token, as a decimal string. It increases from each holder of a resource to the
-   * next. The protected resource should reject a token that is lower than the highest one it has
-   * seen.
+   * next. Present it with every access to the protected resource, including reads: see "Protect a
+   * resource" in docs/locks.md.
    */
   readonly value: string;
   readonly attempts: readonly Promise<ExecutionStats>[];

@@ -25,8 +25,8 @@ export const lockCommand: CommandSpec = {
     'holds the lock. Every waiter watches only its predecessor, so a release wakes one waiter ' +
     'instead of all. A holder that crashes loses the lock when its session expires. A paused ' +
     'holder may not know that it has lost the lock, so the command receives a fencing token ' +
-    `in ${FENCING_TOKEN_VARIABLE}. The token increases with every holder, and the protected ` +
-    'resource should reject a token lower than the highest it has seen. If the lock is lost, ' +
+    `in ${FENCING_TOKEN_VARIABLE}. The token increases with every holder. Present it with ` +
+    'every access to the protected resource, including reads (see docs/locks.md). If the lock is lost, ' +
     "the command is killed. Applications can take the same lock with the client's `lock` and " +
     '`read-write-lock` recipes.',
   examples: [

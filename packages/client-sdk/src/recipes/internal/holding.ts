@@ -10,10 +10,9 @@ export interface AcquireOptions {
    */
   readonly signal?: AbortSignal | undefined;
   /**
-   * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`. It
-   * has a `cause` if the cluster was unavailable. The time includes the requests to the cluster, so
-   * a very short timeout also fails for a free lock: use `ifAvailable` or `tryAcquire` to avoid
-   * waiting. Default: no timeout.
+   * Aborts the wait after this many milliseconds, with a `DOMException` named `TimeoutError`, which
+   * has a `cause` if the cluster was unavailable. A very short timeout also fails for a free lock:
+   * use `ifAvailable` or `tryAcquire` to avoid waiting. Default: no timeout.
    */
   readonly timeoutMs?: number | undefined;
 }

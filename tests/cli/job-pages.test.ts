@@ -1,0 +1,96 @@
+// Runs the programs and commands of the quick start, and of the page for each job.
+import { execFileSync } from 'node:child_process';
+import { chmodSync, existsSync, readdirSync } from 'node:fs';
+import { join } from 'node:path';
+import { runInThisContext } from 'node:vm';
+import { createClient, withLock, type Client } from '@zkl/client-sdk';
+import { expect, test } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startCluster } from '../support/cluster.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { blocksOf, Project, readPage } from './follow-page.js';
+
+test('the quick start does what it says', async () => {
+  await using cleanup = new Cleanup();
+  const project = await Project.create(cleanup);
+  await project.linkPackages();
+  const replaceLine = (line: string) => (line.startsWith('npm install') ? Promise.resolve() : undefined);
+  expect(await project.follow(await readPage('docs/quick-start.md'), { replaceLine })).toContain('migrating');
+});
+
+test.each(['locks', 'leader', 'scheduled-jobs', 'live-configuration', 'service-discovery', 'partitions'])(
+  'the programs of docs/%s.md do what the page says',
+  async (name) => {
+    await using cleanup = new Cleanup();
+    const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
+    await project.linkPackages();
+    await project.run(`export ZKL_ENDPOINTS=${cluster.endpoints.join(',')}`);
+    expect(await project.follow(await readPage(`docs/${name}.md`))).not.toBe('');
+  },
+);
+
+const VERSIONS = '/usr/lib/postgresql';
+const postgresBin = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
+  .map((version) => join(VERSIONS, version, 'bin'))
+  .find((directory) => existsSync(join(directory, 'initdb')));
+
+interface Database {
+  query(text: string, values?: readonly unknown[]): Promise<{ rowCount: number; rows: { balance: string }[] }>;
+}
+
+/** PostgreSQL in single-user mode, with the part of the interface of `pg` that the page uses. */
+async function openDatabase(cleanup: Cleanup, setup: string): Promise<Database> {
+  const cwd = await temporaryDirectory(cleanup);
+  chmodSync(cwd, 0o777);
+  // PostgreSQL refuses to run as root.
+  const options = { cwd, encoding: 'utf8', stdio: 'pipe', ...(process.getuid?.() === 0 && { uid: 65_534 }) } as const;
+  execFileSync(join(postgresBin!, 'initdb'), ['--no-sync', '--no-locale', '-D', 'data'], options);
+  const run = (input: string): string =>
+    execFileSync(join(postgresBin!, 'postgres'), ['--single', '-F', '-D', 'data', 'postgres'], { ...options, input });
+  run(setup);
+  return {
+    query: async (text, values = []) => {
+      const statement = /^UPDATE (?!.*RETURNING)/.test(text) ? `${text} RETURNING balance` : text;
+      const output = run(`PREPARE s AS ${statement}\nEXECUTE s${values.length > 0 ? `(${values.join()})` : ''}\n`);
+      const rows = [...output.matchAll(/balance = "(\d+)"/g)].map(([, balance = '']) => ({ balance }));
+      return { rowCount: rows.length, rows };
+    },
+  };
+}
+
+test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holder that was paused', async () => {
+  await using cleanup = new Cleanup();
+  const { endpoints } = await startCluster(cleanup, 1);
+  const db = await openDatabase(
+    cleanup,
+    'CREATE TABLE accounts (id int, balance int, token bigint NOT NULL DEFAULT 0)\nINSERT INTO accounts VALUES (1, 100)\n',
+  );
+  const { text } = blocksOf(await readPage('docs/locks.md')).find((block) => block.text.startsWith('// deposit.mjs'))!;
+  type Deposit = (client: Client, db: Database, id: number, amount: number) => Promise<void>;
+  const source = `(withLock) => ${text.slice(text.indexOf('function deposit'))}`;
+  const deposit = (runInThisContext(source) as (lock: typeof withLock) => Deposit)(withLock);
+
+  /** Starts a deposit, and pauses it between its read and its write. */
+  async function startPaused() {
+    const client = cleanup.use(createClient({ endpoints, timeoutMs: PATIENCE_MS }));
+    let [queries, isPaused] = [0, true];
+    const query: Database['query'] = async (...statement) => {
+      if ((queries += 1) === 2) await until(() => !isPaused);
+      return db.query(...statement);
+    };
+    const done = deposit(client, { query }, 1, 10);
+    await until(() => queries === 2);
+    return { client, resume: () => ((isPaused = false), done) };
+  }
+
+  const stale = await startPaused();
+  await stale.client.close();
+  const next = await startPaused();
+  await expect(stale.resume()).rejects.toMatchObject({
+    code: 'LOCK_LOST',
+    cause: { message: 'the lock is lost, and nothing was written' },
+  });
+  expect((await db.query('SELECT balance FROM accounts')).rows).toEqual([{ balance: '100' }]);
+  await next.resume();
+  expect((await db.query('SELECT balance FROM accounts')).rows).toEqual([{ balance: '110' }]);
+});
