@@ -10,6 +10,8 @@ export type Owned = OwnedPartition<Partition>;
 export interface WorkerOptions extends PartitionsOptions<Partition> {
   /** The partition handler. The default waits until its signal is aborted. */
   readonly handler?: (owned: Owned) => unknown;
+  /** The recipe of another release. */
+  readonly run?: typeof withPartitions;
 }
 
 export interface TestWorker {
@@ -36,7 +38,7 @@ export class TestWorkers implements AsyncDisposable {
   }
 
   start(client: Client, partitions: number | readonly string[], options: WorkerOptions = {}): TestWorker {
-    const { handler = untilRevoked, ...rest } = options;
+    const { handler = untilRevoked, run = withPartitions, ...rest } = options;
     const controller = new AbortController();
     const owned = new Map<Partition, Owned>();
     const observed = (own: Owned): unknown => {
@@ -49,7 +51,7 @@ export class TestWorkers implements AsyncDisposable {
       return handler(own);
     };
     const all = { rebalanceDelayMs: 0, retryDelayMs: 0, sessionTimeoutMs: 60_000, signal: controller.signal, ...rest };
-    const finished = withPartitions(client, this.path, partitions, observed, all);
+    const finished = run(client, this.path, partitions, observed, all);
     finished.catch(() => undefined);
     const stop = (): Promise<void> => {
       controller.abort();

@@ -4,10 +4,11 @@ import { Inspector } from '@zkl/client-sdk/inspect';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withResolvers } from '../../packages/client-sdk/src/base/signals/with-resolvers.js';
+import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { CutProxy } from './cut-proxy.js';
-import { TestWorkers, untilRevoked, type Owned } from './partition-workers.js';
+import { TestWorkers, untilRevoked, type Owned, type TestWorker } from './partition-workers.js';
 
 let cluster: Cluster;
 let client: Client;
@@ -45,6 +46,33 @@ describe('rebalancing', () => {
     await first.stop();
     await until(() => standby.owned.has('only'));
     expect(group.calls).toHaveLength(2);
+  });
+
+  it('spreads many groups of one partition over the clients', async () => {
+    const groups = Array.from({ length: 9 }, (_, at) => new TestWorkers(`/spread/${at}`));
+    await using cleanup = new Cleanup();
+    for (const group of groups) cleanup.use(group);
+    const workers: TestWorker[][] = [];
+    const counts = (): number[] => workers.map((own) => own.filter(({ owned }) => owned.size > 0).length);
+    for (let at = 0; at < 3; at += 1) {
+      const own = cluster.client({ timeoutMs: PATIENCE_MS });
+      workers.push(groups.map((group) => group.start(own, 1)));
+      await until(() => counts().reduce((sum, count) => sum + count) === 9 && counts().every((count) => count > 0));
+    }
+    await until(() => Math.max(...counts()) <= 5);
+  });
+
+  it('moves the partitions of a failing worker to healthy ones, and back when it recovers', async () => {
+    await using group = new TestWorkers('/failing');
+    let isBroken = true;
+    const handler = (own: Owned) => (isBroken ? Promise.reject(new Error('no database')) : untilRevoked(own));
+    group.start(client, 6, { handler, onError: () => undefined, retryDelayMs: 20 });
+    await until('a worker that is alone to keep trying', () => group.calls.length > 6 * 4);
+    group.start(client, 6);
+    group.start(client, 6);
+    await group.untilCounts(0, 3, 3);
+    isBroken = false;
+    await group.untilCounts(2, 2, 2);
   });
 
   it('during a rolling deploy every listed partition runs on a worker that lists it', async () => {

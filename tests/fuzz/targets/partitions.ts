@@ -16,7 +16,9 @@ const records: FuzzTarget = {
   covers: ['packages/client-sdk/src/recipes/internal/partition-records.ts'],
   valid: fc
     .oneof(
-      names.map(formatWorker),
+      fc
+        .record({ partitions: names.map((list) => new Set(list)), failing: names, hasOtherGroups: fc.boolean() })
+        .map(formatWorker),
       assignments.map((entries) => formatAssignment(new Map(entries))),
     )
     .map(bytesOfText),

@@ -12,7 +12,8 @@
  * changing, each partition has an owner, and the workers' counts differ by at most one. A join or a
  * leave moves the fewest partitions that restore this balance, and interrupts no others. If workers
  * list different partitions, each partition goes to a worker that lists it, and the counts may
- * differ by more.
+ * differ by more. So they may while a handler keeps failing, which moves its partition to a healthy
+ * worker. If a client works in several groups, a join may also move a partition to spread them.
  *
  * Not guaranteed: that a handler stops in time once its session has ended, for example after a long
  * pause of its process. Resources that it writes to should check the fencing token (see
@@ -38,6 +39,7 @@ const DELAY_MS_MAX = 3_600_000;
 /** How long to wait for a session to close. If closing takes longer, it is left to expire. */
 const CLOSE_MS = 1_000;
 const OPTIONS = ['signal', 'onError', 'data', 'sessionTimeoutMs', 'rebalanceDelayMs', 'retryDelayMs'];
+const runningOf = new WeakMap<object, WorkerSettings<unknown>['running']>();
 
 /** The argument of the handler: a partition that this worker owns. */
 export interface OwnedPartition<P> {
@@ -118,7 +120,13 @@ export async function withPartitions<const L extends number | readonly string[]>
   handler: (owned: OwnedPartition<PartitionOf<L>>) => unknown,
   options: PartitionsOptions<PartitionOf<L>> = {},
 ): Promise<void> {
-  const settings = settingsOf(path, partitions, handler, options);
+  const running = runningOf.get(client) ?? new Set();
+  const settings = { ...settingsOf(path, partitions, handler, options), running };
+  runningOf.set(client, running.add(settings));
+  await work(client, settings, options).finally(() => running.delete(settings));
+}
+
+async function work<P>(client: Pick<Client, 'session'>, settings: WorkerSettings<P>, options: PartitionsOptions<P>) {
   const { signal, sessionTimeoutMs } = options;
   const isStopped = (): boolean => signal?.aborted === true;
   while (!isStopped()) {
@@ -145,7 +153,7 @@ function settingsOf<P>(
   partitions: unknown,
   handler: WorkerSettings<P>['handler'],
   options: PartitionsOptions<P>,
-): WorkerSettings<P> {
+): Omit<WorkerSettings<P>, 'running'> {
   if (requirePath(path) === '/')
     throw badArguments(`Invalid path: ${show(path)}`, 'Pass an absolute path below the root, such as /orders');
   const byName = new Map(listOf(partitions).map((partition) => [String(partition), partition as P]));

@@ -87,6 +87,8 @@ export interface WorkerRecord {
   readonly isRunning: () => boolean;
   /** The partitions whose handlers were called, and whose signals are not aborted. */
   readonly owned: ReadonlySet<number>;
+  /** Whether a handler has failed so often that the worker may be given less than its share. */
+  readonly mayBeFailing: () => boolean;
 }
 
 /** A session, from its client's point of view. */

@@ -1,4 +1,4 @@
-import type { ErrorOutcome, ZklErrorCode } from './error-code.js';
+import type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './error-code.js';
 
 /**
  * Marks a ZklError. A registered symbol is shared by all copies of this package in a process (ESM
@@ -131,19 +131,7 @@ export class AbortedError extends ZklError {}
 export class ConnectionLossError extends ZklError {}
 
 /** The codes that have a subclass of their own. */
-interface ErrorClasses {
-  NO_NODE: NoNodeError;
-  NODE_EXISTS: NodeExistsError;
-  BAD_VERSION: BadVersionError;
-  NOT_EMPTY: NotEmptyError;
-  BAD_ARGUMENTS: BadArgumentsError;
-  NO_QUORUM: NoQuorumError;
-  TIMEOUT: TimeoutError;
-  ABORTED: AbortedError;
-  CONNECTION_LOSS: ConnectionLossError;
-}
-
-const classes: ReadonlyMap<string, typeof ZklError> = new Map<keyof ErrorClasses, typeof ZklError>([
+const classes: ReadonlyMap<string, typeof ZklError> = new Map<KnownErrorCode, typeof ZklError>([
   ['NO_NODE', NoNodeError],
   ['NODE_EXISTS', NodeExistsError],
   ['BAD_VERSION', BadVersionError],

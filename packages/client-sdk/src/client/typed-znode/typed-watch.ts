@@ -42,7 +42,7 @@ export class TypedWatch<T> implements AsyncGenerator<TypedEvent<T>, void, undefi
     return this.#leave();
   }
 
-  async throw(error: unknown): Promise<never> {
+  async throw(error: unknown): Promise<IteratorReturnResult<void>> {
     await this.return();
     throw error;
   }

@@ -3,13 +3,13 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import type { ZklCalls } from '../../client/calls/zkl-calls.js';
+import type { ZklSession } from '../../client/session/zkl-session.js';
 
 /** The delay between failed attempts, in milliseconds. */
 const PAUSE_MS = 250;
 
 /** The members for recipes of a client or session. An application's wrapper may lack them. */
-export function internalsOf(calls: object): Partial<Pick<ZklCalls, 'diagnostics' | 'stalledBy'>> {
+export function internalsOf(calls: object): Partial<Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy'>> {
   return calls;
 }
 

@@ -1,16 +1,11 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import type { ClientObserver } from '../../engine/shared/client-observer.js';
 import { RELEASED, type Holding } from './holding.js';
 import { internalsOf } from './lasting.js';
 
-function observerOf(session: Session): ClientObserver | undefined {
-  return (session as { readonly observer?: ClientObserver }).observer;
-}
-
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
 export function observedWait<T>(session: Session, path: string, acquired: Promise<T>): Promise<T> {
-  return observerOf(session)?.onLockWait(path, acquired) ?? acquired;
+  return internalsOf(session).observer?.onLockWait(path, acquired) ?? acquired;
 }
 
 /**
@@ -18,8 +13,8 @@ export function observedWait<T>(session: Session, path: string, acquired: Promis
  * release.
  */
 export function observedHolding(session: Session, path: string, holding: Holding): Holding {
-  const onEnd = observerOf(session)?.onLockHeld(path);
-  const { diagnostics } = internalsOf(session);
+  const { observer, diagnostics } = internalsOf(session);
+  const onEnd = observer?.onLockHeld(path);
   if (onEnd === undefined && diagnostics?.hasLogger !== true) return holding;
   const { signal } = holding;
   onAbort(signal, () => {

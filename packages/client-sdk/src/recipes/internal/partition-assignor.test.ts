@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { assignPartitions, type Assignment } from './partition-assignor.js';
+import { assignPartitions, candidatesOf, type Assignment } from './partition-assignor.js';
 
 const SEEDED = { seed: 1, numRuns: 300 };
 const range = (length: number): string[] => Array.from({ length }, (_, index) => String(index));
@@ -90,5 +90,32 @@ describe('workers that accept different partitions', () => {
       expect(assignPartitions(workers, after)).toEqual(after);
     });
     fc.assert(property, SEEDED);
+  });
+});
+
+describe('the candidates for an assignment', () => {
+  const record = (count: number, failing: string[] = [], hasOtherGroups = false) => ({
+    partitions: new Set(range(count)),
+    failing,
+    hasOtherGroups,
+  });
+  const assign = (path: string, workers: Record<string, ReturnType<typeof record>>, before: Assignment = new Map()) =>
+    Object.fromEntries(assignPartitions(candidatesOf(path, new Map(Object.entries(workers)), before), before));
+  const halves = assignmentOf([0, 0, 1, 1]);
+
+  it('take only the failing partition from a worker, and give it none in exchange', () => {
+    expect(assign('/a', { 0: record(4, ['0']), 1: record(4) }, halves)).toEqual({ 0: ['1'], 1: ['2', '3', '0'] });
+  });
+
+  it('leave a partition where it is if it fails everywhere', () => {
+    expect(assign('/a', { 0: record(4, ['0']), 1: record(4, ['0']) }, halves)).toEqual(Object.fromEntries(halves));
+  });
+
+  it('spread groups of one partition evenly on average', () => {
+    const names = range(3).map((at) => `worker-000000000${at}`);
+    const workers = Object.fromEntries(names.map((name) => [name, record(1, [], true)]));
+    const owners = range(900).flatMap((at) => Object.keys(assign(`/streams/s${at}/workers`, workers)));
+    expect(owners).toHaveLength(900);
+    for (const name of names) expect(owners.filter((owner) => owner === name).length).toBeGreaterThan(250);
   });
 });

@@ -1,6 +1,43 @@
 /** The names of each worker's partitions, by worker. */
 export type Assignment = ReadonlyMap<string, readonly string[]>;
 
+/** What a worker has published. Release 0.3 writes and reads only `partitions`. */
+export interface WorkerRecord {
+  readonly partitions: ReadonlySet<string>;
+  /** The partitions whose handlers keep failing in this worker. */
+  readonly failing: readonly string[];
+  /** The worker's client also works in other groups. */
+  readonly hasOtherGroups: boolean;
+}
+
+/** Narrows what each worker accepts, as the input of {@link assignPartitions}. */
+export function candidatesOf(
+  path: string,
+  workers: ReadonlyMap<string, WorkerRecord>,
+  previous: Assignment,
+): Map<string, ReadonlySet<string>> {
+  const healthy = [...workers].filter(([, { failing }]) => failing.length === 0);
+  const lists = [...new Set(healthy.map(([, { partitions }]) => partitions))];
+  const covered = new Set(lists.flatMap((list) => [...list]));
+  if (healthy.some(([, { hasOtherGroups }]) => hasOtherGroups)) {
+    // Rendezvous hashing: each group prefers different workers, instead of all the oldest one.
+    healthy.sort(([a], [b]) => hash(a + path) - hash(b + path));
+    if (lists.every(({ size }) => size === covered.size)) healthy.splice(covered.size);
+  }
+  const candidates = new Map(healthy.map(([worker, { partitions }]) => [worker, partitions]));
+  for (const [worker, { partitions, failing }] of workers) {
+    if (failing.length === 0) continue;
+    // It keeps the partitions that work, and gets others only if no healthy worker accepts them.
+    const kept = new Set(previous.get(worker)?.filter((name) => !failing.includes(name)));
+    candidates.set(worker, new Set([...partitions].filter((name) => kept.has(name) || !covered.has(name))));
+  }
+  return candidates;
+}
+
+function hash(text: string): number {
+  return [...text].reduce((sum, char) => Math.imul(sum ^ (sum >>> 15) ^ char.charCodeAt(0), 0x9e3779b1), 0);
+}
+
 interface Load {
   readonly worker: string;
   readonly accepts: ReadonlySet<string>;

@@ -4,7 +4,7 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { pause } from './lasting.js';
 import { PATIENTLY } from './own-znode.js';
-import { assignPartitions, type Assignment } from './partition-assignor.js';
+import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './partition-assignor.js';
 import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './partition-records.js';
 import { untilAborted } from './until-aborted.js';
 
@@ -37,7 +37,7 @@ export async function coordinate(session: Session, path: string, delayMs: number
 async function rebalance(session: Session, mirror: Mirror, current: Assignment): Promise<void> {
   const stored = mirror.get(mirror.path);
   if (stored === undefined) return;
-  const next = formatAssignment(assignPartitions(workersIn(mirror), current));
+  const next = formatAssignment(assignPartitions(candidatesOf(mirror.path, workersIn(mirror), current), current));
   if (next === stored.text()) return;
   try {
     await session.set(mirror.path, next, { ...PATIENTLY, version: stored.stat.version });
@@ -47,16 +47,16 @@ async function rebalance(session: Session, mirror: Mirror, current: Assignment):
   }
 }
 
-/** The workers, oldest first. Those with equal data share one set, which is parsed once. */
-function workersIn(mirror: Mirror): Map<string, ReadonlySet<string>> {
-  const parsed = new Map<string, ReadonlySet<string> | undefined>();
-  const workers = new Map<string, ReadonlySet<string>>();
+/** The workers, oldest first. Those with equal data share one record, which is parsed once. */
+function workersIn(mirror: Mirror): Map<string, WorkerRecord> {
+  const parsed = new Map<string, WorkerRecord | undefined>();
+  const workers = new Map<string, WorkerRecord>();
   for (const name of mirror.children(mirror.path)) {
     if (!name.startsWith(WORKER_PREFIX)) continue;
     const text = mirror.get(`${mirror.path}/${name}`)!.text();
-    const accepts = parsed.get(text) ?? parseWorker(text);
-    parsed.set(text, accepts);
-    if (accepts !== undefined) workers.set(name, accepts);
+    const record = parsed.get(text) ?? parseWorker(text);
+    parsed.set(text, record);
+    if (record !== undefined) workers.set(name, record);
   }
   return workers;
 }

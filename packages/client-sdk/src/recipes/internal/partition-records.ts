@@ -2,7 +2,7 @@
  * The JSON that the workers of `partitions` store in znodes. Workers of different releases share
  * it, so readers ignore fields that they do not know.
  */
-import type { Assignment } from './partition-assignor.js';
+import type { Assignment, WorkerRecord } from './partition-assignor.js';
 
 /**
  * The start of the name of a worker's znode. With the prefix of a lock, `zkl locks` would list all
@@ -10,15 +10,20 @@ import type { Assignment } from './partition-assignor.js';
  */
 export const WORKER_PREFIX = 'worker-';
 
-/** The data of a worker's znode: the partitions that it accepts. */
-export function formatWorker(partitions: Iterable<string>): string {
-  return JSON.stringify({ partitions: [...partitions] });
+/** The data of a worker's znode. */
+export function formatWorker({ partitions, failing, hasOtherGroups }: WorkerRecord): string {
+  return JSON.stringify({ partitions: [...partitions], failing, hasOtherGroups });
 }
 
 /** Returns undefined if the text is not the data of a worker's znode. */
-export function parseWorker(text: string): ReadonlySet<string> | undefined {
-  const partitions = fieldOf(text, 'partitions');
-  return isNames(partitions) ? new Set(partitions) : undefined;
+export function parseWorker(text: string): WorkerRecord | undefined {
+  const { partitions, failing, hasOtherGroups } = fieldsOf(text);
+  if (!isNames(partitions)) return undefined;
+  return {
+    partitions: new Set(partitions),
+    failing: isNames(failing) ? failing : [],
+    hasOtherGroups: hasOtherGroups === true,
+  };
 }
 
 /** The data of the parent of the workers' znodes. */
@@ -28,17 +33,17 @@ export function formatAssignment(assignment: Assignment): string {
 
 /** Returns undefined if the text is not an assignment. */
 export function parseAssignment(text: string): Assignment | undefined {
-  const assignment = fieldOf(text, 'assignment');
+  const { assignment } = fieldsOf(text);
   if (typeof assignment !== 'object' || assignment === null) return undefined;
   const entries = Object.entries(assignment);
   return entries.every(([, names]) => isNames(names)) ? new Map<string, string[]>(entries) : undefined;
 }
 
-function fieldOf(text: string, name: string): unknown {
+function fieldsOf(text: string): Record<string, unknown> {
   try {
-    return (JSON.parse(text) as Record<string, unknown> | null)?.[name];
+    return Object(JSON.parse(text)) as Record<string, unknown>;
   } catch {
-    return undefined;
+    return {};
   }
 }
 

@@ -6,7 +6,7 @@ import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from './contender.js';
 import type { Holding } from './holding.js';
 import { isPassing, pause } from './lasting.js';
-import { Removal } from './own-znode.js';
+import { PATIENTLY, Removal } from './own-znode.js';
 import { coordinate } from './partition-coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-records.js';
 
@@ -16,6 +16,8 @@ import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-record
  * of locks at once would take quadratic time there.
  */
 const REQUESTS_MAX = 32;
+/** After this many failures in a row, a worker asks to be relieved of a partition. */
+const FAILURES_MAX = 3;
 
 /** The validated arguments of `withPartitions`. */
 export interface WorkerSettings<P> {
@@ -27,6 +29,8 @@ export interface WorkerSettings<P> {
   readonly data: string | undefined;
   readonly rebalanceDelayMs: number;
   readonly retryDelayMs: number;
+  /** The settings of all running workers of this client. */
+  readonly running: Set<{ readonly path: string }>;
 }
 
 /**
@@ -46,6 +50,12 @@ export class PartitionWorker<P> {
   readonly #requests: Promise<unknown>[] = [];
   /** The calls of `onError` that have not finished. They never reject. */
   readonly #reports = new Set<Promise<void>>();
+  /** How often in a row each assigned partition's handler has failed. */
+  readonly #failures = new Map<string, number>();
+  #failing: readonly string[] = [];
+  #penalty = { factor: 1, endsAtMs: -Infinity };
+  /** This worker's znode, and the version that its own writes have given it. */
+  readonly #znode = { path: '', version: 0 };
   #failure: { readonly error: unknown } | undefined;
 
   constructor(session: Session, settings: WorkerSettings<P>) {
@@ -71,11 +81,12 @@ export class PartitionWorker<P> {
 
   async #participate(): Promise<void> {
     const [session, { signal }] = [this.#session, this.#ended];
-    const { path, partitions, rebalanceDelayMs } = this.#settings;
+    const { path, rebalanceDelayMs } = this.#settings;
     const folder = `${path}/workers`;
     const waitsFor = (prefix: string): boolean => prefix === WORKER_PREFIX;
-    const terms = { folder, prefix: WORKER_PREFIX, data: formatWorker(partitions.keys()), waitsFor };
+    const terms = { folder, prefix: WORKER_PREFIX, data: this.#record(), waitsFor };
     const entry = await Contender.join(session, terms, signal);
+    this.#znode.path = entry.path;
     const onRemoved = (failure?: Error): void => {
       if (failure !== undefined && !this.#isTransient(failure)) this.#fail(failure);
       else this.#end(failure ?? new Error(`The worker's znode ${entry.path} was deleted`));
@@ -96,8 +107,9 @@ export class PartitionWorker<P> {
 
   /** With other data in its znode, the worker would never receive the partitions that it lists. */
   #endIfOverwritten({ path, czxid }: Contender): Promise<void> {
-    return this.#session.watch(path, { types: ['set'], from: czxid, signal: this.#ended.signal }).forEach((event) => {
-      if (event.type !== 'reset' || event.nodes.some(({ stat }) => stat.version > 0))
+    const options = { types: ['set'], stat: true, from: czxid, signal: this.#ended.signal } as const;
+    return this.#session.watch(path, options).forEach((event) => {
+      if ((event.type === 'reset' ? event.nodes : [event]).some(({ stat }) => stat!.version > this.#znode.version))
         this.#end(new Error(`The worker's znode ${path} was overwritten`));
     });
   }
@@ -115,6 +127,7 @@ export class PartitionWorker<P> {
     for (const [name, controller] of this.#assigned) {
       if (names.has(name)) continue;
       this.#assigned.delete(name);
+      this.#failures.delete(name);
       controller.abort(new DOMException(`The partition ${name} was assigned to another worker`, 'AbortError'));
     }
     for (const name of names) {
@@ -174,6 +187,7 @@ export class PartitionWorker<P> {
     };
     if (checked().aborted) return;
     const stopReporting = this.#reportIfStuck(partition, signal);
+    const startedAtMs = performance.now();
     try {
       await handler({
         partition,
@@ -186,9 +200,37 @@ export class PartitionWorker<P> {
     } catch (error) {
       if (!checked().aborted && onError === undefined) throw error;
       if (!isAbortOf(signal, error)) this.#report(error, partition);
+      if (!signal.aborted) void this.#countFailure(String(partition), startedAtMs);
     } finally {
       stopReporting();
     }
+  }
+
+  #record(): string {
+    const { path, partitions, running } = this.#settings;
+    const hasOtherGroups = [...running].some((other) => other.path !== path);
+    return formatWorker({ partitions: new Set(partitions.keys()), failing: this.#failing, hasOtherGroups });
+  }
+
+  /** Publishes a partition that keeps failing, for a time that grows if the failures resume. */
+  async #countFailure(name: string, startedAtMs: number): Promise<void> {
+    const [nowMs, baseMs] = [performance.now(), 30 * Math.max(10, this.#settings.retryDelayMs)];
+    const count = 1 + (nowMs - startedAtMs < baseMs ? (this.#failures.get(name) ?? 0) : 0);
+    this.#failures.set(name, count);
+    if (count < FAILURES_MAX || this.#failing.includes(name)) return;
+    this.#publish([...this.#failing, name]);
+    if (this.#failing.length > 1) return;
+    const isRelapse = nowMs - this.#penalty.endsAtMs < FAILURES_MAX * baseMs;
+    const factor = isRelapse ? Math.min(16, 2 * this.#penalty.factor) : 1;
+    this.#penalty = { factor, endsAtMs: nowMs + factor * baseMs };
+    await pause(this.#ended.signal, factor * baseMs);
+    if (!this.#ended.signal.aborted) this.#publish([]);
+  }
+
+  #publish(failing: readonly string[]): void {
+    this.#failing = failing;
+    const options = { ...PATIENTLY, version: this.#znode.version++ };
+    this.#session.set(this.#znode.path, this.#record(), options).catch((error: unknown) => this.#end(error));
   }
 
   /** Calls `onError` without waiting for it, so that a slow one does not delay a handover. */

@@ -5,6 +5,7 @@ import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
 import { internalsOf } from './lasting.js';
+import type { CallOptions } from '../../base/api/call-options.js';
 
 /**
  * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The
@@ -43,9 +44,7 @@ export function closedError(): ZklError {
 }
 
 /** The signal that ends a wait. Dispose of it after the wait. */
-export interface Limit extends Disposable {
-  readonly signal: AbortSignal;
-}
+type Limit = Disposable & { readonly signal: AbortSignal };
 
 /**
  * Combines the caller's signal and timeout into one signal. If the cluster is unavailable at the
@@ -56,12 +55,7 @@ export interface Limit extends Disposable {
  * @param via - The client or session on which the caller waits.
  * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
-export function limitOf(
-  call: string,
-  path: string,
-  options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
-  via: object,
-): Limit {
+export function limitOf(call: string, path: string, options: CallOptions, via: object): Limit {
   checkCallOptions(call, options, []);
   const { signal, timeoutMs = Infinity } = options;
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
@@ -83,12 +77,7 @@ export function limitOf(
 }
 
 /** Like `limitOf`, but allocates no signal in the common case that neither option is set. */
-export function limitIfAny(
-  call: string,
-  path: string,
-  options: { readonly signal?: AbortSignal | undefined; readonly timeoutMs?: number | undefined },
-  via: object,
-): Limit | undefined {
+export function limitIfAny(call: string, path: string, options: CallOptions, via: object): Limit | undefined {
   if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, path, options, via);
   checkCallOptions(call, options, []);
   return undefined;

@@ -34,6 +34,7 @@ class SimulatedWorker implements WorkerRecord {
   readonly #client: WorldClient;
   readonly #settings: PartitionSettings;
   readonly #stop = new AbortController();
+  readonly #failures = new Map<number, number>();
   readonly #finished: Promise<void>;
   #session: Session | undefined;
 
@@ -59,6 +60,8 @@ class SimulatedWorker implements WorkerRecord {
     });
     client.background(this.name, () => this.#finished);
   }
+
+  readonly mayBeFailing = (): boolean => [...this.#failures.values()].some((count) => count >= 3);
 
   readonly isRunning = (): boolean => this.#client.process.isAlive && !this.#stop.signal.aborted;
 
@@ -107,7 +110,9 @@ class SimulatedWorker implements WorkerRecord {
       isAborted = owned.signal.aborted;
       if (isOver && !isAborted)
         client.context.violate('partition-signal-aborts', `${this.name} works on ${owned.partition} without a session`);
-      if (willFail && !stopping.signal.aborted) throw FAILURE;
+      if (!willFail || stopping.signal.aborted) continue;
+      this.#failures.set(owned.partition, 1 + (this.#failures.get(owned.partition) ?? 0));
+      throw FAILURE;
     }
     if (finishMs > 0) await client.sleep(random.below(finishMs));
   }

@@ -11,12 +11,12 @@ export function partitionsAreShared(): WorldChecker {
     onWorker: (worker) => void workers.push(worker),
     pending: () => {
       const running = workers.filter(({ isRunning }) => isRunning());
-      for (const { name, accepts, owned } of running) {
+      for (const { name, accepts, owned, mayBeFailing } of running) {
         for (const partition of accepts) {
           const [owner, ...others] = running.filter((worker) => worker.owned.has(partition));
           if (owner === undefined) return `partition ${partition} has no owner`;
           if (others.length > 0) return `partition ${partition} has ${1 + others.length} owners`;
-          if (owner.owned.size - owned.size > 1)
+          if (owner.owned.size - owned.size > 1 && !mayBeFailing())
             return `${owner.name} owns ${owner.owned.size} partitions, and ${name} only ${owned.size}`;
         }
       }
