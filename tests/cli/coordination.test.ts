@@ -124,10 +124,11 @@ describe('transactions', () => {
         { kind: 'existed', stat: null },
       ],
     });
+    expect((await one(['txn'], lines)).stdout).toMatch(/^done: 2 steps of the branch `else`\n {2}get \/t -> "x"/);
     const failed = await one(['txn', 'set /t z', 'check /t 7', 'delete /t/a']);
     expect([failed.code, failed.stdout]).toEqual([1, '']);
     expect(failed.stderr).toMatch(
-      /^BAD_VERSION {2}.*\n {2}ok {2}set \/t z\n {2}BAD_VERSION {2}check \/t 7\n {2}not applied {2}delete \/t\/a\n {2}effect {2}none: it was ordered at zxid 0x/,
+      /^BAD_VERSION {2}a step failed\n {2}set \/t z -> ok\n {2}check \/t 7 -> BAD_VERSION\n {2}delete \/t\/a -> not applied\n {2}effect {2}none: it was ordered at zxid 0x/,
     );
     expect((await one(['get', '/t', '--raw'])).stdout).toBe('x');
   });

@@ -29,12 +29,12 @@ afterEach(async () => {
 });
 
 /** Runs the program behind `npm start` in a temporary directory. */
-function start(): {
+function start(...args: string[]): {
   readonly child: ChildProcess;
   line(pattern: RegExp): Promise<RegExpExecArray>;
   readonly lines: string[];
 } {
-  const started = spawn(process.execPath, ['--import', loader, '--conditions', '@zkl/source', startProgram], {
+  const started = spawn(process.execPath, ['--import', loader, '--conditions', '@zkl/source', startProgram, ...args], {
     cwd: folder,
     stdio: ['ignore', 'pipe', 'inherit'],
   });
@@ -51,6 +51,17 @@ function start(): {
   };
   return { child: started, line, lines };
 }
+
+test('npm start takes --size, and refuses other arguments', async () => {
+  expect((await once(start('--servers', '1').child, 'exit'))[0]).toBe(2);
+  const one = start('--size', '1');
+  child = one.child;
+  expect((await one.line(/^endpoints (.+)$/))[1]!.split(',')).toHaveLength(1);
+  await one.line(/serving until SIGTERM/);
+  one.child.kill('SIGTERM');
+  await once(one.child, 'exit');
+  await rm(join(folder, '.zkl'), { recursive: true });
+});
 
 test('`npm start` without a terminal serves until SIGTERM, and keeps its data for the next start', async () => {
   const first = start();

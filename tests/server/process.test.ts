@@ -11,6 +11,15 @@ import { until } from '../support/until.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('zkl-server run', () => {
+  it('zkl-server logs the address of its console, if it serves one', { tags: 'variant' }, async () => {
+    await using cleanup = new Cleanup();
+    const start = async (...args: string[]) =>
+      zklServer(cleanup, '--port', '0', '--data-dir', await temporaryDirectory(cleanup), ...args).event('listening');
+    const [on, off] = await Promise.all([start(), start('--console', 'off')]);
+    expect(await (await fetch(String(on['consoleUrl']))).text()).toContain('<title>zkl console</title>');
+    expect(JSON.stringify(off)).not.toContain('console');
+  });
+
   it('zkl-server logs when it serves, stops cleanly on SIGTERM, and keeps its data across SIGTERM and SIGKILL', async () => {
     await using cleanup = new Cleanup();
     const args = ['--port', '0', '--data-folder', join(await temporaryDirectory(cleanup), 'data')];

@@ -1,5 +1,5 @@
 import { ClusterError } from './cluster/errors.js';
-import { CLUSTER_FOLDER, readClusterFile } from './cluster/cluster-file.js';
+import { CLUSTER_FOLDER, CLUSTER_SIZE_MAX, readClusterFile } from './cluster/cluster-file.js';
 import type { ProcessCluster } from './cluster/process-cluster.js';
 import { openProcessCluster, startProcessCluster } from './cluster/start-process-cluster.js';
 import { consoleHint } from './commands/cluster/console-command.js';
@@ -7,12 +7,13 @@ import { Connection } from './framework/context.js';
 import { rowOf } from './commands/cluster/cluster-commands.js';
 import { openShell } from './main.js';
 import { formatCluster } from './output/cluster-table.js';
-import { EXIT_OK, explainError, formatExplanation } from './output/explain-error.js';
+import { EXIT_OK, explainError, formatExplanation, UsageError } from './output/explain-error.js';
 import { columnsOf, Output } from './output/output.js';
 import { createStyle, wantsColors } from './output/style.js';
 import { fitLines } from './output/wrap.js';
+import { integerIn } from './framework/option-parsers.js';
 
-/** The first of three easily remembered ports. If they are taken, free ports are used instead. */
+/** The first of a few easily remembered ports. If they are taken, free ports are used instead. */
 const PORT_BASE = 7001;
 
 interface Served {
@@ -21,18 +22,27 @@ interface Served {
   readonly started: boolean;
 }
 
+/** `--size` is the only argument. @throws UsageError */
+function parseSize(args: readonly string[]): number | undefined {
+  if (args.length === 0) return undefined;
+  const size = /^--size[ =](\S*)$/.exec(args.join(' '))?.[1];
+  if (size !== undefined) return integerIn('--size', 1, CLUSTER_SIZE_MAX)(size);
+  const hint = 'Use `npm start -- --size <n>`. For other options, use `npx zkl cluster start`.';
+  throw new UsageError(`unknown arguments: ${args.join(' ')}`, hint);
+}
+
 /** Finds the cluster in `.zkl` if any of its servers run, else starts it. */
-async function serve(signal: AbortSignal): Promise<Served> {
+async function serve(size: number | undefined, signal: AbortSignal): Promise<Served> {
   try {
     return {
-      cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, signal, ...(await ports()) }),
+      cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, size, signal, ...(await ports()) }),
       started: true,
     };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
     if (error.code === 'CLUSTER_RUNNING') return { cluster: await openProcessCluster(CLUSTER_FOLDER), started: false };
     if (error.code !== 'PORT_IN_USE') throw error;
-    return { cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, signal }), started: true };
+    return { cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, size, signal }), started: true };
   }
 }
 
@@ -61,11 +71,17 @@ async function run(signal: AbortSignal): Promise<number> {
   const colors = wantsColors({ isTTY: stdout.isTTY, environment: env });
   const style = createStyle(colors);
   const say = (text: string): boolean => stdout.write(`${fitLines(text, columnsOf(stdout))}\n`);
-  const size = (await readClusterFile(CLUSTER_FOLDER))?.members.length ?? 3;
+  const wanted = parseSize(process.argv.slice(2));
+  const size = (await readClusterFile(CLUSTER_FOLDER))?.members.length ?? wanted ?? 3;
   const servers = size === 3 ? 'three servers' : size === 1 ? 'one server' : `${size} servers`;
   say(style.quiet(`zkl: ${servers} on this machine, with their data in ./${CLUSTER_FOLDER}`));
-  const { cluster, started } = await serve(signal);
+  const { cluster, started } = await serve(wanted, signal);
   try {
+    if (!started && wanted !== undefined && wanted !== size)
+      throw new UsageError(
+        `a cluster of ${size} servers is already running`,
+        `Run \`npx zkl cluster resize ${wanted}\`.`,
+      );
     if (!started) say('the servers are already running: this shell uses them, and leaves them running on exit');
     say(formatCluster((await cluster.status()).map(rowOf), style, columnsOf(stdout)));
     say(`endpoints ${cluster.endpoints.join(',')}`);

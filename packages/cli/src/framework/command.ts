@@ -46,6 +46,8 @@ export interface OptionSpec {
 export interface CommandSpec {
   /** One word, or two: `cluster kill-leader`. */
   readonly name: string;
+  /** The heading under which the help lists it. The command table sets it. */
+  readonly group?: string;
   /** In commander's notation: `<value>`, `[path]`. */
   readonly args?: string;
   /** One line. */

@@ -54,8 +54,11 @@ export function explain(spec: CommandSpec, style: Style, columns = WIDTH_MAX): s
 
 function list(commands: readonly CommandSpec[], style: Style, columns = Infinity): string {
   const hint = 'help <command> explains a command in detail; --json prints each result as one line of JSON';
-  const lines = commands.map((spec) => [usageOf(spec), spec.summary] as const);
-  return [inTwoColumns(lines, style, columns), style.quiet(wrap(hint, columns))].join('\n');
+  const sections = [...new Set(commands.map(({ group }) => group))].map((title) => {
+    const lines = commands.filter(({ group }) => group === title).map((spec) => [usageOf(spec), spec.summary] as const);
+    return `${style.strong(`${title ?? 'Commands'}:`)}\n${inTwoColumns(lines, style, columns)}`;
+  });
+  return [...sections, style.quiet(wrap(hint, columns))].join('\n\n');
 }
 
 /**

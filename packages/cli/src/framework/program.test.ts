@@ -128,6 +128,8 @@ describe('a command line', () => {
     expect(printed('--version')).toBe('1.2.3\n');
     expect(printed('write --help')).toContain('write <value>\n  set the register');
     expect(printed('--help')).toMatch(/Usage: zkl .*cluster .*Exit codes:/s);
+    expect(printed('--help')).toMatch(/^Locks and sessions:\n {2}lock .*^Security:\n/ms);
+    expect(printed('--help')).not.toMatch(/^Commands:/m);
     expect(printed('cluster --help')).toContain('kill-leader');
   });
 });

@@ -102,6 +102,7 @@ function addCommand(
   const command = parent.command(spec.args === undefined ? name : `${name} ${spec.args}`, { hidden: false });
   command.summary(spec.summary).description(spec.summary).copyInheritedSettings(parent).allowExcessArguments(false);
   if (words.length === 1) groups.set(name, command);
+  if (spec.group !== undefined) (words.length === 1 ? command : parent).helpGroup(`${spec.group}:`);
   if (spec.takesAnyWord) command.allowUnknownOption(true);
   command.helpInformation = () => `zkl ${explain(spec, createStyle(options.colors))}\n`;
   for (const { flags, summary, parse } of spec.options ?? []) {

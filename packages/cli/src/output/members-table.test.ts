@@ -19,7 +19,7 @@ function listOf(members: readonly Member[], fields: Partial<ClusterMembers> = {}
 }
 
 describe('the table of members', () => {
-  test('shows who counts, the lag, and what the operator should do', () => {
+  test('shows who is in sync, the lag, and what the operator should do', () => {
     const list = listOf([
       member(1, { mayBootstrap: true }),
       member(2, { health: { counts: true, lagBytes: 12_345, silentMs: 0 } }),
@@ -27,7 +27,7 @@ describe('the table of members', () => {
       member(4, { role: 'observer' }),
     ]);
     const text = formatMembers(list, style);
-    expect(text).toMatch(/voter, leader.*yes[^]*12,345 bytes[^]*no, silent for 41 s[^]*observer/);
+    expect(text).toMatch(/in sync[^]*voter, leader.*yes[^]*12,345 bytes[^]*no, silent for 41 s[^]*observer/);
     expect(text).toContain('3 voters and 1 observer; the cluster stops serving if one more voter fails');
     expect(text).toMatch(/server 4 replaces voter 3 after .* at once with `members remove 3`/);
     expect(text).toContain('restart server 1 with --initial-cluster-state existing');
@@ -49,7 +49,7 @@ describe('the table of members', () => {
 
   test('claims nothing about health without a leader', () => {
     const list = listOf([member(1, { health: undefined })], { leaderId: 0, failuresTolerated: undefined });
-    expect(formatMembers(list, style)).not.toContain('counts');
+    expect(formatMembers(list, style)).not.toContain('in sync');
     expect(formatMembers(list, style)).toMatch(/there is no leader: start .* or restore/);
     expect(jsonMembers(list)).toMatchObject({ leader: null, failuresTolerated: null, members: [{ counts: null }] });
   });

@@ -6,7 +6,7 @@ import { formatTable } from './table.js';
 import { wrap } from './wrap.js';
 import { hexZxid } from '../base/zxid.js';
 
-const head = ['id', 'address', 'role', 'counts', 'lag'];
+const head = ['id', 'address', 'role', 'in sync', 'lag'];
 const NO_LEADER_ADVICE = 'start a majority of the voters, or restore the cluster if they are lost';
 
 /** Formats the member list, and below it how many failures the cluster tolerates. */

@@ -53,7 +53,7 @@ export const transactionCommand: CommandSpec = {
     const ephemeral = lines.some(({ isEphemeral }) => isEphemeral);
     const session = ephemeral ? await useSession(context, options) : undefined;
     const { result, elapsedMs } = await timed(() => send(session ?? context.connection, lines, callOptions(context)));
-    const code = await show(context, stepsOf(lines, result.branch), result, elapsedMs);
+    const code = await show(context, lines, result, elapsedMs);
     if (code === undefined && session) await keepUntilInterrupted(context, session, 'keeping its ephemeral znodes');
     return code;
   },
@@ -99,7 +99,7 @@ function stepsOf(lines: readonly TransactionLine[], branch: TransactionResult['b
 /** @returns The exit code when a step failed. */
 async function show(
   context: Context,
-  steps: readonly TransactionLine[],
+  statements: readonly TransactionLine[],
   result: TransactionResult,
   elapsedMs: number,
 ): Promise<number | undefined> {
@@ -107,10 +107,15 @@ async function show(
   const { branch, committed, results } = result;
   const facts = { ...attribution(result), elapsedMs };
   const object = { command: 'txn', branch, committed, results: results.map(jsonStep) };
+  const steps = stepsOf(statements, branch);
+  const hasBranches = statements.some(({ kind }) => kind !== 'step');
+  const ofBranch = hasBranches ? ` of the branch \`${branch}\`` : '';
   const lines = (style: Style): string[] =>
-    results.map((step, index) => `  ${showStep(step, style)}  ${style.quiet(showName(steps[index]?.text ?? ''))}`);
+    results.map(
+      (step, index) => `  ${style.quiet(`${showName(steps[index]?.text ?? '')} ->`)} ${showStep(step, style)}`,
+    );
   if (committed) {
-    const headline = `${output.style.good('done')}: ${countOf(results.length, 'step', 'steps')} of the branch \`${branch}\``;
+    const headline = `${output.style.good('done')}: ${countOf(results.length, 'step', 'steps')}${ofBranch}`;
     await answer(context, facts, object, () => [headline, ...lines(output.style)]);
     return undefined;
   }
@@ -126,7 +131,7 @@ async function show(
   output.error({ ...object, error, ...jsonFacts(facts) }, () => {
     const { style } = output;
     return [
-      `${style.bad(code)}  a step of the branch \`${branch}\` failed`,
+      `${style.bad(code)}  a step${ofBranch} failed`,
       ...lines(style),
       `  ${style.quiet('effect')}  ${effect}`,
     ].join('\n');
