@@ -141,7 +141,7 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([1], [2]);
   });
 
-  it("a silent voter's vote goes to a new server, but never to one with the option `observer`", async () => {
+  it("a silent voter's vote goes to a new server until it returns, but never to one with the option `observer`", async () => {
     await using cleanup = new Cleanup();
     const changing = await ChangingCluster.start(cleanup, 3, { timing: { replaceAfterMs: 2_000 } });
     const { cluster } = changing;
@@ -151,7 +151,7 @@ describe('a cluster whose members change', () => {
     await changing.untilMembers([1, 2, 5], [3, 4]);
 
     await changing.run(3);
-    await changing.untilMembers([1, 2, 5], [3, 4]);
+    await changing.untilMembers([1, 2, 3], [4, 5]);
   });
 
   it('any server accepts a leadership transfer, even without a member list in the log', async () => {

@@ -101,6 +101,11 @@ export function composeReplica(context: RunContext): Replica {
     memory: context.announcement,
     resync: context.resync,
     agreeing: () => digests.agreeing,
+    dataBytesMax,
+  });
+  transport.on('ping', () => {
+    digests.onPing();
+    members.reports.onPing();
   });
   // The identity comes first, because later observers read the cluster UUID.
   for (const observer of [identity, levels, digests]) digested.observe(observer);

@@ -5,6 +5,7 @@ import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
 import type { DigestCheckerDependencies } from './replica/digests/digest-checker.js';
 import type { UuidAssignerDependencies } from './replica/identity/uuid-assigner.js';
+import type { AdminSource } from './api/admin/admin-port.js';
 import type { RpcCalls } from './api/rpc/rpc-calls.js';
 import type { ZooKeeperModule } from './api/zookeeper/zookeeper-port.js';
 import type { Logger } from './base/logger.js';
@@ -58,6 +59,8 @@ export interface ServerDependencies {
   readonly aroundWitness?: ((witness: WitnessUse) => WitnessUse) | undefined;
   /** Receives the dispatcher of RPCs, so that the simulator can make calls without HTTP/2. */
   readonly onCalls?: ((calls: RpcCalls) => void) | undefined;
+  /** Receives what `/readyz` responds from, for a server without an admin port. */
+  readonly onAdmin?: ((admin: AdminSource) => void) | undefined;
   /**
    * Wraps the state machine that the consensus node drives, so that a test can observe or corrupt
    * what is applied. `state` is the znode tree behind `machine`.

@@ -30,9 +30,10 @@ import { ServerTls } from './security/tls/server-tls.js';
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {
   /**
-   * True (the default): a leader first transfers its leadership, and pending requests get up to
-   * `timing.shutdownGraceMs` to finish. False: connections and requests are dropped at once, as if
-   * the process were killed. Acknowledged writes are safe either way.
+   * True (the default): a voter first transfers its vote if an observer can take it, a leader
+   * transfers its leadership, and pending requests finish. Each step gets up to
+   * `timing.shutdownGraceMs`. False: connections and requests are dropped at once, as if the
+   * process were killed. Acknowledged writes are safe either way.
    */
   readonly graceful?: boolean;
 }
@@ -341,6 +342,7 @@ export class ZklServer implements AsyncDisposable {
       if (!graceful) await closePort(0);
       await this.#resyncs.underWay;
     }
+    if (graceful) await this.#run.parts.replica.members.vote.handOver(graceMs, () => this.#fatalError !== undefined);
     await this.#run.end({ graceful, graceMs, endConnections: closePort });
     // If a resync had already ended the run, the call above did not close the port.
     await closePort(graceMs);

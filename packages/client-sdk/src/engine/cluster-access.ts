@@ -193,7 +193,7 @@ export class ClusterAccess {
     if (!this.histories.admits(endpoint, view)) return false;
     this.#onSeen(view.zxid ?? 0n);
     this.router.learn(endpoint, view);
-    if (this.options.discover) this.#discovery.afterReply(endpoint, view.membersZxid);
+    if (this.options.discover) this.#discovery.afterView(endpoint, view);
     return true;
   }
 

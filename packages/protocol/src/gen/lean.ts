@@ -307,6 +307,7 @@ const registry = /*@__PURE__*/ describeOutline({
       epoch: 13,
       history: 12,
       membersZxid: 4,
+      members: [5,"MemberEndpoint","repeated"],
     },
     MemberHealth: {
       counts: 8,
@@ -345,6 +346,10 @@ const registry = /*@__PURE__*/ describeOutline({
       first: 8,
       last: 8,
       nodes: [4,"SnapshotNode","repeated"],
+    },
+    MemberEndpoint: {
+      serverId: 13,
+      address: 9,
     },
     SnapshotNode: {
       path: 9,
@@ -486,6 +491,8 @@ export type WatchEvent = full.WatchEvent;
 export const WatchEventSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.WatchEvent") as typeof full.WatchEventSchema;
 export type SnapshotPart = full.SnapshotPart;
 export const SnapshotPartSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SnapshotPart") as typeof full.SnapshotPartSchema;
+export type MemberEndpoint = full.MemberEndpoint;
+export const MemberEndpointSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.MemberEndpoint") as typeof full.MemberEndpointSchema;
 export type SnapshotNode = full.SnapshotNode;
 export const SnapshotNodeSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SnapshotNode") as typeof full.SnapshotNodeSchema;
 export const AuthService = /*@__PURE__*/ registry.getService("zkl.v1.AuthService") as typeof full.AuthService;

@@ -1,4 +1,6 @@
-import type { NodeStatus, ServerId, Status } from '@zkl/consensus';
+import { create } from '@bufbuild/protobuf';
+import type { Member, NodeStatus, ServerId, Status } from '@zkl/consensus';
+import { MemberEndpointSchema, type MemberEndpoint } from '@zkl/protocol';
 import { rejected, type Failure } from '../base/failure.js';
 import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
 
@@ -37,6 +39,7 @@ export class ClusterView {
   readonly #withheldFor = new Map<WithholdCause, string>();
   #withheld: Failure | undefined;
   #membersZxid = 0n;
+  #members: readonly MemberEndpoint[] = [];
   /** When this server lost its quorum. Undefined while it has one. */
   #noQuorumSinceMs: number | undefined = performance.now();
   readonly #waiters = new Set<() => void>();
@@ -124,8 +127,14 @@ export class ClusterView {
     return this.#membersZxid;
   }
 
-  set membersZxid(zxid: bigint) {
+  /** The members of that list. Empty if the members have never changed. */
+  get members(): readonly MemberEndpoint[] {
+    return this.#members;
+  }
+
+  setMembers(zxid: bigint, members: readonly Member[]): void {
     if (zxid === this.#membersZxid) return;
+    this.#members = members.map(({ id, address }) => create(MemberEndpointSchema, { serverId: id, address }));
     this.#membersZxid = zxid;
     this.#wake();
   }

@@ -118,6 +118,8 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'election-restarts-timeouts': 'A new leader ignores the checkpoints of idle sessions.',
   'incarnation-is-not-compared': 'A server accepts a peer whose data directory has been replaced.',
   'id-is-reused': 'A new server gets the id of a removed one.',
+  'stop-keeps-the-vote': 'A voter that shuts down keeps its vote, although an observer could take it.',
+  'ready-before-it-can-vote': 'A new server is ready as soon as it serves clients.',
   'observer-gets-a-vote': 'The leader promotes a server that runs with the option `observer`.',
   'removal-confirmed-early': 'The leader confirms a removal before it is committed.',
   'no-dial-back': 'A server dials only the addresses in its own member list and options.',

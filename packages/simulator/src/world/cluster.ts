@@ -170,6 +170,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       onRestored: (server: WorldServer, state: ZnodeStateMachine) => {
         if (!server.isForeign) this.each((checker) => checker.onRestored?.(server, state));
       },
+      onStop: ({ storedId = 0 }: WorldServer) => this.lists?.stoppedIds.add(storedId),
       onExit: (server: WorldServer) => this.faults.onExit(server),
       onPrepared: (format: number) => this.#releases.onPrepared(format),
       onResync: (server: WorldServer) => this.#operatorErrors.onResync(server),

@@ -302,6 +302,8 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   memberBug('id-is-reused', ['one-server-per-id'], 40),
   memberBug('observer-gets-a-vote', ['votes-are-kept'], 24),
   memberBug('removal-confirmed-early', ['member-requests-hold'], 1),
+  memberBug('stop-keeps-the-vote', ['replacement-is-safe'], 42),
+  memberBug('ready-before-it-can-vote', ['replacement-is-safe'], 47),
   memberBug('no-dial-back', ['liveness'], 1),
   zookeeperBug(
     'zookeeper-no-fence',

@@ -20,8 +20,8 @@ export const RELEASES: readonly Pick<
   },
   { peerVersions: { min: 1, max: 2 }, levelMax: 2 },
   { peerVersions: { min: 1, max: 3 }, levelMax: 4, zookeeper },
-  { peerVersions: { min: 1, max: 3 }, levelMax: 5, zookeeper },
-  { peerVersions: { min: 2, max: 3 }, levelMax: 5, zookeeper },
+  { peerVersions: { min: 1, max: 4 }, levelMax: 5, zookeeper },
+  { peerVersions: { min: 2, max: 4 }, levelMax: 5, zookeeper },
 ];
 export const FIRST_RELEASE = 0;
 export const SECOND_RELEASE = 1;

@@ -13,6 +13,8 @@ export interface WorldServerEvents<Server> {
   onOpened(server: Server): void;
   onApplied(server: Server, block: Block, state: ZnodeStateMachine): void;
   onRestored(server: Server, state: ZnodeStateMachine): void;
+  /** The server is told to shut down gracefully. */
+  onStop(server: Server): void;
   /** The server's process has exited by itself, and must be restarted. */
   onExit(server: Server): void;
   /** A data directory is prepared for a feature level, so earlier releases cannot read it. */

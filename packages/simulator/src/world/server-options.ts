@@ -37,6 +37,7 @@ export function optionsOf(server: ConfiguredServer): CreateServerOptions {
       leaderGraceMs: settings.plantedBugs.has('cut-off-server-keeps-watches') ? 60_000 : settings.leaderGraceMs,
       minSessionTimeoutMs: 100,
       ...(members && { replaceAfterMs: members.replaceAfterMs }),
+      ...(members?.rolling && { shutdownGraceMs: members.rolling.shutdownGraceMs }),
     },
   };
 }

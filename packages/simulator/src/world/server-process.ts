@@ -11,6 +11,7 @@ export class ServerProcess implements CallServer {
   readonly bufferedBytesMax: number;
   rpcCalls: RpcCalls | undefined;
   server: ZklServer | undefined;
+  admin: { whyNotReady(): string | undefined } | undefined;
   state: ZnodeStateMachine | undefined;
   witness: { readonly isWitness: boolean | undefined } | undefined;
   /** Whether the server's id has been in a committed member list while this process ran. */

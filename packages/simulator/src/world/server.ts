@@ -99,6 +99,11 @@ export class WorldServer {
     return this.#within(run, () => run.server!.status());
   }
 
+  get isReady(): boolean {
+    const { run } = this;
+    return run?.server !== undefined && !this.isPaused && !this.#within(run, () => run.admin?.whyNotReady());
+  }
+
   get isLeading(): boolean {
     const { status } = this;
     return status?.role === 'leading' && status.serving;
@@ -189,13 +194,9 @@ export class WorldServer {
     const { run } = this;
     if (run?.server === undefined) return;
     this.log('is told to stop');
-    const { server } = run;
-    run.process.soon(() => {
-      server.stop().then(
-        () => this.#onEnded(run, undefined),
-        (error: unknown) => this.#onEnded(run, error as Error),
-      );
-    });
+    this.context.onStop(this);
+    const onEnded = (error: unknown): void => this.#onEnded(run, error as Error | undefined);
+    run.process.soon(() => void run.server!.stop().then(onEnded, onEnded));
   }
 
   pause(): void {
@@ -268,9 +269,8 @@ export class WorldServer {
       ...plantInUuidAssigner(settings.plantedBugs),
       ...RELEASES[this.release],
       ...(settings.levels ? {} : { levelMax: 0 }),
-      onCalls: (rpcCalls) => {
-        run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls);
-      },
+      onCalls: (rpcCalls) => (run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls)),
+      onAdmin: (admin) => (run.admin = admin),
       aroundWitness: (witness) => (run.witness = plantInWitness(settings.plantedBugs, witness)),
       aroundState: (machine, state) => this.#observe(run, machine, (run.state = state)),
       ...networkOf({ id: this.id, process: run.process, network, bounds: settings.bounds }, () => {

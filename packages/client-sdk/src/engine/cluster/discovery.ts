@@ -1,6 +1,6 @@
 import type { Endpoint } from './endpoint.js';
 import type { Histories } from './histories.js';
-import type { Router } from './router.js';
+import type { ClusterView, Router } from './router.js';
 
 /** The delay between learning of an election and fetching the members, in milliseconds. */
 const AFTER_ELECTION_MS = 2_000;
@@ -35,6 +35,15 @@ export class Discovery {
   constructor(router: Router, histories: Histories) {
     this.#router = router;
     this.#histories = histories;
+  }
+
+  /** Adopts the member list that a stream has delivered, or else fetches it if necessary. */
+  afterView(endpoint: Endpoint, { sentMembers: members = [], membersZxid = 0n }: ClusterView): void {
+    if (members.length === 0 || membersZxid <= this.#router.membersZxid) return this.afterReply(endpoint, membersZxid);
+    // Adopting the list may close the very stream whose message is still being processed.
+    queueMicrotask(() => {
+      if (!this.#closed) this.#router.learnMembers({ members, membersZxid });
+    });
   }
 
   /**

@@ -1,4 +1,4 @@
-import type { ListMembersResponse } from '@zkl/protocol/lean';
+import type { MemberEndpoint } from '@zkl/protocol/lean';
 import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.js';
 import { parseEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.js';
 import { Endpoint } from './endpoint.js';
@@ -22,7 +22,11 @@ export interface ClusterView {
   readonly epoch: number;
   /** The zxid of the server's member list. */
   readonly membersZxid?: bigint;
+  /** That list, if the server has sent it unasked. Release 0.3 never does. */
+  readonly sentMembers?: readonly ListedMember[] | undefined;
 }
+
+type ListedMember = Pick<MemberEndpoint, 'serverId' | 'address'>;
 
 export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
   readonly endpoints: readonly EndpointAddress[];
@@ -165,7 +169,7 @@ export class Router {
    * Updates the discovered endpoints from a member list, and closes those no longer listed. An
    * older list is ignored: a lagging or removed server may name only servers that are gone.
    */
-  learnMembers({ members, membersZxid }: Pick<ListMembersResponse, 'members' | 'membersZxid'>): void {
+  learnMembers({ members, membersZxid }: { members: readonly ListedMember[]; membersZxid: bigint }): void {
     if (membersZxid < this.membersZxid) return;
     // A server may have moved, and another may have taken over its address.
     if (membersZxid > this.membersZxid) for (const endpoint of this.#listed) endpoint.forgetServerId();

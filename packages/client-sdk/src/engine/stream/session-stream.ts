@@ -25,7 +25,7 @@ export interface SessionStreamListener {
   /** A request has reached a server, which may differ from that of the previous request. */
   onMet(header: ResponseHeader): void;
   /** The leader has changed or is unknown. Called before the replies to which that applies. */
-  onLeader(leader: Omit<AttachLeader, '$typeName'>): void;
+  onLeader(leader: Omit<AttachLeader, '$typeName' | 'members'> & Pick<Partial<AttachLeader>, 'members'>): void;
   onEvents(batches: readonly WatchBatch[]): void;
   onReplies(replies: readonly Reply[]): void;
   onPong(number: number): void;

@@ -243,11 +243,11 @@ export class StreamConnection {
         this.origin = { serverId, leaderId };
         this.#dependencies.onView(endpoint, header);
       },
-      onLeader: ({ leaderId, epoch, history, membersZxid }) => {
+      onLeader: ({ leaderId, epoch, history, membersZxid, members }) => {
         const { serverId } = this.origin;
         if (!this.#dependencies.histories.admits(endpoint, { history })) return this.#onOtherHistory(endpoint);
         this.origin = { serverId, leaderId };
-        this.#dependencies.onView(endpoint, { serverId, leaderId, epoch, membersZxid });
+        this.#dependencies.onView(endpoint, { serverId, leaderId, epoch, membersZxid, sentMembers: members });
       },
       onEvents: (batches) => {
         endpoint.answered();

@@ -18,7 +18,7 @@ function setUp(max = 3 * MIB) {
     state: tree.state,
     pendingBytes: () => room.pending,
     ownMax: () => room.max,
-    isMember: (id) => !removed.has(id),
+    isVoter: (id) => !removed.has(id),
     logger,
   });
   const refuses = (command: Command, writeId?: WriteId): boolean =>
@@ -39,7 +39,7 @@ function setUp(max = 3 * MIB) {
 }
 
 describe('the bound of all data', () => {
-  it('drops the limit of a server that is removed', () => {
+  it('drops the limit of a server that no longer votes', () => {
     const { dataLimit, removed } = setUp();
     dataLimit.onPeerLimit(2, MIB);
     dataLimit.onPeerLimit(3, 2 * MIB);

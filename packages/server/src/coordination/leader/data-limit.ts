@@ -11,7 +11,7 @@ export interface DataLimitDependencies {
   readonly pendingBytes: () => number;
   /** This server's own limit on the data size, in bytes. */
   readonly ownMax: () => number;
-  readonly isMember: (id: ServerId) => boolean;
+  readonly isVoter: (id: ServerId) => boolean;
   readonly logger: Logger;
 }
 
@@ -31,7 +31,7 @@ const RECOVERY_FRACTION = 0.02;
 /**
  * Limits the total size of the data, because every server holds all of it in memory. The leader
  * must reject an oversized write before proposing it, since every server has to apply whatever is
- * in the log. It enforces the smallest of its own limit and those that its peers have reported.
+ * in the log. It enforces the smallest of its own limit and those that the voters have reported.
  */
 export class DataLimit {
   readonly #dependencies: DataLimitDependencies;
@@ -57,13 +57,13 @@ export class DataLimit {
     this.onMembersChanged();
   }
 
-  /** Only the limits of members apply, so that replacing a small server lifts its limit. */
+  /** No write waits for an observer, so a small one must not stop the writes of the cluster. */
   onMembersChanged(): void {
-    this.#smallestPeerLimit = Math.min(...this.#memberLimits.map(([, bytes]) => bytes));
+    this.#smallestPeerLimit = Math.min(...this.#voterLimits.map(([, bytes]) => bytes));
   }
 
-  get #memberLimits(): [ServerId, number][] {
-    return [...this.#peerLimits].filter(([id]) => this.#dependencies.isMember(id));
+  get #voterLimits(): [ServerId, number][] {
+    return [...this.#peerLimits].filter(([id]) => this.#dependencies.isVoter(id));
   }
 
   /**
@@ -109,7 +109,7 @@ export class DataLimit {
     this.#refusing = refusing;
     const { logger } = this.#dependencies;
     if (refusing) {
-      const smallest = this.#memberLimits.find(([, bytes]) => bytes === dataBytesMax)?.[0];
+      const smallest = this.#voterLimits.find(([, bytes]) => bytes === dataBytesMax)?.[0];
       const server = smallest === undefined ? 'this server' : `server ${smallest}`;
       logger.error(
         { event: 'memory_full', dataBytes, dataBytesMax, ...(smallest !== undefined && { smallest }) },

@@ -34,12 +34,14 @@ export class LeaderUpdates {
     const { leaderId, epoch, membersZxid } = view;
     const history = this.#sentClusterUuid ? undefined : view.history().id;
     const isSameLeader = leaderId === this.#sentLeaderId && epoch === this.#sentEpoch;
-    const hasNewMembers = membersZxid !== this.#sentMembersZxid;
+    // The client may not have fetched the list that the welcome named, and cannot once this stops.
+    const hasNewMembers = membersZxid !== (view.stopping ? 0n : this.#sentMembersZxid);
     if (isSameLeader && !hasNewMembers && history === undefined) return;
     this.#sentMembersZxid = membersZxid;
     this.#sentLeaderId = leaderId;
     this.#sentEpoch = epoch;
     this.#sentClusterUuid ||= history !== undefined;
-    this.#output.leader({ leaderId, epoch, membersZxid, ...(history && { history }) }, hasNewMembers);
+    const members = [...view.members];
+    this.#output.leader({ leaderId, epoch, membersZxid, members, ...(history && { history }) }, hasNewMembers);
   }
 }

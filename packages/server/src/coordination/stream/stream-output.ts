@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import type { WatchBatch } from '@zkl/protocol';
+import type { MemberEndpoint, WatchBatch } from '@zkl/protocol';
 import type { ErrorCode } from '@zkl/state-machine';
 import { ByteWriter } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
@@ -27,6 +27,7 @@ export interface StepLeader {
   readonly leaderId: number;
   readonly epoch: number;
   readonly membersZxid: bigint;
+  readonly members: MemberEndpoint[];
   /** The cluster UUID. Set only if it has become known since the welcome message. */
   readonly history?: Uint8Array;
 }
@@ -68,8 +69,8 @@ const CONTROL_MESSAGE_BYTES = 32;
 const SHARED_BATCH_LOOKBACK = 8;
 
 /**
- * Idle clients are notified of new members at random times within this period, because each of them
- * then requests the member list.
+ * Idle clients are notified of new members at random times within this period, because those of
+ * release 0.3 then request the member list.
  */
 const MEMBERS_SPREAD_MS = 1_000;
 

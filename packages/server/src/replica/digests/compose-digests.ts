@@ -4,7 +4,7 @@ import { statePointFromMessage, statePointToMessage } from '../../peer/digest-co
 import type { ReplicaCore } from '../replica-core.js';
 import { DigestChecker, type DigestCheckerDependencies } from './digest-checker.js';
 
-/** Connects a `DigestChecker` to the transport, whose pings drive it from then on. */
+/** Connects a `DigestChecker` to the transport. The caller drives it with `onPing`. */
 export function composeDigests(
   { logger, membership, node, transport }: ReplicaCore,
   dependencies: Pick<DigestCheckerDependencies, 'ring' | 'witness' | 'memory' | 'onDiverged' | 'resync'>,
@@ -24,7 +24,6 @@ export function composeDigests(
       transport.sendControl(to, { case: 'digestConfirmed', value: statePointToMessage(point) }),
     onDurable: (leader, epoch, durable) => node.onDurable(leader, epoch, durable),
   });
-  transport.on('ping', () => checker.onPing());
   transport.on('digest', (from, message) => checker.onMessage(from, message));
   transport.on('digestReport', (from, { state, witness }) => {
     if (state !== undefined) checker.onReport(from, statePointFromMessage(state), witness);

@@ -3,9 +3,11 @@ import type { ClusterView } from '../cluster-view.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { DataIncarnations, type DataIncarnationsDependencies } from './data-incarnations.js';
+import { MemberReports } from './member-reports.js';
 import { MemberRequests } from './member-requests.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
 import { OwnMembership, type AnnouncementMemory } from './own-membership.js';
+import { OwnVote } from './own-vote.js';
 
 /** The components that change the member list, and that react to it. */
 export interface MemberComponents {
@@ -13,6 +15,8 @@ export interface MemberComponents {
   readonly requests: MemberRequests;
   readonly own: OwnMembership;
   readonly incarnations: DataIncarnations;
+  readonly vote: OwnVote;
+  readonly reports: MemberReports;
 }
 
 /** Connects the membership components to the consensus node and the transport. */
@@ -22,6 +26,7 @@ export function composeMembers(
     readonly identity: ClusterIdentity;
     readonly view: ClusterView;
     readonly memory: AnnouncementMemory;
+    readonly dataBytesMax: () => number;
     readonly resync: DataIncarnationsDependencies['resync'];
   },
 ): MemberComponents {
@@ -31,16 +36,25 @@ export function composeMembers(
     ...dependencies,
     relog: () => controller.relog(),
   });
-  const controller = new MembersController({ ...core, ...dependencies, incarnations });
+  const reports = new MemberReports(core, dependencies.dataBytesMax);
+  const vote = new OwnVote(core, reports);
+  const controller = new MembersController({ ...core, ...dependencies, incarnations, reports });
   const requests = new MemberRequests(core, controller);
   const own = new OwnMembership({ ...core, ...dependencies, requests });
   transport.on('memberRequest', (from, request, reply) => void requests.onRequest(from, request).then(reply));
+  transport.on('stopping', (from) => reports.onStopping(from));
+  transport.on('fitnessReport', (from, report) => {
+    reports.onReport(from, report);
+    const value = membership.voters.includes(from) ? undefined : controller.promotionObstacle(from);
+    if (value !== undefined) transport.sendControl(from, { case: 'promotionObstacle', value });
+  });
+  transport.on('promotionObstacle', (from, obstacle) => vote.onObstacle(from, obstacle));
   node.onStatus((status) => {
     membership.update(status.members, status.appliedMembers);
     own.onStatus(status);
     incarnations.onStatus();
   });
-  return { controller, requests, own, incarnations };
+  return { controller, requests, own, incarnations, vote, reports };
 }
 
 /**

@@ -49,11 +49,15 @@ function lead(input: object = {}) {
     state: { rules: { level: 3, limits: facts.limits } },
     transport: {
       incarnationOf: (id: ServerId) => (id === 1 ? 'leader' : undefined),
+      isConnected: () => true,
+      versionOf: () => 3,
       probe: async () => facts.respondsAtAddress,
     },
     identity: facts.identity,
     incarnations: { stamp: (members: unknown) => members, refusalOf: () => undefined },
     protections: { refusalOf: () => undefined },
+    levels: { goal: 3, allMembers: [] },
+    reports: { of: (id: ServerId) => (id === 1 ? { dataBytesMax: 1 << 30 } : undefined), isStopping: () => false },
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
   controller.begin();

@@ -1,4 +1,4 @@
-import { MembershipError, nextVoters, ZXID_ZERO, type MemberList, type ServerId } from '@zkl/consensus';
+import { MembershipError, ZXID_ZERO, type MemberList, type ServerId } from '@zkl/consensus';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
 import { formatAddress, memberAt, parseAddress } from '../../options/members.js';
@@ -9,10 +9,11 @@ import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { FeatureLevels } from '../levels/feature-levels.js';
 import { levelNeededMessage } from '../levels/level-gate.js';
 import type { Protections } from '../protections.js';
-import type { ReplicaCore } from '../replica-core.js';
 import { countingIds } from './counting-ids.js';
 import type { DataIncarnations } from './data-incarnations.js';
+import { MemberStates, type MemberStateSources } from './member-states.js';
 import { planAnnouncement, planRemoval, refused, retry, type Plan } from './plan-change.js';
+import { departed, planVoters, promotable, whyNoStandby } from './plan-voters.js';
 import { refusalOfSuccessor, refusalOfVoters } from './unavailable-voters.js';
 
 /** How often the leader checks whether an observer should become a voter. */
@@ -30,19 +31,16 @@ const CONFLICT =
 type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 
 /** What `MembersController` needs from the rest of the server. */
-export interface MembersControllerDependencies extends ReplicaCore {
+export interface MembersControllerDependencies extends MemberStateSources {
   readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
   readonly protections: Pick<Protections, 'refusalOf'>;
-  readonly levels: Pick<FeatureLevels, 'allMembers' | 'risesInMs'>;
+  readonly levels: Pick<FeatureLevels, 'allMembers' | 'goal' | 'risesInMs'>;
   readonly incarnations: Pick<DataIncarnations, 'stamp' | 'refusalOf'>;
-  /** The servers that last reported the voters' state digest. None if the voters differ. */
-  readonly agreeing: () => readonly ServerId[];
 }
 
 /**
  * Decides on the leader who is a member and who votes. It admits and removes servers on request,
- * promotes observers, and replaces silent voters. It never lowers the number of voters by itself,
- * since a voter that seems lost may be needed for the next quorum.
+ * and regularly applies the rules of `plan-voters.ts`.
  *
  * Changes run one at a time, and each is planned from the member list as it is when its turn comes.
  */
@@ -52,16 +50,19 @@ export class MembersController {
   #timer: NodeJS.Timeout | undefined;
   #queue: Promise<unknown> = Promise.resolve();
   #queued = 0;
+  #states: MemberStates;
   /** Since when a majority of a restored cluster's members has been in sync. */
   #majoritySinceMs: number | undefined;
 
   constructor(dependencies: MembersControllerDependencies) {
     this.#dependencies = dependencies;
+    this.#states = new MemberStates(dependencies);
     dependencies.membership.onChange(() => this.#startChecks());
   }
 
   begin(): void {
     this.#isLeading = true;
+    this.#states = new MemberStates(this.#dependencies);
     this.#startChecks();
   }
 
@@ -80,7 +81,7 @@ export class MembersController {
     if (request.kind === 'lead') return this.#enqueue(() => this.#transfer(request.id));
     if (request.kind === 'remove') {
       const problem = await this.#probeSelf(false);
-      return problem ?? this.#enqueue(() => this.#change(planRemoval(this.#list, request.ids, this.#ready)));
+      return problem ?? this.#enqueue(() => this.#change(this.#planRemoval(request.ids)));
     }
     // The address is checked outside the queue, so that an unreachable one delays no other request.
     let plan: Plan;
@@ -104,6 +105,13 @@ export class MembersController {
     return this.#enqueue(() =>
       this.#commit({ kind: 'change', id: 0, voters: membership.voters, members: this.#list.members }),
     );
+  }
+
+  /** Why an observer could not take over a vote now. Empty if it could; undefined if unknown. */
+  promotionObstacle(id: ServerId): string | undefined {
+    const states = this.#obstacle === undefined ? this.#states.read() : [];
+    const observer = states.find((member) => member.id === id && !member.isVoter);
+    return observer && (whyNoStandby(observer, states) ?? '');
   }
 
   async #enqueue(job: () => Promise<LeaderReply>): Promise<LeaderReply> {
@@ -132,12 +140,8 @@ export class MembersController {
     return { ...list, members: list.members.map((one) => (one.id === selfId ? { ...one, address } : one)) };
   }
 
-  /** The members that may be promoted. */
-  get #ready(): ServerId[] {
-    const { membership, node, agreeing } = this.#dependencies;
-    const [counting, right] = [countingIds(node.status, membership.selfId), agreeing()];
-    const ids = membership.currentList.members.filter(({ wantsVote }) => wantsVote).map(({ id }) => id);
-    return ids.filter((id) => counting.includes(id) && right.includes(id));
+  #planRemoval(ids: readonly ServerId[]): Plan {
+    return planRemoval(this.#list, ids, promotable(this.#states.read().filter(({ id }) => !ids.includes(id))));
   }
 
   #planAnnouncement({ address, wantsVote }: Announcement, from: RemoteIdentity | undefined): Plan {
@@ -155,6 +159,7 @@ export class MembersController {
       id,
       address,
       wantsVote,
+      superseded: departed(this.#states.read(), options.timing.replaceAfterMs, 'join'),
       hasData: from?.info?.history !== undefined,
       isFormerOwner: (listed) => from?.info !== undefined && isFormerOwner(from.info, listed, membership.zxid),
       connectedAs: (other) => {
@@ -163,6 +168,7 @@ export class MembersController {
         return incarnation === undefined ? 'none' : incarnation === from?.incarnation ? 'applicant' : 'other';
       },
     });
+    if (plan.kind === 'done' || plan.kind === 'change') this.#states.onAnnounced(plan.id);
     if (plan.kind !== 'change') return plan;
     if (isWildcard(parseAddress(address).host)) return refused(`No server can connect to ${address}. Set advertise.`);
     if (!options.acceptsNewMembers && memberAt(membership.configured, parseAddress(address)) !== plan.id)
@@ -213,7 +219,7 @@ export class MembersController {
     const wildcard = plan.members.find(
       ({ id, address }) => !plan.removed?.includes(id) && isWildcard(parseAddress(address).host),
     );
-    const refusal = plan.removed && refusalOfVoters(this.#dependencies, plan.voters);
+    const refusal = plan.id !== 0 ? undefined : refusalOfVoters(this.#dependencies, plan.voters);
     if (wildcard === undefined) return this.#refusalOfChanges ?? refusal ?? this.#commit(plan);
     return refused(
       `No server can connect to ${wildcard.address}, so nothing was changed. Set advertise on server ${wildcard.id}, and restart it.`,
@@ -251,24 +257,32 @@ export class MembersController {
   #startChecks(): void {
     if (!this.#isLeading || this.#dependencies.membership.zxid === undefined) return;
     this.#timer ??= setInterval(() => {
-      if (this.#queued > 0 || this.#obstacle !== undefined || this.#planVoters().kind !== 'change') return;
+      if (this.#queued > 0 || this.#obstacle !== undefined || this.#planUpkeep().kind !== 'change') return;
       void this.#enqueue(async () => {
-        const plan = this.#planVoters();
+        const plan = this.#planUpkeep();
         return plan.kind === 'change' ? this.#commit(plan) : plan;
       });
     }, CHECK_EVERY_MS);
   }
 
-  #planVoters(): Plan {
-    const { membership, node, options } = this.#dependencies;
-    const { selfId, voters, currentList: list } = membership;
-    const isSilent = (id: ServerId): boolean =>
-      id !== selfId && (node.silentMs(id) ?? 0) >= options.timing.replaceAfterMs;
-    const silent = list.members.filter(({ id, wantsVote }) => !wantsVote || isSilent(id)).map(({ id }) => id);
-    const ready = this.#ready.filter((id) => !isSilent(id));
-    const next = membership.isRestoring ? this.#restoredVoters() : nextVoters({ voters, silent, ready });
-    if (next.every((id) => voters.includes(id))) return { kind: 'done', id: 0 };
-    return { kind: 'change', id: 0, voters: next, members: list.members };
+  /** The change that is due without a request, if any. */
+  #planUpkeep(): Plan {
+    const { membership, options } = this.#dependencies;
+    const { voters, isRestoring, currentList: list } = membership;
+    const { replaceAfterMs } = options.timing;
+    const states = this.#states.read();
+    const next = isRestoring ? this.#restoredVoters() : planVoters(states, replaceAfterMs, this.#isLevelDue);
+    const removed = isRestoring ? [] : departed(states, replaceAfterMs, this.#isLevelDue ? 'featureLevel' : 'none');
+    if (next.join() === voters.join() && removed.length === 0) return { kind: 'done', id: 0 };
+    return { kind: 'change', id: 0, voters: next, members: list.members, removed };
+  }
+
+  /** Whether the connected members could move to a higher feature level. */
+  get #isLevelDue(): boolean {
+    const { levels, state } = this.#dependencies;
+    const { level, plan } = state.rules;
+    const isSupported = levels.allMembers.every(({ connected, levelMax }) => !connected || levelMax > level);
+    return plan !== 'hold' && levels.goal > level && isSupported;
   }
 
   /** After a restore, all members become voters in one change, without a comparison of digests. */

@@ -77,7 +77,7 @@ export class OwnMembership {
     const { selfId, committed } = membership;
     if (caughtUp && this.#isListedAsConfigured) this.#settle();
     if (caughtUp && membership.isSettled) this.#logList();
-    view.membersZxid = committed === undefined ? 0n : zxidToBigint(committed.zxid);
+    if (committed !== undefined) view.setMembers(zxidToBigint(committed.zxid), committed.list.members);
     const isUnlisted = role !== 'leading' && !membership.members.has(selfId) && this.#committedEntry === undefined;
     const unlistedReason = memory.isSettled && (caughtUp || this.#withheld === REMOVED) ? REMOVED : JOINING;
     // Under the joint list that ends a restore, every quorum still needs the restored server.

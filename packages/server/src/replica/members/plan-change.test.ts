@@ -3,7 +3,7 @@ import { memberListOf } from '../test-member-lists.js';
 import { planAnnouncement, planRemoval, type Applicant } from './plan-change.js';
 
 const LIST = { ...memberListOf([[1, 2, 3]], [4]), highestId: 6 };
-const APPLICANT = { wantsVote: true, hasData: false, isFormerOwner: () => false };
+const APPLICANT = { superseded: [], wantsVote: true, hasData: false, isFormerOwner: () => false };
 
 type Connected = ReturnType<Applicant['connectedAs']>;
 
@@ -15,7 +15,7 @@ function announce(id: number, address: string, more: Partial<Applicant> & { conn
 describe('planAnnouncement', () => {
   it('adds a server without an id as an observer, under an id that no server has had', () => {
     const members = [...LIST.members, { id: 7, address: 'localhost:8000', wantsVote: true }];
-    expect(announce(0, 'localhost:8000')).toEqual({ kind: 'change', id: 7, voters: [1, 2, 3], members });
+    expect(announce(0, 'localhost:8000')).toEqual({ kind: 'change', id: 7, voters: [1, 2, 3], members, removed: [] });
   });
 
   it('gives a server without an id that of the member at its address, unless that one runs', () => {

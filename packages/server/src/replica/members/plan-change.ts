@@ -22,6 +22,8 @@ export interface Applicant {
   readonly id: ServerId;
   readonly address: string;
   readonly wantsVote: boolean;
+  /** The absent observers that are removed if it joins as a new member. */
+  readonly superseded: readonly ServerId[];
   /** Whether its data directory has data of this cluster. */
   readonly hasData: boolean;
   /** Whether its id went to the address `listed` without its knowledge. */
@@ -71,8 +73,10 @@ export function planAnnouncement(list: MemberList, isLogged: boolean, applicant:
   if (listed !== undefined && applicant.hasData && applicant.isFormerOwner(listed.address))
     return refused(`The id is in use: ${describeFormerOwner(id, listed.address, address)}.`);
   const members = [...list.members.filter((member) => member !== listed), { id, address, wantsVote }];
-  const problem = listed === undefined ? problemOfJoin(members, id) : problemOfMove(list, listed, address);
-  return problem === undefined ? { kind: 'change', id, voters: list.voters[0]!, members } : refused(problem);
+  const removed = listed === undefined ? applicant.superseded : [];
+  const staying = members.filter((member) => !removed.includes(member.id));
+  const problem = listed === undefined ? problemOfJoin(staying, id) : problemOfMove(list, listed, address);
+  return problem === undefined ? { kind: 'change', id, voters: list.voters[0]!, members, removed } : refused(problem);
 }
 
 function problemOfJoin(members: readonly Member[], newId: ServerId): string | undefined {

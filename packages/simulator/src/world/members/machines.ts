@@ -116,6 +116,13 @@ export class Machines {
     server.placement = { ...next, isObserver: placement.isObserver, isExisting: true };
   }
 
+  /** Deletes a stopped machine. The next server at its address starts empty, with only `join`. */
+  delete(server: WorldServer): void {
+    this.wanted.delete(server);
+    server.loseDisk();
+    server.placement = this.#joining(server);
+  }
+
   /** Gives the option `join` to an initial member whose `members` lead to no server. */
   redirect(server: WorldServer): void {
     server.placement = { ...server.placement!, join: this.#addressesFor(server) };

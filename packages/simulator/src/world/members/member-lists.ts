@@ -10,6 +10,8 @@ import { addressOf } from '../shared-options.js';
 export class MemberLists {
   /** The initial members, followed by every committed list. */
   readonly history: MemberList[];
+  /** The ids of the servers that have ever been told to shut down gracefully. */
+  readonly stoppedIds = new Set<ServerId>();
   readonly #servers: readonly WorldServer[];
   /** The lists that are stored somewhere and later than the last committed block, by zxid. */
   readonly #pending = new Map<number, MemberList>();

@@ -5,6 +5,7 @@ import { addressOf } from '../shared-options.js';
 import { Machines } from './machines.js';
 import { describeList } from './member-lists.js';
 import { Requests } from './requests.js';
+import { RollingReplacement } from './rolling-replacement.js';
 import type { MemberAction } from './settings.js';
 import type { MemberContext } from './context.js';
 
@@ -19,12 +20,14 @@ export class Operator {
   readonly machines: Machines;
   readonly #context: MemberContext;
   readonly #requests: Requests;
+  readonly #rolling: RollingReplacement | undefined;
   #isEnding = false;
 
   constructor(context: MemberContext) {
     this.#context = context;
     this.machines = new Machines(context);
     this.#requests = new Requests(context);
+    this.#rolling = context.members.rolling && new RollingReplacement(context, context.members.rolling, this.machines);
   }
 
   start(): void {
@@ -45,7 +48,7 @@ export class Operator {
     const isListed = (server: WorldServer): boolean =>
       lists.entryOf(server)?.wantsVote === !server.placement!.isObserver;
     if (!this.#requests.isIdle || members.length !== wanted.size || ![...wanted].every(isListed)) return false;
-    return voters.length === 1 && !this.#isPromotionDue;
+    return this.#rolling?.isIdle !== false && voters.length === 1 && !this.#isPromotionDue;
   }
 
   /** Whether the members have converged, and no other server runs. */
@@ -122,6 +125,9 @@ export class Operator {
     }
     if (!mayChange()) return false;
     switch (action) {
+      case 'replace':
+        // Mostly the oldest server, so that all of them are replaced in the end.
+        return this.#rolling!.begin(random.chance(0.7) ? wanted[0]! : victim);
       case 'scale':
         return this.#scale(random.between(1, this.#context.servers.length));
       case 'transfer':
@@ -185,6 +191,8 @@ export class Operator {
     const { random, members, lists, mayChange } = this.#context;
     const { machines } = this;
     const isDue = (): boolean => this.#isEnding || random.chance(POLL_UNITS / members.cleanUpAfter);
+    this.#rolling?.advance();
+    if (this.#rolling?.needsNoCleanUp === true) return;
     const surplus = lists.committed.members.filter((member) => !this.#isWanted(member));
     const isRunning = ({ id }: Member): boolean => machines.present.some(({ storedId }) => storedId === id);
     // At the end of a run, the cluster must replace lost voters before the operator removes them.

@@ -3,7 +3,17 @@ import { Random } from '../../shared/random.js';
 import type { WorldBounds } from '../bounds.js';
 
 /** The simulated operator's actions. `scale` resizes a StatefulSet, and excludes most others. */
-export type MemberAction = 'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale';
+export type MemberAction =
+  'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale' | 'replace';
+
+/** The settings of `RollingReplacement`. */
+export interface RollingSettings {
+  /** Whether the old server is stopped before the new one is started. */
+  readonly stopsFirst: boolean;
+  /** The longest delay between the readiness of all servers and the next step. */
+  readonly delayMs: number;
+  readonly shutdownGraceMs: number;
+}
 
 /** The settings of a run in which the members change. */
 export interface WorldMemberSettings {
@@ -22,6 +32,8 @@ export interface WorldMemberSettings {
   readonly replaceAfterMs: number;
   /** Whether the run starts with a restored server and empty ones. */
   readonly isRestored: boolean;
+  /** Set if the operator only replaces machines, and by readiness alone. */
+  readonly rolling?: RollingSettings;
 }
 
 /** The settings of a run that are drawn differently if its members change. */
@@ -43,10 +55,13 @@ interface ChangedSettings {
   readonly pinnedShare: number;
   readonly sessionTimeoutMs: number;
   readonly safetyMs: number;
+  readonly faultEvery?: number;
 }
 
 /** The share of seeds in which the members change, unless the caller decides. */
 const CHANGING_RATE = 0.2;
+/** The share of those in which machines are replaced by readiness alone. */
+const ROLLING_RATE = 0.25;
 const MACHINES_MAX = 7;
 const SCALED: readonly MemberAction[] = ['scale', 'scale', 'scale', 'transfer', 'loseDisk'];
 const OPTIONAL: readonly MemberAction[] = [
@@ -80,7 +95,7 @@ export function drawWorldMembers(
     redialMaxMs: random.pick([200, 500, 1_000]),
     connectTimeoutMs: random.pick([300, 2_000]),
   };
-  return {
+  const drawn: ChangedSettings = {
     servers,
     members: {
       spareMachines: Math.max(0, Math.min(random.between(2, 3), MACHINES_MAX - servers)),
@@ -107,5 +122,31 @@ export function drawWorldMembers(
     pinnedShare: 0,
     sessionTimeoutMs: random.pick([500, 800]),
     safetyMs: random.pick([1_000, 2_000, 3_000]),
+  };
+  const rolling = new Random(seed, 2_904);
+  return rolling.chance(ROLLING_RATE) ? withRolling(drawn, rolling) : drawn;
+}
+
+/** Half of these worlds have no faults, so that every replacement must succeed. */
+function withRolling(drawn: ChangedSettings, random: Random): ChangedSettings {
+  const isFaultless = random.chance(0.5);
+  const rolling = {
+    stopsFirst: random.chance(0.3),
+    delayMs: random.pick([0, 0, 100, 1_000]),
+    shutdownGraceMs: isFaultless ? 5_000 : random.pick([0, 300, 5_000]),
+  };
+  return {
+    ...drawn,
+    ...(isFaultless && { faultEvery: 0 }),
+    members: {
+      ...drawn.members,
+      ...(isFaultless && { interruptRate: 0 }),
+      actions: ['replace'],
+      replaceAfterMs: random.pick([500, 1_500, 4_000]),
+      rolling,
+    },
+    operatorErrors: [],
+    thinkMs: 300,
+    safetyMs: random.pick([3_000, 6_000]),
   };
 }

@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKLAwoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABIjCgVxdWVyeRgQIAEoCzISLnprbC5wZWVyLnYxLlF1ZXJ5SAASNAoOcXVlcnlfcmVzcG9uc2UYESABKAsyGi56a2wucGVlci52MS5RdWVyeVJlc3BvbnNlSAASFQoLcHJvdGVjdGlvbnMYGCABKAxIAEIGCgR3aGF0IkgKDERpZ2VzdFJlcG9ydBInCgVzdGF0ZRgBIAEoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0Eg8KB3dpdG5lc3MYAiABKAgiVQoPQ29ubmVjdGlvbkVuZGVkEhUKDXNlc3Npb25fZXBvY2gYASABKA0SFwoPc2Vzc2lvbl9jb3VudGVyGAIgASgNEhIKCmF0dGFjaG1lbnQYAyABKAQiRQoFUXVlcnkSCgoCaWQYASABKA0SDgoGcmVwb3J0GAIgASgIEhMKC3Nlc3Npb25faWRzGAMgAygEEgsKA2VuZBgEIAEoCCJoCg1RdWVyeVJlc3BvbnNlEgoKAmlkGAEgASgNEiQKBnJlcG9ydBgCIAEoCzIULnprbC52MS5NZW1iZXJSZXBvcnQSJQoIc2Vzc2lvbnMYAyADKAsyEy56a2wudjEuU2Vzc2lvbkluZm9iBnByb3RvMw", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSLzAwoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAQgYKBHdoYXQiSAoMRGlnZXN0UmVwb3J0EicKBXN0YXRlGAEgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QSDwoHd2l0bmVzcxgCIAEoCCI6Cg1GaXRuZXNzUmVwb3J0EhEKCWNvbm5lY3RlZBgBIAMoDRIWCg5kYXRhX2J5dGVzX21heBgCIAEoBCJVCg9Db25uZWN0aW9uRW5kZWQSFQoNc2Vzc2lvbl9lcG9jaBgBIAEoDRIXCg9zZXNzaW9uX2NvdW50ZXIYAiABKA0SEgoKYXR0YWNobWVudBgDIAEoBCJFCgVRdWVyeRIKCgJpZBgBIAEoDRIOCgZyZXBvcnQYAiABKAgSEwoLc2Vzc2lvbl9pZHMYAyADKAQSCwoDZW5kGAQgASgIImgKDVF1ZXJ5UmVzcG9uc2USCgoCaWQYASABKA0SJAoGcmVwb3J0GAIgASgLMhQuemtsLnYxLk1lbWJlclJlcG9ydBIlCghzZXNzaW9ucxgDIAMoCzITLnprbC52MS5TZXNzaW9uSW5mb2IGcHJvdG8z", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -88,6 +88,31 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "digestConfirmed";
   } | {
     /**
+     * To the leader, with each ping (version 4): what decides whether the sender can be promoted.
+     *
+     * @generated from field: zkl.peer.v1.FitnessReport fitness_report = 8;
+     */
+    value: FitnessReport;
+    case: "fitnessReport";
+  } | {
+    /**
+     * From the leader, in response to an observer's fitness_report: why the observer could not take
+     * over a vote now, as the end of a sentence about it. Empty if it could.
+     *
+     * @generated from field: string promotion_obstacle = 9;
+     */
+    value: string;
+    case: "promotionObstacle";
+  } | {
+    /**
+     * To all members (version 4): the sender is shutting down, and its vote should go to an observer.
+     *
+     * @generated from field: bool stopping = 10;
+     */
+    value: boolean;
+    case: "stopping";
+  } | {
+    /**
      * To any member, for InspectService. The receiver responds with query_response.
      *
      * @generated from field: zkl.peer.v1.Query query = 16;
@@ -143,6 +168,32 @@ export const DigestReportSchema: GenMessage<DigestReport> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_word, 1);
 
 /**
+ * @generated from message zkl.peer.v1.FitnessReport
+ */
+export type FitnessReport = Message<"zkl.peer.v1.FitnessReport"> & {
+  /**
+   * The members to which the sender has a connection.
+   *
+   * @generated from field: repeated uint32 connected = 1;
+   */
+  connected: number[];
+
+  /**
+   * The sender's own limit on the size of the data, in bytes.
+   *
+   * @generated from field: uint64 data_bytes_max = 2;
+   */
+  dataBytesMax: bigint;
+};
+
+/**
+ * Describes the message zkl.peer.v1.FitnessReport.
+ * Use `create(FitnessReportSchema)` to create a new message.
+ */
+export const FitnessReportSchema: GenMessage<FitnessReport> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_word, 2);
+
+/**
  * @generated from message zkl.peer.v1.ConnectionEnded
  */
 export type ConnectionEnded = Message<"zkl.peer.v1.ConnectionEnded"> & {
@@ -169,7 +220,7 @@ export type ConnectionEnded = Message<"zkl.peer.v1.ConnectionEnded"> & {
  * Use `create(ConnectionEndedSchema)` to create a new message.
  */
 export const ConnectionEndedSchema: GenMessage<ConnectionEnded> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 2);
+  messageDesc(file_zkl_peer_v1_word, 3);
 
 /**
  * @generated from message zkl.peer.v1.Query
@@ -209,7 +260,7 @@ export type Query = Message<"zkl.peer.v1.Query"> & {
  * Use `create(QuerySchema)` to create a new message.
  */
 export const QuerySchema: GenMessage<Query> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 3);
+  messageDesc(file_zkl_peer_v1_word, 4);
 
 /**
  * @generated from message zkl.peer.v1.QueryResponse
@@ -238,5 +289,5 @@ export type QueryResponse = Message<"zkl.peer.v1.QueryResponse"> & {
  * Use `create(QueryResponseSchema)` to create a new message.
  */
 export const QueryResponseSchema: GenMessage<QueryResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_peer_v1_word, 4);
+  messageDesc(file_zkl_peer_v1_word, 5);
 

@@ -1,0 +1,77 @@
+import { create } from '@bufbuild/protobuf';
+import type { ServerId } from '@zkl/consensus';
+import { peerV1 } from '@zkl/protocol';
+import type { ReplicaCore } from '../replica-core.js';
+
+/** What only a member itself knows about its fitness to vote. */
+export interface FitnessReport {
+  /** The members to which it has a connection. */
+  readonly connected: readonly ServerId[];
+  readonly dataBytesMax: number;
+}
+
+/**
+ * Exchanges what members report about themselves. Followers send the leader a `FitnessReport` with
+ * each ping. A server that stops notifies all members, since any of them may be the next leader.
+ * Both kinds of message hold only for the process that sent them.
+ */
+export class MemberReports {
+  readonly #core: ReplicaCore;
+  readonly #dataBytesMax: () => number;
+  readonly #reports = new Map<ServerId, FitnessReport & { readonly incarnation: string | undefined }>();
+  /** The incarnation of each server that has announced its stop. */
+  readonly #stopping = new Map<ServerId, string | undefined>();
+
+  constructor(core: ReplicaCore, dataBytesMax: () => number) {
+    this.#core = core;
+    this.#dataBytesMax = dataBytesMax;
+  }
+
+  /** The latest report of this server or of a connected one. Release 0.3 sends none. */
+  of(id: ServerId): FitnessReport | undefined {
+    const { membership, transport } = this.#core;
+    if (id === membership.selfId)
+      return {
+        connected: membership.peers.filter((to) => transport.isConnected(to)),
+        dataBytesMax: this.#dataBytesMax(),
+      };
+    const report = this.#reports.get(id);
+    return report?.incarnation === transport.incarnationOf(id) ? report : undefined;
+  }
+
+  /** Whether the server has announced its stop, and has not been seen running again. */
+  isStopping(id: ServerId): boolean {
+    const incarnation = this.#core.transport.incarnationOf(id);
+    if (incarnation !== undefined && incarnation !== this.#stopping.get(id)) this.#stopping.delete(id);
+    return this.#stopping.has(id);
+  }
+
+  onReport(from: ServerId, { connected, dataBytesMax }: peerV1.FitnessReport): void {
+    const incarnation = this.#core.transport.incarnationOf(from);
+    this.#reports.set(from, { connected, dataBytesMax: Number(dataBytesMax), incarnation });
+  }
+
+  onStopping(id: ServerId): void {
+    this.#stopping.set(id, this.#core.transport.incarnationOf(id));
+  }
+
+  announceStop(): void {
+    const { membership, transport } = this.#core;
+    this.onStopping(membership.selfId);
+    for (const id of membership.peers) transport.sendControl(id, { case: 'stopping', value: true });
+  }
+
+  /** Sends this server's report, and forgets servers that have restarted or were removed. */
+  onPing(): void {
+    const { membership, node, transport } = this.#core;
+    for (const known of [this.#reports, this.#stopping])
+      for (const id of known.keys()) if (!membership.members.has(id)) known.delete(id);
+    for (const id of this.#stopping.keys()) this.isStopping(id);
+    const { role, leader } = node.status;
+    // A cluster whose log has no member list has no observers to promote.
+    if (role !== 'following' || leader === undefined || membership.zxid === undefined) return;
+    const { connected, dataBytesMax } = this.of(membership.selfId)!;
+    const report = { connected: [...connected], dataBytesMax: BigInt(Math.floor(dataBytesMax)) };
+    transport.sendControl(leader, { case: 'fitnessReport', value: create(peerV1.FitnessReportSchema, report) });
+  }
+}

@@ -1,0 +1,68 @@
+import type { ServerId } from '@zkl/consensus';
+import { VERSION_WITH_REPORTS } from '../../peer/handshake.js';
+import type { ReplicaCore } from '../replica-core.js';
+import { countingIds } from './counting-ids.js';
+import type { MemberReports } from './member-reports.js';
+import type { MemberState } from './plan-voters.js';
+
+/** Where the leader learns about the members. */
+export interface MemberStateSources extends ReplicaCore {
+  readonly reports: Pick<MemberReports, 'of' | 'isStopping'>;
+  /** The servers that last reported the voters' state digest. None if the voters differ. */
+  readonly agreeing: () => readonly ServerId[];
+}
+
+/** A voter's data limit applies to the whole cluster, so it must leave space for more data. */
+const DATA_HEADROOM = 2;
+/** The default limit depends on the memory, which differs a little between machines of one type. */
+const LIMIT_TOLERANCE = 0.95;
+
+/** Collects what the leader knows about each member. */
+export class MemberStates {
+  readonly #sources: MemberStateSources;
+  readonly #announcedAtMs = new Map<ServerId, number>();
+  #countingSinceMs = new Map<ServerId, number>();
+
+  constructor(sources: MemberStateSources) {
+    this.#sources = sources;
+  }
+
+  /** A server that starts announces itself before it connects, and must not be removed in between. */
+  onAnnounced(id: ServerId): void {
+    this.#announcedAtMs.set(id, performance.now());
+  }
+
+  /** The members in ascending order of id. Call it regularly, since it measures durations. */
+  read(): MemberState[] {
+    const { membership, node, transport, reports, options } = this.#sources;
+    const { selfId, voters } = membership;
+    const nowMs = performance.now();
+    const since = countingIds(node.status, selfId).map((id) => [id, this.#countingSinceMs.get(id) ?? nowMs] as const);
+    this.#countingSinceMs = new Map(since);
+    for (const [id, atMs] of this.#announcedAtMs)
+      if (nowMs - atMs >= options.timing.replaceAfterMs) this.#announcedAtMs.delete(id);
+    return membership.currentList.members.map(({ id, wantsVote }) => ({
+      id,
+      isVoter: voters.includes(id),
+      wantsVote,
+      counts: this.#countingSinceMs.has(id),
+      countingMs: nowMs - (this.#countingSinceMs.get(id) ?? nowMs),
+      isStopping: reports.isStopping(id),
+      isPresent: id === selfId || transport.isConnected(id) || this.#announcedAtMs.has(id),
+      silentMs: id === selfId ? 0 : (node.silentMs(id) ?? 0),
+      connected: reports.of(id)?.connected,
+      defect: this.#defectOf(id),
+    }));
+  }
+
+  #defectOf(id: ServerId): string | undefined {
+    const { membership, transport, state, reports, agreeing } = this.#sources;
+    const report = reports.of(id);
+    const leaderBytesMax = reports.of(membership.selfId)!.dataBytesMax;
+    const bytesNeeded = Math.ceil(Math.min(DATA_HEADROOM * state.dataBytes, LIMIT_TOLERANCE * leaderBytesMax));
+    if (report !== undefined && report.dataBytesMax < bytesNeeded)
+      return `needs a data limit of ${bytesNeeded} bytes: give it more memory, or raise limits.dataBytesMax`;
+    const isKnown = report !== undefined || transport.versionOf(id) < VERSION_WITH_REPORTS;
+    return isKnown && agreeing().includes(id) ? undefined : 'waits for its state digest to match that of the voters';
+  }
+}

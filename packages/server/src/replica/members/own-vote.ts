@@ -1,0 +1,74 @@
+import type { ServerId } from '@zkl/consensus';
+import { VERSION_WITH_REPORTS } from '../../peer/handshake.js';
+import type { ReplicaCore } from '../replica-core.js';
+import type { MemberReports } from './member-reports.js';
+
+const CHECK_EVERY_MS = 20;
+
+/**
+ * Makes it safe to replace machines by readiness alone. A new server is not ready until it votes or
+ * could take a vote, and a voter that stops waits until the leader has given its vote to such a
+ * server. The leader's side is in `plan-voters.ts`.
+ */
+export class OwnVote {
+  readonly #core: ReplicaCore;
+  readonly #reports: MemberReports;
+  /** The leader's last reason against a promotion. Empty if it had none. */
+  #obstacle = 'waits for a response from the leader';
+  /** It stays true, so that one server's failure does not make others unready. */
+  #hasBeenReady = false;
+
+  constructor(core: ReplicaCore, reports: MemberReports) {
+    this.#core = core;
+    this.#reports = reports;
+  }
+
+  /** Why stopping a server would not be safe yet. Call it only while this server has caught up. */
+  whyNotReady(): string | undefined {
+    const { options, membership } = this.#core;
+    if (this.#reports.isStopping(membership.selfId)) return 'This server is stopping.';
+    const isVoter = membership.committedList.voters.every((set) => set.includes(membership.selfId));
+    this.#hasBeenReady ||= isVoter || options.observer || this.#obstacle === '' || this.#isLeaderOld;
+    return this.#hasBeenReady ? undefined : `This server serves clients, but cannot vote yet. It ${this.#obstacle}.`;
+  }
+
+  onObstacle(from: ServerId, obstacle: string): void {
+    if (from === this.#core.node.status.leader) this.#obstacle = obstacle;
+  }
+
+  /**
+   * Announces that this server stops. Resolves when no observer can take its vote any more, or after
+   * `timeoutMs`. The server keeps serving and voting meanwhile, since the change may need its vote.
+   */
+  async handOver(timeoutMs: number, isCancelled: () => boolean): Promise<void> {
+    const endMs = performance.now() + timeoutMs;
+    // The notice is repeated for members that connect in the meantime.
+    for (this.#reports.announceStop(); this.#isHandOverPending && !isCancelled(); this.#reports.announceStop()) {
+      if (performance.now() >= endMs) {
+        const message = `stopping, although no observer has taken this server's vote within ${timeoutMs} ms (timing.shutdownGraceMs): check "zkl members" before you stop another server`;
+        return this.#core.logger.warn({ event: 'vote_not_transferred' }, message);
+      }
+      await new Promise((resolve) => setTimeout(resolve, CHECK_EVERY_MS));
+    }
+  }
+
+  get #isHandOverPending(): boolean {
+    const { membership, node, transport } = this.#core;
+    const { selfId, voters, currentList } = membership;
+    const hasQuorum = membership.isQuorum((id) => id === selfId || transport.isConnected(id));
+    if (!hasQuorum || this.#isLeaderOld || membership.isRestoring) return false;
+    // A leader without a vote is about to transfer its leadership.
+    if (!voters.includes(selfId))
+      return node.status.role === 'leading' || membership.committedList.voters.flat().includes(selfId);
+    const isSuccessor = (id: ServerId): boolean =>
+      !voters.includes(id) && transport.isConnected(id) && !this.#reports.isStopping(id);
+    return !membership.isSettled || currentList.members.some(({ id, wantsVote }) => wantsVote && isSuccessor(id));
+  }
+
+  /** A leader of release 0.3 neither responds to reports nor transfers votes. */
+  get #isLeaderOld(): boolean {
+    const { membership, node, transport } = this.#core;
+    const { leader = membership.selfId } = node.status;
+    return leader !== membership.selfId && transport.versionOf(leader) < VERSION_WITH_REPORTS;
+  }
+}

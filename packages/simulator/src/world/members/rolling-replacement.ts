@@ -1,0 +1,109 @@
+import { UNITS_PER_MS } from '../../shared/event-queue.js';
+import type { WorldServer } from '../server.js';
+import type { MemberContext } from './context.js';
+import type { Machines } from './machines.js';
+import { describeList } from './member-lists.js';
+import type { RollingSettings } from './settings.js';
+
+/**
+ * Models an autoscaling group, which knows nothing about votes: it starts a server, waits until all
+ * servers are ready, stops another one gracefully, and deletes that machine.
+ *
+ * Without faults, that must never cost the quorum. With faults, a stop can fall into a partition,
+ * so a stopped server that the cluster still needs is started again.
+ */
+export class RollingReplacement {
+  readonly #context: MemberContext;
+  readonly #settings: RollingSettings;
+  readonly #machines: Machines;
+  #steps: Generator<void> | undefined;
+
+  constructor(context: MemberContext, settings: RollingSettings, machines: Machines) {
+    this.#context = context;
+    this.#settings = settings;
+    this.#machines = machines;
+  }
+
+  get isIdle(): boolean {
+    return this.#steps === undefined;
+  }
+
+  /**
+   * Whether the servers must remove replaced members by themselves: none can miss a stop notice,
+   * and each stopped voter has a successor. An even number of servers grows to one more voter.
+   */
+  get needsNoCleanUp(): boolean {
+    return this.#isFaultless && !this.#settings.stopsFirst && this.#context.settings.servers % 2 === 1;
+  }
+
+  /** Starts to replace `victim`. Returns false if that is not possible at the moment. */
+  begin(victim: WorldServer): boolean {
+    if (!this.isIdle || this.#machines.free.length === 0) return false;
+    this.#steps = this.#replace(victim);
+    return true;
+  }
+
+  /** Takes the next step, if it is due. */
+  advance(): void {
+    if (this.#steps?.next().done === true) this.#steps = undefined;
+  }
+
+  get #isFaultless(): boolean {
+    const { settings, members } = this.#context;
+    return settings.faultEvery === 0 && members.interruptRate === 0 && settings.operatorErrors.length === 0;
+  }
+
+  /** The number of voters whose machines exist. */
+  get #votes(): number {
+    const { lists } = this.#context;
+    const ids = this.#machines.present.map((server) => lists.entryOf(server)?.id);
+    return lists.committed.voters.at(-1)!.filter((id) => ids.includes(id)).length;
+  }
+
+  *#replace(victim: WorldServer): Generator<void> {
+    yield* this.#untilReady();
+    const votes = this.#votes;
+    // Fewer than three voters have no quorum without one of them.
+    const stopsFirst = this.#settings.stopsFirst && votes >= 3;
+    if (!stopsFirst) yield* this.#startServer();
+    if (!(yield* this.#stopServer(victim))) return;
+    if (stopsFirst) yield* this.#startServer();
+    if (this.#votes < votes) this.#fail(`${this.#votes} of ${votes} voters run after a replacement`);
+    this.#context.count('replaced by readiness');
+  }
+
+  *#startServer(): Generator<void> {
+    const [server] = this.#context.random.shuffled(this.#machines.free);
+    if (server === undefined) return;
+    this.#machines.add(server, false);
+    yield* this.#untilReady();
+  }
+
+  *#untilReady(): Generator<void> {
+    while (![...this.#machines.wanted].every(({ isReady }) => isReady)) yield;
+    let isDue = false;
+    this.#context.after(this.#context.random.below(1 + this.#settings.delayMs * UNITS_PER_MS), () => (isDue = true));
+    while (!(isDue as boolean)) yield;
+  }
+
+  /** Returns false if the server had to be started again. */
+  *#stopServer(victim: WorldServer): Generator<void, boolean> {
+    const machines = this.#machines;
+    while (!victim.isReady) yield;
+    victim.stop();
+    victim.isAbsent = true;
+    while (victim.isRunning) yield;
+    if (!this.#context.lists.hasQuorumWithout(victim)) this.#fail(`the stop of machine ${victim.id} ends the quorum`);
+    if (!this.#isFaultless && !machines.canTakeAway(victim)) {
+      machines.add(victim, false);
+      return false;
+    }
+    machines.delete(victim);
+    return true;
+  }
+
+  #fail(message: string): void {
+    const { lists, violate } = this.#context;
+    if (this.#isFaultless) violate('replacement-is-safe', `${message}: ${describeList(lists.committed)}`);
+  }
+}

@@ -1,0 +1,82 @@
+// The variable REPLACEMENTS sets how many servers are replaced in a row. Default: each one once.
+import { createClient } from '@zkl/client-sdk';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { expect, test } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { freePort, membersOf } from '../support/ports.js';
+import { zklServer, type ServerProcess } from '../support/server-process.js';
+import { until } from '../support/until.js';
+import { Clients } from '../upgrade/clients.js';
+import { PEER_SECRET } from './changing-cluster.js';
+import { leadersList } from './member-list.js';
+
+const REPLACEMENTS = Number(process.env['REPLACEMENTS'] ?? 0);
+const WRITES_PER_SECOND = 100;
+
+interface Machine {
+  readonly address: string;
+  readonly readyUrl: string;
+  readonly server: ServerProcess;
+}
+
+async function startMachine(cleanup: Cleanup, address: string, ...flags: string[]): Promise<Machine> {
+  const admin = `127.0.0.1:${await freePort()}`;
+  const own = ['--advertise', address, '--admin-address', admin, '--data-folder', await temporaryDirectory(cleanup)];
+  const server = zklServer(cleanup, ...own, '--peer-secret', PEER_SECRET, ...flags);
+  return { address, readyUrl: `http://${admin}/readyz`, server };
+}
+
+async function untilReady({ address, readyUrl, server }: Machine): Promise<void> {
+  const isReady = async (): Promise<boolean> =>
+    (await fetch(readyUrl, { method: 'HEAD' }).catch(() => undefined))?.ok === true;
+  await until(`${address} to be ready`, isReady).catch((cause: unknown) => {
+    throw new Error(`The server wrote:\n${server.stdout}${server.stderr}`, { cause });
+  });
+}
+
+test.each([3, 5])(
+  'clients notice nothing when all %i servers are replaced by start, /readyz and SIGTERM alone',
+  async (size) => {
+    await using cleanup = new Cleanup();
+    const initial = await membersOf(size);
+    const endpoints = Object.values(initial);
+    const members = Object.entries(initial).map((member) => member.join('='));
+    const machines = await Promise.all(
+      endpoints.map((at, index) =>
+        startMachine(cleanup, at, '--server-id', `${index + 1}`, '--members', members.join()),
+      ),
+    );
+    for (const machine of machines) await untilReady(machine);
+
+    // One idle client has a stream, and the other works as in a browser.
+    const idle = [true, false].map((stream) => cleanup.use(createClient({ endpoints, stream })));
+    const locks = await Promise.all(
+      idle.map(async (client, at) => new Lock(await client.session(), `/idle-${at}`).acquire()),
+    );
+    const clients = await Clients.start({ createClient, Lock }, endpoints, { count: 3, rate: WRITES_PER_SECOND });
+    cleanup.add(() => clients.close());
+
+    for (let done = 0; done < Math.max(size, REPLACEMENTS); done++) {
+      const join = machines.map(({ address }) => address).join();
+      const added = await startMachine(cleanup, `127.0.0.1:${await freePort()}`, '--join', join);
+      await untilReady(added);
+      const { server } = machines.shift()!;
+      machines.push(added);
+      server.child.kill('SIGTERM');
+      expect(await server.ended).toBe(0);
+    }
+
+    const report = await clients.finish();
+    expect(report).toMatchObject({ faults: [], resets: 0 });
+    expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
+    expect(locks.map(({ signal }) => signal.aborted)).toEqual([false, false]);
+    for (const [at, client] of idle.entries())
+      expect((await client.listChildren(`/idle-${at}`)).children).toHaveLength(1);
+    const list = await until('all voters to count', async () => {
+      const found = await leadersList(idle[0]!);
+      return found?.failuresTolerated === (size - 1) / 2 && found;
+    });
+    expect(list.members.length).toBeLessThanOrEqual(size + 2);
+  },
+  120_000 + 30_000 * REPLACEMENTS,
+);
