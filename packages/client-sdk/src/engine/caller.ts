@@ -5,7 +5,7 @@ import type { CallOptions } from '../base/api/call-options.js';
 import { zxid } from '../base/options/validate.js';
 import type { HistoryChange } from './cluster/histories.js';
 import { OperationPipeline } from './stream/operation-pipeline.js';
-import { endedError, UNSUPPORTED } from './stream/operation-errors.js';
+import { endedError } from './stream/operation-errors.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
 import type { Origin } from './shared/operation.js';
 import type { ReadCallOptions } from '../base/api/call-options.js';
@@ -111,7 +111,9 @@ export class Caller {
     toResult: (result: Reply, origin: Origin) => T,
     options: CallOptions,
   ): Promise<T> {
-    return this.#call((pipeline) => pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options));
+    return this.#call((pipeline, repeat) =>
+      pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options, repeat),
+    );
   }
 
   read<T>(
@@ -123,8 +125,8 @@ export class Caller {
     const atLeast = options.atLeast === undefined ? undefined : toZxid(zxid('atLeast', options.atLeast));
     checkConsistency(options);
     const linearizable = options.consistency !== 'local';
-    return this.#call((pipeline) =>
-      pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options),
+    return this.#call((pipeline, repeat) =>
+      pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options, repeat),
     );
   }
 
@@ -132,28 +134,17 @@ export class Caller {
     return new OperationPipeline(this.clusterAccess.pipelineDependencies(this.#session, false));
   }
 
-  #call<T>(call: (pipeline: OperationPipeline) => Promise<T>): Promise<T> {
-    if (this.#ended !== undefined) return Promise.reject(this.#ended);
-    const pipeline = this.#pipeline;
-    const called = call(pipeline);
-    return pipeline.isOpen || this.clusterAccess.byRequests ? called : this.#orByRequest(pipeline, called, call);
-  }
-
   /**
    * Repeats a call as an individual request if streams turn out to be unsupported. That is safe
    * because no stream has been open yet, so the call was never sent.
    */
-  async #orByRequest<T>(
-    pipeline: OperationPipeline,
-    called: Promise<T>,
-    call: (pipeline: OperationPipeline) => Promise<T>,
-  ): Promise<T> {
-    try {
-      return await called;
-    } catch (error) {
-      if (error !== UNSUPPORTED) throw error;
+  #call<T>(call: (pipeline: OperationPipeline, repeat?: () => Promise<T>) => Promise<T>): Promise<T> {
+    if (this.#ended !== undefined) return Promise.reject(this.#ended);
+    const pipeline = this.#pipeline;
+    if (pipeline.isOpen || this.clusterAccess.byRequests) return call(pipeline);
+    return call(pipeline, () => {
       if (this.#pipeline === pipeline) this.turnToRequests();
       return call(this.#pipeline);
-    }
+    });
   }
 }

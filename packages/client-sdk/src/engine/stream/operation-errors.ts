@@ -15,7 +15,7 @@ import type { Operation } from '../shared/operation.js';
 import type { Refusal } from '../../transport/channel/channel.js';
 
 /**
- * The rejection of a pipeline's operations if streams are unsupported. `Caller` catches it and
+ * The rejection of a pipeline's operations if streams are unsupported. `Caller` then
  * falls back to individual requests, so applications never see it.
  */
 export const UNSUPPORTED = Symbol('no streams');

@@ -142,17 +142,27 @@ export class OperationPipeline implements StreamConnectionEvents {
     return isLate || (!this.isOpen && !(isCall && isSilent)) ? this.problem : undefined;
   }
 
-  /** Sends an operation, and resolves with the reply as converted by `toResult`. */
+  /**
+   * Sends an operation, and resolves with the reply as converted by `toResult`.
+   *
+   * @param repeat - Provides the result if streams are unsupported. Catching that error in another
+   *   promise would delay this call's result, and later calls would settle first.
+   */
   call<T>(
     body: OperationBody,
     path: string | undefined,
     bytes: number,
     toResult: ToResult,
     options: CallOptions,
+    repeat?: () => Promise<T>,
   ): Promise<T> {
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#options.options.timeoutMs);
     return new Promise<T>((resolve, reject) => {
-      const operation = new Operation(body, path, bytes, toResult, resolve, reject);
+      const orRepeat =
+        repeat &&
+        ((error: unknown) =>
+          error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : reject(error as Error));
+      const operation = new Operation(body, path, bytes, toResult, resolve, orRepeat ?? reject);
       operation.timeoutMs = timeoutMs;
       operation.observed = this.#options.options.observer?.onOperation(operation);
       this.#admit(operation, options.signal);
