@@ -192,11 +192,10 @@ export class Operator {
     const { machines } = this;
     const isDue = (): boolean => this.#isEnding || random.chance(POLL_UNITS / members.cleanUpAfter);
     this.#rolling?.advance();
-    if (this.#rolling?.needsNoCleanUp === true) return;
     const surplus = lists.committed.members.filter((member) => !this.#isWanted(member));
     const isRunning = ({ id }: Member): boolean => machines.present.some(({ storedId }) => storedId === id);
     // At the end of a run, the cluster must replace lost voters before the operator removes them.
-    const waits = this.#isEnding && this.#isPromotionDue;
+    const waits = (this.#isEnding && this.#isPromotionDue) || this.#rolling?.allowsCleanUp(this.#isEnding) === false;
     if (surplus.length > 0 && mayChange() && !waits && (surplus.some(isRunning) || isDue()))
       this.#requests.remove(surplus.map(({ id }) => id));
 

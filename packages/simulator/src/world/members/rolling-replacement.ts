@@ -29,11 +29,13 @@ export class RollingReplacement {
   }
 
   /**
-   * Whether the servers must remove replaced members by themselves: none can miss a stop notice,
-   * and each stopped voter has a successor. An even number of servers grows to one more voter.
+   * Whether the operator may remove replaced members: only after the last replacement, and not if
+   * the servers must do it themselves. They must if none can miss a stop notice and each stopped
+   * voter has a successor. An even number of servers grows to one more voter, which has none.
    */
-  get needsNoCleanUp(): boolean {
-    return this.#isFaultless && !this.#settings.stopsFirst && this.#context.settings.servers % 2 === 1;
+  allowsCleanUp(isEnding: boolean): boolean {
+    const isAutomatic = this.#isFaultless && !this.#settings.stopsFirst && this.#context.settings.servers % 2 === 1;
+    return isEnding && this.isIdle && !isAutomatic;
   }
 
   /** Starts to replace `victim`. Returns false if that is not possible at the moment. */
