@@ -13,7 +13,7 @@ export function nowUs(): number {
 /**
  * Records the clients' operations and observations in order: in memory for the checker and, if a
  * file is given, as JSON lines, so that a failing history can be inspected and checked again.
- * docs/internals/simulator.md describes the format.
+ * `HistoryRecord` describes the format.
  */
 export class HistoryRecorder implements AsyncDisposable {
   readonly #records: HistoryRecord[] = [];

@@ -1,7 +1,20 @@
 /**
  * One event in a history of what clients saw. `checkHistory` checks histories from simulations and
  * from real processes. A history file has JSON lines, one record per line, in any order.
- * docs/internals/simulator.md describes each field.
+ *
+ * ```json
+ * {"kind":"set","client":"c1","op":1,"path":"/k","value":"a","start":1,"end":4,"zxid":4294967299}
+ * {"kind":"set","client":"c2","path":"/k","value":"b","expected":3,"start":2,"error":"TIMEOUT"}
+ * {"kind":"watch","client":"c1","watch":1,"event":"progress","zxid":4294967299,"at":5}
+ * {"kind":"hold","client":"s1","lock":"/lock","token":4294967300,"acquired":6,"until":9}
+ * ```
+ *
+ * A field that is not recorded is not checked. Unique values and recorded stats make the checks
+ * stronger: they reveal the zxid of a write of unknown outcome whenever a client sees its value
+ * together with an `mzxid` or `czxid`, or in a watch event.
+ *
+ * A znode that no call creates is assumed to have existed before the history began. However, every
+ * child that a list returns must have been created by a call in the history.
  */
 export type HistoryRecord = Call | WatchRecord | SessionRecord | HoldRecord | DigestRecord;
 
