@@ -172,6 +172,17 @@ export type DrawWorldOptions = DrawOptions<WorldSettings>;
 
 const SIZES = [1, 2, 3, 3, 3, 3, 3, 4, 5, 5, 7];
 
+/** The final scenarios that a seed draws from. Repeated entries are more likely. */
+const FINAL_SCENARIOS = [
+  'copiedState',
+  'copiedState',
+  'restoredTwice',
+  'deadSession',
+  'replacedDirectory',
+  undefined,
+  undefined,
+] as const;
+
 /** Draws the settings of a seed. */
 export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}): WorldSettings {
   const random = new Random(seed, 21);
@@ -235,15 +246,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     levels: later.chance(0.8),
     firstLeaderFails: later.chance(0.1),
     reusesEpoch: later.chance(0.1),
-    finalScenario: new Random(seed, 28).pick([
-      'copiedState',
-      'copiedState',
-      'restoredTwice',
-      'deadSession',
-      'replacedDirectory',
-      undefined,
-      undefined,
-    ] as const),
+    finalScenario: new Random(seed, 28).pick(FINAL_SCENARIOS),
     rollback: drawRollback(seed),
     staleWatch: hasBugs ? undefined : drawStaleWatch(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
