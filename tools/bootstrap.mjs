@@ -112,5 +112,7 @@ if (!isInstalled()) await install();
 if (source) {
   process.chdir(root);
   const { runFresh } = await import('./fresh-program.mjs');
+  // The program runs in this process, and must see only its own arguments.
+  process.argv.splice(2, 1);
   await runFresh(source);
 } else if (program.length > 0) exitLike(await run(process.execPath, [...program, ...args]));

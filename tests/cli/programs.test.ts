@@ -52,6 +52,12 @@ function start(...args: string[]): {
   return { child: started, line, lines };
 }
 
+test("the script behind `npm start` passes on the user's arguments, and no others", () => {
+  const bootstrap = fileURLToPath(new URL('../../tools/bootstrap.mjs', import.meta.url));
+  const { status, stderr } = spawnSync(process.execPath, [bootstrap, 'start', '--typo'], { encoding: 'utf8' });
+  expect([status, stderr]).toEqual([2, expect.stringContaining('unknown arguments: --typo')]);
+});
+
 test('npm start takes --size, and refuses other arguments', async () => {
   expect((await once(start('--servers', '1').child, 'exit'))[0]).toBe(2);
   const one = start('--size', '1');
