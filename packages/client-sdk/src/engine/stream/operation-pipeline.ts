@@ -465,7 +465,9 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   #onServed(): void {
     this.#connection.served();
-    this.#options.options.diagnostics.onServed(this, this.#connection.origin.serverId);
+    const { serverId, leaderId } = this.#connection.origin;
+    // A server without a leader answers local reads and watch requests, but the outage continues.
+    if (leaderId !== 0) this.#options.options.diagnostics.onServed(this, serverId);
   }
 
   /** Records that an operation in flight has received its reply. */
