@@ -30,6 +30,13 @@ export class TestClock implements Clock {
     });
   }
 
+  soon(callback: () => void): void {
+    queueMicrotask(() => {
+      if (this.#paused) this.#waiting.push(callback);
+      else callback();
+    });
+  }
+
   pause(): void {
     this.#paused = true;
   }

@@ -100,7 +100,7 @@ export class Applier<R> {
    * messages and disk writes start first.
    */
   runInNextTurn(): void {
-    if (this.#isRunDue) return;
+    if (this.#isRunDue || !this.isBehind) return;
     this.#isRunDue = true;
     this.#options.clock.nextTurn(() => {
       this.#isRunDue = false;

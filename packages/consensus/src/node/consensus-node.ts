@@ -120,7 +120,8 @@ export class ConsensusNode<R> {
       return;
     }
     this.#loop.writes.push(operation, done);
-    this.#loop.schedule();
+    // Other servers refuse the write, and an immediate retry must not block their event loop.
+    this.#loop.schedule(this.#loop.pending.count === 0 && this.#loop.core?.status.role === 'leading');
   }
 
   /**

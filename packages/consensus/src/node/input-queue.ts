@@ -26,6 +26,10 @@ export class InputQueue {
     else this.#inputs.push(input);
   }
 
+  get isEmpty(): boolean {
+    return this.#inputs.length === 0 && this.#installed.length === 0;
+  }
+
   /** Removes and returns all queued inputs. */
   take(): readonly Input[] {
     const inputs = this.#installed.length === 0 ? this.#inputs : [...this.#installed, ...this.#inputs];

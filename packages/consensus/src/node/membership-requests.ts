@@ -29,6 +29,11 @@ export class MembershipRequests {
     this.#whenApplied = whenApplied;
   }
 
+  /** False while the core works on a change or a transfer. */
+  get isEmpty(): boolean {
+    return this.#changes.size === 0 && this.#transfers.size === 0;
+  }
+
   change(change: MemberChange): Promise<Zxid> {
     const request = 'membership change';
     // Validate the addresses here: the core ignores them, and failing to encode a block is fatal.

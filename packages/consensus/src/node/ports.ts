@@ -266,4 +266,6 @@ export interface Clock {
   every(periodMs: number, callback: () => void): () => void;
   /** Calls `callback` in a later event loop iteration, after pending socket events. */
   nextTurn(callback: () => void): void;
+  /** Calls `callback` right after the current event, before any other. Default: `nextTurn`. */
+  soon?(callback: () => void): void;
 }

@@ -1,5 +1,8 @@
 import type { Clock } from './ports.js';
 
+/** A promise reaction is cheaper than `queueMicrotask`, which creates an async resource. */
+const RESOLVED = Promise.resolve();
+
 /** A `Clock` that uses the system's clocks and the event loop. */
 export const systemClock: Clock = {
   monotonicMs: () => performance.now(),
@@ -10,5 +13,8 @@ export const systemClock: Clock = {
   },
   nextTurn(callback) {
     setImmediate(callback);
+  },
+  soon(callback) {
+    void RESOLVED.then(callback);
   },
 };

@@ -20,6 +20,7 @@ import { ReadQueue } from './read-queue.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { Snapshots } from './snapshots.js';
 import { StatusReporter } from './status-reporter.js';
+import { LIGHT_WRITES_MAX, TurnScheduler } from './turn-scheduler.js';
 import { WriteQueue } from './write-queue.js';
 
 /** Callbacks from a `TurnLoop` to the node that owns it. */
@@ -54,10 +55,10 @@ export class TurnLoop<R> {
   readonly #limits: NodeLimits;
   readonly #events: TurnLoopEvents;
   readonly #receiver: SnapshotReceiver;
+  readonly #scheduler: TurnScheduler;
   readonly #waiters = new AppliedWaiters();
   readonly #inputs = new InputQueue();
   #tickDue = false;
-  #turnDue = false;
   #frozen = false;
   /** Set by a finished disk write or a tick: the next turn must apply the committed blocks. */
   #applyDue = false;
@@ -70,6 +71,7 @@ export class TurnLoop<R> {
     this.status = new StatusReporter(this, options.logStore);
     const { onFatal } = events;
     const { logStore, stateMachine, clock, transport } = options;
+    this.#scheduler = new TurnScheduler(clock, () => this.#turn());
     this.persister = new Persister(logStore, {
       onPersisted: (batches) => this.#onPersisted(batches),
       onDiskFull: (full) => {
@@ -162,7 +164,7 @@ export class TurnLoop<R> {
 
   input(input: Input): void {
     this.#inputs.push(input);
-    this.schedule();
+    this.schedule(input.kind === 'message' && this.pending.count <= LIGHT_WRITES_MAX);
   }
 
   onTick(): void {
@@ -176,14 +178,15 @@ export class TurnLoop<R> {
     this.schedule();
   }
 
-  schedule(): void {
-    if (this.#turnDue || this.core === undefined || !this.isAlive) return;
-    this.#turnDue = true;
-    this.#options.clock.nextTurn(() => this.#turn());
+  /** A single voter never hurries: it needs no peer to commit, so it could starve its sockets. */
+  schedule(isUrgent = false): void {
+    const { core } = this;
+    if (core === undefined || !this.isAlive) return;
+    this.#scheduler.schedule(isUrgent && core.status.serving && core.quorums.voters.length > 1);
   }
 
   #turn(): void {
-    this.#turnDue = false;
+    this.#scheduler.onTurn();
     if (!this.isAlive || this.#frozen) return;
     const isTick = this.#tickDue;
     try {
@@ -237,6 +240,7 @@ export class TurnLoop<R> {
     if (ready.status?.serving === true) this.status.servesFrom = this.core!.committed;
     for (const { to, message } of ready.send) this.#options.transport.send(to, message);
     if (ready.persist !== undefined) this.persister.add(ready.persist);
+    if (ready.persist !== undefined) this.#scheduler.onBlocks(ready.persist.blocks);
     for (const { ticket, block } of ready.assigned) this.pending.assign(ticket, block);
     for (const { ticket, reason } of ready.refused) this.#refuse(ticket, reason);
     this.#apply(ready);
@@ -315,8 +319,22 @@ export class TurnLoop<R> {
   #onPersisted(batches: readonly PersistBatch[]): void {
     if (!this.isAlive) return;
     this.#release(batches);
+    const input = { kind: 'persisted', batch: batches[batches.length - 1]!.batch } as const;
+    const core = this.core!;
+    const { role, serving } = core.status;
+    if (role === 'leading' && serving && this.#inputs.isEmpty && this.requests.isEmpty) {
+      // A serving leader's own write needs a turn only if it completes a quorum.
+      const { committed } = core;
+      try {
+        core.step(input);
+      } catch (error) {
+        return this.#events.onFatal(asError(error));
+      }
+      if (core.committed !== committed) this.schedule(this.pending.count <= LIGHT_WRITES_MAX);
+      return;
+    }
     this.#applyDue = true;
-    this.input({ kind: 'persisted', batch: batches[batches.length - 1]!.batch });
+    this.input(input);
   }
 
   #onApplied(applied: Zxid): void {

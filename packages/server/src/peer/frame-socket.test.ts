@@ -49,26 +49,21 @@ describe('FrameSocket', () => {
     expect(writes.flatMap((write) => write.mock.calls).length).toBe(1);
   });
 
-  it('lets what is in no hurry leave with what comes next, in order, and by itself when nothing comes', async () => {
+  it('sends a held commit with the next frame, or alone if none follows', async () => {
     const [socket, other] = await pair();
     const frames = new FrameSocket(socket, sizes);
     const write = vi.spyOn(socket, '_write');
-    const attempts: number[] = [];
-    new FrameSocket(other, sizes).read((frame) => {
-      const message = decodeMessage(new FrameCursor(frame));
-      if (message?.kind === 'leaving') attempts.push(message.attempt);
-    });
-    const say = (attempt: number): void => encodeMessage(frames.writer, { kind: 'leaving', attempt });
-    say(1);
-    frames.flushWithNext();
-    say(2);
+    const kinds: (string | undefined)[] = [];
+    new FrameSocket(other, sizes).read((frame) => kinds.push(decodeMessage(new FrameCursor(frame))?.kind));
+    const commit = { kind: 'commit', attempt: 1, committed: { epoch: 1, counter: 1 } } as const;
+    frames.sendWithNext(commit);
+    encodeMessage(frames.writer, { kind: 'leaving', attempt: 1 });
     frames.flushSoon();
-    await until(() => attempts.length === 2);
+    await until(() => kinds.length === 2);
     expect(write.mock.calls.length).toBe(1);
-    say(3);
-    frames.flushWithNext();
-    await until(() => attempts.length === 3);
-    expect(attempts).toEqual([1, 2, 3]);
+    frames.sendWithNext(commit);
+    await until(() => kinds.length === 3);
+    expect(kinds).toEqual(['leaving', 'commit', 'commit']);
   });
 
   it('ends when too much waits, in a later step than the one that wrote', async () => {

@@ -1,10 +1,14 @@
 import type { Socket } from 'node:net';
 import { TLSSocket } from 'node:tls';
+import type { Message } from '@zkl/consensus';
 import { FrameReader } from './frame-reader.js';
 import { FrameWriter } from './frame-writer.js';
 import { encodeRefusal } from './handshake-codec.js';
+import { encodeMessage } from './message-codec.js';
 import { PeerError, peerErrorOf, REFUSAL_CODES, type RefusalCode } from './peer-error.js';
 import { BatchingDelay } from './batching-delay.js';
+
+type Commit = Extract<Message, { kind: 'commit' }>;
 
 /**
  * How long a closing connection stays open, so that the peer can read the last frames, such as the
@@ -14,7 +18,7 @@ const LINGER_MS = 1_000;
 
 /**
  * Sends and receives frames on a socket. Frames that are written synchronously are batched into one
- * socket write, in a microtask; only `flushWithNext` waits for a timer. The socket is paused
+ * socket write, in a microtask; only `sendWithNext` waits for a timer. The socket is paused
  * whenever no frame handler is set, which applies backpressure to the peer.
  */
 export class FrameSocket {
@@ -29,6 +33,8 @@ export class FrameSocket {
   readonly binding: Buffer;
   /** Set whenever data arrives. The liveness check resets it once per ping interval. */
   hasReceived = false;
+  /** A commit that the next flush encodes, unless a later message makes it redundant. */
+  heldCommit: Commit | undefined;
   readonly #socket: Socket;
   readonly #reader: FrameReader;
   readonly #bufferedBytesMax: number;
@@ -40,7 +46,7 @@ export class FrameSocket {
   #flushQueued = false;
   readonly #delay = new BatchingDelay();
   #delayTimer: NodeJS.Timeout | undefined;
-  /** The time at which frames held back by `flushWithNext` are sent even if nothing else is. */
+  /** The time at which `heldCommit` is sent even if nothing else is. */
   #delayEndMs = 0;
 
   /** @param head - Bytes of the first frames that were already read from the socket. */
@@ -153,10 +159,12 @@ export class FrameSocket {
   }
 
   /**
-   * Like `flushSoon`, but for non-urgent frames: they may wait a few milliseconds to share a socket
-   * write with later frames. The order of frames is preserved.
+   * Holds a commit back for a few milliseconds. Under load an append follows and replaces it, so
+   * the follower wakes up only once. Clients are not delayed, because the reply to a forwarded
+   * write or a read flushes the commit too.
    */
-  flushWithNext(): void {
+  sendWithNext(commit: Commit): void {
+    this.heldCommit = commit;
     if (this.#flushQueued) return;
     const { waitMs } = this.#delay;
     if (waitMs === 0) return this.flushSoon();
@@ -166,7 +174,7 @@ export class FrameSocket {
 
   #flushDelayed(): void {
     this.#delayTimer = undefined;
-    if (this.writer.queuedBytes === 0 || this.#flushQueued) return;
+    if (this.heldCommit === undefined || this.#flushQueued) return;
     const leftMs = this.#delayEndMs - performance.now();
     // If time remains, the frames that started this timer were already sent, and newer delayed
     // frames have a later deadline.
@@ -185,6 +193,8 @@ export class FrameSocket {
    */
   flush(): boolean {
     this.#flushQueued = false;
+    if (this.heldCommit !== undefined) encodeMessage(this.writer, this.heldCommit);
+    this.heldCommit = undefined;
     const chunks = this.writer.take();
     if (this.#error !== undefined) return false;
     return this.write(chunks);

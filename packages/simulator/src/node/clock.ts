@@ -64,4 +64,9 @@ export class SimulatedClock implements Clock {
     this.#lastTurn = Math.max(this.#lastTurn, this.#queue.now + delay);
     this.#queue.after(this.#lastTurn - this.#queue.now, () => this.#host.whenAwake(callback));
   }
+
+  /** Runs the callback without a delay, so it can overtake those of `nextTurn`. */
+  soon(callback: () => void): void {
+    this.#queue.after(0, () => this.#host.whenAwake(callback));
+  }
 }
