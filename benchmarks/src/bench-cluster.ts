@@ -3,7 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
 import { buildProgram } from '../../tests/build/build-program.js';
+import { ReleaseSource } from '../../tests/upgrade/release-source.js';
 import { cpuTimeMs } from './cpu-time.js';
+import type { Cleanup } from './locks/cleanup.js';
+import type { Sdk } from './locks/zkl.js';
 
 /** Server processes in a temporary folder, which is removed at the end. */
 export async function withCluster<T>(
@@ -39,6 +42,32 @@ export async function withCluster<T>(
   } finally {
     await server.remove();
   }
+}
+
+/** A running cluster, and the SDK of the same commit. */
+export interface Version {
+  readonly name: string;
+  readonly sdk: Sdk;
+  readonly cluster: ProcessCluster;
+}
+
+/** Builds the servers and the SDK of an earlier commit, and starts a cluster of them. */
+export async function startVersion(
+  cleanup: Cleanup,
+  commit: string,
+  { servers, serverArgs = [] }: { readonly servers: number; readonly serverArgs?: readonly string[] },
+): Promise<Version> {
+  const source = await ReleaseSource.of(commit);
+  cleanup.defer(() => source.remove());
+  const module = await source.module('client-sdk', ['@zkl/client-sdk', '@zkl/client-sdk/recipes/lock']);
+  const cluster = await startProcessCluster({
+    folder: await mkdtemp(join(tmpdir(), 'zkl-bench-')),
+    size: servers,
+    serverProgram: await source.program('server', 'packages/server/src/bin/zkl-server.ts'),
+    serverArgs: ['--log-level', 'warn', ...serverArgs],
+  });
+  cleanup.defer(() => cluster.destroy());
+  return { name: `zkl at ${commit}`, sdk: (await import(module)) as Sdk, cluster };
 }
 
 /** The CPU time of each server since it started, by its id. */

@@ -5,6 +5,7 @@ import nodeTls, { type EphemeralKeyInfo } from 'node:tls';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { serverCpuMs, withCluster } from './bench-cluster.js';
 import { usageOf } from './compare/systems/usage.js';
+import { inTurns, medianRatio } from './in-turns.js';
 import { builtSdk } from './locks/built-sdk.js';
 import { Cleanup } from './locks/cleanup.js';
 import type { Sdk } from './locks/zkl.js';
@@ -35,7 +36,7 @@ interface Failover {
   readonly cpuMs: number;
 }
 
-const WARM_UP_TURNS = 4;
+const WARM_UP_SECONDS = 8;
 
 /**
  * What TLS costs: two clusters of three servers take turns. One speaks clear text; the other has
@@ -47,13 +48,15 @@ export async function benchTls(options: BenchTlsOptions, print: (line: string) =
   const policy = options.grants === undefined ? undefined : policyWith(options.grants);
   const settings = { ...options, createClient: (await builtSdk(cleanup)).createClient };
   const measures = (part: BenchTlsOptions['only']): boolean => (options.only ?? part) === part;
-  const row = (what: string, digits: number, figures: Pair<number[]>): void =>
-    print(what.padEnd(48) + figures.map((values) => summaryOf(values, digits).padStart(28)).join(''));
+  const row = (what: string, digits: number, figures: readonly number[][]): void => {
+    const cells = figures.map((values) => summaryOf(values, digits).padStart(28));
+    print(what.padEnd(48) + cells.join('') + medianRatio(figures[1]!, figures[0]!).toFixed(2).padStart(8));
+  };
   await withCluster({ servers: 3 }, (clear) =>
     withCluster({ servers: 3, tls: true, policy }, async (secure) => {
       const clusters = [clear, secure] as const;
       print(`key exchange: ${await keyExchangeOf(secure)}; policy: ${policy ? `${options.grants} grants` : 'none'}`);
-      print(`${'median (least to most)'.padEnd(48)}${'clear text'.padStart(28)}${'TLS'.padStart(28)}`);
+      print(`${'median (least to most)'.padEnd(48)}${'clear text'.padStart(28)}${'TLS'.padStart(28)}   ratio`);
       // First: a server that has worked has memory to spare, and would not grow.
       if (measures('idle')) {
         const sizes = await inTurns(clusters, 3, (one, round) => idleKb(one, round + 1, settings));
@@ -64,11 +67,8 @@ export async function benchTls(options: BenchTlsOptions, print: (line: string) =
         row('one write at a time, p50 in ms', 3, await writes(clusters, 1, settings));
       }
       if (!measures('failover')) return;
-      const [clearRuns, secureRuns] = await inTurns(clusters, options.kills, (one) => failOver(one, settings));
-      const figure = (name: keyof Failover): Pair<number[]> => [
-        clearRuns.map((run) => run[name]),
-        secureRuns.map((run) => run[name]),
-      ];
+      const runs = await inTurns(clusters, options.kills, (one) => failOver(one, settings));
+      const figure = (name: keyof Failover): number[][] => runs.map((own) => own.map((run) => run[name]));
       row(`leader killed to ${options.clients} clients written, ms`, 0, figure('elapsedMs'));
       row('  CPU time of clients and servers, ms', 0, figure('cpuMs'));
     }),
@@ -85,20 +85,7 @@ async function keyExchangeOf(cluster: ProcessCluster): Promise<string> {
   return name;
 }
 
-/** Who begins changes with each round. */
-async function inTurns<T, R>(
-  sides: Pair<T>,
-  rounds: number,
-  turn: (side: T, round: number) => Promise<R>,
-): Promise<Pair<R[]>> {
-  const figures: Pair<R[]> = [[], []];
-  for (let round = 0; round < rounds; round++)
-    for (const at of round % 2 === 0 ? ([0, 1] as const) : ([1, 0] as const))
-      figures[at].push(await turn(sides[at], round));
-  return figures;
-}
-
-async function writes(clusters: Pair<ProcessCluster>, inFlight: number, settings: Settings): Promise<Pair<number[]>> {
+async function writes(clusters: Pair<ProcessCluster>, inFlight: number, settings: Settings): Promise<number[][]> {
   const start = ({ endpoints, tls }: ProcessCluster): Promise<WriteLoad> => {
     const makeClient = () => settings.createClient({ endpoints, tls });
     return WriteLoad.start({ endpoints, makeClient, clients: 1, inFlight, valueBytes: 256, znodes: 1_000 });
@@ -109,7 +96,7 @@ async function writes(clusters: Pair<ProcessCluster>, inFlight: number, settings
     const { latencies, elapsedMs } = await load.run(settings.seconds * 1_000);
     return inFlight === 1 ? (latencies.percentiles(0.5)[0] ?? Number.NaN) : (latencies.count / elapsedMs) * 1_000;
   };
-  await inTurns([clear, secure], WARM_UP_TURNS, turn);
+  await inTurns([clear, secure], WARM_UP_SECONDS, (load) => load.run(1_000));
   return await inTurns([clear, secure], settings.rounds, turn);
 }
 

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { Latencies } from './latencies.js';
 
@@ -65,17 +66,17 @@ export class WriteLoad implements AsyncDisposable {
     return { latencies, elapsedMs: performance.now() - startedMs };
   }
 
-  /** Makes exactly so many writes. */
-  async write(count: number): Promise<void> {
-    let left = count;
-    const loop = async (client: Client): Promise<void> => {
-      while (left-- > 0) await client.set(this.#path(), this.#value);
-    };
-    await Promise.all(
-      Array.from({ length: this.#options.inFlight }, (_, index) =>
-        loop(this.#clients[index % this.#clients.length] as Client),
-      ),
-    );
+  /** Makes one write at a time, `rate` of them per second, and returns their latencies. */
+  async pace(rate: number, count: number): Promise<Latencies> {
+    const latencies = new Latencies();
+    const startedMs = performance.now();
+    for (let index = 0; index < count; index++) {
+      await delay(Math.max(0, startedMs + (index * 1_000) / rate - performance.now()));
+      const sentMs = performance.now();
+      await this.#clients[0]!.set(this.#path(), this.#value);
+      latencies.add(performance.now() - sentMs);
+    }
+    return latencies;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

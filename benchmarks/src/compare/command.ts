@@ -43,7 +43,7 @@ export function compareCommand(): Command {
     .option('--seconds <n>', `duration of each measurement (default: ${fullSettings.seconds})`, positive)
     .option(
       '--warmup-seconds <n>',
-      `on new servers; half as long for later rows (default: ${fullSettings.warmupSeconds})`,
+      `on new servers; a quarter of it for later rows (default: ${fullSettings.warmupSeconds})`,
       positive,
     )
     .option('--kills <n>', `leaders killed per round (default: ${fullSettings.kills})`, positive)

@@ -3,7 +3,10 @@ export interface Settings {
   readonly rounds: number;
   /** The duration of each measurement. */
   readonly seconds: number;
-  /** Unmeasured load on new servers, because zkl and ZooKeeper are compiled as they run. */
+  /**
+   * Unmeasured load on new servers, because zkl and ZooKeeper are compiled as they run. The JVM
+   * needs about half a minute.
+   */
   readonly warmupSeconds: number;
   readonly servers: number;
   readonly valueBytes: number;
@@ -26,7 +29,7 @@ export interface Settings {
 export const fullSettings: Settings = {
   rounds: 3,
   seconds: 3,
-  warmupSeconds: 8,
+  warmupSeconds: 30,
   servers: 3,
   valueBytes: 256,
   znodes: 1_000_000,
@@ -57,8 +60,8 @@ export const quickSettings: Settings = {
 
 /**
  * The warm-up of later rows on the same servers, equal for all systems. Each row starts a new load
- * generator, and the one on the JVM needs the 4 s that result from the default.
+ * generator, and the one on the JVM needs several seconds.
  */
 export function laterWarmupSeconds({ warmupSeconds }: Settings): number {
-  return warmupSeconds / 2;
+  return warmupSeconds / 4;
 }

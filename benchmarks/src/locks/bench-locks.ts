@@ -1,9 +1,8 @@
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { startProcessCluster } from '@zkl/cli/cluster';
-import { ReleaseSource } from '../../../tests/upgrade/release-source.js';
-import { withCluster } from '../bench-cluster.js';
+import { startVersion, withCluster } from '../bench-cluster.js';
+import { inTurns, medianRatio } from '../in-turns.js';
 import { builtSdk } from './built-sdk.js';
 import { Cleanup } from './cleanup.js';
 import { CONTENDERS, type Contestant, type Surroundings, type Turn } from './contestant.js';
@@ -11,15 +10,19 @@ import { etcdLocks } from './etcd.js';
 import { killedHolders } from './killed-holder.js';
 import { postgresLocks } from './postgres.js';
 import { redisLocks } from './redis.js';
-import { zklLocks, type Sdk } from './zkl.js';
+import { zklLocks } from './zkl.js';
 
 /** Options of `bench locks`. */
 export interface BenchLocksOptions {
   readonly rounds: number;
   readonly seconds: number;
+  readonly warmupSeconds: number;
+  /** Of `ROW_NAMES`. Default: all. */
+  readonly rows?: readonly string[] | undefined;
   /** Measures the client and the servers of this commit, too. */
   readonly beside?: string | undefined;
-  readonly peers: boolean;
+  /** Of `PEER_NAMES`, or false for none. Default: all. */
+  readonly peers?: readonly string[] | false | undefined;
   readonly install: boolean;
 }
 
@@ -27,6 +30,9 @@ export interface BenchLocksOptions {
 type Rate = (forMs: number) => Promise<number>;
 
 interface Row {
+  readonly name: string;
+  /** Measured without a warm-up, on servers that have done nothing else. */
+  readonly isCold?: boolean;
   readonly title: string;
   /** Undefined for who cannot do it. */
   readonly rateOf: (contestant: Contestant) => Rate | undefined;
@@ -34,48 +40,74 @@ interface Row {
 
 /** Waits in the queue that is drained. */
 const WAITERS = 64;
-/** A few hundred calls do not make Node.js compile the code that they run through. */
-const WARM_UP_MS = 3_000;
+const COLD_SECONDS = 3;
 
 const ROWS: readonly Row[] = [
-  { title: 'free locks, 1 caller', rateOf: ({ free }) => repeated(free, 1) },
-  { title: 'free locks, 64 callers', rateOf: ({ free }) => repeated(free, 64) },
-  { title: `one lock, ${CONTENDERS} callers`, rateOf: ({ contended }) => contended && repeated(contended, CONTENDERS) },
   {
+    name: 'cold',
+    isCold: true,
+    title: `1 caller, the first ${COLD_SECONDS} s`,
+    rateOf: ({ free }) => repeated(free, 1),
+  },
+  { name: 'one', title: 'free locks, 1 caller', rateOf: ({ free }) => repeated(free, 1) },
+  { name: 'many', title: 'free locks, 64 callers', rateOf: ({ free }) => repeated(free, 64) },
+  {
+    name: 'contended',
+    title: `one lock, ${CONTENDERS} callers`,
+    rateOf: ({ contended }) => contended && repeated(contended, CONTENDERS),
+  },
+  {
+    name: 'queue',
     title: `one lock, ${WAITERS} wait already`,
     rateOf: ({ drain }) => drain && (async () => (WAITERS / (await drain(WAITERS))) * 1_000),
   },
+  {
+    name: 'writes',
+    title: 'two plain writes, 1 caller',
+    rateOf: ({ twoWrites }) => twoWrites && repeated(twoWrites, 1),
+  },
 ];
 
+const PEERS: Readonly<Record<string, (surroundings: Surroundings) => Promise<Contestant | undefined>>> = {
+  'redis-always': (surroundings) => redisLocks(surroundings, true),
+  redis: (surroundings) => redisLocks(surroundings, false),
+  etcd: etcdLocks,
+  postgres: postgresLocks,
+};
+
+/** The values of `--rows` and `--peers`. */
+export const ROW_NAMES: readonly string[] = [...ROWS.map(({ name }) => name), 'killed'];
+export const PEER_NAMES: readonly string[] = Object.keys(PEERS);
+
 /**
- * How many times a second locks are taken and given back: by zkl, by its two writes alone, and by
- * what others take. All are measured in turns that are short, so that what else the machine does
- * meets all of them alike. Ratios are those of the means.
+ * Locks acquired and released per second, by zkl and by its peers. All get the same warm-up, and
+ * are measured in short turns, so that other load on the machine affects them alike.
  */
 export async function benchLocks(options: BenchLocksOptions, print: (line: string) => void): Promise<void> {
+  const { rows = ROW_NAMES, peers = PEER_NAMES } = options;
   const folder = await mkdtemp(join(tmpdir(), 'zkl-locks-'));
   try {
     await withCluster({ servers: 3 }, async ({ endpoints }) => {
       await using cleanup = new Cleanup();
       const sdk = await builtSdk(cleanup);
-      const zkl = await zklLocks('zkl', sdk, endpoints, cleanup);
-      const contestants: Contestant[] = [
-        { name: 'zkl, two single writes', free: zkl.twoWrites },
-        zkl,
-        ...(await besideLocks(options.beside, join(folder, 'beside'), cleanup)),
-      ];
-      if (options.peers) {
-        const surroundings: Surroundings = { cleanup, folder, say: print, mayInstall: options.install };
-        const peers = [
-          await redisLocks(surroundings, true),
-          await redisLocks(surroundings, false),
-          await etcdLocks(surroundings),
-          await postgresLocks(surroundings),
-        ];
-        contestants.push(...peers.filter((peer) => peer !== undefined));
+      const contestants: Contestant[] = [await zklLocks('zkl', sdk, endpoints, cleanup)];
+      if (options.beside !== undefined) {
+        const beside = await startVersion(cleanup, options.beside, { servers: 3 });
+        contestants.push(await zklLocks(beside.name, beside.sdk, beside.cluster.endpoints, cleanup));
       }
-      print(`${options.rounds} rounds of ${options.seconds} s each, in turns: taken and given back, a second`);
-      for (const row of ROWS) await measure(row, contestants, options, print);
+      for (const name of peers || []) {
+        const peer = await PEERS[name]!({ cleanup, folder, say: print, mayInstall: options.install });
+        if (peer !== undefined) contestants.push(peer);
+      }
+      print(`${options.rounds} rounds of ${options.seconds} s each, in turns: locks acquired and released per second`);
+      let { warmupSeconds } = options;
+      for (const row of ROWS.filter(({ name }) => rows.includes(name))) {
+        const cold = { warmupSeconds: 0, rounds: COLD_SECONDS, seconds: 1 };
+        await measure(row, contestants, row.isCold ? cold : { ...options, warmupSeconds }, print);
+        // Later rows run mostly the same code as the first.
+        if (!row.isCold) warmupSeconds = Math.ceil(options.warmupSeconds / 4);
+      }
+      if (!rows.includes('killed')) return;
       const freeAfterMs = spread(await killedHolders(sdk, endpoints, options.rounds));
       print('\nfrom kill -9 of a holder with endsWithConnection to the next holder, min / median / max');
       print(`  ${freeAfterMs.map((ms) => ms.toFixed(1)).join(' / ')} ms`);
@@ -85,42 +117,23 @@ export async function benchLocks(options: BenchLocksOptions, print: (line: strin
   }
 }
 
-async function besideLocks(
-  commit: string | undefined,
-  folder: string,
-  cleanup: Cleanup,
-): Promise<readonly Contestant[]> {
-  if (commit === undefined) return [];
-  const source = await ReleaseSource.of(commit);
-  cleanup.defer(() => source.remove());
-  const module = await source.module('client-sdk', ['@zkl/client-sdk', '@zkl/client-sdk/recipes/lock']);
-  const serverProgram = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
-  const cluster = await startProcessCluster({ folder, size: 3, serverProgram, serverArgs: ['--log-level', 'warn'] });
-  cleanup.defer(() => cluster.destroy());
-  return [await zklLocks(`zkl at ${commit}`, (await import(module)) as Sdk, cluster.endpoints, cleanup)];
-}
-
 async function measure(
   { title, rateOf }: Row,
   contestants: readonly Contestant[],
-  { rounds, seconds }: BenchLocksOptions,
+  { warmupSeconds, rounds, seconds }: Pick<BenchLocksOptions, 'warmupSeconds' | 'rounds' | 'seconds'>,
   print: (line: string) => void,
 ): Promise<void> {
-  const turns = contestants.flatMap((contestant) => {
+  const sides = contestants.flatMap((contestant) => {
     const rate = rateOf(contestant);
-    return rate === undefined ? [] : [{ name: contestant.name, rate, rates: [] as number[] }];
+    return rate === undefined ? [] : [{ name: contestant.name, rate }];
   });
-  for (const { rate } of turns) await rate(WARM_UP_MS);
-  for (let round = 1; round <= rounds; round += 1) {
-    for (const { rate, rates } of round % 2 === 0 ? turns : turns.toReversed()) {
-      rates.push(await rate(seconds * 1_000));
-    }
-  }
-  print(`\n${title.padEnd(34)} min / median / max       ratio to the first`);
-  for (const { name, rates } of turns) {
+  await inTurns(sides, warmupSeconds, ({ rate }) => rate(1_000));
+  const figures = await inTurns(sides, rounds, ({ rate }) => rate(seconds * 1_000));
+  print(`\n${title.padEnd(34)} min / median / max       zkl ÷ this`);
+  for (const [index, rates] of figures.entries()) {
     const [min, median, max] = spread(rates).map((rate) => Math.round(rate).toLocaleString('en'));
-    const ratio = mean(rates) / mean(turns[0]!.rates);
-    print(`  ${name.padEnd(32)} ${`${min} / ${median} / ${max}`.padEnd(24)} ${ratio.toFixed(2)}`);
+    const ratio = medianRatio(figures[0]!, rates).toFixed(2);
+    print(`  ${sides[index]!.name.padEnd(32)} ${`${min} / ${median} / ${max}`.padEnd(24)} ${ratio}`);
   }
 }
 
@@ -143,8 +156,4 @@ function repeated(turn: Turn, callers: number): Rate {
 function spread(values: readonly number[]): [number, number, number] {
   const sorted = values.toSorted((a, b) => a - b);
   return [sorted[0]!, sorted[Math.floor(sorted.length / 2)]!, sorted.at(-1)!];
-}
-
-function mean(values: readonly number[]): number {
-  return values.reduce((sum, value) => sum + value, 0) / values.length;
 }

@@ -16,6 +16,8 @@ export interface Contestant {
    * long that took, in milliseconds.
    */
   readonly drain?: ((waiters: number) => Promise<number>) | undefined;
+  /** For zkl: a create and a delete, which a lock cannot be faster than. */
+  readonly twoWrites?: Turn | undefined;
 }
 
 /** What contestants are made with. */

@@ -2,15 +2,10 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type * as sdk from '@zkl/client-sdk';
 import type * as recipes from '@zkl/client-sdk/recipes/lock';
 import type { Cleanup } from './cleanup.js';
-import { CALLERS_MAX, CONTENDERS, type Contestant, type Turn } from './contestant.js';
+import { CALLERS_MAX, CONTENDERS, type Contestant } from './contestant.js';
 
 /** The SDK of some release. */
 export type Sdk = Pick<typeof sdk, 'createClient'> & Pick<typeof recipes, 'Lock'>;
-
-/** zkl, with what a lock cannot be faster than: two writes, one after the other. */
-export interface ZklContestant extends Contestant {
-  readonly twoWrites: Turn;
-}
 
 /** Clients that share the callers of one lock. */
 const CLIENTS = 4;
@@ -25,7 +20,7 @@ export async function zklLocks(
   { createClient, Lock }: Sdk,
   endpoints: readonly string[],
   cleanup: Cleanup,
-): Promise<ZklContestant> {
+): Promise<Contestant> {
   const clients = Array.from({ length: CLIENTS }, () => createClient({ endpoints }));
   cleanup.defer(() => Promise.all(clients.map((each) => each.close())));
   const [client] = clients as [sdk.Client];

@@ -1,4 +1,5 @@
 import { spreadOfMetric, type Results } from '../results.js';
+import { COLD_RATE } from '../rows/load-rows.js';
 
 /** The titles of the page's plots, by file name. */
 export const PLOTS = {
@@ -37,6 +38,7 @@ export function pageLines(results: Results): PageLine[] {
     ['writes-1', 'p50', 'One write at a time, p50', 'ms', 'latency'],
     ['writes-1', 'p99', 'One write at a time, p99', 'ms', 'latency'],
     ['writes-1-busy', 'p50', 'One write at a time beside two busy loops, p50', 'ms', 'latency'],
+    ['writes-cold', 'p50', `${COLD_RATE} writes/s on new servers, without a warm-up, p50`, 'ms'],
     ['tail', 'p99', `A steady ${count(tailRate)} writes/s, p99`, 'ms'],
     ['watches', 'p50', `A change reaches ${count(watchers)} watchers, p50`, 'ms'],
     ['failover-kill', 'median', 'Leader killed, until the next acknowledged write', 'ms', 'failover'],

@@ -1,13 +1,13 @@
 import { snapshot, transfer } from './background.js';
 import { failover } from './failover.js';
 import { idle } from './idle.js';
-import { clusterSizes, loadGroup, sharedRows, tls, writes } from './load-rows.js';
+import { clusterSizes, loadGroup, sharedRows, single, tls, writes } from './load-rows.js';
 import type { RowGroup } from './row-group.js';
 import { memory, restart } from './storage.js';
 
 /** These take minutes and hardly vary, so the default run measures them in its first round only. */
 const slow = [memory, restart, idle];
-const notOnPage = [snapshot, transfer, clusterSizes];
+const notOnPage = [single, snapshot, transfer, clusterSizes];
 
 const namesOf = (groups: readonly RowGroup[]): string[] => groups.map(({ name }) => name);
 const everyRound = [...namesOf([writes, tls]), ...Object.keys(sharedRows), failover.name];

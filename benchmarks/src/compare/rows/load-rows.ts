@@ -19,12 +19,17 @@ const CONNECTIONS: Readonly<Record<SystemName, number>> = { zkl: 1, etcd: 4, zoo
 /** The rate of `tail` in a run without peers, in writes per second. */
 const TAIL_RATE_ALONE = 5_000;
 
+/** Writes per second on new servers. */
+export const COLD_RATE = 45;
+
 /** One run of a load generator. */
 interface LoadRow {
   readonly id: string;
   readonly args: (system: SystemName, bench: Bench) => GeneratorArgs;
   /** Use the grpc-go generator, which supports only zkl and etcd. */
   readonly grpcGo?: boolean;
+  /** Measured without a warm-up. It must be the first row of its group. */
+  readonly isCold?: boolean;
   /** Processes that compete for the CPU during the run. */
   readonly busyLoops?: number;
 }
@@ -63,10 +68,13 @@ export function loadGroup(name: string, rows: readonly LoadRow[]): RowGroup {
     seconds: (bench, system) => secondsOf(bench, rowsOf(bench, system).length),
     measure: (bench, system, record) =>
       withServers(bench, system, async (cluster) => {
-        for (const [index, { id, args, grpcGo, busyLoops = 0 }] of rowsOf(bench, system).entries()) {
+        let isWarm = false;
+        for (const { id, args, grpcGo, isCold = false, busyLoops = 0 } of rowsOf(bench, system)) {
           await using _loops = startBusyLoops(busyLoops, cluster);
           const launch = grpcGo ? bench.toolbox.foreignLoad : undefined;
-          record(id, await measureLoad(bench, cluster, args(system, bench), { launch, isWarm: index > 0 }));
+          const own = { ...args(system, bench), ...(isCold && { 'warmup-ms': 0 }) };
+          record(id, await measureLoad(bench, cluster, own, { launch, isWarm }));
+          isWarm ||= !isCold;
         }
       }),
   };
@@ -80,10 +88,14 @@ function startBusyLoops(count: number, cluster: Cluster): AsyncDisposable {
 }
 
 export const writes = loadGroup('writes', [
+  { id: 'writes-cold', args: () => ({ op: 'set', rate: COLD_RATE, connections: 1 }), isCold: true },
   // Single writes come last, because they are too few to warm up a JIT compiler.
   ...[64, 256, 1_024, 1].map((inFlight) => ({ id: `writes-${inFlight}`, args: pipelined('set', inFlight) })),
   { id: 'writes-1-busy', args: pipelined('set', 1), busyLoops: 2 },
 ]);
+
+/** One write at a time, without the other rows of `writes` before it. */
+export const single = loadGroup('single', [{ id: 'writes-1-alone', args: pipelined('set', 1) }]);
 
 /** Rows by their name in `--rows`. The chosen ones share their servers, to save warm-up time. */
 export const sharedRows: Readonly<Record<string, readonly LoadRow[]>> = {
@@ -110,14 +122,19 @@ export const sharedRows: Readonly<Record<string, readonly LoadRow[]>> = {
 export const tls: RowGroup = {
   name: 'tls',
   systems: ['zkl'],
-  seconds: (bench) => secondsOf(bench, 1),
+  seconds: (bench) => secondsOf(bench, 2),
   measure: (bench, system, record) =>
     withServers(
       bench,
       system,
       async (cluster) => {
-        const args = { ...pipelined('set', 256)(system), 'tls-directory': cluster.logFolder };
-        record('writes-256-tls', await measureLoad(bench, cluster, args));
+        const argsOf = (inFlight: number): GeneratorArgs => ({
+          ...pipelined('set', inFlight)(system),
+          'tls-directory': cluster.logFolder,
+        });
+        // `writes-256` follows this load too, so both rows find their servers equally warm.
+        await measureLoad(bench, cluster, argsOf(64));
+        record('writes-256-tls', await measureLoad(bench, cluster, argsOf(256), { isWarm: true }));
       },
       { kind: secureZklServers(bench.toolbox.serverProgram, 1_000) },
     ),
