@@ -1,5 +1,6 @@
 /** The longest time that a non-urgent frame is held back for batching, in milliseconds. */
 const WAIT_MS_MAX = 10;
+const IDLE_WAIT_MS = 1;
 
 /**
  * Decides how long a non-urgent frame may wait to share a socket write with the next urgent one.
@@ -7,7 +8,8 @@ const WAIT_MS_MAX = 10;
  * work on a machine with few cores.
  *
  * The delay is twice the gap between the last two urgent writes. If that exceeds `WAIT_MS_MAX`,
- * there is no delay: the next write would come too late, and the peer is idle anyway.
+ * the next write would come too late. The frame then waits only `IDLE_WAIT_MS`, so that the client
+ * gets its reply before the peers wake up and compete with it for a core.
  */
 export class BatchingDelay {
   #lastWriteMs = -Infinity;
@@ -19,9 +21,9 @@ export class BatchingDelay {
     this.#lastWriteMs = nowMs;
   }
 
-  /** How long to hold back a non-urgent frame. 0 means that it should be sent immediately. */
+  /** How long to hold back a non-urgent frame. */
   get waitMs(): number {
     const waitMs = 2 * this.#gapMs;
-    return waitMs <= WAIT_MS_MAX ? waitMs : 0;
+    return waitMs <= WAIT_MS_MAX ? waitMs : IDLE_WAIT_MS;
   }
 }

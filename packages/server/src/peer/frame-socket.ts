@@ -167,7 +167,6 @@ export class FrameSocket {
     this.heldCommit = commit;
     if (this.#flushQueued) return;
     const { waitMs } = this.#delay;
-    if (waitMs === 0) return this.flushSoon();
     this.#delayEndMs = performance.now() + waitMs;
     this.#delayTimer ??= setTimeout(() => this.#flushDelayed(), waitMs);
   }
