@@ -138,23 +138,27 @@ it('a lock keeps its order when a foreign entry joins between two waiters', asyn
   await (await third.held).release();
 });
 
-it('a lock has one holder at a time among waiters that use turns and waiters that use watches', async () => {
-  let holders = 0;
-  const tokens: bigint[] = [];
-  const contend = async (hidden: string | undefined): Promise<void> => {
-    const { session } = await spiedSession(client, hidden);
-    for (let times = 0; times < 15; times += 1) {
-      const held = await new Lock(session, '/mixed').acquire();
-      expect((holders += 1)).toBe(1);
-      tokens.push(held.token);
-      await roundTrip(session);
-      holders -= 1;
-      await held.release();
-    }
-  };
-  await Promise.all([undefined, 'awaitTurn', undefined, undefined, 'awaitTurn', 'awaitTurn'].map(contend));
-  expect(tokens).toEqual(tokens.toSorted((a, b) => Number(a - b)));
-});
+it(
+  'a lock has one holder at a time among waiters that use turns and waiters that use watches',
+  { tags: 'variant' },
+  async () => {
+    let holders = 0;
+    const tokens: bigint[] = [];
+    const contend = async (hidden: string | undefined): Promise<void> => {
+      const { session } = await spiedSession(client, hidden);
+      for (let times = 0; times < 15; times += 1) {
+        const held = await new Lock(session, '/mixed').acquire();
+        expect((holders += 1)).toBe(1);
+        tokens.push(held.token);
+        await roundTrip(session);
+        holders -= 1;
+        await held.release();
+      }
+    };
+    await Promise.all([undefined, 'awaitTurn', undefined, undefined, 'awaitTurn', 'awaitTurn'].map(contend));
+    expect(tokens).toEqual(tokens.toSorted((a, b) => Number(a - b)));
+  },
+);
 
 it('a client stops asking for turns while its locks are free, and asks again once one was busy', async () => {
   const { session, count } = await spiedSession();

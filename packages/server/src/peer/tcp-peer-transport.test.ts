@@ -61,6 +61,17 @@ function append(payloadBytes: number): Message {
   return { kind: 'append', attempt: 1, blocks: [block], committed: { epoch: 0, counter: 0 } };
 }
 
+it('drops a commit that an append of the same attempt follows, and keeps the others in order', async () => {
+  const cluster = await open([1, 2]);
+  const events = await cluster.start();
+  const commit = (attempt: number): Message => ({ kind: 'commit', attempt, committed: { epoch: 0, counter: 0 } });
+  const sent = [commit(1), append(1), commit(1), numbered(1), commit(2), append(1), commit(1)];
+  for (const message of sent) cluster.get(1).transport.send(2, message);
+  const received = events.get(2)!.messages;
+  await until(() => received.length === 6);
+  expect(received.map(({ message }) => message.kind)).toEqual(sent.slice(1).map(({ kind }) => kind));
+});
+
 describe('a loss', () => {
   it('is noticed at once when a process is killed', async () => {
     const cluster = await open([1]);

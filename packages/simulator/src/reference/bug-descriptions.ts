@@ -98,6 +98,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'transaction-in-part': 'One operation of a transaction has no effect.',
   'reads-are-local': 'Linearizable reads are served as local reads.',
   'lock-outlives-its-session': 'A lock holder is not notified that its session has ended.',
+  'turn-ignores-other-entries': "A server notifies a lock's waiter although a write lock's entry is ahead of it.",
   'sleep-is-not-counted': "The client's uptime clock stops while its machine is suspended.",
   'release-by-name': "Releasing a lock deletes whichever znode has the name of the holder's queue entry.",
   'token-does-not-grow': 'The session id is used as the fencing token.',

@@ -203,6 +203,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     faultEvery: 800,
     thinkMs: 100,
   }),
+  bug('turn-ignores-other-entries', 20, ['one-holder'], { ...HOLDING, faultEvery: 0, bounds: USUAL_BOUNDS }),
   bug('sleep-is-not-counted', 20, ['one-holder', 'client-knows-first'], {
     ...HOLDING,
     faults: only('clientSleeps'),

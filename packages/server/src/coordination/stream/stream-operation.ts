@@ -6,8 +6,8 @@ export type StreamOperation =
   | StreamWrite
   | {
       /**
-       * Any request but a write, such as a read or a watch. It runs when all earlier operations have
-       * completed. `bytes` holds its encoding, including the length prefix.
+       * Any request but a write, such as a read or a watch. It runs when all earlier operations
+       * have completed. `bytes` holds its encoding, including the length prefix.
        */
       readonly kind: 'other';
       readonly operationClass: number;

@@ -16,7 +16,7 @@ export interface TurnWaiter {
 
 const ENTRY = new RegExp(`^${LOCK_ENTRY_PREFIX}\\d{10}$`);
 /** A lock's first waiter is declined if the queue is longer than this, to bound the listing. */
-export const LISTED_MAX = 1_024;
+const LISTED_MAX = 1_024;
 
 /**
  * Notifies the waiters of exclusive locks when their queue entry is the first, which saves each of
