@@ -10,12 +10,14 @@ import { planCluster } from '../support/cluster.js';
 import { fileWith, POLICY, startGuarded, tokenOf, transportOf, untilRisen } from './support.js';
 
 /**
- * Starts three servers at feature level 1. The last has no policy, and supports up to `levelMax`.
+ * Starts three servers at feature level 1. The last enforces no policy, and supports up to
+ * `levelMax`.
  */
 async function startThree(cleanup: Cleanup, auth: { policyFile?: string }, levelMax: number) {
   const cluster = await planCluster(cleanup, 3, { timing: { leaderGraceMs: 30_000 } });
+  const lenient = { policyFile: await fileWith(cleanup, `enforce: false\n${POLICY}`) };
   const start = (id: number, knows = 2): Promise<ZklServer> =>
-    cluster.start(id, { auth: id === 3 ? {} : auth, dependencies: { levelMax: knows } });
+    cluster.start(id, { auth: id === 3 ? lenient : auth, dependencies: { levelMax: knows } });
   const opsAt = ({ address }: ZklServer) => transportOf(cleanup, address.port, 'gRPC', tokenOf('ops'));
   const [first, , last] = [await start(1), await start(2), await start(3, levelMax)];
   const calls = createClient(ClusterService, opsAt(first));

@@ -1,7 +1,9 @@
 import { connect, type Socket } from 'node:net';
 import type { Cluster, TestServerOptions } from './cluster.js';
 
-/** Partitions the embedded servers of a cluster from each other. Clients still reach all of them. */
+/**
+ * Partitions the embedded servers of a cluster from each other. Clients still reach all of them.
+ */
 export class PeerLinks {
   readonly #cluster: Cluster;
   readonly #cuts = new Set<string>();

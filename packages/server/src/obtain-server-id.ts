@@ -21,7 +21,9 @@ import { AccessControl } from './security/auth/access-control.js';
 import { ServerTls } from './security/tls/server-tls.js';
 import { storedServerIdOf, transportOptionsOf, type ServerDependencies } from './server-dependencies.js';
 
-/** How long `createServer` tries to join. A process keeps trying, since nothing would restart it. */
+/**
+ * How long `createServer` tries to join. A process keeps trying, since nothing would restart it.
+ */
 const JOIN_TIMEOUT_MS = 50_000;
 /** A cluster without a leader is taken to be in an ordinary election for this long. */
 const ELECTION_MS = 10_000;

@@ -2,7 +2,9 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { runStory } from '../testing/story.js';
 
-/** Seven voters lose their leader, 7. Four of the others reach each other, and two reach only some. */
+/**
+ * Seven voters lose their leader, 7. Four of the others reach each other, and two reach only some.
+ */
 const partition = fc.record({
   order: fc.shuffledSubarray([1, 2, 3, 4, 5, 6], { minLength: 6 }),
   links: fc.array(fc.boolean(), { minLength: 12, maxLength: 12 }),

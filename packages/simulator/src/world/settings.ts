@@ -7,7 +7,7 @@ import { drawWorldMembers, type WorldMemberSettings } from './members/settings.j
 import type { WorldNetworkSettings } from './network.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
 import { FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
-import { drawStaleWatch, type StaleWatchSettings } from './stale-watch.js';
+import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 
 /** The relative probability of each kind of fault at the world level. */

@@ -1,47 +1,13 @@
-import { Random } from '../shared/random.js';
 import type { Events } from '../shared/run-events.js';
 import { run, write, type ScenarioContext } from './final-scenario.js';
 import type { WorldServer } from './server.js';
-
-/** How the server of a watch stops receiving the cluster's writes. */
-export interface StaleWatchSettings {
-  /** `minority` cuts it off with as many others as leave a quorum. `split` leaves no quorum. */
-  readonly fault: 'isolated' | 'minority' | 'split' | 'paused';
-  /** Whether the connections break at once, or only fall silent. */
-  readonly isNoticed: boolean;
-  /** Whether the watch's client also makes local reads, which need no leader. */
-  readonly readsLocally: boolean;
-  /** How long the watch is idle before the fault, and how long it is observed after the bound. */
-  readonly idleMs: number;
-  readonly observedMs: number;
-}
+import type { StaleWatchSettings } from './stale-watch-settings.js';
 
 /** A client that only listens pings its server after 12 s, and waits 5 s for the response. */
 const CLIENT_NOTICES_MS = 17_000;
 /** For clock skew, late timers and message delays. */
 const SLACK_MS = 600;
 const STEP_MS = 20;
-
-export function drawStaleWatch(seed: number): StaleWatchSettings | undefined {
-  const random = new Random(seed, 4_001);
-  if (!random.chance(0.4)) return undefined;
-  return {
-    fault: random.pick([
-      'isolated',
-      'isolated',
-      'isolated',
-      'minority',
-      'minority',
-      'split',
-      'split',
-      'paused',
-    ] as const),
-    isNoticed: random.chance(0.5),
-    readsLocally: random.chance(0.3),
-    idleMs: random.pick([0, 100, 1_000]),
-    observedMs: random.pick([200, 1_000]),
-  };
-}
 
 /**
  * Ends a run by cutting off the server of a mirror for longer than any fault lasts. After a bound,

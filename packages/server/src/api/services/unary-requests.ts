@@ -24,7 +24,7 @@ import { toConnectError } from '../rpc/connect-error.js';
 import type { Admission } from '../../coordination/request/admission.js';
 import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
-import { badArguments, rejected, type Failure } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/failure.js';
 import { resultOfParents } from '../../coordination/request/parents.js';
 import { noLeader } from '../../coordination/request/leader-wait.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
@@ -42,7 +42,7 @@ import {
   type SessionCall,
   type SessionCredentials,
 } from '../../coordination/session/session-access.js';
-import { credentialsOf } from './session-ref.js';
+import { credentialsOf, isSession, NO_SESSION } from './session-ref.js';
 import { readWriteId, reusedWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 
@@ -385,12 +385,6 @@ interface Load {
 
 /** Finishes a call with a failure or with a reply, which may itself be a failure. Call it once. */
 type End<T> = (failure: Failure | undefined, reply?: T | Failure) => undefined;
-
-function isSession({ epoch, counter }: Zxid): boolean {
-  return epoch > 0 && counter > 0;
-}
-
-const NO_SESSION: Failure = badArguments('session.session_id must be set to the id that Open returned.');
 
 /**
  * Distinguishes a `Failure`, which is a plain object, from a protobuf message, which has

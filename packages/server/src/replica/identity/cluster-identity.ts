@@ -334,8 +334,8 @@ export class ClusterIdentity implements HandshakeHooks {
    */
   #disconnectEmptyPeers({ id: peer, serving, membersZxid, isRestoring }: ServerInfo): void {
     const { logger, options } = this.#options;
-    // It is normal to find a cluster that is being restored, that serves with a member list, or that
-    // this server has just joined.
+    // It is normal to find a cluster that is being restored, that serves with a member list, or
+    // that this server has just joined.
     if (isRestoring)
       logger.info({ event: 'waits_for_restored' }, `server ${peer} has restored data; waiting for a copy`);
     else if (options.isInitial && (!serving || membersZxid === undefined))

@@ -13,9 +13,9 @@ const SUPERSEDED = 'superseded';
  * Keeps a server from serving data that a handshake has shown not to be the cluster's.
  *
  * - A peer was restored from this server's cluster. The old servers must not grant locks beside the
- *   restored ones, even if they have a quorum. This server then refuses all peers and clients for as
- *   long as it has this data. It keeps running, so that it can pass the proof on to old servers that
- *   reach no restored one.
+ *   restored ones, even if they have a quorum. This server then refuses all peers and clients for
+ *   as long as it has this data. It keeps running, so that it can pass the proof on to old servers
+ *   that reach no restored one.
  * - This server has no leader, and a member that serves has other data. A stale DNS record can
  *   cause that too, so it ends with the mismatch.
  */
@@ -80,7 +80,9 @@ export class ForeignData {
     this.#withhold();
   }
 
-  /** A server that has served keeps reporting its UUID, so that its clients stay with their data. */
+  /**
+   * A server that has served keeps reporting its UUID, so that its clients stay with their data.
+   */
   #withhold(): void {
     const [mismatch] = this.#mismatches.values();
     this.#view.withhold('foreign', this.#superseded?.refusal.message ?? (this.#view.hasServed ? undefined : mismatch));
