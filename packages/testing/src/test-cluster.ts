@@ -1,18 +1,21 @@
 /**
  * A real zkl cluster for application tests, without ports, files or child processes. The servers
  * run the production code in the test's own process, on an in-memory network (`memory-network.ts`)
- * and in-memory disks (`test-disk.ts`), so a test can kill servers, partition the network and break
- * disks with one call.
+ * and in-memory disks, so a test can kill servers, partition the network and break disks with one
+ * call.
  */
 
+import { mkdtemp, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createClient, type Client, type NodeClientOptions, type TlsOptions } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server';
+import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
 import { TestClusterError } from './errors.js';
 import { warnOfFakeTimers } from './fake-timers.js';
 import { LoopbackRelays } from './loopback-relays.js';
 import { CLIENTS, MemoryNetwork } from './memory-network.js';
-import { makeTestCertificates, type TestCertificates } from './test-certificates.js';
 import { TestServer } from './test-server.js';
 import { waitUntil } from './wait-until.js';
 
@@ -324,5 +327,36 @@ export class TestCluster implements AsyncDisposable {
       ...own,
     };
     return new TestServer(id, endpointOf(id), options, this.#network, surroundings?.(id));
+  }
+}
+
+interface TlsFiles {
+  readonly caFile: string;
+  readonly certFile: string;
+  readonly keyFile: string;
+}
+
+/** The certificates of one test cluster, in a temporary directory. */
+interface TestCertificates {
+  readonly server: TlsFiles;
+  /** Issued for the name `zkl:ops`. */
+  readonly client: TlsFiles;
+  remove(): Promise<void>;
+}
+
+/** Creates a CA, one server certificate for all `hosts`, and one client certificate. */
+async function makeTestCertificates(hosts: readonly string[]): Promise<TestCertificates> {
+  const folder = await mkdtemp(join(tmpdir(), 'zkl-test-tls-'));
+  const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });
+  try {
+    const authority = await writeAuthority({ folder });
+    const make = async (use: 'server' | 'client', names: readonly string[]): Promise<TlsFiles> => ({
+      caFile: authority.certFile,
+      ...(await writeCertificate({ folder, authority, use, names, fileName: use })),
+    });
+    return { server: await make('server', hosts), client: await make('client', ['zkl:ops']), remove };
+  } catch (error) {
+    await remove();
+    throw error;
   }
 }

@@ -363,7 +363,7 @@ const origins: FuzzTarget = {
 
 const hosts: FuzzTarget = {
   name: 'server-host',
-  covers: ['trusted-hosts', 'browser-guard'].map((file) => `packages/server/src/api/http/${file}.ts`),
+  covers: ['packages/server/src/api/http/browser-guard.ts'],
   valid: texts('localhost:7001', '127.0.0.1', '[::1]:7001', 'zkl', 'a.example.org:7001', 'zkl.svc.cluster.local', 'x.'),
   run: (input) => {
     const authority = textOf(input);

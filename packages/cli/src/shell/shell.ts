@@ -1,7 +1,7 @@
 import type { CommandSpec } from '../framework/command.js';
 import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
 import { type Invocation, parseInvocation } from '../framework/program.js';
-import { requireText } from '../input/text-lines.js';
+import { requireText, type TextLine, textLines } from '../input/text-lines.js';
 import { showName } from '../output/bytes.js';
 import { EXIT_FAILED, EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN, UsageError } from '../output/explain-error.js';
 import type { Output } from '../output/output.js';
@@ -10,7 +10,6 @@ import { AbovePrompt } from './above-prompt.js';
 import { complete } from './complete.js';
 import { appendHistory, HISTORY_LINES_MAX, loadHistory } from './history-file.js';
 import { Jobs } from '../framework/jobs.js';
-import { PipedLines } from './piped-lines.js';
 import { isUp } from './pinned-server.js';
 import { runCommand } from './run-invocation.js';
 import { showError } from '../output/show-error.js';
@@ -237,5 +236,33 @@ class Shell {
   #close(): void {
     this.#typed?.close();
     this.#piped?.close();
+  }
+}
+
+/** Reads the lines of a file or pipe on demand, so that a long file is never fully in memory. */
+class PipedLines {
+  readonly #input: NodeJS.ReadableStream;
+  readonly #lines: AsyncGenerator<TextLine, void>;
+  #isClosed = false;
+
+  constructor(input: NodeJS.ReadableStream) {
+    this.#input = input;
+    this.#lines = textLines(input as AsyncIterable<Uint8Array>);
+  }
+
+  /** The next line; undefined when there is none, or after `close`. */
+  async next(): Promise<TextLine | undefined> {
+    try {
+      const { value } = await this.#lines.next();
+      return value ?? undefined;
+    } catch (error) {
+      if (this.#isClosed) return undefined;
+      throw error;
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    (this.#input as { destroy?: () => void }).destroy?.();
   }
 }

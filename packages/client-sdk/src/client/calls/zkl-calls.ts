@@ -12,7 +12,6 @@ import { ZklWatch } from '../watch/zkl-watch.js';
 import { attempt } from '../../base/attempt.js';
 import type { Caller } from '../../engine/caller.js';
 import type { GetOptions, HistoryOptions, ZnodeHistory } from '../../base/api/history.js';
-import { iterateChildren } from './children.js';
 import { getZnodeAt, readHistory } from './history.js';
 import type { Calls } from '../api/calls.js';
 import type {
@@ -61,7 +60,7 @@ import {
   toQuotaSetResult,
   toSetResult,
 } from '../../engine/codec/results.js';
-import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 
@@ -248,5 +247,26 @@ export abstract class ZklCalls implements Calls {
       requirePath(path);
       return this.caller.read<T>({ kind, path: this.caller.rooted(path) }, path, toResult, options);
     });
+  }
+}
+
+/**
+ * Implements {@link Client.children}. Each page starts after the last name of the previous one, and
+ * is at least as recent, whichever server responds. Nothing is sent until iteration starts.
+ */
+async function* iterateChildren(
+  calls: Pick<Calls, 'listChildren'>,
+  path: string,
+  options: ChildrenOptions,
+): AsyncGenerator<Child, void, undefined> {
+  if (typeof options !== 'object' || options === null) throw badArguments('Invalid options for children');
+  let atLeast = zxid('atLeast', options.atLeast);
+  let startAfter = options.startAfter;
+  for (;;) {
+    const page = await calls.listChildren(path, { ...options, atLeast, startAfter });
+    yield* page.children;
+    if (!page.more) return;
+    startAfter = page.children.at(-1)?.name;
+    if (page.zxid > atLeast) atLeast = page.zxid;
   }
 }

@@ -1,10 +1,11 @@
+import { isIP } from 'node:net';
+import { hostname } from 'node:os';
 import { cors } from '@connectrpc/connect';
 import { isLoopback } from '../../options/members.js';
 import { securityOf } from '../../security/tls/socket-security.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import type { RequestTarget } from './request-target.js';
 import type { Membership } from '../../replica/membership.js';
-import { TrustedHosts } from './trusted-hosts.js';
 
 const ALLOWED_METHODS = cors.allowedMethods.join(', ');
 const ALLOWED_HEADERS = cors.allowedHeaders.join(', ');
@@ -162,4 +163,49 @@ function isLoopbackOrigin(origin: string): boolean {
   // Only for http and https does the URL parser normalise the host name, so only those are
   // compared.
   return (protocol === 'http:' || protocol === 'https:') && isLoopback(hostname.replace(/^\[(.*)\]$/, '$1'));
+}
+
+/**
+ * Domain suffixes that the public DNS will never resolve (RFC 6761, RFC 8375, ICANN's `internal`),
+ * and those of Kubernetes services.
+ */
+const PRIVATE_SUFFIXES = ['.localhost', '.internal', '.home.arpa', '.test', '.svc', '.cluster.local'];
+
+/**
+ * The host names that are safe from DNS rebinding, because no outsider controls their DNS records.
+ * In that attack, the owner of a web page points the page's own host name at this server. The
+ * browser then treats the server as the page's origin, and lets the page read from it.
+ */
+class TrustedHosts {
+  readonly #names: ReadonlySet<string>;
+  readonly #suffixes: readonly string[];
+  readonly #isOpen: boolean;
+
+  /**
+   * @param allowed - Host names. `.example.org` matches all its subdomains, and `*` matches any
+   *   name.
+   */
+  constructor(allowed: Iterable<string>) {
+    const names = [...allowed].map(normalized);
+    this.#isOpen = names.includes('*');
+    this.#names = new Set([...names, normalized(hostname())]);
+    this.#suffixes = [...PRIVATE_SUFFIXES, ...names.filter((name) => name.startsWith('.'))];
+  }
+
+  /** @param host - A name or IP address without a port. An IPv6 address may be in brackets. */
+  has(host: string): boolean {
+    const name = normalized(host);
+    if (this.#isOpen || isIP(name) !== 0 || this.#names.has(name)) return true;
+    // A name without a dot is local to this machine or network, such as `localhost` or a Docker
+    // Compose service.
+    return name !== '' && (!name.includes('.') || this.#suffixes.some((suffix) => name.endsWith(suffix)));
+  }
+}
+
+/** Lowercases a host name, and strips IPv6 brackets and a trailing dot. */
+function normalized(host: string): string {
+  return host
+    .toLowerCase()
+    .replace(/^\[(.*)\]$/, '$1')
+    .replace(/(?<=[^.])\.$/, '');
 }

@@ -8,6 +8,9 @@ import {
 } from '@connectrpc/connect';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
 import type { UniversalHandler } from '@connectrpc/connect/protocol';
+import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protocol-connect';
+import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
+import { TIMER_MS_MAX } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
@@ -20,7 +23,6 @@ import { withTypedError } from '../rpc/framework-errors.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import { limitedBody } from './limited-body.js';
-import { dropOversizedTimeout } from './oversized-timeout.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
 import { bodyOf } from './request-body.js';
 
@@ -140,4 +142,16 @@ function onFailed(logger: Logger, handler: UniversalHandler, error: unknown, res
     { event: 'request_failed', method: handler.method.name, service: handler.service.typeName, error },
     'a request could not be read, or its response could not be sent',
   );
+}
+
+/**
+ * Removes a timeout header whose value exceeds the range of `setTimeout`. Connect would set a timer
+ * that overflows and cancels the call immediately. No deadline is needed then: the server's own
+ * request timeout is much shorter, and a long-lived stream runs until its client closes it.
+ */
+function dropOversizedTimeout(header: Headers): void {
+  const connect = parseConnectTimeout(header.get('connect-timeout-ms'), Number.MAX_VALUE);
+  if ((connect.timeoutMs ?? 0) > TIMER_MS_MAX) header.delete('connect-timeout-ms');
+  const grpc = parseGrpcTimeout(header.get('grpc-timeout'), Number.MAX_VALUE);
+  if ((grpc.timeoutMs ?? 0) > TIMER_MS_MAX) header.delete('grpc-timeout');
 }

@@ -1,4 +1,4 @@
-import type { ConnectRouter } from '@connectrpc/connect';
+import type { ConnectRouter, ServiceImpl } from '@connectrpc/connect';
 import {
   AuthService,
   BackupService,
@@ -27,9 +27,11 @@ import { levelService, levelToProto, type LevelServiceDependencies } from './lev
 import { membersService, type MembersServiceDependencies } from './members-service.js';
 import { registerService } from './register-service.js';
 import { sessionService } from './session-service.js';
+import type { UnaryRequests } from './unary-requests.js';
 import { watchService } from './watch-service.js';
 import { historyService, type HistorySource } from './history-service.js';
-import { znodeService } from './znode-service.js';
+import { znodeReads } from './znode-reads.js';
+import { znodeWrites } from './znode-writes.js';
 
 /** Dependencies of all RPC services. */
 export interface RoutesDependencies
@@ -118,4 +120,9 @@ function levelCalls({ unary, view, levels, options }: RoutesDependencies): Level
       return `Server ${found.id} supports values of ${found.possible} bytes at most: first restart it with a higher limits.valueBytesMax, and with limits.historyBytesMax at three times that value.`;
     },
   };
+}
+
+/** Implements ZnodeService, the reads and writes of the znode tree. */
+function znodeService(unary: UnaryRequests): ServiceImpl<typeof ZnodeService> {
+  return { ...znodeWrites(unary), ...znodeReads(unary) };
 }

@@ -5,10 +5,45 @@ import { ByteWriter } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
 import { weigh } from '../watch/scope-snapshot.js';
 import type { EventBatch } from '../watch/shared-events.js';
-import { failureToProto, progressToProto, snapshotToProto } from '../watch/watch-messages.js';
+import { failureToProto, progressToProto, snapshotToProto, eventsToProto } from '../watch/watch-messages.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../watch/watcher.js';
-import { StepChanges, type StepEvents } from './step-events.js';
 import type { StreamLimits } from './stream-limits.js';
+
+/**
+ * One watch message (events, progress, snapshot part or error) for one or more watches of a stream.
+ */
+interface StepEvents {
+  /** The events, shared by all streams that receive them. Undefined for other kinds of message. */
+  readonly batch: EventBatch | undefined;
+  /** The ids of the watches that receive this message. */
+  readonly ids: number[];
+  /** Approximate encoded size of the message. */
+  readonly bytes: number;
+  /** The protobuf message to send to the client. */
+  readonly message: WatchBatch;
+}
+
+/**
+ * A batch of events queued for watches of one stream. The protobuf message is built on demand,
+ * because some transports send a cached encoding of the batch instead.
+ */
+class StepChanges implements StepEvents {
+  readonly batch: EventBatch;
+  readonly ids: number[];
+
+  constructor(batch: EventBatch, id: number) {
+    this.batch = batch;
+    this.ids = [id];
+  }
+
+  get bytes(): number {
+    return this.batch.bytes;
+  }
+
+  get message(): WatchBatch {
+    return eventsToProto(this.batch, this.ids);
+  }
+}
 
 /** One message to the client between the welcome and the goodbye: `AttachResponse` in the proto. */
 export interface StreamStep {
