@@ -65,17 +65,21 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     status: () => undefined,
     levelMax: 1,
     assignsUuid: () => true,
-    remembered: () => ({ epoch: 1, durable: zxid(1, 1) }),
-    forget: (server) => void forgotten.push(server),
-    queryPeers: (timeoutMs) => {
-      questions.push(timeoutMs);
-      return Promise.resolve((rounds.length > 1 ? rounds.shift() : rounds[0]) ?? new Map());
+    node: {
+      remembered: () => ({ epoch: 1, durable: zxid(1, 1) }),
+      forget: (server) => void forgotten.push(server),
     },
-    disconnect: (from) => void parted.push(from),
+    transport: {
+      queryPeers: (timeoutMs) => {
+        questions.push(timeoutMs);
+        return Promise.resolve(new Map(rounds.length > 1 ? rounds.shift() : rounds[0]));
+      },
+      disconnect: (from) => void parted.push(from),
+      admits: () => true,
+      redialMaxMs: 1,
+    },
     onFatal: (reason) => void ended.push(reason),
     onConflict: () => undefined,
-    admits: () => true,
-    redialMaxMs: 1,
     resync: () => undefined,
   });
   return { identity, logStore, state, forgotten, ended, parted, questions, digests, membership };

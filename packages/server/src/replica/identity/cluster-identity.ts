@@ -218,11 +218,11 @@ export class ClusterIdentity implements HandshakeHooks {
   }
 
   localInfo(to: ServerId, isQuery: boolean): HandshakeInfo {
-    const { options, membership, state, logStore, remembered } = this.#options;
+    const { options, membership, state, logStore, node } = this.#options;
     const { status } = this;
     const { rules } = state;
     const found = this.#recovered;
-    const known = remembered(to);
+    const known = node.remembered(to);
     const dataIncarnation = this.#peerIncarnations.get(to);
     const levelPrepared = Math.max(rules.level, (logStore.format ?? 1) - 1);
     return {
@@ -265,7 +265,7 @@ export class ClusterIdentity implements HandshakeHooks {
     // Until the log is recovered, this server cannot check which cluster a peer belongs to.
     if (this.#recovered === undefined) return refusal;
     // Without a peer secret anybody passes the handshake, so an unlisted server is not trusted.
-    const isAdmitted = this.#options.admits(from, theirs);
+    const isAdmitted = this.#options.transport.admits(from, theirs);
     const hasList = isAdmitted && theirs.membersZxid !== undefined;
     if (refusal === undefined && hasList) this.#lists.onPeerInfo(theirs);
     if (refusal === undefined && (isOutgoing || (isAdmitted && this.#lists.exists))) this.#startup.onPeerInfo(peer);
@@ -314,7 +314,7 @@ export class ClusterIdentity implements HandshakeHooks {
     if (belongs) this.#peerInfos.set(from, theirs);
     else this.#peerInfos.delete(from);
     if (belongs && theirs.dataIncarnation > (this.#peerIncarnations.get(from) ?? '')) {
-      if (this.#peerIncarnations.has(from)) this.#options.forget(from);
+      if (this.#peerIncarnations.has(from)) this.#options.node.forget(from);
       this.#peerIncarnations.set(from, theirs.dataIncarnation);
     }
   }
@@ -342,7 +342,7 @@ export class ClusterIdentity implements HandshakeHooks {
       logger.error({ event: 'begins_nothing' }, this.#bootstrap.reason);
     for (const [id, theirs] of this.#peerInfos) {
       const why = this.#bootstrap.refuse(theirs);
-      if (why !== undefined) this.#options.disconnect(id, why);
+      if (why !== undefined) this.#options.transport.disconnect(id, why);
     }
   }
 
@@ -389,7 +389,7 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#isRecheckDue = false;
     for (const [id, theirs] of this.#peerInfos) {
       const why = this.#compare({ ...theirs, id }, true);
-      if (why !== undefined) this.#options.disconnect(id, why);
+      if (why !== undefined) this.#options.transport.disconnect(id, why);
     }
   }
 }

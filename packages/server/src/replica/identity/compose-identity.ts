@@ -16,13 +16,9 @@ export function composeIdentity(
     membership,
     state,
     levelMax,
+    node,
+    transport,
     status: () => (node.isTakingPart ? node.status : undefined),
-    remembered: (server) => node.remembered(server),
-    forget: (server) => node.forget(server),
-    queryPeers: (timeoutMs) => transport.queryPeers(timeoutMs),
-    admits: (id, info) => transport.admits(id, info),
-    redialMaxMs: transport.redialMaxMs,
-    disconnect: (peer, reason) => transport.disconnect(peer, reason),
     // Release 0.1 (protocol version 1) treats the UUID command as an empty write and does not store
     // the UUID. Once that write is purged, such a server could not prove that it belongs here.
     assignsUuid: () => transport.speaks(2) && transport.connectedSpeak(2),

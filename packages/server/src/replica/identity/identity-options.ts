@@ -1,11 +1,10 @@
-import type { LogStore, NodeStatus, Remembered, ServerId } from '@zkl/consensus';
+import type { ConsensusNode, LogStore, NodeStatus } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ServerError } from '../../base/server-error.js';
 import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { StatePoint } from '../../peer/digest-codec.js';
-import type { PeerError } from '../../peer/peer-error.js';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
 import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import type { IdentityDelays } from './identity-delays.js';
@@ -24,18 +23,10 @@ export interface ClusterIdentityOptions {
   readonly delays?: IdentityDelays | undefined;
   /** The consensus node's status. Undefined until the node takes part in elections. */
   readonly status: () => NodeStatus | undefined;
-  /** The highest epoch and zxid that a peer has acknowledged to this server. */
-  readonly remembered: (server: ServerId) => Remembered | undefined;
-  /** Drops the record of a peer's acks, because the peer has a new data directory. */
-  readonly forget: (server: ServerId) => void;
-  readonly queryPeers: (timeoutMs: number) => Promise<ReadonlyMap<ServerId, HandshakeInfo>>;
-  /** Whether a server that has passed the handshake with this info may become a peer. */
-  readonly admits: (id: ServerId, info: HandshakeInfo) => boolean;
-  /** The longest pause between a peer's attempts to connect. */
-  readonly redialMaxMs: number;
+  readonly node: Pick<ConsensusNode<unknown>, 'remembered' | 'forget'>;
+  readonly transport: Pick<TcpPeerTransport, 'queryPeers' | 'admits' | 'redialMaxMs' | 'disconnect'>;
   /** Restarts this server's layers, because its directory has turned out to be an older copy. */
   readonly resync: (options: ResyncOptions) => void;
-  readonly disconnect: (from: ServerId, why: PeerError) => void;
   /**
    * Whether a new cluster led by this server gets a UUID. It gets none while a peer runs release
    * 0.1.

@@ -40,9 +40,11 @@ function start(found: RecoveredLog, input: object, responses: readonly ServerInf
     options,
     membership,
     logger: silentLogger,
-    redialMaxMs: 1_000,
     resync: (request) => void resyncs.push(request),
-    queryPeers: async () => new Map(responses.map((info) => [info.id, info])),
+    transport: {
+      redialMaxMs: 1_000,
+      queryPeers: async () => new Map(responses.map((info) => [info.id, info])),
+    } as unknown as ClusterIdentityOptions['transport'],
   };
   const identity = { lists, mismatchWith: () => undefined, fatalError: () => undefined };
   const check = new StartupCheck(dependencies as ClusterIdentityOptions, identity);

@@ -54,11 +54,11 @@ export class StartupCheck {
 
   /** Resolves when the start may continue, with a reason if the directory is an outdated copy. */
   async run(found: RecoveredLog, dataIncarnation: string): Promise<string | undefined> {
-    const { options, queryPeers } = this.#options;
+    const { options, transport } = this.#options;
     if (found.damage === undefined && !isFresh(found)) this.#found = { log: found, dataIncarnation };
     let hasWaited = false;
     for (;;) {
-      const responses = await queryPeers(options.timing.electionTimeoutMs);
+      const responses = await transport.queryPeers(options.timing.electionTimeoutMs);
       const error = this.#identity.fatalError();
       if (error !== undefined) throw error;
       if (this.#hasOtherLimits(responses)) {
@@ -98,8 +98,8 @@ export class StartupCheck {
 
   /** Gives running servers the time to dial this one again, if they may know more than it does. */
   async #waitForHandshakes(found: RecoveredLog): Promise<void> {
-    const { options, redialMaxMs } = this.#options;
-    const stepMs = Math.max(options.timing.electionTimeoutMs, 2 * redialMaxMs) / WAIT_STEPS;
+    const { options, transport } = this.#options;
+    const stepMs = Math.max(options.timing.electionTimeoutMs, 2 * transport.redialMaxMs) / WAIT_STEPS;
     for (let step = 0; step < WAIT_STEPS && this.#lacksEvidence(found); step++) {
       await new Promise((resolve) => setTimeout(resolve, stepMs));
     }
