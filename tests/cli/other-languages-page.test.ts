@@ -5,9 +5,9 @@ import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { CutProxy } from '../sdk/cut-proxy.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { Project, readPage, ROOT, type Command } from './follow-page.js';
 
@@ -106,7 +106,7 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
 
     test("the example's lock creates one queue entry even if the create's response is lost", async () => {
       const path = `/${name}/locks/lost`;
-      await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
       proxy.muteAfter = `${path}/lock-`;
       const holder = start(`lock ${path}`, [proxy.address, cluster.endpoints[1]!]);
       const token = await tokenOf(holder);
@@ -131,7 +131,7 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
     });
 
     test('a lock holder that is cut off gives up without any response from the cluster', async () => {
-      await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
       const holder = start(`lock /${name}/locks/cut-off`, [proxy.address]);
       await tokenOf(holder);
       proxy.muted = true;
@@ -169,7 +169,7 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
     test("the example's watch leaves a hanging server, and restarts if the change history is gone", async () => {
       const path = `/${name}/reset`;
       await client.put(`${path}/old`, 'x');
-      await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
       const watcher = start(`watch ${path}`, [proxy.address, cluster.endpoints[1]!]);
       await watcher.printed('old=x]\n');
       proxy.muted = true;

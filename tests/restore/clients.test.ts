@@ -3,8 +3,8 @@ import { createClient, type HistoryChange } from '@zkl/client-sdk';
 import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, it } from 'vitest';
-import { CutProxy } from '../sdk/cut-proxy.js';
 import { Cleanup } from '../support/cleanup.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { BuiltRelease } from '../upgrade/programs.js';
 import { isInHistory, RELEASE_0_1 } from '../upgrade/release-source.js';
@@ -25,7 +25,7 @@ describe.concurrent('clients across a restore', () => {
     await site.kill();
     await site.serve([1]);
     // This holder is cut off, so only its own clock can tell it that its session has expired.
-    await using proxy = await CutProxy.start(site.members[1]!);
+    await using proxy = await TcpProxy.start(site.members[1]!);
     const cutOff = site.client({ endpoints: [proxy.address], discover: false });
     const today = await new Lock(await cutOff.session({ timeoutMs }), '/lock').acquire();
     const storage = new TokenGuard(today.token);
@@ -79,7 +79,7 @@ describe.concurrent('clients across a restore', () => {
     await site.serve([1]);
     const reader = site.client();
     const writerOf = async (path: string) => {
-      const proxy = await CutProxy.start(site.members[1]!);
+      const proxy = await TcpProxy.start(site.members[1]!);
       cleanup.add(() => proxy[Symbol.asyncDispose]());
       const client = site.client({ endpoints: [proxy.address], discover: false });
       await client.set(path, 'answered');

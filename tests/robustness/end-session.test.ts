@@ -3,9 +3,9 @@ import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, test } from 'vitest';
-import { CutProxy } from '../sdk/cut-proxy.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS } from '../support/until.js';
 
 const HOLDERS = 25;
@@ -19,7 +19,7 @@ type Cut = 'everything' | 'responses';
 async function endHolders(cluster: Cluster, cut: Cut, killsLeader: boolean): Promise<void> {
   await using cleanup = new Cleanup();
   const follower = cluster.ids.find((id) => id !== cluster.leaderId)!;
-  const proxy = cleanup.use(await CutProxy.start(`127.0.0.1:${cluster.server(follower).address.port}`));
+  const proxy = cleanup.use(await TcpProxy.start(`127.0.0.1:${cluster.server(follower).address.port}`));
   const victim = cleanup.use(createClient({ endpoints: [proxy.address], discover: false, timeoutMs: PATIENCE_MS }));
   const operator = cluster.client({ timeoutMs: PATIENCE_MS });
   await using waiter = await operator.session({ timeoutMs: 120_000 });

@@ -1,8 +1,8 @@
 import { createClient, type ClientState } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 
 it.concurrent.each([true, false])('client.state shows whether the cluster serves (stream: %s)', async (stream) => {
   await using cluster = await Cluster.start(3);
@@ -30,7 +30,7 @@ it.concurrent.each([true, false])('client.state shows whether the cluster serves
 
 it.concurrent('client.state becomes suspended when the only connection dies silently', async () => {
   await using cluster = await Cluster.start(1);
-  await using proxy = await CutProxy.start(cluster.endpoints[0] ?? '');
+  await using proxy = await TcpProxy.start(cluster.endpoints[0] ?? '');
   await using client = createClient({ endpoints: [proxy.address], discover: false });
   await client.create('/a');
   await until(() => client.state === 'connected');

@@ -1,12 +1,12 @@
 import { createClient, isZklError } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { CutProxy } from './cut-proxy.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { sequenceOf } from './support.js';
 
 it('a write whose responses are lost is applied once', async () => {
   await using cluster = await Cluster.start(1);
-  await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+  await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
   await using client = createClient({ endpoints: [proxy.address], discover: false });
   await client.create('/counted');
   const paths = new Set<string>();

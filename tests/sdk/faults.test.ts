@@ -9,8 +9,8 @@ import { connectTo } from '../server/clients.js';
 import { openSession } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { startProgram, type RunningProgram } from './start-program.js';
 import { failure, monotonicMs } from './support.js';
 
@@ -131,7 +131,7 @@ it('a watch delivers each change once and in order across five elections', async
   await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using cleanup = new Cleanup();
-  const ways = await Promise.all(own.endpoints.map((endpoint) => CutProxy.start(endpoint)));
+  const ways = await Promise.all(own.endpoints.map((endpoint) => TcpProxy.start(endpoint)));
   for (const way of ways) cleanup.add(() => way[Symbol.asyncDispose]());
   await using watcher = createClient({ endpoints: ways.map(({ address }) => address), discover: false });
   await writer.create('/n', '0');
@@ -185,14 +185,14 @@ it('a watch delivers each change once and in order across five elections', async
 });
 
 describe('a write whose response is lost', () => {
-  let proxy: CutProxy;
+  let proxy: TcpProxy;
   let lossy: Client;
   let session: Session;
   let leader: number;
 
   beforeAll(async () => {
     leader = await cluster.untilLeader();
-    proxy = await CutProxy.start(cluster.endpoints[leader - 1]!);
+    proxy = await TcpProxy.start(cluster.endpoints[leader - 1]!);
     lossy = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: NEVER_MS });
     session = await lossy.session({ timeoutMs: PATIENCE_MS });
     await client.create('/lost', 'x');
@@ -321,7 +321,7 @@ describe('a write whose response is lost', () => {
   });
 
   it('a write fails with an unknown outcome if its session expires before the response arrives', async () => {
-    await using own = await CutProxy.start(cluster.endpoints[leader - 1]!);
+    await using own = await TcpProxy.start(cluster.endpoints[leader - 1]!);
     await using cutOff = createClient({ endpoints: [own.address], discover: false });
     const sessions = cluster.server(leader).status().sessions;
     const ending = await cutOff.session({ timeoutMs: 2_000 });

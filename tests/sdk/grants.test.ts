@@ -20,8 +20,8 @@ import { Redlock } from '@zkl/redlock';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WriteIdentity } from '../../packages/client-sdk/src/engine/stream/write-identity.js';
 import { Cleanup } from '../support/cleanup.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { CHANNELS, startGuardedCluster, TOKENS, type GuardedCluster } from './guarded-cluster.js';
 import { failure } from './support.js';
 
@@ -84,7 +84,7 @@ describe('writes that the policy forbids', () => {
 
   it('a write whose grant is revoked before its retry has an unknown outcome, and the next write is applied once', async () => {
     await cluster.setRights({ paths: ['/team'] });
-    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using client = cluster.client('frames', { endpoints: [proxy.address], discover: false });
     await client.create('/team/app/once');
     proxy.muted = true;

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 
 test('an idle session moves away from a leader that has lost its followers before the session expires', async () => {
   await using cleanup = new Cleanup();
   const cluster = await planCluster(cleanup, 3, {});
   const direct = { ...cluster.members };
   // The peers reach server 3 through the proxy, and the client reaches it directly.
-  const proxy = cleanup.use(await CutProxy.start(direct[3]!));
+  const proxy = cleanup.use(await TcpProxy.start(direct[3]!));
   cluster.members[3] = proxy.address;
   for (const id of cluster.ids) await cluster.start(id, { port: Number(direct[id]!.split(':')[1]) });
   await cluster.untilUp();

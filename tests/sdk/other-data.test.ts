@@ -3,8 +3,8 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { connect } from 'node:net';
 import { describe, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { failure, replaceData } from './support.js';
 
 /** Counts the znodes of a cluster with a new client that connects only to that cluster. */
@@ -16,7 +16,7 @@ async function countOf({ endpoints }: Cluster): Promise<number> {
 describe.concurrent.each([{ stream: true }, { stream: false }])('with %o', (how) => {
   test("a client reports once that the cluster's data was replaced, ends its sessions, resets its watches, and keeps working", async () => {
     await using cluster = await Cluster.start(1);
-    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using client = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: 30_000, ...how });
     const changes: HistoryChange[] = [];
     client.onHistory((change) => changes.push(change));

@@ -6,8 +6,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withResolvers } from '../../packages/client-sdk/src/base/signals/with-resolvers.js';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { TestWorkers, untilRevoked, type Owned, type TestWorker } from './partition-workers.js';
 
 let cluster: Cluster;
@@ -190,7 +190,7 @@ describe('a partition handler', () => {
 
 describe('a partition worker', () => {
   it('a worker loses its partitions when its session expires, and rejoins when its handlers have finished', async () => {
-    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using cutOff = cluster.client({ endpoints: [proxy.address], discover: false });
     await using group = new TestWorkers('/expiry');
     const finish = withResolvers<void>();

@@ -2,8 +2,8 @@ import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { eventually, PATIENCE_MS, until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { startProgram } from './start-program.js';
 
 /** The timeout of every session here. It is longer than any wait, so no test can pass by expiry. */
@@ -45,7 +45,7 @@ describe('a session with endsWithConnection', () => {
   );
 
   it('a session with endsWithConnection ends when its connection is cut, and its client is notified', async () => {
-    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using far = createClient({ endpoints: [proxy.address], discover: false });
     const session = await far.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
     await session.create('/cut', '', { mode: 'ephemeral' });
@@ -55,7 +55,7 @@ describe('a session with endsWithConnection', () => {
   });
 
   it('a client that reaches no server ends a session with endsWithConnection long before its timeout', async () => {
-    const proxy = await CutProxy.start(cluster.endpoints[0]!);
+    const proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using far = createClient({ endpoints: [proxy.address], discover: false });
     const session = await far.session({ timeoutMs: TIMEOUT_MS, endsWithConnection: true });
     await proxy[Symbol.asyncDispose]();

@@ -17,8 +17,8 @@ import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { failure } from './support.js';
 
 let cluster: Cluster;
@@ -109,7 +109,7 @@ describe('a lock', () => {
 
   it('a disconnected holder loses the lock before the next holder gets it, and its fencing token is refused', async () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
-    const proxy = await CutProxy.start(leader);
+    const proxy = await TcpProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
     const old = await new Lock(await cutOff.session({ timeoutMs: 2_000 }), '/lock/cut').acquire();
     let lostAt = 0;

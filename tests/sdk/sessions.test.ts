@@ -2,8 +2,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient, type Client, type SessionState } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { failure } from './support.js';
 
 let cluster: Cluster;
@@ -71,7 +71,7 @@ describe('a session', () => {
 
   it.concurrent('a session expires on the client before it expires on the servers', async () => {
     const leader = cluster.endpoints[(await cluster.untilLeader()) - 1]!;
-    const proxy = await CutProxy.start(leader);
+    const proxy = await TcpProxy.start(leader);
     await using cutOff = createClient({ endpoints: [proxy.address], discover: false });
     const session = await cutOff.session({ timeoutMs: 2_000 });
     await session.create('/s/cut', null, { mode: 'ephemeral' });

@@ -11,8 +11,8 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/stream/idle-stream.js';
 import { Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
+import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
-import { CutProxy } from './cut-proxy.js';
 import { failure } from './support.js';
 
 /** Returns the data of a watch event as text. */
@@ -116,7 +116,7 @@ describe('a watch', () => {
     const defaults = { ...IDLE_DELAYS };
     onTestFinished(() => void Object.assign(IDLE_DELAYS, defaults));
     Object.assign(IDLE_DELAYS, { quietMs: 200, patienceMs: 1_000 });
-    await using proxy = await CutProxy.start(cluster.endpoints[0]!);
+    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
     await using listener = createClient({ endpoints: [proxy.address], discover: false });
     await client.create('/silent');
     // Do a linearizable read first. Otherwise a lagging server would report the creation of the

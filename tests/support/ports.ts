@@ -22,9 +22,14 @@ export async function freePort(): Promise<number> {
   throw new Error(`found no free port from ${PORT_MIN} to ${PORT_END}`);
 }
 
+/** Reserves `count` ports, as {@link freePort} does. */
+export function freePorts(count: number): Promise<number[]> {
+  return Promise.all(Array.from({ length: count }, freePort));
+}
+
 /** A member list with the ids 1 to `size`, on reserved ports. */
 export async function membersOf(size: number): Promise<Record<string, string>> {
-  const ports = await Promise.all(Array.from({ length: size }, freePort));
+  const ports = await freePorts(size);
   return Object.fromEntries(ports.map((port, at) => [at + 1, `127.0.0.1:${port}`]));
 }
 

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
-import { freePort } from './try-server.js';
+import { freePort } from '../../tests/support/ports.js';
 
 const STARTS_WITHIN_MS = 120_000;
 

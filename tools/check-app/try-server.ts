@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { createServer, type AddressInfo } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
+import { freePort } from '../../tests/support/ports.js';
 import type { Project } from './project.js';
 
 const SERVES_WITHIN_MS = 120_000;
@@ -47,13 +47,4 @@ export async function tryServer(project: Project): Promise<void> {
   } finally {
     if (server.exitCode === null && server.signalCode === null) process.kill(-server.pid!, 'SIGKILL');
   }
-}
-
-export async function freePort(): Promise<number> {
-  const probe = createServer().listen(0, '127.0.0.1');
-  await once(probe, 'listening');
-  const { port } = probe.address() as AddressInfo;
-  probe.close();
-  await once(probe, 'close');
-  return port;
 }

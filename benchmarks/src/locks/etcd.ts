@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { freePorts } from '../../../tests/support/ports.js';
 import { findEtcd } from '../compare/peers/find-peers.js';
 import { etcdServers } from '../compare/systems/etcd.js';
-import { findFreePorts } from '../compare/systems/ports.js';
 import { endProcess, startProcess } from '../compare/systems/process.js';
 import type { Contestant, Surroundings } from './contestant.js';
 import { npmClient } from './npm-clients.js';
@@ -26,7 +26,7 @@ export async function etcdLocks(surroundings: Surroundings): Promise<Contestant 
   const etcd3 = await npmClient<Etcd3>('etcd3', '1.1.2', surroundings);
   if (etcd3 === undefined) return undefined;
   const kind = etcdServers(program);
-  const ports = await findFreePorts(SERVERS * 2);
+  const ports = await freePorts(SERVERS * 2);
   const places = Array.from({ length: SERVERS }, (_, at) => ({
     id: at + 1,
     ports: ports.slice(2 * at, 2 * at + 2),

@@ -2,8 +2,8 @@ import { existsSync } from 'node:fs';
 import { chmod, mkdir, readdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { freePort } from '../../../tests/support/ports.js';
 import { run } from '../compare/peers/packages.js';
-import { findFreePorts } from '../compare/systems/ports.js';
 import { endProcess, startProcess } from '../compare/systems/process.js';
 import { CALLERS_MAX, type Contestant, type Surroundings } from './contestant.js';
 import { npmClient } from './npm-clients.js';
@@ -44,7 +44,7 @@ export async function postgresLocks(surroundings: Surroundings): Promise<Contest
   const init = launch([...program('initdb'), '-D', data, '-A', 'trust', '-U', 'postgres']);
   const made = run(init.command, init.args, '/');
   if (!made.ok) return void say(`Postgres is left out: ${made.words}`);
-  const [port] = (await findFreePorts(1)) as [number];
+  const port = await freePort();
   const flags = ['-D', data, '-p', `${port}`, '-h', '127.0.0.1', '-k', '', '-c', `max_connections=${CALLERS_MAX + 8}`];
   const server = startProcess(launch([...program('postgres'), ...flags]), `${data}.log`, 'log');
   cleanup.defer(() => endProcess(server));

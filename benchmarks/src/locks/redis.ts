@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
+import { freePort } from '../../../tests/support/ports.js';
 import { findProgram } from '../compare/peers/packages.js';
-import { findFreePorts } from '../compare/systems/ports.js';
 import { endProcess, startProcess } from '../compare/systems/process.js';
 import type { Contestant, Surroundings } from './contestant.js';
 import { npmClient } from './npm-clients.js';
@@ -29,7 +29,7 @@ export async function redisLocks(surroundings: Surroundings, isDurable: boolean)
   const redlock = await npmClient<RedlockModule>('redlock', '5.0.0-beta.2', surroundings);
   if (Redis === undefined || redlock === undefined) return undefined;
   const name = isDurable ? 'redlock, appendfsync always' : 'redlock, Redis as it comes';
-  const [port] = (await findFreePorts(1)) as [number];
+  const port = await freePort();
   const data = join(folder, `redis-${port}`);
   await mkdir(data);
   const durable = isDurable ? ['--appendonly', 'yes', '--appendfsync', 'always'] : [];

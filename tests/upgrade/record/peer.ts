@@ -5,7 +5,8 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@zkl/client-sdk';
 import { createServer, type ZklServer } from '@zkl/server';
 import { meaningOf } from '../../../packages/server/src/peer/test-frame-meaning.js';
-import { freePort, PeerTap, type Tapped } from './peer-tap.js';
+import { freePorts } from '../../support/ports.js';
+import { TcpProxy, type Captured } from '../../support/tcp-proxy.js';
 import { base64, writeList } from './text.js';
 
 const CLUSTER_ID = 'recorded';
@@ -28,9 +29,10 @@ interface Kept {
  */
 export async function recordPeer(folder: string): Promise<void> {
   const data = await mkdtemp(join(tmpdir(), 'zkl-record-'));
-  const taps = await Promise.all([1, 2, 3].map((id) => PeerTap.open(id)));
-  for (const tap of taps) tap.target = await freePort();
-  const members = Object.fromEntries(taps.map(({ port }, at) => [at + 1, `127.0.0.1:${port}`]));
+  const ports = await freePorts(3);
+  const proxies = await Promise.all(ports.map((port) => TcpProxy.start(`127.0.0.1:${port}`)));
+  for (const proxy of proxies) proxy.captured = [];
+  const members = Object.fromEntries(proxies.map(({ address }, at) => [at + 1, address]));
   const servers = new Map<number, ZklServer>();
   const start = async (serverId: number): Promise<void> => {
     const server = await createServer({
@@ -38,7 +40,7 @@ export async function recordPeer(folder: string): Promise<void> {
       clusterId: CLUSTER_ID,
       peerSecret: SECRET,
       members,
-      port: (taps[serverId - 1] as PeerTap).target,
+      port: ports[serverId - 1],
       dataFolder: join(data, String(serverId)),
       logger: false,
       limits: { snapshotEveryBytes: 65_536, logSegmentBytes: 4_096, logRetainedBytes: 0 },
@@ -51,12 +53,12 @@ export async function recordPeer(folder: string): Promise<void> {
     await live(members, servers, start);
   } finally {
     await Promise.all([...servers.values()].map((server) => server.stop({ graceful: false })));
-    await Promise.all(taps.map((tap) => tap.close()));
+    await Promise.all(proxies.map((proxy) => proxy[Symbol.asyncDispose]()));
     await rm(data, { recursive: true, force: true });
   }
   keep(
     folder,
-    taps.flatMap(({ connections }) => connections),
+    proxies.flatMap(({ captured = [] }, at) => captured.map((connection) => ({ ...connection, to: at + 1 }))),
   );
 }
 
@@ -104,12 +106,12 @@ function zxidOf(server: ZklServer | undefined): bigint {
 }
 
 /** Saves one complete handshake for each purpose, and a few decoded frames of every other kind. */
-function keep(folder: string, connections: readonly Tapped[]): void {
+function keep(folder: string, connections: readonly (Captured & { readonly to: number })[]): void {
   const handshakes = new Map<number, unknown>();
   const frames = new Map<number, Kept[]>();
-  for (const { to, there, back } of connections) {
-    const asked = framesOf(Buffer.concat(there).subarray(MAGIC_BYTES));
-    const answered = framesOf(Buffer.concat(back));
+  for (const { to, fromClient, fromServer } of connections) {
+    const asked = framesOf(Buffer.concat(fromClient).subarray(MAGIC_BYTES));
+    const answered = framesOf(Buffer.concat(fromServer));
     // Skip connections that are not between servers, or that ended during the handshake.
     if (asked[0]?.readUInt8(4) !== 1 || !answered.some((frame) => frame.readUInt8(4) === 4)) continue;
     const isHandshake = (frame: Buffer): boolean => frame.readUInt8(4) <= HANDSHAKE_KINDS_MAX;

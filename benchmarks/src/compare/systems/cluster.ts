@@ -3,8 +3,8 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
+import { freePorts } from '../../../../tests/support/ports.js';
 import { endProcess, hasEnded, lastLines, startProcess } from './process.js';
-import { findFreePorts } from './ports.js';
 import type { Place, ServerKind, SystemName } from './system.js';
 import { usageOf, type Usage } from './usage.js';
 
@@ -26,7 +26,7 @@ export class Cluster implements AsyncDisposable {
   /** Starts all, and waits until all serve. */
   static async start(kind: ServerKind, size: number): Promise<Cluster> {
     const folder = await mkdtemp(join(tmpdir(), `zkl-compare-${kind.system}-`));
-    const ports = await findFreePorts(size * kind.portsEach);
+    const ports = await freePorts(size * kind.portsEach);
     const places = Array.from({ length: size }, (_, index) => ({
       id: index + 1,
       folder: join(folder, `server-${index + 1}`),

@@ -1,10 +1,17 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
+/** The bytes that each side of one connection has sent. */
+export interface Captured {
+  readonly fromClient: Buffer[];
+  readonly fromServer: Buffer[];
+}
+
 /**
  * A TCP proxy in front of a server that can lose responses: it forwards a request, drops the
  * response and closes the connection. The server has then acted, but the client cannot know that.
+ * It can also capture the traffic.
  */
-export class CutProxy implements AsyncDisposable {
+export class TcpProxy implements AsyncDisposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   /** The sockets of connections that silently drop all data. */
@@ -17,14 +24,16 @@ export class CutProxy implements AsyncDisposable {
   muted = false;
   /** A request that contains this text sets `muted`, so its own response is the first one lost. */
   muteAfter: string | undefined;
+  /** If set, the traffic of each new connection is added to it. */
+  captured: Captured[] | undefined;
 
   private constructor(target: string) {
     const [host = '', port = ''] = target.split(':');
     this.#server = createServer((client) => this.#join(client, connect(Number(port), host)));
   }
 
-  static async start(target: string): Promise<CutProxy> {
-    const proxy = new CutProxy(target);
+  static async start(target: string): Promise<TcpProxy> {
+    const proxy = new TcpProxy(target);
     await new Promise<void>((resolve) => proxy.#server.listen(0, '127.0.0.1', resolve));
     return proxy;
   }
@@ -61,6 +70,12 @@ export class CutProxy implements AsyncDisposable {
         this.#sockets.delete(socket);
         if (!this.#silent.delete(socket)) other.destroy();
       });
+    }
+    if (this.captured !== undefined) {
+      const captured: Captured = { fromClient: [], fromServer: [] };
+      this.captured.push(captured);
+      client.on('data', (chunk: Buffer) => captured.fromClient.push(chunk));
+      server.on('data', (chunk: Buffer) => captured.fromServer.push(chunk));
     }
     client.on('data', (chunk) => {
       if (this.muteAfter !== undefined && chunk.includes(this.muteAfter)) this.muted = true;
