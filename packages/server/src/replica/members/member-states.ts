@@ -27,7 +27,7 @@ export class MemberStates {
     this.#sources = sources;
   }
 
-  /** A server that starts announces itself before it connects, and must not be removed in between. */
+  /** A starting server announces itself before it connects, and must not be removed meanwhile. */
   onAnnounced(id: ServerId): void {
     this.#announcedAtMs.set(id, performance.now());
   }

@@ -37,8 +37,8 @@ export class OwnVote {
   }
 
   /**
-   * Announces that this server stops. Resolves when no observer can take its vote any more, or after
-   * `timeoutMs`. The server keeps serving and voting meanwhile, since the change may need its vote.
+   * Announces that this server stops. Resolves when its vote has moved or has no successor, or
+   * after `timeoutMs`. The server keeps voting meanwhile, since the change may need its vote.
    */
   async handOver(timeoutMs: number, isCancelled: () => boolean): Promise<void> {
     const endMs = performance.now() + timeoutMs;

@@ -42,7 +42,7 @@ export function whyNoStandby(observer: MemberState, members: readonly MemberStat
   return obstacleOf(observer, members, []) ?? (down && `waits for voter ${down.id} to return or to be replaced`);
 }
 
-/** A voter that reaches only the leader is of no use in the election after that leader's failure. */
+/** A voter that reaches only the leader cannot help to elect that leader's successor. */
 function obstacleOf(observer: MemberState, members: readonly MemberState[], chosen: ServerId[]): string | undefined {
   if (!observer.wantsVote || observer.isStopping) return 'wants no vote';
   if (!observer.counts) return 'has not caught up with the leader';

@@ -105,7 +105,7 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "promotionObstacle";
   } | {
     /**
-     * To all members (version 4): the sender is shutting down, and its vote should go to an observer.
+     * To all members (version 4): the sender is shutting down, and gives up its vote.
      *
      * @generated from field: bool stopping = 10;
      */
