@@ -39,7 +39,7 @@ function smallScenario(): Step[] {
  * byte is, and those within `ENDS_BYTES` of either end of a write.
  */
 const EVERY = process.env['ZKL_CRASH'] === 'all';
-/** `npm test` takes a smaller sample than `.ci/run`. */
+/** The sample of byte offsets to crash at. It is smaller in `npm test` than in `.ci/run`. */
 const [STRIDE, ENDS_BYTES] = inject('isShortRun') ? [229, 2] : [23, 12];
 
 /**

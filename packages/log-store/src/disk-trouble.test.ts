@@ -144,7 +144,7 @@ describe('a disk error', () => {
 });
 
 describe('bit rot while the store is open', () => {
-  it('in the log is detected when the block is read', async () => {
+  it('corruption in the log is detected when the block is read', async () => {
     const device = new MemoryDisk();
     const { store } = await openAndRead(device);
     await store.write({ blocks: new BlockMaker().several(3, { payloadBytes: 100 }) });

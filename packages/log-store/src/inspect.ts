@@ -30,7 +30,7 @@ export interface InspectedSegment {
    * unreadable data that may have been acknowledged.
    */
   readonly tail: 'clean' | 'torn' | 'damaged';
-  /** The file offset just after the last good frame. */
+  /** The offset in the segment file just after its last intact frame. */
   readonly tailOffset: number;
   readonly reason: string | undefined;
 }

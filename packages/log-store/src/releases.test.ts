@@ -51,7 +51,7 @@ describe.each(readdirSync(releases))('the data directory of release %s', (releas
     }
   });
 
-  it('passes inspection without faults', async () => {
+  it('a data directory of an earlier release passes inspection without faults', async () => {
     const { faults, segments, snapshots } = await inspectFolder(copyOf(release));
     expect(faults).toEqual([]);
     expect(segments.filter(({ tail }) => tail !== 'clean')).toEqual([]);

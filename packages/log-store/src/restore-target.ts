@@ -25,7 +25,7 @@ const EARLIER_DATA = /^(?:before-restore|set-aside)-\d+$/;
 /** The contents of a restored data directory: one snapshot, followed by an empty log. */
 export interface RestoredData {
   readonly zxid: Zxid;
-  /** The state machine's bytes. */
+  /** The serialized state machine, which becomes the restored snapshot. */
   readonly chunks: Iterable<Uint8Array>;
   /** The snapshot's member list. Its zxid must not be after `zxid`, and may have the counter 0. */
   readonly memberList?: LoggedMemberList | undefined;

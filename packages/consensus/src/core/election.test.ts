@@ -33,7 +33,7 @@ describe('compareVotes', () => {
       expect(compareVotes(ascending[i]!, ascending[i - 1]!)).toBeGreaterThan(0);
   });
 
-  it('is a total order', () => {
+  it('ranks any two election votes consistently (a total order)', () => {
     fc.assert(
       fc.property(vote, vote, vote, (a, b, c) => {
         expect(Math.sign(compareVotes(a, b))).toBe(-Math.sign(compareVotes(b, a)) + 0);

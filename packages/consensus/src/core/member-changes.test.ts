@@ -79,7 +79,7 @@ describe('memberListFault', () => {
   const valid: MemberList = { voters: [[1, 2], [2]], members: membersOf(1, 2, 3), removed: [1], highestId: 4 };
   const tooMany = Array.from({ length: MEMBERS_MAX + 1 }, (_, index) => index + 1);
 
-  it('accepts a well-formed list', () => {
+  it('accepts a member list whose voters and members are consistent', () => {
     expect(memberListFault(valid)).toBeUndefined();
   });
 

@@ -19,7 +19,7 @@ function block(counter: number): Block {
 }
 
 describe('Outbox', () => {
-  it('returns no work when none was queued', () => {
+  it('an empty outbox returns no messages and no disk write', () => {
     const outbox = new Outbox();
     expect(outbox.takePersist()).toBeUndefined();
     expect(outbox.takeSend()).toEqual([]);

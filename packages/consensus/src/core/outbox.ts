@@ -111,7 +111,7 @@ export class Outbox {
     return batch;
   }
 
-  /** Removes and returns all the collected work. */
+  /** Removes and returns the messages and disk writes that the core has produced. */
   takeReady(status: Status | undefined, committed: Zxid | undefined, retired: boolean): Ready {
     const { assigned, refused, changes, transfers, reads, readHistory, sendSnapshot } = this;
     // These lists are usually empty, so allocate a new one only if the old one is handed out.

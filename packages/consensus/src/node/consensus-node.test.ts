@@ -11,7 +11,7 @@ import type { ProposalOutcome } from './pending-writes.js';
 import type { StateMachine } from './ports.js';
 import { systemClock } from './system-clock.js';
 
-/** The simulated CPU time of all state machines. */
+/** The CPU time that the test's state machines pretend to have used, in milliseconds. */
 let busyMs = 0;
 
 /** A state machine that appends each write to a list, and returns the list's new length. */
@@ -334,7 +334,7 @@ describe('a cluster of three servers', () => {
     failures.length = 0;
   });
 
-  it('reports each status change once', async () => {
+  it("notifies a status listener once for each change of a node's status", async () => {
     cluster = new Cluster(1);
     const seen: NodeStatus[] = [];
     const member = await cluster.start(1);

@@ -22,7 +22,7 @@ const JOINT: MemberList = {
 const JOINT_BYTES = [3, 1, 2, 1, 1, 0, 1, 2, 1, 2, 1, 0, 3, 3, 0, 0x61, 0x3a, 0x31, 2, 1, 0, 2, 0, 0xc3, 0xa9];
 
 describe('the encoding of a member list', () => {
-  it('matches the documented byte layout', () => {
+  it('encodes a member list in the documented byte layout', () => {
     expect([...encodeMemberList(JOINT)]).toEqual(JOINT_BYTES);
     expect(decodeMemberList(Uint8Array.from(JOINT_BYTES))).toEqual(JOINT);
     const logged = { zxid: { epoch: 7, counter: 0 }, list: JOINT };

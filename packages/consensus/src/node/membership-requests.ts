@@ -21,7 +21,7 @@ export class MembershipRequests {
   readonly #transfers = new Map<number, Request<ServerId>>();
   /** The callbacks that resolve membership changes which are committed but not yet applied. */
   readonly #committed = new Set<() => void>();
-  /** The requests that the core has not seen yet. */
+  /** The membership changes and leadership transfers that wait for the core's next turn. */
   readonly #queued: RequestInput[] = [];
   #ticket = 0;
 
@@ -75,7 +75,7 @@ export class MembershipRequests {
     }
   }
 
-  /** Ends all requests, because the node has stopped. */
+  /** Settles all membership changes and leadership transfers, because the node has stopped. */
   endAll(): void {
     const unseen = new Set(this.#queued.splice(0).map(({ ticket }) => ticket));
     for (const requests of [this.#changes, this.#transfers]) {

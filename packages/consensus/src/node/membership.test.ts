@@ -264,7 +264,7 @@ describe('transferLeadership', () => {
     expect(await write(next)).toEqual({ kind: 'applied', result: applied + 1 });
   });
 
-  it('rejects a successor that is not a voter', async () => {
+  it('rejects a leadership transfer to a server that is not a voter', async () => {
     const { node } = await cluster.bootstrap(1);
     await expect(node.transferLeadership(2)).rejects.toThrow(
       'The leadership transfer was rejected: the successor is not a voter. Choose a voter.',

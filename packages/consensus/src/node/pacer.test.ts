@@ -47,7 +47,7 @@ describe('the snapshot rate limiter', () => {
     expect(paid).toBe(4);
   });
 
-  it('shares one budget among all callers', async () => {
+  it('shares one rate limit among all background transfers', async () => {
     const { clock, pacer } = setUp();
     const [one, other] = [keepPaying(pacer), keepPaying(pacer)];
     await clock.pass(1_000);
@@ -95,7 +95,7 @@ describe('the snapshot rate limiter', () => {
     expect(isPaid).toBe(true);
   });
 
-  it('allows only a small burst after an idle period', async () => {
+  it('lets background work exceed its rate only briefly after an idle period', async () => {
     const { clock, pacer } = setUp();
     await clock.pass(1_000);
     const { paid } = keepPaying(pacer);
@@ -103,7 +103,7 @@ describe('the snapshot rate limiter', () => {
     expect(paid()).toBeLessThanOrEqual(14);
   });
 
-  it('ends all waits when wake() is called', async () => {
+  it('resumes all rate-limited work when wake() is called', async () => {
     const { clock, pacer } = setUp();
     const waits = Promise.all([pacer.pay(10 * MB), pacer.pay(10 * MB)]);
     await clock.pass(10);

@@ -22,7 +22,7 @@ const IDLE_FACTOR = 4;
 
 export interface PacerOptions {
   readonly clock: Pick<Clock, 'monotonicMs' | 'every'>;
-  /** The rate limit while the log is growing. */
+  /** The rate limit of background work, such as snapshots, while clients are writing. */
   readonly bytesPerSecond: number;
   /** Returns the bytes of log since the newest snapshot. The value drops after each snapshot. */
   readonly logBytes: () => number;
@@ -70,7 +70,7 @@ export class Pacer {
     if (waitMs >= WAIT_MS_MIN) await this.#wait(waitMs);
   }
 
-  /** Resolves all pending `pay` calls immediately. */
+  /** Resumes all background work that is waiting for the rate limit in `pay`. */
   wake(): void {
     for (const wake of this.#waking) wake();
   }

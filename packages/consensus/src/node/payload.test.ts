@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { joinOperations, splitOperations, takeRoomBefore } from './payload.js';
 
 describe('a block payload', () => {
-  it('round-trips its writes, including empty ones', () => {
+  it("a block's payload decodes to the writes it was built from, including empty ones", () => {
     fc.assert(
       fc.property(fc.array(fc.uint8Array({ maxLength: 300 })), (operations) => {
         const bytes = operations.reduce((sum, operation) => sum + operation.byteLength, 0);

@@ -99,7 +99,7 @@ describe('Persister', () => {
     expect(store.writes.length).toBe(3);
   });
 
-  it('starts no write between hold() and resume()', async () => {
+  it('starts no log write between hold() and resume()', async () => {
     const { store, persister, persisted } = setUp();
     persister.add(batch(1));
     const held = persister.hold();

@@ -10,7 +10,7 @@ import { asError } from './as-error.js';
 const GROUP_BYTES_MAX = 4 << 20;
 
 export interface PersisterEvents {
-  /** Called when these batches have become durable. */
+  /** Called when these batches of log writes have become durable. */
   onPersisted(batches: readonly PersistBatch[]): void;
   /**
    * Called when the disk becomes full (true) or has space again (false). Queued batches are kept.

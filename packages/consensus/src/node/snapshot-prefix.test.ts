@@ -33,7 +33,7 @@ async function bytesOf(chunks: AsyncIterable<Uint8Array>): Promise<number[]> {
 }
 
 describe.each([1, 7, 20, PREFIX.length, 1_000])('a snapshot in chunks of %i bytes', (chunkBytes) => {
-  it('is split into its member list and its state', async () => {
+  it('a snapshot stream is split into its member list and its state', async () => {
     const { memberList, sizeBytes, chunks } = await splitSnapshot(readerOf([...PREFIX, ...STATE], chunkBytes));
     expect([memberList, sizeBytes, await bytesOf(chunks)]).toEqual([logged, STATE.length, STATE]);
   });
@@ -45,7 +45,7 @@ describe.each([1, 7, 20, PREFIX.length, 1_000])('a snapshot in chunks of %i byte
     }
   });
 
-  it('passes through observePrefix unchanged', async () => {
+  it("observePrefix passes a snapshot's bytes on unchanged", async () => {
     const seen: (LoggedMemberList | undefined)[] = [];
     const { chunks } = readerOf([...PREFIX, ...STATE], chunkBytes);
     expect(await bytesOf(observePrefix(zxid, chunks, (list) => seen.push(list)))).toEqual([...PREFIX, ...STATE]);

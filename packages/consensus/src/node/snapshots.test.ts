@@ -192,7 +192,7 @@ function makePaced(options: { readonly random?: () => number } = {}) {
 }
 
 describe('the snapshot rate limit', () => {
-  it('applies while a snapshot is saved', async () => {
+  it('the rate limit applies while a snapshot is saved', async () => {
     const { clock, store, grow } = makePaced();
     grow(1_000);
     await clock.pass(100);
@@ -202,7 +202,7 @@ describe('the snapshot rate limit', () => {
     expect(store.saved).toBe(1);
   });
 
-  it('applies while a snapshot is sent', async () => {
+  it('the rate limit applies while a snapshot is sent', async () => {
     const { snapshots, clock, sent, grow } = makePaced();
     grow(1_000);
     await clock.pass(1_100);
@@ -215,7 +215,7 @@ describe('the snapshot rate limit', () => {
     expect(sent.chunks).toBe(16);
   });
 
-  it('does not delay abandoning a snapshot', async () => {
+  it('the rate limit does not delay abandoning a snapshot', async () => {
     const { snapshots, clock, store, grow } = makePaced();
     grow(1_000);
     await clock.pass(10);

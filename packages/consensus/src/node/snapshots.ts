@@ -35,7 +35,7 @@ export interface SnapshotsOptions {
   readonly clock: Pick<Clock, 'monotonicMs'>;
   /** Returns a number in [0, 1), like `Math.random`. */
   readonly random: () => number;
-  /** See `NodeLimits.snapshotEveryBytes`. */
+  /** The log growth after which a snapshot is due: see `NodeLimits.snapshotEveryBytes`. */
   readonly everyBytes: number;
   readonly pacer: Pacer;
   readonly applied: () => Zxid;

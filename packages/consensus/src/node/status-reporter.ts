@@ -30,7 +30,7 @@ export class StatusReporter {
     this.#logStore = logStore;
   }
 
-  /** Returns a function that removes the listener. */
+  /** Adds a listener for status changes, and returns a function that removes it. */
   subscribe(listener: (status: NodeStatus) => void): () => void {
     this.#listeners.add(listener);
     return () => this.#listeners.delete(listener);

@@ -25,7 +25,7 @@ import { WriteQueue } from './write-queue.js';
 
 /** Callbacks from a `TurnLoop` to the node that owns it. */
 export interface TurnLoopEvents {
-  /** The core has finished a graceful stop. */
+  /** Called when a graceful stop has finished its pending writes and given up its role. */
   readonly onRetired: () => void;
   readonly onFatal: (error: Error) => void;
 }
@@ -47,7 +47,7 @@ export class TurnLoop<R> {
   readonly requests = new MembershipRequests((zxid, done) => this.whenApplied(zxid, done));
   /** Set once the log has been recovered. No turn runs before that. */
   core: ConsensusCore | undefined;
-  /** True from the start of the node until `halt`. */
+  /** Whether turns may run: true from the start of the node until it stops or fails. */
   isAlive = false;
   isDiskFull = false;
   readonly #options: NodeOptions<R>;
@@ -131,7 +131,7 @@ export class TurnLoop<R> {
     });
   }
 
-  /** See `ConsensusNode.whenApplied`. */
+  /** Calls `done` once `zxid` is applied here. Returns a function that cancels the wait. */
   whenApplied(zxid: Zxid, done: () => void): () => void {
     if (compareZxid(zxid, this.applier.applied) <= 0) {
       done();

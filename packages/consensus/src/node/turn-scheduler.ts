@@ -29,7 +29,7 @@ export class TurnScheduler {
     else this.#clock.nextTurn(this.#turn);
   }
 
-  /** Call it at the start of each turn. */
+  /** Records that the scheduled turn has started, so that another can be scheduled. */
   onTurn(): void {
     this.#isDue = false;
   }

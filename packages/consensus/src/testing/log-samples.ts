@@ -47,7 +47,7 @@ export class BlockMaker {
     return block;
   }
 
-  /** One members block, in the last block's epoch. */
+  /** Returns the next block, with this member list and the epoch of the previous block. */
   nextMembers(members: MemberList): Block {
     return { ...this.next({ payloadBytes: 0 }), members };
   }

@@ -53,7 +53,7 @@ export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData
 type Start = () => Promise<StoreFixture>;
 
 function logTests(start: Start): void {
-  it('a new store is empty', async () => {
+  it('a new log store has no blocks and no snapshot', async () => {
     const { recovered, store } = await start();
     expect(recovered).toEqual({
       hardState: { acceptedEpoch: 0, currentEpoch: 0 },
@@ -172,7 +172,7 @@ function truncationTests(start: Start): void {
     expect(await fixture.readAll()).toEqual([blocks[0] as Block, ...after].map(comparableBlock));
   });
 
-  it('can empty the log repeatedly', async () => {
+  it('the log can be truncated to nothing repeatedly', async () => {
     const fixture = await start();
     for (let epoch = 1; epoch <= 5; epoch += 1) {
       fixture.maker.goOnFrom(ZXID_ZERO);
@@ -194,7 +194,7 @@ function truncationTests(start: Start): void {
     expect(await fixture.readAll()).toEqual(blocks.map(comparableBlock));
   });
 
-  it('removes the snapshots after the zxid', async () => {
+  it('truncating the log removes the snapshots after the truncation point', async () => {
     const fixture = await start();
     const blocks = fixture.maker.several(6);
     await fixture.append(...blocks);
@@ -247,7 +247,7 @@ function snapshotTests(start: Start): void {
     }
   });
 
-  it('accepts an empty snapshot', async () => {
+  it('stores a snapshot of an empty state', async () => {
     const fixture = await start();
     await fixture.append(fixture.maker.next());
     await fixture.store.saveSnapshot(fixture.maker.last, []);
@@ -320,7 +320,7 @@ function purgeTests(start: Start): void {
 function installationTests(start: Start): void {
   const zxid = { epoch: 7, counter: 70 };
 
-  it('replaces the log and all older snapshots', async () => {
+  it('installing a snapshot replaces the log and all older snapshots', async () => {
     const fixture = await start();
     await fixture.append(...fixture.maker.several(5));
     await fixture.store.saveSnapshot(fixture.maker.last, [pattern(10, 1)]);

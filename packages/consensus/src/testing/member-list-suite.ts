@@ -39,7 +39,7 @@ function logTests(start: Start): void {
     expect((await fixture.reopen()).memberLists).toEqual(blocks.slice(1).map(loggedIn));
   });
 
-  it('forgets a list whose block is truncated', async (context) => {
+  it('forgets a member list when its block is truncated from the log', async (context) => {
     const fixture = await start(context);
     const uncommitted = { committedEpoch: 0, committedCounter: 0 };
     const blocks = [3, 4].map((size) => ({ ...fixture.maker.nextMembers(sampleMemberList(size)), ...uncommitted }));

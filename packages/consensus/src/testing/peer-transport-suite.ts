@@ -72,7 +72,7 @@ function messageTests(startAll: StartAll): void {
     }
   });
 
-  it('carries every kind of message unchanged', async () => {
+  it('the peer transport delivers every kind of message unchanged', async () => {
     const servers = await startAll(1, 2);
     const more = servers.cluster.supportsMembershipChanges === true ? sampleMembershipMessages() : [];
     const messages = [...sampleMessages(), ...more];

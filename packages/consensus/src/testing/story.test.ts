@@ -12,11 +12,11 @@ const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 const isRewriting = process.env['ZKL_STORIES'] === 'rewrite';
 
 describe('the scripted protocol scenarios', () => {
-  it('are found in testdata', () => {
+  it('scenario scripts exist in the testdata directory', () => {
     expect(files.length).toBeGreaterThan(10);
   });
 
-  it.each(files)('%s produces its expected output', (name) => {
+  it.each(files)('the scenario script %s produces its recorded output', (name) => {
     const url = new URL(name, folder);
     const text = readFileSync(url, 'utf8');
     const played = runStory(text);

@@ -37,7 +37,7 @@ const KINDS = {
    * obsolete.
    */
   SNAPSHOT_OVERTAKEN: 'input',
-  /** The bytes are not a valid record. */
+  /** The bytes are not a valid log record. */
   RECORD_INVALID: 'input',
   /** The store was closed. */
   STORE_CLOSED: 'input',

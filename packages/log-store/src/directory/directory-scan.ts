@@ -22,7 +22,7 @@ import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from '../snapshot
 /** A snapshot file that is corrupt or incomplete. */
 export interface BadSnapshot {
   readonly name: string;
-  /** The zxid in the file's name. */
+  /** The zxid in the damaged snapshot's file name. */
   readonly zxid: Zxid;
   readonly reason: string;
 }

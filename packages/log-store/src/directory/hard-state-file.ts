@@ -36,7 +36,7 @@ export interface HardStateRecord extends HardState {
 
 export interface HardStateSlots {
   readonly slots: readonly (HardStateRecord | undefined)[];
-  /** The newest intact record. */
+  /** The newest record of the hard state file (the stored epochs) with a valid checksum. */
   readonly newest: HardStateRecord | undefined;
   /** False if a slot is unreadable, or older than the other. */
   readonly whole: boolean;

@@ -68,7 +68,7 @@ async function readMeta(
   return { identity: { clusterId, serverId: Number(serverId) }, format: Number(format) };
 }
 
-/** Writes `meta`, atomically and durably. */
+/** Writes the file `meta`, which names the directory's owner, atomically and durably. */
 export async function writeIdentity(
   disk: Disk,
   directory: string,

@@ -7,7 +7,7 @@ interface PendingState {
    * True after a failed write or sync. The data may survive a crash, but no sync makes it durable.
    */
   isLost: boolean;
-  /** True until the operation completes. */
+  /** True until the simulated disk has completed this write or truncation. */
   isInProgress: boolean;
 }
 

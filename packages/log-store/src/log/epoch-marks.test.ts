@@ -45,7 +45,7 @@ describe('EpochMarks', () => {
     expect(marks.all).toEqual([]);
   });
 
-  it('keeps only the marks of the newest 32 epochs', () => {
+  it('remembers where an epoch starts in the log only for the newest 32 epochs', () => {
     const marks = new EpochMarks();
     for (let epoch = 1; epoch <= 50; epoch += 1) marks.push(block(epoch, 1, epoch));
     expect(marks.all.map(({ epoch }) => epoch)).toEqual(Array.from({ length: 32 }, (_, i) => 19 + i));

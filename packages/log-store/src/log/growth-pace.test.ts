@@ -39,7 +39,7 @@ it('preallocation stops waiting for the log to grow after hurry()', async () => 
   expect(shares).toEqual([0, 0.5, 1]);
 });
 
-it('preallocation is rejected after abandon()', async () => {
+it('preallocating the next log segment fails after abandon()', async () => {
   const pace = new GrowthPace(0, 1_000);
   const work = pace.reaches(0.5);
   pace.abandon();

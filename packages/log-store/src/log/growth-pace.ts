@@ -37,7 +37,7 @@ export class GrowthPace {
     if (this.#state === 'abandoned') throw new Error('The log was closed before its next segment was allocated');
   }
 
-  /** Reports the log's new offset in its segment. */
+  /** Reports how far the current segment is filled, so that preallocation keeps pace. */
   grown(position: number): void {
     this.#position = position;
     if (this.#waiting !== undefined && position >= this.#waiting.position) this.#resume();

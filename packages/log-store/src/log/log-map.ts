@@ -5,11 +5,11 @@ import type { SegmentFile } from './segment-file.js';
 /** A contiguous range of the log's blocks within one segment. A truncation ends a run. */
 export interface Run {
   readonly segment: SegmentFile;
-  /** The zxid just before the run's first block. */
+  /** The zxid just before the first block of this contiguous range of log frames. */
   readonly prev: Zxid;
   /** The run's last valid zxid. Any blocks after it in the file were truncated. */
   readonly last: Zxid;
-  /** The file offset just after the run's last frame. */
+  /** The file offset just after the last frame of this contiguous range of the log. */
   readonly end: number;
   /** A sparse index of the run's frames, in order, starting with its first frame. */
   readonly index: readonly IndexEntry[];

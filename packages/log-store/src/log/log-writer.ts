@@ -16,7 +16,7 @@ export interface LogWriterOptions {
   readonly random: () => number;
 }
 
-/** One frame to be written. */
+/** The blocks that are written to a log segment together, as one frame. */
 interface Group {
   readonly segment: SegmentFile;
   readonly blocks: readonly Block[];

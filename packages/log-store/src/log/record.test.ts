@@ -55,7 +55,7 @@ describe('a log record', () => {
     );
   });
 
-  it('is encoded only once for each block', () => {
+  it("a block's log record is encoded only once", () => {
     const block = new BlockMaker().next();
     expect(recordOf(block)).toBe(recordOf(block));
     expect(block.record).toBe(recordOf(block));
@@ -103,7 +103,7 @@ describe('a log record', () => {
     }
   });
 
-  it('of random bytes is rejected', () => {
+  it('random bytes are rejected as a log record', () => {
     fc.assert(
       fc.property(fc.uint8Array({ maxLength: 200 }), fc.nat(250), (bytes, offset) => {
         expect(() => decodeRecord(bytes, offset)).toThrow(expect.objectContaining({ code: 'RECORD_INVALID' }));

@@ -48,7 +48,7 @@ export interface ScannedFrame {
 }
 
 export type SegmentTail =
-  /** Only zeros follow the last frame. */
+  /** The segment ends cleanly: only zeros follow its last frame. */
   | { readonly kind: 'clean' }
   /** An append that a crash interrupted. `blocks` are the whole ones at its beginning. */
   | { readonly kind: 'torn'; readonly reason: string; readonly blocks: readonly Block[] }

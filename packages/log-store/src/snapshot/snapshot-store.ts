@@ -20,7 +20,7 @@ export class SnapshotStore {
   readonly #disk: Disk;
   readonly #directory: string;
   readonly #random: () => number;
-  /** The published snapshots, newest first. */
+  /** The complete snapshots in the data directory, newest first. */
   #snapshots: readonly SnapshotInfo[];
   #written = 0;
 

@@ -26,7 +26,7 @@ export class SnapshotWriter {
   #unsynced = 0;
   #small: Uint8Array[] = [];
   #smallBytes = 0;
-  /** The reused buffer in which blocks are encoded. */
+  /** The buffer that is reused to encode each block of the snapshot file. */
   #target = new Uint8Array(0);
 
   private constructor(file: DiskFile, header: SnapshotHeader) {
