@@ -6,20 +6,17 @@ import { NODE_ARGS } from '../support/server-process.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { Clients } from './clients.js';
 import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
-import { thisRelease } from './programs.js';
-import { isInHistory, ReleaseSource } from './release-source.js';
+import { BuiltRelease, thisRelease } from './programs.js';
+import { isInHistory, RELEASE_0_3 } from './release-source.js';
 import { changeServer } from './trial.js';
 
-const RELEASE_0_3 = 'aa637197';
-
-it.skipIf(!isInHistory(RELEASE_0_3))(
+it.skipIf(!isInHistory(RELEASE_0_3.commit))(
   'a cluster of release 0.3 is upgraded, rolled back and raised to feature level 5 under load, and no call fails',
   async () => {
     await using cleanup = new Cleanup();
-    const source = await ReleaseSource.of(RELEASE_0_3);
-    cleanup.add(() => source.remove());
-    const file = await source.program('server', 'packages/server/src/bin/zkl-server.ts');
-    const [old, current] = [{ release: '0.3', namesHistory: true, file }, thisRelease(NODE_ARGS[0]!)];
+    const built = await BuiltRelease.build(RELEASE_0_3);
+    cleanup.add(() => built.remove());
+    const [old, current] = [built.server, thisRelease(NODE_ARGS[0]!)];
     const cluster = cleanup.use(await MixedCluster.start(old));
     const { endpoints } = cluster;
     const open = () => createClient({ endpoints, timeoutMs: PATIENCE_MS });

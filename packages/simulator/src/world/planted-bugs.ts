@@ -171,7 +171,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     },
     26,
   ),
-  bug('session-timeout-never-renewed', 10, ['client-knows-first'], { sessionTimeoutMs: 500 }),
+  bug('session-timeout-never-renewed', 30, ['client-knows-first'], { sessionTimeoutMs: 500 }),
   bug('end-session-expires-at-once', 5, ['client-knows-first', 'one-holder'], { ...HOLDING, sessionEndEveryMs: 100 }),
   bug('new-leader-grants-no-timeout', 20, ['client-knows-first'], {
     servers: 3,
@@ -197,7 +197,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     { servers: 3, clients: 4, keys: 1, thinkMs: 5, pinnedShare: 0.8, faultEvery: 0 },
     15,
   ),
-  bug('lock-outlives-its-session', 20, ['one-holder'], {
+  bug('lock-outlives-its-session', 70, ['one-holder'], {
     ...HOLDING,
     faults: only('clientSleeps', 'clientCutOff'),
     faultEvery: 800,

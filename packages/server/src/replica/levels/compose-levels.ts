@@ -2,7 +2,6 @@ import { splitOperations, ZXID_ZERO, type LogStore } from '@zkl/consensus';
 import { decodeCommand, LEVEL_OF_CALLERS, LEVEL_WITHOUT_POLICY } from '@zkl/wire';
 import { limitsToRaise } from '../../options/message-sizes.js';
 import { levelInUuid } from '../identity/ids.js';
-import { countingIds } from '../members/counting-ids.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { FeatureLevels } from './feature-levels.js';
 
@@ -35,7 +34,7 @@ export function composeLevels(
     isOld: (id) => transport.isConnected(id) && transport.versionOf(id) < VERSION_WITH_LEVELS,
     hasRecovering: () =>
       membership.peers.some(
-        (id) => transport.isConnected(id) && !countingIds(node.status, membership.selfId).includes(id),
+        (id) => transport.isConnected(id) && !node.status.peers.some((peer) => peer.id === id && peer.counts),
       ),
     sendPrepare: (id, level) => transport.sendControl(id, { case: 'prepareLevel', value: level }),
     sendPrepared: (id, level) => transport.sendControl(id, { case: 'levelPrepared', value: level }),
