@@ -129,7 +129,8 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     await page.getByRole('button', { name: 'Sign in' }).click();
     await signIn(page, tokenOf('ops'));
     await page.getByRole('region', { name: 'History' }).getByText('by ops').waitFor();
-    await page.getByRole('textbox', { name: 'Value', exact: true }).fill('a: 1\nhosts: [db1');
+    await page.getByRole('textbox', { name: 'Value', exact: true }).press('Control+End');
+    await page.keyboard.insertText('hosts: [db1');
     await screenshot(page, 'value-caller');
     await page.getByRole('button', { name: 'Review and save' }).click();
     await page.getByRole('dialog').getByText('not valid YAML, in line 2').waitFor();

@@ -95,7 +95,6 @@ export async function tabTo(page: Page, name: string): Promise<void> {
   await page
     .getByRole('button', { name, exact: true })
     .or(page.getByRole('link', { name, exact: true }))
-    .or(page.getByRole('textbox', { name, exact: true }))
     .first()
     .waitFor();
   for (let presses = 0; presses < 100; presses++) {

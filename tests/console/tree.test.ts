@@ -15,7 +15,9 @@ const focused = (page: Page) => page.locator(':focus').last();
 async function tabTo(page: Page, name: string): Promise<void> {
   for (let presses = 0; presses < 40; presses++) {
     await page.keyboard.press('Tab');
-    const label = await page.evaluate<string>(`document.activeElement.ariaLabel ?? document.activeElement.textContent`);
+    // The editor is inside a shadow root.
+    const element = `(document.activeElement.shadowRoot?.activeElement ?? document.activeElement)`;
+    const label = await page.evaluate<string>(`${element}.ariaLabel ?? ${element}.textContent`);
     if (label.trim().startsWith(name)) return;
   }
   throw new Error(`Tab does not reach ${name}`);
