@@ -7,7 +7,7 @@ import { ZnodeStateMachine } from './znode-state-machine.js';
 const create = encodeCommand({ kind: 'create', path: '/a', data: null, mode: 'persistent' });
 
 describe('apply', () => {
-  it('returns one result for each write, in order, even if the payload is truncated', () => {
+  it('apply returns one result for each write, in order, even if the payload is truncated', () => {
     const machine = new ZnodeStateMachine();
     const whole = blockOf([create, create, create]);
     const cut = { ...whole, payload: whole.payload.subarray(0, create.length + 4 + 9) };
@@ -16,7 +16,7 @@ describe('apply', () => {
     expect(machine.appliedZxid).toEqual({ epoch: 1, counter: 3 });
   });
 
-  it('treats an empty payload, or a length beyond the payload, as malformed writes', () => {
+  it('apply treats an empty payload, or a length beyond the payload, as malformed writes', () => {
     const machine = new ZnodeStateMachine();
     const empty = blockOf([], { count: 2 });
     expect(machine.apply(empty)).toMatchObject([
@@ -27,7 +27,7 @@ describe('apply', () => {
     expect(machine.apply(huge)).toMatchObject([{ code: 'MARSHALLING_ERROR' }]);
   });
 
-  it('treats an empty write, or a path that is not UTF-8, as malformed', () => {
+  it('apply treats an empty write, or a path that is not UTF-8, as malformed', () => {
     const machine = new ZnodeStateMachine();
     const badPath = new Uint8Array([3, 1, 3, 0x2f, 0xc3, 0x28]);
     expect(machine.apply(blockOf([new Uint8Array(0), badPath]))).toMatchObject([
@@ -36,7 +36,7 @@ describe('apply', () => {
     ]);
   });
 
-  it('reads a payload that is a view into a larger buffer', () => {
+  it('apply reads a payload that is a view into a larger buffer', () => {
     const block = blockOf([create]);
     const buffer = new Uint8Array(block.payload.length + 20).fill(0xaa);
     buffer.set(block.payload, 11);
@@ -44,7 +44,7 @@ describe('apply', () => {
     expect(new ZnodeStateMachine().apply({ ...block, payload })).toMatchObject([{ kind: 'created', path: '/a' }]);
   });
 
-  it('throws StateMachineFault for a block that does not follow the last applied one', () => {
+  it('apply throws StateMachineFault for a block that does not follow the last applied one', () => {
     const machine = new ZnodeStateMachine();
     expect(() => machine.apply(blockOf([create], { firstCounter: 2 }))).toThrow(StateMachineFault);
     machine.apply(blockOf([create], { epoch: 2 }));
@@ -57,7 +57,7 @@ describe('apply', () => {
 });
 
 describe('the state digest', () => {
-  it('has 16 hexadecimal digits, and differs for every kind of change', () => {
+  it('the state digest has 16 hexadecimal digits, and differs for every kind of change', () => {
     const feeder = new Feeder();
     const seen = new Set<string>();
     const note = (): void => {
@@ -80,7 +80,7 @@ describe('the state digest', () => {
     expect(seen.size).toBe(6);
   });
 
-  it('does not depend on how the writes were divided into blocks', () => {
+  it('the state digest does not depend on how the writes were divided into blocks', () => {
     const writes = Array.from({ length: 20 }, (_, i) =>
       encodeCommand({ kind: 'create', path: `/n${i}`, data: null, mode: 'persistent' }),
     );
@@ -91,7 +91,7 @@ describe('the state digest', () => {
     expect(other.digest).toBe(one.digest);
   });
 
-  it('differs if the same name is under a different parent', () => {
+  it('the state digest differs if the same name is under a different parent', () => {
     const digestOf = (paths: string[]): string => {
       const feeder = new Feeder();
       feeder.applyAll(

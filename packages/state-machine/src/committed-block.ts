@@ -3,9 +3,9 @@ export interface CommittedBlock {
   readonly epoch: number;
   /** The leader that proposed the block. */
   readonly leader: number;
-  /** The counter of the first write. */
+  /** The counter in the zxid of the block's first write. */
   readonly firstCounter: number;
-  /** The number of writes. */
+  /** The number of writes in the block. */
   readonly count: number;
   /** The leader's wall clock, in milliseconds since the Unix epoch. */
   readonly timeMs: number;

@@ -27,13 +27,13 @@ const set = (path: string): Uint8Array => encodeCommand({ kind: 'set', path, dat
 const payloadOf = (paths: readonly string[]): Uint8Array => blockOf(paths.map(set)).payload;
 
 describe("the prefetch of a block's znodes", () => {
-  it('reads the records of the written znodes that exist, and nothing for missing ones', () => {
+  it('prefetching reads the records of the written znodes that exist, and nothing for missing ones', () => {
     const { look } = setUp(1);
     expect(look(payloadOf(['/abcd', '/none', '/none/abcd', '/', '/abcd/x']), 5)).toBe(WORD);
     expect(look(payloadOf(['/none', '/none', '/none', '/none']), 4)).toBe(0);
   });
 
-  it('covers at most LOOKAHEAD_WRITES writes, and stops at a malformed write', () => {
+  it('prefetching covers at most LOOKAHEAD_WRITES writes, and stops at a malformed write', () => {
     const { look } = setUp(1);
     const many = payloadOf(new Array<string>(LOOKAHEAD_WRITES + 1).fill('/abcd'));
     expect(look(many, LOOKAHEAD_WRITES + 1)).toBe(0);
@@ -46,7 +46,7 @@ describe("the prefetch of a block's znodes", () => {
     expect(look(new Uint8Array(0), 8)).toBe(0);
   });
 
-  it('is skipped for a small tree', () => {
+  it('prefetching is skipped for a small tree', () => {
     const { look } = setUp(3);
     expect(look(payloadOf(['/abcd', '/none', '/none', '/none', '/none']), 5)).toBe(0);
   });

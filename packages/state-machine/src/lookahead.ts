@@ -10,7 +10,7 @@ import { NO_SLOT } from './store/slot-index.js';
 export const LOOKAHEAD_WRITES = 32;
 /** A tree with fewer znodes fits into the CPU cache, so prefetching would only add work. */
 const ZNODES_MIN = 1 << 14;
-/** Prefetching is not worthwhile for fewer writes than this. */
+/** Prefetching znodes into the CPU cache is not worthwhile for a block with fewer writes. */
 const WRITES_MIN = 4;
 
 /**

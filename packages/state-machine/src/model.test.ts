@@ -591,7 +591,7 @@ const plannedBlocks = fc.array(fc.array(writeArbitrary, { minLength: 1, maxLengt
 });
 
 describe('a snapshot', () => {
-  it('holds the state at its start, whatever is applied between its steps', async () => {
+  it('a snapshot holds the state at its start, whatever is applied between its steps', async () => {
     await fc.assert(
       fc.asyncProperty(
         plannedBlocks,

@@ -58,7 +58,7 @@ describe('get and exists', () => {
 });
 
 describe('children', () => {
-  it('are sorted by the UTF-8 bytes of their names', () => {
+  it('listed children are sorted by the UTF-8 bytes of their names', () => {
     const names = fc.uniqueArray(
       fc.string({
         unit: fc.constantFrom('a', 'b', 'z', 'é', '中', '\uffef', ' ', '~', '\uf900'),
@@ -89,7 +89,7 @@ describe('children', () => {
     expect(after('\u0000')).toMatchObject({ children: [{ name: '000000' }, { name: '000001' }] });
   });
 
-  it('include data and stat only if requested', () => {
+  it('listed children include data and stat only if requested', () => {
     const feeder = family(2, 'abc');
     expect(feeder.machine.children('/f')).toMatchObject({
       children: [{ name: '000000', stat: undefined, data: undefined }, { name: '000001' }],

@@ -9,14 +9,14 @@ export interface ReadError {
 
 export interface NodeAnswer {
   readonly kind: 'node';
-  /** A copy, which the caller may keep. */
+  /** A copy of the znode's data, which the caller may keep. */
   readonly data: Uint8Array | null;
   readonly stat: Stat;
 }
 
 export interface ExistsAnswer {
   readonly kind: 'exists';
-  /** Undefined if the znode does not exist. */
+  /** The znode's stat, or undefined if the znode does not exist. */
   readonly stat: Stat | undefined;
 }
 
@@ -49,7 +49,7 @@ export interface ChildrenAnswer {
   readonly kind: 'children';
   /** The children, sorted by the UTF-8 bytes of their names. */
   readonly children: readonly ChildEntry[];
-  /** True if there are more children. */
+  /** True if the znode has more children after this page. */
   readonly more: boolean;
   /** The stat of the parent znode. */
   readonly stat: Stat;
@@ -58,11 +58,11 @@ export interface ChildrenAnswer {
 export interface RegisterAnswer {
   /** A copy of the value, or undefined if the register has never been written. */
   readonly value: Uint8Array | undefined;
-  /** 0 if the register has never been written. */
+  /** The register's version, or 0 if it has never been written. */
   readonly version: number;
   /** The zxid of the write that stored the value, or zero if there was none. */
   readonly mzxid: Zxid;
-  /** The number of guesses so far. `hits` is the number that matched. */
+  /** How often clients have guessed the register's value. `hits` counts the correct guesses. */
   readonly guesses: number;
   readonly hits: number;
 }
@@ -79,7 +79,7 @@ export interface SessionAnswer {
   readonly attachment: number;
 }
 
-/** Identifies a znode for a reap command. */
+/** Identifies an empty container or expired TTL znode that the leader is to delete. */
 export interface NodeRefAnswer {
   readonly path: string;
   readonly czxid: Zxid;
@@ -118,7 +118,7 @@ export interface CountAnswer {
 
 export interface QuotaAnswer {
   readonly kind: 'quota';
-  /** Undefined if this path has no quota, in which case the usage is 0. */
+  /** The znode's quota. Undefined if it has none, in which case the usage is 0. */
   readonly quota: Quota | undefined;
   /** The number of znodes in the subtree, including its root. `bytes` is the size of their data. */
   readonly count: number;

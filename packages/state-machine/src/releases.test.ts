@@ -32,11 +32,11 @@ describe.each(readdirSync(releases))('the test data recorded by release %s', (re
     return machine;
   }
 
-  it('has a log that still gives the same results, and the same digest after every block', () => {
+  it('the recording of release 0.1 has a log that still gives the same results, and the same digest after every block', () => {
     expect(replayed().znodeCount).toBeGreaterThan(20);
   });
 
-  it('has a snapshot that restores to the same state as its log', async () => {
+  it('the recording of release 0.1 has a snapshot that restores to the same state as its log', async () => {
     const machine = new ZnodeStateMachine();
     await machine.restore(stream([snapshot]));
     expect(machine.digest).toBe(log.at(-1)?.digest);
@@ -46,7 +46,7 @@ describe.each(readdirSync(releases))('the test data recorded by release %s', (re
 });
 
 describe('a server that must be able to go back to release 0.1', () => {
-  it('writes byte for byte the snapshot that release 0.1 writes for the same log', () => {
+  it('the state machine writes byte for byte the snapshot that release 0.1 writes for the same log', () => {
     const machine = new ZnodeStateMachine();
     const log = JSON.parse(readFileSync(new URL('0.1/log.json', releases), 'utf8')) as Recorded[];
     for (const { payload, ...block } of log) machine.apply({ ...block, payload: Buffer.from(payload, 'base64') });

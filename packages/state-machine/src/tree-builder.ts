@@ -34,20 +34,20 @@ export interface ImportedStat {
   creates: number;
 }
 
-/** What ends the life of a znode that is not persistent. */
+/** Whether an imported znode is ephemeral, a container or has a TTL. */
 export type ImportedLifetime =
   | { readonly kind: 'ephemeral'; readonly owner: SessionId }
   | { readonly kind: 'container' }
   | { readonly kind: 'ttl'; readonly ttlMs: number };
 
-/** An open session. Neither half of its id may be 0. */
+/** An open session to import. Neither the epoch nor the counter of its id may be 0. */
 export interface ImportedSession {
   readonly id: SessionId;
   readonly timeoutMs: number;
   readonly secretHash: Uint8Array;
 }
 
-/** What `TreeBuilder.finish` adds to the tree. */
+/** The parts of an imported ZooKeeper state other than its znodes. */
 export interface ImportedState {
   /** The feature level that the tree needs. Default: the first that has ACLs. */
   readonly level?: number | undefined;
@@ -230,7 +230,7 @@ export class TreeBuilder {
     }
   }
 
-  /** Completes the state. */
+  /** Adds the sessions and the zxid to the imported tree. Call it after the last znode. */
   finish(imported: ImportedState): void {
     const state = this.#state;
     const { table, extras, acls } = this.#store;

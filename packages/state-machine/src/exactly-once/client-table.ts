@@ -30,9 +30,9 @@ export const SEEN_LOW = 12;
 export const SEEN_HIGH = 13;
 export const SEEN_EPOCH = 14;
 export const SEEN_COUNTER = 15;
-/** The number of the last snapshot that has saved this row. */
+/** The last snapshot that wrote this client, so that no snapshot writes it twice. */
 export const SAVED = 16;
-/** The row's current contribution to the state digest. */
+/** The client's hash in the state digest, kept so that it can be subtracted on a change. */
 const DIGEST_A = 17;
 const DIGEST_B = 18;
 const STRIDE = 19;
@@ -52,14 +52,14 @@ export class ClientTable {
   /** The owners by slot. A client without an owner has the same digest as in earlier releases. */
   readonly #owners = new Map<number, Owner>();
   readonly #seed: number;
-  /** The two ends of the list of clients, as slot + 1. */
+  /** The least and the most recently active client, each as its row index + 1. */
   #oldest = 0;
   #newest = 0;
   /**
    * Caches the result of the last lookup, because consecutive writes usually come from one client.
    */
   #found = NO_SLOT;
-  /** The one client whose latest change is not yet in the digest, or NO_SLOT. */
+  /** The one client whose latest change is not yet in the state digest, or NO_SLOT if none. */
   #changed = NO_SLOT;
   #digestA = 0;
   #digestB = 0;
@@ -129,7 +129,7 @@ export class ClientTable {
     return this.rows.allocate();
   }
 
-  /** Initializes a new row with its client id, and adds it to the index. */
+  /** Stores a new client's id in its row, and indexes the row so that `find` returns it. */
   name(slot: number, bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
     const words = (length + 3) >> 2;

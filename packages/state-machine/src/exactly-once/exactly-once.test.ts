@@ -170,7 +170,7 @@ describe('the limits of the exactly-once table', () => {
 });
 
 describe('the expiry of idle clients', () => {
-  it('drops a client after clientRetentionMs, and its next write gets CLIENT_FORGOTTEN', () => {
+  it('the expiry of idle clients drops a client after clientRetentionMs, and its next write gets CLIENT_FORGOTTEN', () => {
     const feeder = feederWith({ clientRetentionMs: 1000 });
     feeder.create('/a');
     feeder.set('/a', 'x', -1, id('c', 1));
@@ -184,7 +184,7 @@ describe('the expiry of idle clients', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 1)))).toBe('set');
   });
 
-  it("is not triggered when the leader's clock jumps an hour ahead or back", () => {
+  it("the expiry of idle clients is not triggered when the leader's clock jumps an hour ahead or back", () => {
     const feeder = feederWith();
     feeder.create('/a');
     const first = feeder.set('/a', 'x', -1, id('c', 1));
@@ -197,11 +197,11 @@ describe('the expiry of idle clients', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 2, 1)))).toBe('set');
   });
 
-  it('returns CLIENT_FORGOTTEN to an unknown client that acknowledges earlier replies', () => {
+  it('the exactly-once table returns CLIENT_FORGOTTEN to an unknown client that acknowledges earlier replies', () => {
     expect(codeOf(feederWith().create('/a', '', id('c', 2, 1)))).toBe('CLIENT_FORGOTTEN');
   });
 
-  it('drops the oldest clients first, a few per write, which makes space for new ones', () => {
+  it('the expiry of idle clients drops the oldest clients first, a few per write, which makes space for new ones', () => {
     const feeder = feederWith({ clientRetentionMs: 1000, clientsMax: 20 });
     feeder.create('/a');
     for (let i = 0; i < 20; i++) feeder.set('/a', 'x', -1, id(`c${i}`, 1));
@@ -218,7 +218,7 @@ describe('the expiry of idle clients', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('c19', 2, 1)))).toBe('CLIENT_FORGOTTEN');
   });
 
-  it('also runs on writes without a write id, and never drops an active client', () => {
+  it('the expiry of idle clients also runs on writes without a write id, and never drops an active client', () => {
     const feeder = feederWith({ clientRetentionMs: 10 });
     feeder.create('/a');
     for (let request = 1; request < 50; request++) {

@@ -48,7 +48,7 @@ export class ExactlyOnce {
   readonly replies = new ReplyTable();
   readonly #limits: StateLimits;
   readonly #writer = new ByteWriter();
-  /** The slot of the client whose write was admitted last. */
+  /** The client-table row of the write being applied, under which its result will be stored. */
   #client = NO_SLOT;
   #beforeChange: ((slot: number) => void) | undefined;
   /** The leader's wall clock at the last block. */
@@ -66,7 +66,7 @@ export class ExactlyOnce {
     this.#beforeChange = beforeChange;
   }
 
-  /** Called for each block, before its writes, with the leader's wall clock. */
+  /** Advances the clock by which idle clients expire. Call it before each block's writes. */
   passTime(blockMs: number): void {
     this.steadyMs += Math.min(Math.max(0, blockMs - this.blockMs), STEADY_STEP_MS_MAX);
     this.blockMs = blockMs;
@@ -85,7 +85,9 @@ export class ExactlyOnce {
     }
   }
 
-  /** Decides what to do with the write in `reader`, which has a write id. */
+  /**
+   * Decides whether a write with an id is applied, rejected, or answered with its stored result.
+   */
   admit(reader: CommandReader, moment: Moment): Admission {
     const client = this.clients.find(reader.bytes, reader.clientStart, reader.clientEnd);
     if (client === NO_SLOT) return this.#admitNew(reader, moment);
@@ -111,7 +113,7 @@ export class ExactlyOnce {
     return this.#canStoreReply(client) ? 'apply' : 'TOO_MANY_REQUESTS';
   }
 
-  /** Stores the result of the write that was just admitted. */
+  /** Stores the result of the write just applied, so that a retry gets the same result. */
   remember(requestId: number, result: Result): void {
     this.#writer.reset();
     writeResult(result, this.#writer);
@@ -241,7 +243,7 @@ export class ExactlyOnce {
     this.#insertReply(client, requestId, reply + 1);
   }
 
-  /** Inserts a reply, given as its slot + 1, into its client's list. */
+  /** Inserts a stored reply, given as its row index + 1, into its client's list of replies. */
   #insertReply(client: number, requestId: number, reply: number): void {
     const { replies } = this;
     const row = this.clients.rows.chunk(client);

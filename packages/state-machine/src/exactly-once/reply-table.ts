@@ -79,7 +79,7 @@ export class ReplyTable {
     return slot;
   }
 
-  /** Adds a completely written reply to the digest and to `chargedBytes`. */
+  /** Counts a newly stored reply in the state digest and against the memory limit for replies. */
   #seal(slot: number, idA: number, idB: number): void {
     const hasher = this.#hasher;
     const row = this.#rows.chunk(slot);

@@ -47,7 +47,7 @@ export class ByteRing {
     return from;
   }
 
-  /** Undoes all allocations since the ring had this offset and mark. */
+  /** Frees everything allocated in the ring buffer since this position, for a rollback. */
   rewind(offset: number, mark: number): void {
     this.#offset = offset;
     this.#mark = mark;

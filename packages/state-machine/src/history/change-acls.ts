@@ -7,7 +7,7 @@ import { STRIDE } from './change-fields.js';
  * identified by the offset of its row.
  */
 export class ChangeAcls {
-  /** The approximate memory of the distinct ACLs that the changes refer to. */
+  /** The approximate bytes of memory of the distinct ACLs that the change history refers to. */
   chargedBytes = 0;
   readonly #acls: (StoredAcl | undefined)[];
 

@@ -61,7 +61,7 @@ function commandOf({
 }
 
 describe('the change history', () => {
-  it('lists changes in order, without failed writes and rolled-back transactions', () => {
+  it('the change history lists changes in order, without failed writes and rolled-back transactions', () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     feeder.create('/a', 'one');
@@ -95,7 +95,7 @@ describe('the change history', () => {
     expect(history.floor).toEqual({ epoch: 0, counter: 0 });
   });
 
-  it('records the stat after a change or before a deletion, including the ephemeral owner', () => {
+  it('the change history records the stat after a change or before a deletion, including the ephemeral owner', () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     const session = feeder.open();
@@ -113,7 +113,7 @@ describe('the change history', () => {
     expect(view.zxid).toEqual(zxid(4));
   });
 
-  it('has every change after its floor whatever is evicted, and positions only increase', () => {
+  it('the change history has every change after its floor whatever is evicted, and positions only increase', () => {
     const step = fc.record({
       kind: fc.constantFrom('set', 'set', 'set', 'rollback', 'transaction', 'remake'),
       node: fc.nat(3),
@@ -151,7 +151,7 @@ describe('the change history', () => {
     );
   });
 
-  it('uses at least three quarters of bytesMax for changes of equal size', () => {
+  it('the change history uses at least three quarters of bytesMax for changes of equal size', () => {
     const history = new ChangeHistory({ bytesMax: 1 << 16 });
     const feeder = new Feeder({ history });
     feeder.create('/a');
@@ -162,7 +162,7 @@ describe('the change history', () => {
     expect(history.end - history.first).toBeGreaterThanOrEqual((0.74 * (1 << 16)) / 112);
   });
 
-  it('neither drops nor repeats a change when a transaction is partly evicted', () => {
+  it('the change history neither drops nor repeats a change when a transaction is partly evicted', () => {
     const history = new ChangeHistory({ changesMax: 4 });
     const feeder = new Feeder({ history });
     feeder.create('/a');
@@ -182,7 +182,7 @@ describe('the change history', () => {
     expect(history.read(stale, new ChangeView())).toBe(false);
   });
 
-  it('maps a future zxid to the position of the next change', () => {
+  it('the change history maps a future zxid to the position of the next change', () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     feeder.create('/a');
@@ -191,7 +191,7 @@ describe('the change history', () => {
     expect(history.positionAfter(zxid(0))).toBe(0);
   });
 
-  it('restarts at the zxid of a restored snapshot, and invalidates all earlier positions', async () => {
+  it('the change history restarts at the zxid of a restored snapshot, and invalidates all earlier positions', async () => {
     const history = new ChangeHistory();
     const feeder = new Feeder({ history });
     feeder.create('/a');
@@ -212,7 +212,7 @@ describe('the change history', () => {
     ]);
   });
 
-  it('rejects invalid size limits', () => {
+  it('the change history rejects invalid size limits', () => {
     expect(() => new ChangeHistory({ changesMax: 0 })).toThrow('must hold at least one change');
     expect(() => new ChangeHistory({ bytesMax: 2 ** 31 })).toThrow('must be from 1 to 2^30 bytes');
   });

@@ -40,7 +40,9 @@ type Writable<T> = { -readonly [K in keyof T]: T[K] };
 export class ChangeRecorder {
   readonly #history: ChangeHistory;
   readonly #store: ColumnStore;
-  /** Reused for every change, to avoid allocations. */
+  /**
+   * The data range passed to the change history. It is reused, to avoid an allocation per write.
+   */
   readonly #data: Writable<DataBytes> = { ...NO_DATA };
   readonly #previous: Writable<DataBytes> = { ...NO_DATA };
 

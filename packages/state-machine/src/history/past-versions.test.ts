@@ -37,7 +37,7 @@ const shown = ({ versions }: { readonly versions: readonly PastVersion[] }): unk
   versions.map(({ zxid, stat, data }) => [zxid.counter, stat?.version, textOf(data)]);
 
 describe('pastVersions', () => {
-  it("lists a znode's versions from the newest back to its creation, including deletions", () => {
+  it("pastVersions lists a znode's versions from the newest back to its creation, including deletions", () => {
     const tree = new Tree();
     for (const command of [create('/a', 'x'), create('/ab', '-'), set('/a', 'y'), remove('/a'), create('/a', '')])
       tree.apply(command);
@@ -52,7 +52,7 @@ describe('pastVersions', () => {
     expect(tree.versions('/none')).toEqual({ versions: [], more: false });
   });
 
-  it('shows only the last of several changes in one transaction', () => {
+  it('pastVersions shows only the last of several changes in one transaction', () => {
     const tree = new Tree();
     tree.apply(create('/a', 'x'));
     tree.apply({ kind: 'transaction', compares: [], then: [set('/a', 'hidden'), set('/a', 'y')], else: [] });
@@ -62,7 +62,7 @@ describe('pastVersions', () => {
     ]);
   });
 
-  it('returns pages that are limited by count and by bytes', () => {
+  it('pastVersions returns pages that are limited by count and by bytes', () => {
     const tree = new Tree();
     tree.apply(create('/a', 'x'));
     for (const text of ['1', '2', '3']) tree.apply(set('/a', text));
@@ -71,7 +71,7 @@ describe('pastVersions', () => {
     expect(tree.versions('/a', { until: at(2), limit: 2 }).more).toBe(false);
   });
 
-  it('ends with the version that the oldest change replaced, or the current one if none is recorded', () => {
+  it('pastVersions ends with the version that the oldest change replaced, or the current one if none is recorded', () => {
     const tree = new Tree({ changesMax: 2 });
     for (const command of [create('/a', 'x'), create('/b', '-'), set('/a', 'y'), set('/a', 'z')]) tree.apply(command);
     expect(shown(tree.versions('/a'))).toEqual([
@@ -85,7 +85,7 @@ describe('pastVersions', () => {
     expect([shown(tree.versions('/b', { until: at(1) })), tree.history.floor]).toEqual([[], at(2)]);
   });
 
-  it('matches what reads returned at every retained zxid, however small the history is', () => {
+  it('pastVersions matches what reads returned at every retained zxid, however small the history is', () => {
     const step = fc.record({
       path: fc.constantFrom('/a', '/ab', '/c'),
       kind: fc.constantFrom('set', 'set', 'create', 'delete'),

@@ -12,7 +12,7 @@ export interface PastVersion {
    * Undefined if the znode did not exist. If the zxid is unknown, `mzxid` and `mtimeMs` are 0 too.
    */
   readonly stat: Stat | undefined;
-  /** A copy, which the caller may keep. */
+  /** A copy of the znode's data in this version, which the caller may keep. */
   readonly data: Uint8Array | null;
   /** Who wrote it. Empty or absent if the log or the change history does not say. */
   readonly caller?: string;
@@ -30,7 +30,7 @@ export interface PastVersionsOptions {
 /** A page of a znode's versions, newest first. */
 export interface PastVersions {
   readonly versions: readonly PastVersion[];
-  /** True if there may be older versions. */
+  /** True if the znode may have older versions than this page contains. */
   readonly more: boolean;
 }
 

@@ -140,13 +140,13 @@ it('the lock index limits the entries of a page, and its own size', () => {
 describe('a lock index with paths of 4,000 characters', () => {
   const parent = `/${'p'.repeat(4_000)}`;
 
-  it('reaches its size limit with fewer entries', () => {
+  it('the lock index reaches its size limit with fewer entries', () => {
     const { add, catchUp } = setUp(100_000, 700);
     for (let number = 0; number < 50; number++) add(numbered(`${parent}/lock-`, number));
     expect(catchUp()).toBe('tooLarge');
   });
 
-  it('searches fewer locks for one page', () => {
+  it('the lock index searches fewer locks for one page', () => {
     const { add, list } = setUp();
     for (let number = 0; number < 1_300; number++) add(numbered(`${parent}/${number}/lock-`, 0));
     const { locks, next } = list({ contains: '/999/' });
@@ -158,7 +158,7 @@ describe('a lock index with paths of 4,000 characters', () => {
 describe('a lock index that is too large', () => {
   const pathOf = (number: number): string => numbered('/l/lock-', number);
 
-  it('reports tooLarge without scanning again, until enough entries are deleted', () => {
+  it('the lock index reports tooLarge without scanning again, until enough entries are deleted', () => {
     const { add, catchUp, list, feeder, index, history } = setUp(100_000, 700);
     for (let number = 0; number < 1_000; number++) add(pathOf(number));
     expect(catchUp()).toBe('tooLarge');
@@ -167,7 +167,7 @@ describe('a lock index that is too large', () => {
     expect(list().locks).toMatchObject([{ holders: [{ sequence: 400 }], waiterCount: 599 }]);
   });
 
-  it('stops growing when more entries are created', () => {
+  it('the lock index stops growing when more entries are created', () => {
     const { add, catchUp, list } = setUp(100_000, 700);
     expect(catchUp()).toBe('ready');
     for (let number = 0; number < 2_000; number++) add(pathOf(number));

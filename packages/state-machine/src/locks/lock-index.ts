@@ -7,9 +7,9 @@ import { LockQueue, type LockEntry } from './lock-queue.js';
 
 /** Which locks {@link LockIndex.list} returns. */
 export interface LockQuery {
-  /** Locks at or below this path. */
+  /** Only locks at or below this znode path are listed. */
   readonly path: string;
-  /** The `next` of the previous page, or `''`. */
+  /** Where to continue listing locks: the previous page's `next`, or `''` for the first page. */
   readonly cursor: string;
   readonly contended: boolean;
   readonly contains: string;
@@ -177,7 +177,7 @@ export class LockIndex {
     this.#scanCursor = 0;
   }
 
-  /** Replays a limited number of changes. Returns false if more remain. */
+  /** Updates the lock index from a limited number of znode changes. False if more remain. */
   #replay(): boolean {
     const view = this.#view;
     const end = Math.min(this.#history.end, this.#position + STEP_CHANGES);

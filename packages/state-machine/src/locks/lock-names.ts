@@ -55,7 +55,7 @@ export function isElection(
 ): boolean {
   if (/latch-\d{10}$/.test(holders[0]?.path ?? '')) return true;
   const found = state.exists(path);
-  // The data of another parent may be large, and reading copies it.
+  // Read a parent's data only where it can matter: it may be large, and reading copies it.
   const parent =
     found.kind === 'exists' && found.stat?.dataLength === ELECTION_MARK.length ? state.get(path) : undefined;
   return parent?.kind === 'node' && String.fromCharCode(...(parent.data ?? [])) === ELECTION_MARK;

@@ -42,7 +42,7 @@ export class LockQueue {
     return (this.#sorted = sorted);
   }
 
-  /** How many of the first entries hold the lock. */
+  /** How many entries at the front of the queue hold the lock. The others are waiting. */
   get holderCount(): number {
     if (this.entries.size === 1) return 1;
     const { mode, sequence } = this.sorted[0]!;

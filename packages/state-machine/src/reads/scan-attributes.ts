@@ -7,7 +7,7 @@ interface Attributes {
   readonly path: string;
   readonly czxid: Zxid;
   readonly container: boolean;
-  /** 0 unless the znode has a TTL. */
+  /** The znode's TTL in milliseconds, or 0 if it has none. */
   readonly ttlMs: number;
   readonly hasQuota: boolean;
   readonly hasAcl: boolean;
@@ -30,7 +30,7 @@ interface Level {
   readonly node: number;
   /** The znode's path with a trailing slash. */
   readonly prefix: string;
-  /** The name of the last child that was fetched. */
+  /** The name of the last child that the scan fetched. It continues after this child. */
   after: string;
   /** The children that were fetched and not visited yet. The next one is last. */
   waiting: number[];

@@ -7,7 +7,7 @@ import type { AclTable, StoredAcl } from '../store/acl-table.js';
  */
 const EVALUATED_ENTRIES_MAX = 1 << 18;
 
-/** Checks one guarded write against the ACLs of the znodes that it touches. */
+/** Checks one write of a ZooKeeper client against the ACLs of the znodes that it touches. */
 export class AclGuard {
   readonly #acls: AclTable;
   readonly #write: CommandReader;

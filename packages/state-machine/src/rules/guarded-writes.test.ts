@@ -67,14 +67,14 @@ const bytesOf = (machine: ZnodeStateMachine): Buffer =>
   Buffer.concat(Array.from(machine.snapshot(), (chunk) => chunk.slice()));
 
 describe('a guarded write (from a ZooKeeper connection)', () => {
-  it('is malformed below feature level 4, as it is for earlier releases', () => {
+  it("a ZooKeeper client's write is malformed below feature level 4, as it is for earlier releases", () => {
     const { feeder, machine, session, write } = setUp({}, LEVEL_OF_MEMBERS);
     expect(write(create('/a'))).toBe('MARSHALLING_ERROR');
     expect(outcomeOf(feeder.send({ kind: 'sessionAttach' }, { session }))).toBe('MARSHALLING_ERROR');
     expect([machine.znodeCount, machine.session(session)?.attachment]).toEqual([1, 0]);
   });
 
-  it('is checked against the ACL before the version, and a native write is not', () => {
+  it("a ZooKeeper client's write is checked against the ACL before the version, and a native write is not", () => {
     const { feeder, write } = setUp();
     write(create('/a', ONLY_ANN));
     write(create('/a/b'));
@@ -91,14 +91,14 @@ describe('a guarded write (from a ZooKeeper connection)', () => {
     expect(write(set('/a/b'), [])).toBe('set');
   });
 
-  it("matches the client's IP address against a network in the ACL", () => {
+  it("a ZooKeeper client's write matches the client's IP address against a network in the ACL", () => {
     const { write } = setUp();
     write(create('/a', [{ permissions: PERMISSION_ALL, scheme: 'ip', id: '10.1.0.0/16' }]));
     const from = (id: string): string => write(set('/a'), [{ scheme: 'ip', id }]);
     expect(['::ffff:10.1.9.9', '10.2.0.1'].map(from)).toEqual(['set', 'NO_AUTH']);
   });
 
-  it('is fenced once its session is attached elsewhere, but a retry gets its first result', () => {
+  it("a ZooKeeper client's write is fenced once its session is attached elsewhere, but a retry gets its first result", () => {
     const { feeder, session, write } = setUp();
     const tags = {
       session,
@@ -120,7 +120,7 @@ describe('a guarded write (from a ZooKeeper connection)', () => {
     expect(write(create('/c'))).toBe('SESSION_EXPIRED');
   });
 
-  it('changes only the ACL and aversion with setAcl, and triggers no watch', () => {
+  it("a ZooKeeper client's write changes only the ACL and aversion with setAcl, and triggers no watch", () => {
     const history = new ChangeHistory({ changesMax: 10 });
     const { machine, write } = setUp({ history });
     write(create('/a'));
@@ -140,7 +140,7 @@ describe('a guarded write (from a ZooKeeper connection)', () => {
 });
 
 describe('a guarded transaction', () => {
-  it('is checked against the ACLs that its earlier steps made, and a rollback restores all ACLs', () => {
+  it("a ZooKeeper client's transaction is checked against the ACLs that its earlier steps made, and a rollback restores all ACLs", () => {
     const { machine, write } = setUp();
     write(create('/old', ONLY_ANN));
     const { dataBytes } = machine;
@@ -148,14 +148,14 @@ describe('a guarded transaction', () => {
     expect([machine.aclOf('/old'), machine.aclCount, machine.dataBytes]).toEqual([ONLY_ANN, 1, dataBytes]);
   });
 
-  it('may have 65,536 steps', () => {
+  it("a ZooKeeper client's transaction may have 65,536 steps", () => {
     const { machine, write } = setUp();
     const steps = Array.from({ length: GUARDED_OPERATIONS_MAX + 1 }, (_, i) => create(`/${i}`, ONLY_ANN));
     expect([write(multi(steps)), write(multi(steps.slice(1)))]).toEqual(['BAD_ARGUMENTS', 'transaction']);
     expect(machine.znodeCount).toBe(GUARDED_OPERATIONS_MAX + 1);
   });
 
-  it('evaluates each distinct ACL once, and at most 262,144 entries', () => {
+  it("a ZooKeeper client's transaction evaluates each distinct ACL once, and at most 262,144 entries", () => {
     const { write } = setUp();
     const padding = Array.from({ length: ACL_ENTRIES_MAX - 2 }, () => ({ permissions: 0, scheme: '', id: '' }));
     const paths = Array.from({ length: 1_025 }, (_, i) => `/${i}`);
@@ -167,7 +167,7 @@ describe('a guarded transaction', () => {
 });
 
 describe('the state with ACLs', () => {
-  it('stores equal ACLs once, in memory and in snapshots, and frees them with their last znode', async () => {
+  it('the state machine stores equal ACLs once, in memory and in snapshots, and frees them with their last znode', async () => {
     const { machine, write } = setUp();
     const paths = ['/a', '/b', '/c'];
     for (const path of paths) write(create(path));
@@ -182,14 +182,14 @@ describe('the state with ACLs', () => {
     expect([machine.dataBytes, machine.aclCount]).toEqual([openBytes, 0]);
   });
 
-  it('has the digest and snapshot of native writes while all znodes are open', () => {
+  it('the state machine has the digest and snapshot of native writes while all znodes are open', () => {
     const [guarded, native] = [setUp(), setUp()];
     guarded.write(create('/a', OPEN_ACL));
     native.feeder.create('/a', null);
     expect(bytesOf(guarded.machine)).toEqual(bytesOf(native.machine));
   });
 
-  it('has a digest that depends on which znode has which ACL, and on attachment numbers', () => {
+  it('the state machine has a digest that depends on which znode has which ACL, and on attachment numbers', () => {
     const digestOf = (a: Acl, b: Acl, last: Command = { kind: 'reap', nodes: [] }): string => {
       const { feeder, machine, session, write } = setUp();
       write(multi([create('/a', a), create('/b', b)]));
@@ -207,7 +207,7 @@ describe('the state with ACLs', () => {
 });
 
 describe('the change history', () => {
-  it('has the ACLs of a znode and its parent at the time of each change, also in reused rows', () => {
+  it('the change history has the ACLs of a znode and its parent at the time of each change, also in reused rows', () => {
     const history = new ChangeHistory({ changesMax: 3 });
     const { write } = setUp({ history });
     const acls = (): Acl[][] => {
@@ -229,7 +229,7 @@ describe('the change history', () => {
     expect(acls().flat()).toEqual(new Array(6).fill(OPEN_ACL));
   });
 
-  it('drops changes before their distinct ACLs exceed its size limit', () => {
+  it('the change history drops changes before their distinct ACLs exceed its size limit', () => {
     const bytesMax = 1 << 20;
     const history = new ChangeHistory({ changesMax: 1_000, bytesMax });
     const { feeder, write } = setUp({ history });

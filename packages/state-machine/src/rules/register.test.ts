@@ -4,11 +4,11 @@ import { Feeder, bytesOf } from '../testing/blocks.js';
 const zero = { epoch: 0, counter: 0 };
 
 describe('the register', () => {
-  it('has no value and version 0 before its first write', () => {
+  it('the register has no value and version 0 before its first write', () => {
     expect(new Feeder().machine.register()).toEqual({ value: undefined, version: 0, mzxid: zero, guesses: 0, hits: 0 });
   });
 
-  it('has version 1 after the first write, and is stored in /zkl/register', () => {
+  it('the register has version 1 after the first write, and is stored in /zkl/register', () => {
     const feeder = new Feeder();
     expect(feeder.writeRegister('one')).toEqual({
       kind: 'registerWritten',
@@ -64,7 +64,7 @@ describe('the register', () => {
     expect(digests.size).toBe(3);
   });
 
-  it('is an ordinary znode that set and delete also change, and null data matches no guess', () => {
+  it('the register is an ordinary znode that set and delete also change, and null data matches no guess', () => {
     const feeder = new Feeder();
     feeder.writeRegister('one');
     feeder.set('/zkl/register', 'two');

@@ -24,7 +24,7 @@ function formatOf(machine: ZnodeStateMachine): number {
 }
 
 describe('the cluster settings at feature level 0', () => {
-  it('change neither the digest nor the format of snapshots', async () => {
+  it('cluster settings at feature level 0 change neither the digest nor the format of snapshots', async () => {
     const feeder = new Feeder();
     const plain = new Feeder();
     feeder.apply({ kind: 'nameHistory', id: ID, parent: OTHER_ID });
@@ -45,14 +45,14 @@ describe('the cluster settings at feature level 0', () => {
     expect(copy.rules).toMatchObject({ historyId: ID, parentId: undefined, plan: 'hold' });
   });
 
-  it('survive restoring a snapshot that does not contain them', async () => {
+  it('cluster settings at feature level 0 survive restoring a snapshot that does not contain them', async () => {
     const feeder = new Feeder();
     feeder.apply({ kind: 'nameHistory', id: ID });
     await feeder.machine.restore(stream(new ZnodeStateMachine().snapshot()));
     expect(feeder.machine.rules.historyId).toEqual(ID);
   });
 
-  it('keep the first cluster UUID in the log, unless a later one names it as its parent', () => {
+  it('cluster settings at feature level 0 keep the first cluster UUID in the log, unless a later one names it as its parent', () => {
     const feeder = new Feeder();
     const third = new Uint8Array(16).fill(3);
     for (const id of [ID, OTHER_ID]) feeder.apply({ kind: 'nameHistory', id });
@@ -62,7 +62,7 @@ describe('the cluster settings at feature level 0', () => {
     expect(feeder.machine.rules).toMatchObject({ historyId: third, parentId: ID });
   });
 
-  it('reject a snapshot taken with different limits, and name both values', async () => {
+  it('cluster settings at feature level 0 reject a snapshot taken with different limits, and name both values', async () => {
     const { machine } = new Feeder({ limits: { valueBytesMax: 2048 } });
     const error = await copyOf(machine).catch((reason: unknown) => reason);
     expect(error).toBeInstanceOf(OtherLimitsError);
@@ -79,7 +79,7 @@ describe('the cluster settings at feature level 0', () => {
 });
 
 describe('the cluster settings from feature level 1 on', () => {
-  it("apply from the write that raises the level, and override the server's options", () => {
+  it("replicated cluster settings apply from the write that raises the level, and override the server's options", () => {
     const one = new Feeder({ limits: { valueBytesMax: 5 } });
     const other = new Feeder({ limits: { sessionsMax: 1 } });
     for (const feeder of [one, other]) {
@@ -97,7 +97,7 @@ describe('the cluster settings from feature level 1 on', () => {
     expect(one.machine.digest).toBe(other.machine.digest);
   });
 
-  it('change with setLimits for all later writes, even in the same block', () => {
+  it('replicated cluster settings change with setLimits for all later writes, even in the same block', () => {
     const feeder = new Feeder();
     feeder.apply(RAISE);
     const large = 'x'.repeat(5000);
@@ -118,7 +118,7 @@ describe('the cluster settings from feature level 1 on', () => {
     expect(feeder.machine.rules.limits).toEqual({ valueBytesMax: 5000, sessionsMax: 2 });
   });
 
-  it('each affect the digest', () => {
+  it('replicated cluster settings each affect the digest', () => {
     const digests = [
       RAISE,
       { ...RAISE, history: { id: OTHER_ID } },
@@ -135,7 +135,7 @@ describe('the cluster settings from feature level 1 on', () => {
     expect(new Set([...digests, held.machine.digest]).size).toBe(6);
   });
 
-  it('do not depend on the settings that recall() supplied', () => {
+  it('replicated cluster settings do not depend on the settings that recall() supplied', () => {
     const feeder = new Feeder();
     const other = new Feeder();
     other.machine.recall({ historyId: OTHER_ID, plan: 'hold' });
@@ -147,7 +147,7 @@ describe('the cluster settings from feature level 1 on', () => {
     expect(other.machine.rules).toEqual(feeder.machine.rules);
   });
 
-  it('ignore a raiseLevel to the same or a lower level', () => {
+  it('replicated cluster settings ignore a raiseLevel to the same or a lower level', () => {
     const feeder = new Feeder();
     feeder.apply(RAISE);
     feeder.apply({ ...RAISE, limits: { valueBytesMax: 9, sessionsMax: 9 }, history: { id: OTHER_ID } });
@@ -155,12 +155,12 @@ describe('the cluster settings from feature level 1 on', () => {
     expect(feeder.machine.rules).toMatchObject({ level: 1, limits: LIMITS, historyId: ID });
   });
 
-  it('throw StateMachineFault if the log raises the level beyond what this release supports', () => {
+  it('replicated cluster settings throw StateMachineFault if the log raises the level beyond what this release supports', () => {
     const feeder = new Feeder();
     expect(() => feeder.apply({ ...RAISE, level: 6 })).toThrow(StateMachineFault);
   });
 
-  it('are restored from a snapshot, whatever the options, even with values above a lowered limit', async () => {
+  it('replicated cluster settings are restored from a snapshot, whatever the options, even with values above a lowered limit', async () => {
     const feeder = new Feeder({ limits: { sessionsMax: 7 } });
     feeder.apply({ ...RAISE, history: { id: ID, parent: OTHER_ID } });
     feeder.create('/a', 'x'.repeat(100));

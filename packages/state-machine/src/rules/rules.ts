@@ -84,12 +84,12 @@ export class Rules {
     return this.#current.level >= LEVEL_OF_LONG_PATHS ? PATH_BYTES_MAX : this.#limits.pathBytesMax;
   }
 
-  /** The hash of the rules. Zero at level 0. */
+  /** The hash of the cluster-wide settings, for the state digest. Zero at feature level 0. */
   get digest(): DigestLanes {
     return this.#digest;
   }
 
-  /** Updates the rules without validating them. */
+  /** Updates the cluster-wide settings without validating them. */
   set(changed: Partial<ClusterRules>): void {
     const rules = { ...this.#current, ...changed };
     Object.assign(this.#limits, pick(rules.limits));

@@ -70,7 +70,7 @@ describe('Sessions', () => {
     expect(feeder.send({ kind: 'sessionClose' }, { session, writeId })).toEqual(first);
   });
 
-  it('are limited in number, and their timeout must be in range', () => {
+  it('sessions are limited in number, and their timeout must be in range', () => {
     const feeder = new Feeder({ limits: { sessionsMax: 2 } });
     const secretHash = new Uint8Array(32);
     for (const timeoutMs of [0, 86_400_001]) {
@@ -83,7 +83,7 @@ describe('Sessions', () => {
     expect(feeder.send({ kind: 'sessionOpen', timeoutMs: 5, secretHash }).kind).toBe('sessionOpened');
   });
 
-  it('keep the hash of their secret across a snapshot', async () => {
+  it('sessions keep the hash of their secret across a snapshot', async () => {
     const feeder = new Feeder();
     const secretHash = new Uint8Array(32).map((_, i) => 7 * i + 200);
     const opened = feeder.send({ kind: 'sessionOpen', timeoutMs: 4321, secretHash });
@@ -123,7 +123,7 @@ describe("the order of a client's pipelined writes", () => {
     expect(feeder.send({ ...create('/n-'), mode: 'persistentSequential' }, ordered(1))).toEqual(first);
   });
 
-  it('is still enforced after the client has acknowledged all earlier replies', () => {
+  it("the order of a client's writes is still enforced after the client has acknowledged all earlier replies", () => {
     const feeder = new Feeder();
     feeder.send(create('/1'), ordered(1));
     feeder.send(create('/2'), ordered(2));
@@ -159,7 +159,7 @@ describe('Quotas', () => {
     expect(feeder.create('/q/c', 'x'.repeat(100)).kind).toBe('created');
   });
 
-  it('are listed while their usage is above a soft limit', () => {
+  it('quotas are listed while their usage is above a soft limit', () => {
     const feeder = new Feeder();
     const quotas = { '/': { countHard: 9 }, '/q': { countSoft: 2 }, '/q/a': { bytesSoft: 0 } };
     feeder.create('/q', '');
@@ -175,7 +175,7 @@ describe('Quotas', () => {
     expect(feeder.machine.softQuotasExceeded()).toEqual([]);
   });
 
-  it('also apply to writes of the register', () => {
+  it('quotas also apply to writes of the register', () => {
     const feeder = new Feeder();
     feeder.send({ kind: 'setQuota', path: '/', quota: { countHard: 2 } });
     expect(feeder.writeRegister('x')).toMatchObject({ code: 'QUOTA_EXCEEDED' });
@@ -185,7 +185,7 @@ describe('Quotas', () => {
     expect(feeder.writeRegister('xx')).toMatchObject({ code: 'QUOTA_EXCEEDED' });
   });
 
-  it('are removed together with their znode', () => {
+  it('quotas are removed together with their znode', () => {
     const feeder = new Feeder({ limits: { quotasMax: 1 } });
     feeder.create('/q');
     feeder.send({ kind: 'setQuota', path: '/q', quota: {} });

@@ -49,7 +49,7 @@ type TreeResult = Extract<OperationResult, Result>;
  * client gets.
  */
 export class TreeWriter {
-  /** Set while a guarded write is applied. ACLs do not apply to other writes. */
+  /** Checks ACLs while a ZooKeeper client's write is applied. ACLs do not apply to other writes. */
   guard: AclGuard | undefined;
   readonly #store: ColumnStore;
   readonly #rules: Rules;

@@ -22,7 +22,7 @@ export class ChunkWriter {
   #bytes = new Uint8Array(this.#buffer);
   #length = FRAME_BYTES;
 
-  /** True if a complete chunk is ready to be taken. */
+  /** True if a complete chunk of the snapshot is buffered, and can be returned to the caller. */
   get hasChunk(): boolean {
     return this.#taken < this.#sealed.length;
   }

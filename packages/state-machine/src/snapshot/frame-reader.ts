@@ -25,7 +25,7 @@ export class FrameReader {
     }
   }
 
-  /** True if no partial chunk is buffered. */
+  /** True if the snapshot bytes received so far end exactly at the end of a chunk. */
   get isEmpty(): boolean {
     return this.#length === 0;
   }

@@ -25,7 +25,7 @@ export class NodeRestorer {
   readonly #image = new Int32Array(f.IMAGE_WORDS);
   #end = 0;
   #valueBytesMax = 0;
-  /** Holds 1 for each slot whose path hash has been computed. */
+  /** One byte per restored znode, which is 1 once the hash of its path has been computed. */
   #known = new Uint8Array(0);
   /**
    * The modes and quotas by slot. They are applied last, once all sessions and children are loaded.

@@ -329,7 +329,7 @@ function readId(reader: ByteReader): Uint8Array {
 class AclRestorer {
   readonly #state: State;
   readonly #acls: StoredAcl[] = [];
-  /** Pairs of a znode's slot and an index into `#acls`. */
+  /** Which restored znode has which ACL, as pairs of its row index and an index into `#acls`. */
   readonly #assignments: number[] = [];
 
   constructor(state: State) {

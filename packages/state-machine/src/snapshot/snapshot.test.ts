@@ -38,7 +38,7 @@ async function restored(chunks: Iterable<Uint8Array>, options = {}): Promise<Zno
 }
 
 describe('a snapshot', () => {
-  it('holds the state at its start while slots are reused and clients are added and dropped', async () => {
+  it('a snapshot holds the state at its start while slots are reused and clients are added and dropped', async () => {
     for (let seed = 1; seed <= 12; seed++) {
       const random = makeRandom(seed);
       const busy = { limits: { ...DEFAULT_LIMITS, clientRetentionMs: 12 }, snapshotSlotsPerStep: 1 + (seed % 7) };
@@ -77,7 +77,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('preserves the order in which idle clients expire', async () => {
+  it('a snapshot preserves the order in which idle clients expire', async () => {
     const feeder = new Feeder({ limits: { clientRetentionMs: 1000 } });
     feeder.create('/a');
     const touch = (i: number, requestId: number): void => {
@@ -97,7 +97,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('can be restored from bytes that are split anywhere', async () => {
+  it('a snapshot can be restored from bytes that are split anywhere', async () => {
     const { machine } = grown();
     const bytes = concat(Array.from(machine.snapshot(), (chunk) => chunk.slice()));
     for (const size of [1, 7, 100, 4096]) {
@@ -107,7 +107,7 @@ describe('a snapshot', () => {
     }
   });
 
-  it('restores znodes whose records precede those of their parents', async () => {
+  it('a snapshot restores znodes whose records precede those of their parents', async () => {
     const feeder = new Feeder();
     for (let i = 0; i < 10; i++) feeder.create(`/n${i}`);
     for (let i = 0; i < 10; i++) feeder.delete(`/n${i}`);
@@ -117,7 +117,7 @@ describe('a snapshot', () => {
     expect(dump(copy)).toEqual(dump(feeder.machine));
   });
 
-  it('splits values of the maximum size into chunks of at most 256 KiB', async () => {
+  it('a snapshot splits values of the maximum size into chunks of at most 256 KiB', async () => {
     const feeder = new Feeder();
     for (let i = 0; i < 3; i++) feeder.create(`/large${i}`, 'x'.repeat(DEFAULT_LIMITS.valueBytesMax));
     const chunks = Array.from(feeder.machine.snapshot(), (chunk) => chunk.slice());
@@ -126,7 +126,7 @@ describe('a snapshot', () => {
     expect((await restored(chunks)).digest).toBe(feeder.machine.digest);
   });
 
-  it('gives the same bytes for the same state, and restores on machines with other hash seeds', async () => {
+  it('a snapshot gives the same bytes for the same state, and restores on machines with other hash seeds', async () => {
     const one = grown();
     const other = grown({ hashSeed: 99 });
     const bytes = concat(Array.from(one.machine.snapshot(), (chunk) => chunk.slice()));
@@ -134,7 +134,7 @@ describe('a snapshot', () => {
     expect((await restored([bytes], { hashSeed: 5 })).digest).toBe(one.machine.digest);
   });
 
-  it('reuses a few chunk buffers, however large the state is', () => {
+  it('a snapshot reuses a few chunk buffers, however large the state is', () => {
     const feeder = new Feeder();
     for (let i = 0; i < 12; i++) feeder.create(`/large${i}`, 'x'.repeat(DEFAULT_LIMITS.valueBytesMax));
     const memory = new Set<ArrayBufferLike>();
@@ -148,7 +148,7 @@ describe('a snapshot', () => {
     expect(memory.size).toBeLessThanOrEqual(4 + Math.ceil(DEFAULT_LIMITS.valueBytesMax / CHUNK_BYTES_MAX));
   });
 
-  it('cannot start while another is in progress, and is abandoned by return()', async () => {
+  it('a snapshot cannot start while another is in progress, and is abandoned by return()', async () => {
     const feeder = grown({ snapshotSlotsPerStep: 2 });
     const first = feeder.machine.snapshot();
     first.next();
@@ -162,7 +162,7 @@ describe('a snapshot', () => {
     expect([...feeder.machine.snapshot()].length).toBeGreaterThan(0);
   });
 
-  it('can be taken again after a for-of loop over it is left early', () => {
+  it('a snapshot can be taken again after a for-of loop over it is left early', () => {
     const feeder = grown({ snapshotSlotsPerStep: 2 });
     for (const chunk of feeder.machine.snapshot()) {
       expect(chunk.length).toBeGreaterThan(0);
@@ -171,7 +171,7 @@ describe('a snapshot', () => {
     expect(() => [...feeder.machine.snapshot()]).not.toThrow();
   });
 
-  it('in progress still yields the old state if another snapshot is restored meanwhile', async () => {
+  it('a snapshot in progress still yields the old state if another snapshot is restored meanwhile', async () => {
     const feeder = grown({ snapshotSlotsPerStep: 2 });
     const digest = feeder.machine.digest;
     const snapshot = feeder.machine.snapshot();
@@ -184,7 +184,7 @@ describe('a snapshot', () => {
 });
 
 describe('restoring a damaged snapshot', () => {
-  it('fails if any one bit is flipped', async () => {
+  it('restoring a snapshot fails if any one bit is flipped', async () => {
     const bytes = concat(Array.from(grown().machine.snapshot(), (chunk) => chunk.slice()));
     for (let at = 0; at < bytes.length; at += 61) {
       const damaged = bytes.slice();
@@ -193,7 +193,7 @@ describe('restoring a damaged snapshot', () => {
     }
   });
 
-  it('fails if it is truncated anywhere, or has trailing bytes', async () => {
+  it('restoring a snapshot fails if it is truncated anywhere, or has trailing bytes', async () => {
     const bytes = concat(Array.from(grown({ snapshotSlotsPerStep: 8 }).machine.snapshot(), (chunk) => chunk.slice()));
     for (let length = 0; length < bytes.length; length += 113) {
       await expect(restored([bytes.subarray(0, length)]), `length ${length}`).rejects.toThrow(SnapshotDamagedError);
@@ -202,7 +202,7 @@ describe('restoring a damaged snapshot', () => {
     await expect(restored([bytes, new Uint8Array(1)])).rejects.toThrow(SnapshotDamagedError);
   });
 
-  it('fails if chunks are missing, repeated or reordered', async () => {
+  it('restoring a snapshot fails if chunks are missing, repeated or reordered', async () => {
     const chunks = Array.from(grown({ snapshotSlotsPerStep: 8 }).machine.snapshot(), (chunk) => chunk.slice());
     expect(chunks.length).toBeGreaterThan(4);
     await expect(restored(chunks.toSpliced(2, 1))).rejects.toThrow(SnapshotDamagedError);
@@ -210,12 +210,12 @@ describe('restoring a damaged snapshot', () => {
     await expect(restored([...chunks].reverse())).rejects.toThrow(SnapshotDamagedError);
   });
 
-  it('fails if it was taken with different limits', async () => {
+  it('restoring a snapshot fails if it was taken with different limits', async () => {
     const chunks = Array.from(grown().machine.snapshot(), (chunk) => chunk.slice());
     await expect(restored(chunks, { limits: { clientsMax: 7 } })).rejects.toThrow('different limits');
   });
 
-  it('always fails with SnapshotDamagedError for random bytes', async () => {
+  it('restoring a snapshot always fails with SnapshotDamagedError for random bytes', async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
         await expect(restored([bytes])).rejects.toThrow(SnapshotDamagedError);
@@ -223,7 +223,7 @@ describe('restoring a damaged snapshot', () => {
     );
   });
 
-  it('leaves the previous state unchanged', async () => {
+  it('a failed snapshot restore leaves the previous state unchanged', async () => {
     const { machine } = grown();
     const digest = machine.digest;
     await expect(machine.restore(stream([new Uint8Array(9)]))).rejects.toThrow(SnapshotDamagedError);

@@ -29,7 +29,7 @@ export class StoredAcl {
   readonly bytes: Uint8Array;
   /** The approximate memory that this ACL takes, in bytes. */
   readonly chargedBytes: number;
-  /** A hash of `bytes` that is the same on all servers. */
+  /** A hash of the encoded ACL for the state digest. It is the same on all servers. */
   readonly digest: Int32Array;
   /** The number of znodes that have this ACL. It is in the table while this is above 0. */
   znodes = 0;
@@ -65,7 +65,9 @@ export class AclTable {
   digestB = 0;
   readonly #nodes: NodeTable;
   readonly #seed: number;
-  /** The ACL number of each znode slot below `#columnEnd`. 0 is the open ACL. */
+  /**
+   * The id of each znode's ACL, for row indexes below `#columnEnd`. 0 allows everyone everything.
+   */
   readonly #column = new Rows(1);
   #columnEnd = 0;
   readonly #byNumber: (StoredAcl | undefined)[] = [undefined];
@@ -82,7 +84,7 @@ export class AclTable {
     return node < this.#columnEnd ? this.#byNumber[this.#column.get(node, 0)] : undefined;
   }
 
-  /** Prepares an ACL for `set`, without changing the table. */
+  /** Returns the stored form of an ACL, to be passed to `set`. The ACL table is not changed. */
   intern(acl: Acl): StoredAcl | undefined {
     const bytes = encodeAcl(acl);
     return this.internEncoded(bytes, 0, bytes.length);
@@ -113,7 +115,7 @@ export class AclTable {
     this.#release(previous);
   }
 
-  /** Like `set`, and increments the znode's `aversion`. */
+  /** Replaces a znode's ACL, and increments its ACL version (`aversion`). */
   replace(node: number, acl: StoredAcl | undefined): void {
     const nodes = this.#nodes;
     nodes.digestBirth(node, -1);

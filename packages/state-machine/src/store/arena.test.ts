@@ -36,7 +36,7 @@ class Owners {
 }
 
 describe('the arena allocator', () => {
-  it('preserves its records through random allocations and frees, and compacts', () => {
+  it('the arena allocator preserves its records through random allocations and frees, and compacts', () => {
     const owners = new Owners();
     const random = makeRandom(7);
     for (let i = 0; i < 100_000; i++) {
@@ -49,7 +49,7 @@ describe('the arena allocator', () => {
     expect(owners.arena.capacityBytes).toBeLessThan(owners.arena.liveBytes * 1.4 + 4_000_000);
   });
 
-  it('releases memory when most records are freed, even if a few remain in each slab', () => {
+  it('the arena allocator releases memory when most records are freed, even if a few remain in each slab', () => {
     const owners = new Owners();
     for (let owner = 0; owner < 60_000; owner++) owners.put(owner, 300);
     const full = owners.arena.capacityBytes;
@@ -58,7 +58,7 @@ describe('the arena allocator', () => {
     for (let owner = 0; owner < 60_000; owner += 50) expect(owners.check(owner)).toBe(true);
   });
 
-  it('puts a large record into its own slab, and releases that slab when the record is freed', () => {
+  it('the arena allocator puts a large record into its own slab, and releases that slab when the record is freed', () => {
     const owners = new Owners();
     owners.put(1, 10);
     const before = owners.arena.capacityBytes;
@@ -70,7 +70,7 @@ describe('the arena allocator', () => {
     expect(owners.check(1)).toBe(true);
   });
 
-  it('compacts only a few kilobytes per operation', () => {
+  it('the arena allocator compacts only a few kilobytes per operation', () => {
     const owners = new Owners();
     for (let owner = 0; owner < 30_000; owner++) owners.put(owner, 250);
     let most = 0;

@@ -12,7 +12,7 @@ const SLABS_MAX = 1 << (32 - UNIT_BITS);
 
 const SLAB_BYTES = 1 << 20;
 const FIRST_SLAB_BYTES = 1 << 14;
-/** A record larger than this gets a slab of its own. */
+/** A record larger than this gets a buffer (slab) of its own, instead of sharing one. */
 const SHARED_RECORD_BYTES_MAX = 1 << 18;
 /** The maximum number of empty slabs to keep for reuse. */
 const SPARE_SLABS_MAX = 8;
@@ -37,7 +37,7 @@ export interface Slab {
   readonly words: Int32Array;
   /** The bytes at the start of the slab that are occupied by records, live or freed. */
   used: number;
-  /** The bytes of the slab that are in live records. */
+  /** How many bytes of this buffer belong to records that have not been freed. */
   live: number;
 }
 
@@ -64,7 +64,7 @@ export class Arena {
     this.#onMove = onMove;
   }
 
-  /** Bytes in live records, their headers included. */
+  /** The total bytes of all records that have not been freed, including their headers. */
   get liveBytes(): number {
     return this.#liveBytes;
   }

@@ -13,7 +13,7 @@ function nameOf(text: string): Name {
 }
 
 describe('the column store', () => {
-  it('preserves names and values through random writes that move records and reuse slots', () => {
+  it('the znode store preserves names and values through random writes that move records and reuse slots', () => {
     const store = ColumnStore.withRoot();
     const random = makeRandom(3);
     const model = new Map<number, { slot: number; fill: number; length: number }>();
@@ -47,7 +47,7 @@ describe('the column store', () => {
     expect(arena.capacityBytes).toBeLessThan(arena.liveBytes * 1.4 + 4_000_000);
   });
 
-  it('yields a consistent snapshot while compaction moves records', async () => {
+  it('the znode store yields a consistent snapshot while compaction moves records', async () => {
     const feeder = new Feeder({ snapshotSlotsPerStep: 500 });
     const random = makeRandom(5);
     const write = (i: number) =>

@@ -54,7 +54,7 @@ export class ColumnStore implements ZnodeStore {
     return this.table.rows.count;
   }
 
-  /** Sets or removes the callback that runs before each change of a row. */
+  /** Sets or removes a callback that lets a snapshot in progress save a znode before it changes. */
   observe(beforeChange: ((slot: number) => void) | undefined): void {
     this.#beforeChange = beforeChange;
   }
@@ -199,7 +199,7 @@ export class ColumnStore implements ZnodeStore {
     this.setFamily(parent, family);
   }
 
-  /** Undoes a set. `words` holds the earlier data fields of the znode's row. */
+  /** Rolls back a set of a znode's data. `words` holds the data fields from before the set. */
   undoSet(slot: number, words: readonly number[], value: Uint8Array): void {
     const { table } = this;
     const length = words[f.DATA_LENGTH - f.DATA]!;

@@ -14,7 +14,7 @@ export const MODE = 1;
  */
 export const PARAM_A = 2;
 export const PARAM_B = 3;
-/** The owning session's slot + 1 in the session table. */
+/** The session that owns an ephemeral znode, as its row index + 1 in the session table. */
 export const SESSION = 4;
 /** The links in a session's list of ephemeral znodes, or in the list of empty containers. */
 export const NEXT = 5;
@@ -33,7 +33,7 @@ const EXTRA_TAG = 102;
  */
 export class ExtraTable {
   readonly rows = new Rows(STRIDE);
-  /** The sum of the digests of all rows. */
+  /** The part of the state digest that covers ephemeral, container and TTL attributes. */
   digestA = 0;
   digestB = 0;
   readonly #hasher = new WordHasher();

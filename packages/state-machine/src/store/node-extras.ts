@@ -54,7 +54,7 @@ export class NodeExtras {
     if (mode === MODE_CONTAINER) this.onChildrenChanged(node);
   }
 
-  /** Undoes `setMode`, before the znode is removed. */
+  /** Drops a znode's ephemeral, container or TTL attributes, before the znode is removed. */
   clearMode(node: number): void {
     const { rows } = this.#nodes;
     const slot = rows.get(node, f.EXTRA) - 1;
@@ -133,7 +133,7 @@ export class NodeExtras {
   /** Returns the ephemeral znode that uses this row of the extra table, if any. */
   ephemeralAt(slot: number): number | undefined {
     const { rows } = this.#nodes;
-    // In a free row, NODE is the link to the next free row.
+    // In an unused row, the NODE field links to the next unused row, and refers to no znode.
     const node = this.table.get(slot, x.NODE);
     const isUsed = node < rows.end && this.#nodes.isLive(node) && rows.get(node, f.EXTRA) === slot + 1;
     return isUsed && this.table.get(slot, x.MODE) === MODE_EPHEMERAL ? node : undefined;

@@ -16,7 +16,7 @@ export const LEFT = 3;
 export const RIGHT = 4;
 export const CHILD_ROOT = 5;
 export const CHILD_COUNT = 6;
-/** The length of the name in bytes + 1, or 0 in a free row. */
+/** The length of the znode's name in bytes + 1, or 0 if the row holds no znode. */
 export const NAME_MARK = 7;
 /** A hash of the znode's full path, which identifies the znode in the digest. */
 export const PATH_A = 8;
@@ -55,7 +55,7 @@ export const CVERSION = 25;
 export const CREATES = 26;
 export const FAMILY_WORDS = 4;
 
-/** The number of the last snapshot that has saved this row. */
+/** The last snapshot that wrote this znode, so that no snapshot writes it twice. */
 export const SAVED = 27;
 /**
  * The znode's slot + 1 in the extra table, or 0 unless it is ephemeral, a container or has a TTL.

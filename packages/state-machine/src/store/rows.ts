@@ -11,7 +11,7 @@ export class Rows {
   readonly stride: number;
   readonly #chunks: Int32Array[] = [];
   #end = 0;
-  /** The head of the free list as slot + 1, or 0 if no row is free. */
+  /** The first row that is free for reuse, as its index + 1, or 0 if there is none. */
   #free = 0;
   #freeCount = 0;
 
@@ -19,7 +19,7 @@ export class Rows {
     this.stride = stride;
   }
 
-  /** One past the highest slot ever used. */
+  /** One past the highest row index ever used, which is where a scan of all rows ends. */
   get end(): number {
     return this.#end;
   }

@@ -21,7 +21,7 @@ const SECRET_WORDS = SECRET_HASH_BYTES >> 2;
 const ATTACHMENT = SECRET + SECRET_WORDS;
 /** The checkpointed idle time in milliseconds. It is in the digest only if it is not 0. */
 const IDLE = ATTACHMENT + 1;
-/** The number of the last snapshot that has saved this row. */
+/** The last snapshot that wrote this session, so that no snapshot writes it twice. */
 export const SAVED = IDLE + 1;
 const STRIDE = SAVED + 1;
 /**
@@ -55,7 +55,7 @@ export class SessionTable {
     return this.rows.get(slot, COUNTER) !== 0;
   }
 
-  /** The slot of a session, or NO_SLOT. */
+  /** Returns the row index of the open session with this id, or NO_SLOT if there is none. */
   find(epoch: number, counter: number): number {
     for (let slot = this.#index.first(hashOf(epoch, counter)); slot !== NO_SLOT; slot = this.#index.next()) {
       if (this.epoch(slot) === epoch && this.counter(slot) === counter) return slot;
@@ -90,7 +90,7 @@ export class SessionTable {
     this.rows.free(slot);
   }
 
-  /** Increments the session's attachment number, and returns it. */
+  /** Numbers a new ZooKeeper connection of the session, which fences writes from older ones. */
   attach(slot: number): number {
     this.#beforeChange?.(slot);
     this.#digest(slot, -1);

@@ -9,7 +9,7 @@ function slotsOf(index: SlotIndex, hash: number): number[] {
 }
 
 describe('the slot index', () => {
-  it('finds exactly the entries that were added and not removed, when hashes collide', () => {
+  it('the hash index finds exactly the entries that were added and not removed, when hashes collide', () => {
     // These hashes fall into one shard, with probe sequences that overlap and wrap around.
     const hashes = fc.constantFrom(0, 1, 2, 6, 7, 8, 15, 16, 31);
     fc.assert(
@@ -33,7 +33,7 @@ describe('the slot index', () => {
     );
   });
 
-  it('stays correct when 100,000 entries are added and half are removed', () => {
+  it('the hash index stays correct when 100,000 entries are added and half are removed', () => {
     const index = new SlotIndex();
     const hashOf = (slot: number): number => Math.imul(slot + 1, 0x9e3779b1);
     for (let slot = 0; slot < 100_000; slot++) index.add(hashOf(slot), slot);

@@ -54,7 +54,7 @@ export class SlotIndex {
     return shard === undefined ? NO_SLOT : shard[((hash << 1) & (shard.length - 1)) + 1]! - 1;
   }
 
-  /** Adds a slot, which must not be in the index yet. */
+  /** Adds a row index to the hash table under this hash. It must not be in the table yet. */
   add(hash: number, slot: number): void {
     const number = hash >>> (32 - SHARD_BITS);
     let shard = this.#shards[number];
@@ -64,7 +64,7 @@ export class SlotIndex {
     }
     const count = this.#counts[number]! + 1;
     this.#counts[number] = count;
-    // Grow the shard when it is three quarters full.
+    // Grow this shard of the hash table when it is three quarters full.
     if (count * 8 > shard.length * 3) {
       shard = grown(shard);
       this.#shards[number] = shard;

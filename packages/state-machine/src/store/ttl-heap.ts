@@ -17,7 +17,7 @@ export class TtlHeap {
     this.#extras = extras;
   }
 
-  /** The earliest expiry time in the heap, or Infinity if it is empty. */
+  /** The earliest time at which a TTL znode in the heap expires, or Infinity if it is empty. */
   get topKey(): number {
     return this.count === 0 ? Infinity : this.#keys[0]!;
   }

@@ -33,12 +33,12 @@ export class UndoLog implements Journal {
     this.#store = store;
   }
 
-  /** Records an insert. Called before the new znode's row is filled in. */
+  /** Records a znode's creation for a rollback. Called before the new znode's row is filled in. */
   onInsert(slot: number, parent: number): void {
     this.#note({ kind: 'inserted', slot, parent, words: this.#words(parent, f.FAMILY, f.FAMILY_WORDS) }, 0);
   }
 
-  /** Call before `setFamily`. Returns the words that it will replace. */
+  /** Saves a parent's child-related stat fields for a rollback. Call it before `setFamily`. */
   onFamily(parent: number): readonly number[] {
     const words = this.#words(parent, f.FAMILY, f.FAMILY_WORDS);
     this.#note({ kind: 'family', parent, words }, 0);
@@ -67,7 +67,7 @@ export class UndoLog implements Journal {
     this.#note({ kind: 'removed', node, parent, words }, node.name.length + node.value.length);
   }
 
-  /** Undoes all recorded changes, the newest first. */
+  /** Undoes all changes of the failed transaction, the newest first. */
   rollback(): void {
     const store = this.#store;
     store.journal(undefined);

@@ -16,9 +16,9 @@ export interface Moment {
 export interface ZnodeStore {
   /** The number of znodes, including the root. */
   readonly count: number;
-  /** The slot of the root, which always exists. */
+  /** The row index of the root znode, which always exists. */
   readonly root: number;
-  /** The child with this name, or NO_SLOT. */
+  /** Returns the row index of the child with this name, or NO_SLOT if there is none. */
   child(parent: number, name: Name): number;
   /** Creates a znode, and updates its parent's cversion, pzxid and create counter. */
   insert(parent: number, name: Name, bytes: Uint8Array, start: number, length: number, moment: Moment): number;
