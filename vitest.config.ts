@@ -40,8 +40,12 @@ export default defineConfig(({ mode }) => {
       name,
       include: files.filter((file) => file.project === name).map(({ path }) => path),
       isolate: name === 'isolated' || name === 'mocking',
-      // A larger young generation saves about a tenth of the CPU time.
-      execArgv: name === 'isolated' ? [] : ['--max-semi-space-size=64'],
+      execArgv: [
+        // Many tests cut clients off on purpose, and each of those clients would print a warning.
+        '--disable-warning=ZKL_STILL_WAITING',
+        // A larger young generation saves CPU time, but would disturb the tests of the heap's size.
+        ...(name === 'isolated' ? [] : ['--max-semi-space-size=64']),
+      ],
       globalSetup: name === 'unit' || name === 'mocking' ? [] : ['tests/build/programs.ts'],
       server: { deps: { external: [BUNDLED_FILES] } },
       setupFiles: ['tools/test-clock.ts'],
