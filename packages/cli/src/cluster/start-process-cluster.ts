@@ -144,7 +144,9 @@ async function plan(
     throw new ClusterError(
       'CLUSTER_RUNNING',
       what,
-      'Use it, stop it with `zkl cluster stop`, or choose another --data-dir.',
+      running.length < existing.members.length
+        ? 'Start its other servers with `zkl cluster restart`, or stop it with `zkl cluster stop`.'
+        : 'Use it, stop it with `zkl cluster stop`, or choose another --data-dir.',
     );
   }
   // A failed start leaves a cluster file but no data, so it is safe to start over with new options.

@@ -259,7 +259,7 @@ export class ZklSession extends ZklCalls implements Session {
 
   #error(code: string, what: string, cause?: unknown): ZklError {
     const message = `The session 0x${this.id.toString(16)} ${what}`;
-    const hint = 'Its ephemeral znodes are lost: open a new session';
+    const hint = what.startsWith('was closed') ? undefined : 'Its ephemeral znodes are lost: open a new session';
     return makeError({ code, message, outcome: 'rejected', hint, cause });
   }
 
