@@ -28,7 +28,7 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 const steps = Array.from({ length: 70_000 }, () => ({}));
 
 describe.each(WAYS)('request limits over %s', (way) => {
-  it('methods that need no grant accept only a few KiB', async () => {
+  it('a request to a method that needs no grant may be only a few KiB in size', async () => {
     const health = createClient(grpcHealthV1.Health, guarded.as('ops', way));
     expect(await codeOf(health.check({ service: 'x'.repeat(17_000) }))).toBe('MESSAGE_TOO_LARGE');
   });
@@ -83,7 +83,7 @@ it('queued operations count towards the limit on request bytes in flight', async
   await until('the bytes to be released', async () => (await bytesInFlight()) === 0);
 });
 
-it('limits apply to a compressed message in a body, an envelope or a query string', async () => {
+it('size limits also apply to a compressed message in a body, an envelope or a query string', async () => {
   const message = gzipSync(Buffer.alloc(200_000, Buffer.of(0x0a, 0)));
   const envelope = Buffer.concat([Buffer.of(1, 0, 0, message.length >> 8, message.length & 0xff), message]);
   const requests: [query: string, headers: Record<string, string>, body?: Buffer<ArrayBuffer>][] = [

@@ -61,7 +61,7 @@ test('a cluster that enforces a policy admits no server without it, and such a m
   await expectClosed(cluster, 3);
 });
 
-test('a policy is turned off and on by way of enforce: false, and a forgotten server closes', async () => {
+test('a policy can be turned off and on through enforce: false, and a server left without it stops serving', async () => {
   await using cleanup = new Cleanup();
   const { changing, cluster, policyFile } = await startWithPolicy(cleanup, POLICY);
   const reload = async (text: string): Promise<void> => {

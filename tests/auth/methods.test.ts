@@ -69,7 +69,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   Health: [{}, ALL],
 };
 
-/** The results that an authorized call in these cases may have. */
+/** The result codes that show that a call passed authorization. */
 const SERVED = ['OK', 'NO_NODE', 'NODE_EXISTS', 'BAD_ARGUMENTS'];
 
 const cleanup = new Cleanup();
@@ -147,7 +147,7 @@ describe.each(WAYS)('authorization over %s', (way) => {
     }
   });
 
-  it('the secret alone may close a session, but closing an ended one writes nothing to the log', async () => {
+  it('the secret of a session suffices to close it, and closing an ended session writes nothing to the log', async () => {
     const { ref: session } = await openSession(createClient(SessionService, guarded.as('app', way)), 60_000);
     const sessions = createClient(SessionService, guarded.as('idle', way));
     expect(await codeOf(sessions.keepAlive({ session: { ...session, secret: new Uint8Array(16) } }))).toBe(

@@ -86,7 +86,7 @@ it('a policy reload ends no session, not even one that ends with its connection'
   await sessions.close({ session });
 });
 
-it('a stream keeps one caller name, so that no write is applied after a refused one', async () => {
+it('a stream keeps its caller name through a policy reload, so that no write is applied after a refused one', async () => {
   const writeOf = (requestId: number) => ({
     command: { kind: 'set', path: '/top/app', data: null, expectedVersion: -1 } as const,
     tags: { writeId: { clientId: 'n'.repeat(22), requestId, answeredThrough: 0 } },

@@ -28,7 +28,7 @@ it.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
   ['a read', (signal) => createClient(ZnodeService, guarded.as('reader')).get({ path: '/', read }, { signal })],
   ['a heartbeat', (signal) => createClient(SessionService, guarded.as('anyone')).keepAlive({ session }, { signal })],
   ['a close', (signal) => createClient(SessionService, guarded.as('anyone')).close({ session }, { signal })],
-])('a full server evicts %s that waits for a future zxid', async (_name, call) => {
+])('a server at its limit evicts %s that waits for a future zxid', async (_name, call) => {
   const abort = new AbortController();
   const waiting = Array.from({ length: LIMIT }, () => codeOf(call(abort.signal)));
   await untilInFlight(LIMIT);
@@ -40,7 +40,7 @@ it.each<[string, (signal: AbortSignal) => Promise<unknown>]>([
 it.each([
   ['a future zxid', { epoch: 1_000, counter: 1 }],
   ['its client to read', undefined],
-])('a full server evicts a stream that waits for %s', async (_name, atLeast) => {
+])('a server at its limit evicts a stream that waits for %s', async (_name, atLeast) => {
   expect(await write()).toBe('OK');
   const stream = await StreamClient.open(guarded.as('reader'));
   stream.paused = true;

@@ -24,7 +24,7 @@ test.each([{ db: null }, { 'db/schema.sql': 'x' }, { db: 'a file' }, { port: nul
   },
 );
 
-test('--max-delete counts deleted and cleared znodes, and --force does not lift it', async () => {
+test('--max-delete counts deleted and cleared znodes, and --force does not override that limit', async () => {
   const root = await site.tree({ '.': 'cleared', a: '', b: '1' });
   const words = ['apply', await site.files({ a: '' }), root, '--prune', '--max-delete'];
   expect(await site.run([...words, '1', '--force'])).toMatchObject(failure(1, 'add --max-delete 2'));
@@ -37,7 +37,7 @@ test.each([
   ['sets a value', { a: '2', b: '1' }, 'a was set'],
   ['creates a znode', { a: '1', b: '1', c: '1' }, 'c was created'],
   ['deletes a znode', { b: '1' }, 'a was deleted'],
-])('a job with --base fails if another job %s that it would not write', async (_, theirs, what) => {
+])('`apply --base` fails if another job %s that it would not write', async (_, theirs, what) => {
   const [first, second] = [await site.files(theirs), await site.files({ a: '1', b: '2' })];
   for (const isSimultaneous of [false, true]) {
     const root = await site.tree({ a: '1', b: '1' });
@@ -50,7 +50,7 @@ test.each([
   }
 });
 
-test('--text keeps small binary files and other encodings, and says so', async () => {
+test('`apply --text` stores small binary files and other encodings unchanged, and prints a note', async () => {
   const files = {
     control: '\n\x02eu\x10\n',
     'printable.pb': '\n\n0123456789\n',
@@ -62,7 +62,7 @@ test('--text keeps small binary files and other encodings, and says so', async (
   expect(await site.dump(root)).toEqual({ ...files, '.': null, latin: '\xfc\r\n' });
 });
 
-test('a decomposed name does not replace the composed znode that looks the same', async () => {
+test('`apply` does not replace a znode with a file whose name differs only in Unicode normalization', async () => {
   const [root, directory] = [
     await site.tree({ a: '1', 'z\u00fcrich': '1' }),
     await site.files({ a: '1', 'zu\u0308rich': '2' }),
@@ -73,7 +73,7 @@ test('a decomposed name does not replace the composed znode that looks the same'
   expect(await site.run(['apply', directory, site.newPath()])).toMatchObject(failure(0, 'decomposed Unicode'));
 });
 
-test('a syntax error gives a note, and with --strict changes nothing', async () => {
+test('`apply` warns about a file with a syntax error, and with --strict changes nothing', async () => {
   const [root, directory] = [site.newPath(), await site.files({ 'a.json': '{\n"a": 1,}', 'b.yml': 'a: [', c: '{' })];
   expect(await site.run(['apply', directory, root, '--strict'])).toMatchObject(
     failure(2, 'a.json is not valid JSON, in line 2'),
@@ -83,7 +83,7 @@ test('a syntax error gives a note, and with --strict changes nothing', async () 
   expect(await site.run(['put', `${root}/a.json`, '{'])).toMatchObject(failure(0, 'is not valid JSON'));
 });
 
-test.each([[[]], [['--json']]])('--hide-values prints paths and no value, with %j', async (options) => {
+test.each([[[]], [['--json']]])('`apply --hide-values` prints paths and no value, with %j', async (options) => {
   const [root, directory] = [
     await site.tree({ 'a.yaml': 'old-secret' }),
     await site.files({ 'a.yaml': 'a: *\n|secret' }),
@@ -93,7 +93,7 @@ test.each([[[]], [['--json']]])('--hide-values prints paths and no value, with %
   expect(stdout + stderr).not.toContain('secret');
 });
 
-test('--exclude neither stores nor prunes, and files that git ignores are named', async () => {
+test('`apply --exclude` neither stores nor prunes the excluded paths, and `apply` names files that git ignores', async () => {
   const files = { '.gitignore': '*.key\nlocal/\n', a: '1', 'db/b.key': 'x', 'local/c': 'x', 'db/local/.value': 'x' };
   const [root, directory] = [await site.tree({ a: '0', 'old.key': 'kept' }), await site.files(files)];
   execFileSync('git', ['init', '-q', directory]);
@@ -105,7 +105,7 @@ test('--exclude neither stores nor prunes, and files that git ignores are named'
   expect(await site.run(words)).toMatchObject(failure(2, 'which is skipped'));
 });
 
-test('data that starts with a dash is not repeated, and a dash beside a pipe is not stored', async () => {
+test('data that starts with a dash is not echoed in the error, and `-` with piped input is not stored as data', async () => {
   const path = site.newPath();
   const put = ['--endpoints', site.endpoint, 'put', path];
   const [key, piped] = await Promise.all([zkl([...put, "-----KEY'\nhunter2"]), zkl([...put, '-'], { stdin: 'text' })]);

@@ -155,7 +155,7 @@ test('`apply` refuses a symlink to a file that it skips', async () => {
   expect(await site.dump(root)).toMatchObject({ link: 'wanted', top: 'top', 'volume/key': 'value' });
 });
 
-test('an interrupted `apply --base` asks for a new zxid, because it conflicts with its own writes', async () => {
+test('after an interrupted `apply --base`, the error asks for a newer base zxid, since the old one conflicts with the partial writes', async () => {
   const root = await site.tree({ a: '1', ...numbered(600) });
   const words = ['apply', await site.files({ a: '2' }), root, '--prune', '--base'];
   const base = async (): Promise<string> => `0x${(await site.client.get(root)).zxid.toString(16)}`;

@@ -16,7 +16,7 @@ test('the CLI finds a cluster by its DNS SRV name, from a flag or the environmen
       '_zkl._tcp.crew.test',
       cluster.endpoints.map((endpoint) => Number(endpoint.split(':')[1])),
     );
-    // Make the CLI use only this test's name server.
+    // Make the CLI use only this test's DNS server.
     const preload = join(folder, 'use-names.mjs');
     await writeFile(preload, `import dns from 'node:dns';\ndns.setServers(['${names.address}']);\n`);
     const environment = { NODE_OPTIONS: `--import ${pathToFileURL(preload).href}` };

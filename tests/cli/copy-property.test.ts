@@ -100,36 +100,41 @@ async function transfer(
   return { code, stderr: exported.stderr + stderr };
 }
 
-test.each(['cp', 'mv', 'export | import'])('%s keeps the behaviour of a tree, or names the difference', async (way) => {
-  const property = fc.asyncProperty(
-    fc.array(znode, { minLength: 1, maxLength: 5 }),
-    fc.boolean(),
-    async (plan, isForced) => {
-      // Observing advances the counters, so an identical tree stands in for the source.
-      const [twin, from, to] = [await build(plan), await build(plan), site.newPath()];
-      const wanted = await observe(twin);
-      const { code, stderr } = await transfer(way, from, to, isForced);
-      const uncopyable = (['ephemeral', 'quota', 'ACL'] as const).filter((aspect) => wanted[aspect].length > 0);
-      if (code !== 0) {
-        expect(uncopyable.filter((aspect) => stderr.includes(aspect))).not.toEqual([]);
-        expect([await site.client.exists(to), await observe(from)]).toEqual([undefined, wanted]);
-        return;
-      }
-      const copied = (await observe(to)).data;
-      // Only the counter of a znode without sequential children may be missing, and only with a
-      // note.
-      for (const [path, znode] of stderr.includes('Left out the sequence counter') ? wanted.data : []) {
-        const isQueue = [...wanted.data.keys()].some((child) => posix.dirname(child) === path && /\d{10}$/.test(child));
-        if (!isQueue) znode.next = copied.get(path)!.next;
-      }
-      expect(copied).toEqual(wanted.data);
-      for (const aspect of uncopyable) expect(stderr).toContain(aspect);
-    },
-  );
-  await fc.assert(property, { numRuns: 20 });
-});
+test.each(['cp', 'mv', 'export | import'])(
+  '%s preserves how the znodes of a tree behave, or reports what differs',
+  async (way) => {
+    const property = fc.asyncProperty(
+      fc.array(znode, { minLength: 1, maxLength: 5 }),
+      fc.boolean(),
+      async (plan, isForced) => {
+        // Observing advances the counters, so an identical tree stands in for the source.
+        const [twin, from, to] = [await build(plan), await build(plan), site.newPath()];
+        const wanted = await observe(twin);
+        const { code, stderr } = await transfer(way, from, to, isForced);
+        const uncopyable = (['ephemeral', 'quota', 'ACL'] as const).filter((aspect) => wanted[aspect].length > 0);
+        if (code !== 0) {
+          expect(uncopyable.filter((aspect) => stderr.includes(aspect))).not.toEqual([]);
+          expect([await site.client.exists(to), await observe(from)]).toEqual([undefined, wanted]);
+          return;
+        }
+        const copied = (await observe(to)).data;
+        // Only the counter of a znode without sequential children may be missing, and only with a
+        // note.
+        for (const [path, znode] of stderr.includes('Left out the sequence counter') ? wanted.data : []) {
+          const isQueue = [...wanted.data.keys()].some(
+            (child) => posix.dirname(child) === path && /\d{10}$/.test(child),
+          );
+          if (!isQueue) znode.next = copied.get(path)!.next;
+        }
+        expect(copied).toEqual(wanted.data);
+        for (const aspect of uncopyable) expect(stderr).toContain(aspect);
+      },
+    );
+    await fc.assert(property, { numRuns: 20 });
+  },
+);
 
-test('an export without counters, as from release 0.3, still gives a queue that keeps its order', async () => {
+test('importing an export without sequence counters, as from release 0.3, preserves the order of a queue', async () => {
   const [root, file] = [site.newPath(), join(site.directory, 'old.json')];
   const znodes = ['job-0000000007', 'backup-1700000000'].map((path) => ({ path, value: '' }));
   await writeFile(file, JSON.stringify({ format: 'zkl-export/1', znodes }));
@@ -138,7 +143,7 @@ test('an export without counters, as from release 0.3, still gives a queue that 
   expect((await site.client.create(`${root}/job-`, null, { sequential: true })).path).toBe(`${root}/job-0000000008`);
 });
 
-test('an export at an earlier zxid has the counter of that time', async () => {
+test('an export at an earlier zxid has the sequence counter of that time', async () => {
   const root = await site.tree({ a: '', b: '' });
   const { zxid } = await site.client.delete(`${root}/a`);
   for (const change of [
@@ -153,16 +158,19 @@ test('an export at an earlier zxid has the counter of that time', async () => {
   }
 });
 
-test.each([2 ** 30, 2 ** 31 - 1])('the counter %i survives although cversion overflows', async (sequence) => {
-  const [root, file] = [site.newPath(), join(site.directory, 'high.json')];
-  await writeFile(file, JSON.stringify({ format: 'zkl-export/1', znodes: [{ path: '.', value: null, sequence }] }));
-  expect((await site.run(['import', root, '--from-file', file])).stderr).toContain('are used up');
-  expect((await site.run(['export', root, '--all-counters'])).stdout).toContain(`"sequence": ${sequence}}`);
-  expect((await zookeeper.call(requests.exists(root)))?.cversion).toBe((2 * sequence) | 0);
-  expect((await site.client.create(`${root}/n`, null, { sequential: true })).path).toBe(`${root}/n${sequence}`);
-});
+test.each([2 ** 30, 2 ** 31 - 1])(
+  'the sequence counter %i survives a copy although cversion overflows',
+  async (sequence) => {
+    const [root, file] = [site.newPath(), join(site.directory, 'high.json')];
+    await writeFile(file, JSON.stringify({ format: 'zkl-export/1', znodes: [{ path: '.', value: null, sequence }] }));
+    expect((await site.run(['import', root, '--from-file', file])).stderr).toContain('are used up');
+    expect((await site.run(['export', root, '--all-counters'])).stdout).toContain(`"sequence": ${sequence}}`);
+    expect((await zookeeper.call(requests.exists(root)))?.cversion).toBe((2 * sequence) | 0);
+    expect((await site.client.create(`${root}/n`, null, { sequential: true })).path).toBe(`${root}/n${sequence}`);
+  },
+);
 
-test('below feature level 5, a queue is refused before the first write, and other counters get a note', async () => {
+test('below feature level 5, copying a queue is refused before the first write, and other lost sequence counters are reported', async () => {
   await using own = new Cleanup();
   const { server } = await startServer(own, { dependencies: { levelMax: 3 } }, 3);
   const old = await siteAt(own, `127.0.0.1:${server.address.port}`);

@@ -14,7 +14,7 @@ test('every command in docs/import-export.md does what the page says', async () 
   let printed = '';
   for (const { language, text } of blocks) {
     if (language === 'js') await project.save('follow.mjs', text);
-    // A workflow, and output with times in it.
+    // Skip the CI workflow, and the sample output whose timings vary.
     else if (language === 'yaml' || language === 'console') continue;
     // Any other block shows the output of the command before it.
     else if (language !== 'sh') expect(printed).toContain(text);

@@ -72,7 +72,7 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
   describe.each([
     ['python', 'python3 main.py'],
     ['go', './app'],
-  ])('the example in %s', (name, program) => {
+  ])('the client example in %s', (name, program) => {
     const start = (words: string, endpoints: readonly string[] = cluster.endpoints): Command =>
       project.start(`ZKL_ENDPOINTS=${endpoints.join(',')} exec ${program} ${words}`);
 

@@ -33,7 +33,7 @@ test('the vitest, Jest and workflow examples in docs/testing-your-app.md pass', 
         .replace(' @zkl/testing vitest', ` @zkl/client-sdk@file:../zkl.tgz vitest@${devDependencies.vitest}`)
         .replace("'@zkl/testing'", "'@zkl/client-sdk/testing'")
         .replace('--save-dev jest', `--save-dev ${JEST}`)
-        // The page's timeouts suit an idle machine.
+        // Raise the timeouts of the page's tests, which assume an idle machine.
         .replace(/vitest run|npx jest/, `$& --testTimeout=${PATIENCE_MS}`)
         .replaceAll('timeout: 4_000', `timeout: ${PATIENCE_MS}`),
   });

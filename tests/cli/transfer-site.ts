@@ -14,7 +14,7 @@ import { PATIENCE_MS } from '../support/until.js';
 /** Hooks that let a test act at an exact moment of a command. Their counts start at 1. */
 export interface Hooks {
   readonly beforeCommit?: (count: number, interrupt: () => void) => unknown;
-  /** Called while the transaction is in flight. */
+  /** Called while a command's transaction is in flight, to inject a change or an interruption. */
   readonly duringCommit?: (count: number, interrupt: () => void) => unknown;
   readonly beforeList?: (count: number) => unknown;
   readonly tokenFile?: string;

@@ -112,30 +112,33 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     },
   );
 
-  it.skipIf(nginxPath === undefined)('works behind basic authentication, with and without a token', async () => {
-    await using cleanup = new Cleanup();
-    const policy = `${POLICY}  - { to: anyone, path: /top, allow: [read] }\n`;
-    const { baseUrl } = await startGuarded(cleanup, { console: 'auto', corsAllowedOrigins: [] }, policy);
-    await using ops = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('ops') } });
-    await ops.create('/top/app.yaml', 'a: 1\n');
-    const guard = `if ($http_authorization != "Basic ${btoa('anna:door')}") { return 401; }`;
-    const challenge = `add_header WWW-Authenticate 'Basic realm="ops"' always; proxy_set_header Host $http_host;`;
-    const url = await startNginx(
-      cleanup,
-      `location / { ${guard} ${challenge} proxy_pass ${baseUrl}/; proxy_http_version 1.1; proxy_buffering off; }`,
-    );
-    const page = await open(url, '#/tree/top/app.yaml', { httpCredentials: { username: 'anna', password: 'door' } });
-    await page.getByText('Read-only').waitFor();
-    await page.getByRole('button', { name: 'Sign in' }).click();
-    await signIn(page, tokenOf('ops'));
-    await page.getByRole('region', { name: 'History' }).getByText('by ops').waitFor();
-    await page.getByRole('textbox', { name: 'Value', exact: true }).press('Control+End');
-    await page.keyboard.insertText('hosts: [db1');
-    await screenshot(page, 'value-caller');
-    await page.getByRole('button', { name: 'Review and save' }).click();
-    await page.getByRole('dialog').getByText('not valid YAML, in line 2').waitFor();
-    await screenshot(page, 'value-invalid-yaml');
-  });
+  it.skipIf(nginxPath === undefined)(
+    'the console works behind a proxy with basic authentication, with and without a token',
+    async () => {
+      await using cleanup = new Cleanup();
+      const policy = `${POLICY}  - { to: anyone, path: /top, allow: [read] }\n`;
+      const { baseUrl } = await startGuarded(cleanup, { console: 'auto', corsAllowedOrigins: [] }, policy);
+      await using ops = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('ops') } });
+      await ops.create('/top/app.yaml', 'a: 1\n');
+      const guard = `if ($http_authorization != "Basic ${btoa('anna:door')}") { return 401; }`;
+      const challenge = `add_header WWW-Authenticate 'Basic realm="ops"' always; proxy_set_header Host $http_host;`;
+      const url = await startNginx(
+        cleanup,
+        `location / { ${guard} ${challenge} proxy_pass ${baseUrl}/; proxy_http_version 1.1; proxy_buffering off; }`,
+      );
+      const page = await open(url, '#/tree/top/app.yaml', { httpCredentials: { username: 'anna', password: 'door' } });
+      await page.getByText('Read-only').waitFor();
+      await page.getByRole('button', { name: 'Sign in' }).click();
+      await signIn(page, tokenOf('ops'));
+      await page.getByRole('region', { name: 'History' }).getByText('by ops').waitFor();
+      await page.getByRole('textbox', { name: 'Value', exact: true }).press('Control+End');
+      await page.keyboard.insertText('hosts: [db1');
+      await screenshot(page, 'value-caller');
+      await page.getByRole('button', { name: 'Review and save' }).click();
+      await page.getByRole('dialog').getByText('not valid YAML, in line 2').waitFor();
+      await screenshot(page, 'value-invalid-yaml');
+    },
+  );
 
   it('zkl console continues by itself when its token file is renewed', async () => {
     await using cleanup = new Cleanup();

@@ -60,7 +60,7 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
     await page.getByRole('heading', { name: '/shop/while-paused', exact: true }).waitFor();
   });
 
-  it('the changes page marks gaps, and reports an invalid path', async () => {
+  it('the changes page shows where changes were missed, and reports an invalid path', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, client } = await startConsole(cleanup, { limits: { historyChangesMax: 100 } });
     await client.create('/a');

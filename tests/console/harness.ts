@@ -33,7 +33,7 @@ export function useChromium(): OpenConsole {
   });
   afterAll(() => browser.close());
   return async (baseUrl, fragment = '', options = {}) => {
-    // Animations cost much CPU time without a GPU.
+    // Reduce motion, because animations cost much CPU time without a GPU.
     const context = await browser.newContext({ viewport: DESKTOP, reducedMotion: 'reduce', ...options });
     context.setDefaultTimeout(Number(process.env['CONSOLE_TIMEOUT_MS'] ?? PATIENCE_MS));
     const problems: string[] = [];

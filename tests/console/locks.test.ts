@@ -94,7 +94,7 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
       await client.call(requests.create(`${path}/${name}`, '', { flags: CREATE_FLAGS.ephemeralSequential }));
     };
     await hold('/curator', `_c_${randomUUID()}-lock-`, 120_000);
-    // These clients send no heartbeats.
+    // These ZooKeeper-style holders send no heartbeats, so their sessions count down.
     await hold('/kazoo', `${'a'.repeat(32)}__lock__`, 12_000);
     await page.locator('.lock', { hasText: '/kazoo' }).getByText('silent, expires in').waitFor();
     await screenshot(page, 'zookeeper');

@@ -26,7 +26,7 @@ export async function goTo(page: Page, path: string, view = 'tree'): Promise<voi
   if (view === 'tree') await page.getByRole('heading', { level: 1, name: path, exact: true }).waitFor();
 }
 
-/** Types at the end of the value. Edits must be allowed. */
+/** Appends text in the console's value editor, which must already be in edit mode. */
 export async function append(page: Page, text: string): Promise<void> {
   await editor(page).press('Control+End');
   await page.keyboard.type(text);

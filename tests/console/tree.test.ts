@@ -15,7 +15,7 @@ const focused = (page: Page) => page.locator(':focus').last();
 async function tabTo(page: Page, name: string): Promise<void> {
   for (let presses = 0; presses < 40; presses++) {
     await page.keyboard.press('Tab');
-    // The editor is inside a shadow root.
+    // The value editor is inside a shadow root, so look for the focused element there too.
     const element = `(document.activeElement.shadowRoot?.activeElement ?? document.activeElement)`;
     const label = await page.evaluate<string>(`${element}.ariaLabel ?? ${element}.textContent`);
     if (label.trim().startsWith(name)) return;

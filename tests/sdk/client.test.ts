@@ -81,7 +81,7 @@ describe('a client of three real servers', () => {
   it('the client lists 5,000 children in pages, in order, each once', async () => {
     await client.create('/many');
     const names = Array.from({ length: 5_000 }, (_, i) => `child-${String(i).padStart(5, '0')}`);
-    // The long timeout is for slow machines.
+    // Creating this many znodes needs a long timeout on slow machines.
     await Promise.all(names.map((name) => client.create(`/many/${name}`, name, { timeoutMs: 200_000 })));
     const met: string[] = [];
     for await (const child of client.children('/many', { withData: true, withStat: true })) {

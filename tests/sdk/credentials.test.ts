@@ -60,7 +60,7 @@ describe.each(CHANNELS)('credentials over %s', (channel) => {
     }
   });
 
-  it('a client keeps its lock while its token is missing from the policy, and resumes once it is back', async () => {
+  it('a client keeps its lock while its token is briefly missing from the policy, and resumes once it is back', async () => {
     await using client = cluster.client(channel);
     await using session = await client.session({ timeoutMs: 60_000 });
     await using held = await new Lock(session, '/team/app/mended').acquire();

@@ -22,7 +22,7 @@ async function codeOf(call: Promise<unknown>): Promise<string> {
 }
 
 describe('the feature level of a cluster', () => {
-  it('the feature level rises from 3 to 4 within the rollback window of 5 once a follower enables ZooKeeper clients', async () => {
+  it('the feature level rises from 3 to 4 as soon as a follower enables ZooKeeper clients, while level 5 still waits', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, {
       timing: { upgradeDelayMs: NEVER_MS },

@@ -117,7 +117,7 @@ describe('passing a lock to the next waiter', () => {
     await (await third).release();
   });
 
-  it('a lock waiter reads the queue again if its predecessor is deleted without the holder mark', async () => {
+  it('a lock waiter reads the queue again if its predecessor is deleted without having marked itself as the holder', async () => {
     const path = '/by-hand';
     const first = await new Lock(a, path).acquire();
     const second = new Lock(b, path).acquire();

@@ -72,7 +72,7 @@ async function hold(path: string, owner = client): Promise<Holding> {
 it.each<[string, (session: Session, path: string) => Promise<Holding>]>([
   ['lock', (session, path) => new Lock(session, path).acquire()],
   ['election', (session, path) => new LeaderElection(session, path).lead()],
-])('turns hand the %s over in order, without a watch or a listing', async (name, acquire) => {
+])('server notifications hand the %s to the waiters in order, without a watch or a listing', async (name, acquire) => {
   const path = `/${name}`;
   const first = await hold(path);
   const second = await enqueue(path, (session) => acquire(session, path));
@@ -126,7 +126,7 @@ it.each(['_c_1234-lock-', 'lock-1-', 'write-'])(
   },
 );
 
-it('a lock keeps its order when a foreign entry joins between two waiters', async () => {
+it('a lock keeps its order when another kind of client adds a queue entry between two waiters', async () => {
   const first = await hold('/between');
   const second = await enqueue('/between');
   const foreign = await client.create('/between/lock-1-', null, { sequential: true });
@@ -160,7 +160,7 @@ it(
   },
 );
 
-it('a client stops asking for turns while its locks are free, and asks again once one was busy', async () => {
+it('a client requests no handover notifications while its locks are free, and requests them again after contention', async () => {
   const { session, count } = await spiedSession();
   const lock = new Lock(session, '/sometimes');
   for (let times = 0; times < 3; times += 1) await (await lock.acquire()).release();

@@ -85,7 +85,7 @@ function readName(question: Buffer): { readonly name: string; readonly end: numb
 function srvRecord(port: number): Buffer {
   const target = Buffer.from('\x09localhost\0', 'latin1');
   const record = Buffer.alloc(18);
-  // A pointer to the name in the question.
+  // DNS name compression: the record's name points to the name in the question.
   record.writeUInt16BE(0xc000 | HEAD_BYTES, 0);
   record.writeUInt16BE(TYPE_SRV, 2);
   record.writeUInt16BE(1, 4);

@@ -10,7 +10,7 @@ export type Owned = OwnedPartition<Partition>;
 export interface WorkerOptions extends PartitionsOptions<Partition> {
   /** The partition handler. The default waits until its signal is aborted. */
   readonly handler?: (owned: Owned) => unknown;
-  /** The recipe of another release. */
+  /** The `withPartitions` of another release, to test groups of mixed releases. */
   readonly run?: typeof withPartitions;
 }
 

@@ -43,7 +43,7 @@ it('a joining worker takes over half of the maximum number of partitions with th
   await using cluster = await Cluster.start(1);
   const client = cluster.client({ timeoutMs: PATIENCE_MS });
   await using group = new TestWorkers('/largest');
-  // JSON doubles the length of a quotation mark.
+  // Names of quotation marks are the worst case, because JSON doubles their length.
   const names = Array.from({ length: 4_096 }, (_, n) => String(n).padEnd(120, '"'));
   group.start(client, names);
   await group.untilCounts(4_096);

@@ -48,7 +48,7 @@ describe('rebalancing', () => {
     expect(group.calls).toHaveLength(2);
   });
 
-  it('spreads many groups of one partition over the clients', async () => {
+  it('withPartitions spreads many groups of one partition over the clients', async () => {
     const groups = Array.from({ length: 9 }, (_, at) => new TestWorkers(`/spread/${at}`));
     await using cleanup = new Cleanup();
     for (const group of groups) cleanup.use(group);
@@ -62,7 +62,7 @@ describe('rebalancing', () => {
     await until(() => Math.max(...counts()) <= 5);
   });
 
-  it('moves the partitions of a failing worker to healthy ones, and back when it recovers', async () => {
+  it('withPartitions moves the partitions of a failing worker to healthy ones, and back when it recovers', async () => {
     await using group = new TestWorkers('/failing');
     let isBroken = true;
     const handler = (own: Owned) => (isBroken ? Promise.reject(new Error('no database')) : untilRevoked(own));

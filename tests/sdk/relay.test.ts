@@ -18,7 +18,7 @@ function status(relay: Relay): Promise<unknown> {
   });
 }
 
-it('the relay moves from a frozen server to a discovered one, and does not repeat a request that it has sent', async () => {
+it('the request relay of the SDK moves from a frozen server to a discovered one, and does not repeat a request that it has sent', async () => {
   await using cluster = await startTestCluster({ servers: 3 });
   const leader = await cluster.leader();
   const client = cluster.client({ of: [leader.id] });

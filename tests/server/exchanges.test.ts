@@ -75,7 +75,7 @@ describe.each(WAYS)('the Exchange RPC over %s', (way, transport) => {
     expect(refused.at(-1)?.goodbye?.code).toBe('AUTH_FAILED');
   });
 
-  it('an Exchange call with `stay` remains open and delivers watch events', async () => {
+  it('an Exchange call with the flag `stay` remains open and delivers watch events', async () => {
     const path = `/watched-${WAYS.findIndex(([name]) => name === way)}`;
     const events: string[] = [];
     const replies: Reply[] = [];
@@ -96,7 +96,7 @@ describe.each(WAYS)('the Exchange RPC over %s', (way, transport) => {
     await staying;
   });
 
-  it('an Exchange call without a hello is rejected', async () => {
+  it('an Exchange call without its handshake message is rejected', async () => {
     const refused = await exchange({ operations: operations({ kind: 'sync' }) });
     expect(refused.at(-1)?.goodbye?.code).toBe('MARSHALLING_ERROR');
   });

@@ -6,7 +6,7 @@ import { transportOf } from '../auth/support.js';
 import { startSite } from '../cli/transfer-site.js';
 import { Cleanup } from '../support/cleanup.js';
 
-it('serves a path of the maximum length, and keeps it out of the headers of an error', async () => {
+it('a server serves a path of the maximum length, and keeps it out of the headers of an error', async () => {
   await using cleanup = new Cleanup();
   const { client, endpoint } = await startSite(cleanup);
   const path = `/${'中'.repeat((PATH_BYTES_MAX - 1) / 3)}`;

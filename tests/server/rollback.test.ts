@@ -14,7 +14,7 @@ import { startServer } from '../support/cluster.js';
 import { connectTo, detailOf } from './clients.js';
 import { openSession } from './stream-client.js';
 
-it('after a rollback, the server responds to each call that carries a lost zxid, and other calls are unaffected', async () => {
+it('after the cluster has lost writes, the server responds to each call that names a lost zxid, and other calls are unaffected', async () => {
   await using cleanup = new Cleanup();
   const dataFolder = await temporaryDirectory(cleanup);
   const before = await startServer(cleanup, { dataFolder });

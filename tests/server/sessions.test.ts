@@ -70,7 +70,7 @@ function watchTree(
         if (batch !== undefined && batch.events.length > 0) batches.push(batch);
       }
     } catch {
-      // The test has cancelled the watch.
+      // The stream throws when the test cancels the watch, which is expected.
     }
   })();
   return { batches, stands };

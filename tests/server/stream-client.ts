@@ -85,7 +85,7 @@ export class StreamClient {
     this.#wake();
   }
 
-  /** Sends writes in one message. */
+  /** Sends several writes in one message of the session stream. */
   write(...writes: { readonly command: Command; readonly tags?: CommandTags }[]): void {
     const writer = new ByteWriter();
     for (const { command, tags = {} } of writes) appendWrite(command, tags, writer);
@@ -175,7 +175,7 @@ export class StreamClient {
   }
 }
 
-/** A session with its secret. */
+/** A session's id, with the secret that proves its ownership. */
 export interface TestSession {
   readonly id: bigint;
   readonly ref: SessionRef;

@@ -268,7 +268,7 @@ describe('a session stream', () => {
     }
   });
 
-  it('a session stream ends with an error code after a malformed operation or hello', async () => {
+  it('a session stream ends with an error code after a malformed operation or handshake', async () => {
     await using cleanup = new Cleanup();
     const { server, baseUrl } = await startServer(cleanup);
     const broken = await streamTo(cleanup, baseUrl);
