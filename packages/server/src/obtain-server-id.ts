@@ -129,7 +129,10 @@ async function announce(
     }
     const isElection = reply.message === NO_LEADER && performance.now() - startedMs < ELECTION_MS;
     const message = `cannot join yet: ${isElection ? 'the cluster is electing a leader' : reply.message}`;
-    if (message !== reported) logger[isElection ? 'info' : 'warn']({ event: 'waits_to_join' }, message);
+    if (message !== reported) {
+      if (isElection) logger.info({ event: 'waits_to_join' }, message);
+      else logger.warn({ event: 'waits_to_join' }, message);
+    }
     reported = message;
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS));
   }
