@@ -22,7 +22,7 @@ grants:
   - { to: deploy, path: /, allow: [read, write] }
 `;
 
-/** Copies what the directory lacks, and stops. */
+/** Runs a continuous backup into `directory` until it has caught up with the cluster. */
 async function catchUp(client: Client, directory: string): Promise<void> {
   const abort = new AbortController();
   const onEvent = ({ kind }: { readonly kind: string }): void => void (kind === 'following' && abort.abort());
@@ -31,7 +31,7 @@ async function catchUp(client: Client, directory: string): Promise<void> {
 
 const hex = (zxid: bigint): string => `0x${zxid.toString(16)}`;
 
-it('lists every version with its caller after 200,000 other changes and a restart, and undoes a delete', async () => {
+it('the history in a backup lists every version with its caller after 200,000 other changes, and can undo a delete', async () => {
   await using cleanup = new Cleanup();
   const [directory, dataFolder, port] = [
     await temporaryDirectory(cleanup),
@@ -86,7 +86,7 @@ it('lists every version with its caller after 200,000 other changes and a restar
   expect((await run('export', '/config')).stdout).toBe(exported);
 });
 
-it('starts at a zxid or a time, shows a subtree by znode, and marks a gap', async () => {
+it('the history in a backup can start at a zxid or a time, shows a subtree by znode, and marks a gap', async () => {
   await using cleanup = new Cleanup();
   const { client, directory, run } = await startSite(cleanup);
   const history = async (...words: string[]) =>
@@ -113,7 +113,7 @@ it('starts at a zxid or a time, shows a subtree by znode, and marks a gap', asyn
   expect((await history()).slice(2)).toEqual(['deleted /a', 'gap', 'existing /a after the gap']);
 });
 
-it('exports from a single backup file, and says why it cannot use other input', async () => {
+it('znodes can be exported from a single backup file, and unusable input is explained', async () => {
   await using cleanup = new Cleanup();
   const { client, directory, run } = await startSite(cleanup);
   await client.put('/a/b', 'x');

@@ -96,7 +96,7 @@ describe('saving a backup', () => {
     await expect(saveBackup(client, stallingStream(replaceAll))).rejects.toThrow('the log was purged');
   });
 
-  it("a backup takes a new snapshot if the first page of the server's is damaged", async () => {
+  it('a backup makes the server take a new snapshot if the start of its existing one is damaged', async () => {
     const dataFolder = join(folder, 'data');
     const { server } = await startServer(cleanup, { dataFolder });
     const client = clientOf(cleanup, server.address.port);

@@ -151,7 +151,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     ).ready;
   });
 
-  it('a browser client batches concurrent calls into few requests', async () => {
+  it('a browser client batches concurrent calls into few HTTP requests', async () => {
     const told = await page.evaluate(async () => {
       await client.create('/many');
       const before = performance.getEntriesByType('resource').length;
@@ -179,7 +179,7 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual(Array.from({ length: 7 }, () => 'created'));
   });
 
-  it('nine pages can watch one server if at most five of them are visible', async () => {
+  it('nine browser tabs can watch one server if at most five of them are visible', async () => {
     const pages = await Promise.all(
       Array.from({ length: 9 }, (_, at) => browser.open(endpoints().slice(0, 1), { isHidden: at >= 5 })),
     );

@@ -10,7 +10,7 @@ import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 import { find, type Manifest } from './manifests.js';
 
 export interface ApiStandIn {
-  /** Undefined if it listens on a Unix socket. */
+  /** The TCP port of the fake Kubernetes API server. Undefined if it listens on a Unix socket. */
   readonly port: number | undefined;
   /** The HTTP status of each response so far. */
   readonly statuses: number[];

@@ -66,7 +66,7 @@ async function renamedObjects(): Promise<Manifest[]> {
   return parseManifests(readFileSync(join(cwd, MANIFESTS[0]!), 'utf8'));
 }
 
-it('the certificate and the Service fit zkls+srv://, also under another name', async () => {
+it('the Kubernetes certificate and Service support zkls+srv:// endpoints, also under another cluster name', async () => {
   const [, name] = /zkls\+srv:\/\/([\w.]+)/.exec(readSource('docs/operating/deploy.md'))!;
   expect(blocksOf('deploy', 'Start the cluster')[0]!.split(' ')).toContain(name);
   for (const manifests of [objects, await renamedObjects()])

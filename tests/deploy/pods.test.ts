@@ -132,7 +132,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
   beforeEach(({ onTestFailed }) => onTestFailed(() => report(servers.map(({ log }) => log()).join('\n'))));
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
-  it('one pod alone is live but not ready, and three serve `ops` but refuse anonymous callers', async () => {
+  it('one pod alone is live but not ready, and three pods serve the caller `ops` but refuse anonymous callers', async () => {
     const first = await startServer(0);
     servers.push(first);
     await expect.poll(() => first.probe('livenessProbe'), PATIENTLY).toBe(200);
@@ -142,7 +142,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     await expect(first.exec('env', 'ZKL_TOKEN_FILE=', 'zkl', 'ls', '/')).rejects.toThrow('NO_AUTH');
   });
 
-  it('the CronJob saves a backup, and keeps seven', async () => {
+  it('the backup CronJob saves a backup, and keeps the newest seven', async () => {
     const job = find(objects, 'CronJob')!.spec!.jobTemplate.spec!.template.spec!;
     const volume = pods.folderOf('coord-backups');
     const backups = () => readdirSync(volume).filter((name) => name.endsWith('.zklb'));
@@ -155,13 +155,13 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     expect(backups()).toEqual([...older.slice(1), first, expect.any(String)]);
   });
 
-  it('the Job restores the newest backup', async () => {
+  it('the restore Job restores the newest backup', async () => {
     await zkl(0, 'create', '/not-saved');
     await restore('restore', 0);
     expect((await zkl(1, 'ls', '/')).match(/\S*saved\S*/g)).toEqual(['saved', 'saved-later']);
   });
 
-  it('the Job restores from the last survivor, without the volume of the backups', async () => {
+  it("the restore Job restores from the only surviving pod's volume, without the volume of the backups", async () => {
     await zkl(2, 'create', '/survived');
     objects.splice(objects.indexOf(find(objects, 'PersistentVolumeClaim')!), 1);
     edit('restore/job.yaml', 'hostname: coord-0', 'hostname: coord-2');
@@ -221,7 +221,7 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     expect((await zkl(1, 'ls', '/', '--server', '2')).match(/while-\w+/g)).toEqual(['while-one', 'while-three']);
   });
 
-  it('the Job restores from a survivor that is not an initial member', async () => {
+  it('the restore Job restores from a surviving pod that is not an initial member', async () => {
     const id = await idOf(3);
     edit('restore/job.yaml', 'hostname: coord-2', 'hostname: coord-3');
     edit('cluster/servers.yaml', '3=coord-2', `${id}=coord-3.coord.$(NAMESPACE).svc:7001, 3=coord-2`);

@@ -88,7 +88,7 @@ it('the server survives one-byte frames on streams that it does not read', async
   await expectServing();
 });
 
-it('the server survives thousands of health watches from a client without a grant', async () => {
+it('the server survives thousands of gRPC health watches from a client without a grant', async () => {
   const watches = requests(1_000, h2.grpcHeaders('/grpc.health.v1.Health/Watch'), h2.message(Buffer.alloc(0)));
   await Promise.all(Array.from({ length: 4 }, () => sendFrames(...watches)));
   await expectServing();

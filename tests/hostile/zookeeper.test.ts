@@ -42,7 +42,7 @@ it('the server stops reading from a ZooKeeper client that never reads', async ()
   expect(await client.call(r.create('/served'))).toBe('/served');
 });
 
-it('the server closes a ZooKeeper client that never reads, but forces its reads to run with writes', async () => {
+it('the server disconnects a ZooKeeper client that never reads responses, if its writes force queued reads to run', async () => {
   const { address, log } = await startZklServer(cleanup);
   const { client } = await openSession(cleanup, address);
   await client.call(r.create('/large', Buffer.alloc(MIB / 2)));

@@ -71,7 +71,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     return () => browser.close();
   });
 
-  it('the lab is one file of at most 70 KB, and animates messages on load', async () => {
+  it('the lab page is one file of at most 70 KB, and animates messages on load', async () => {
     expect(gzipSync(await (await fetch(url)).text()).length).toBeLessThan(70_000);
     await open('', { reducedMotion: 'no-preference' });
     await headline(DARE);
@@ -81,14 +81,14 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await page.evaluate(`performance.getEntriesByType('resource').length`)).toBe(0);
   });
 
-  it('the lab has the same trace hashes as Node.js for 100 seeds', async () => {
+  it('the lab in a browser has the same simulation trace hashes as Node.js for 100 seeds', async () => {
     await open();
     expect(await hashesInPage(page, 100)).toEqual(
       Array.from({ length: 100 }, (_, index) => runSeed(index + 1).traceHash),
     );
   });
 
-  it('a mouse user can kill the leader, copy a link, rewind and inject other faults', async () => {
+  it('a mouse user of the lab can kill the leader, copy a link, rewind and inject other faults', async () => {
     await open('', { permissions: ['clipboard-read', 'clipboard-write'] });
     await hurry();
     await button('Kill the leader').click();
@@ -112,7 +112,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await moment()).toBeLessThan(1_000);
   });
 
-  it('a keyboard user can inject all three faults, cut a connection, step, and enable a bug', async () => {
+  it('a keyboard user of the lab can inject all three faults, cut a connection, step, and enable a bug', async () => {
     await open();
     await type('1', 'c', '2', 'f', '3');
     for (const name of ['Server 1, dead', 'Server 2, follower, cut off', 'Server 3, frozen'])
@@ -153,7 +153,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     expect(await moment()).toBe(2_130);
   });
 
-  it('the lab shows the write that a bug loses', async () => {
+  it('the lab shows the acknowledged write that a planted bug loses', async () => {
     await open();
     await button('Do it for me: The leader does not wait').click();
     await button('Continue, and see the damage').click();
@@ -164,7 +164,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await button('Play').waitFor();
   });
 
-  it("the lab's random runs find the same failing seed as vopr, and vopr's link opens it", async () => {
+  it("the lab's random runs find the same failing seed as the simulator's command, whose link opens it", async () => {
     await open('#seed=4&do=2130:bugs.ack-before-durable&at=2130');
     await button('Try 1,000 random runs').click();
     await button('Watch how').click();
@@ -177,7 +177,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     await headline('Stop! That was committed too early.');
   });
 
-  it('a user can go through all lessons and a story', async () => {
+  it('a user of the lab can go through all lessons and a scripted scenario', async () => {
     await open();
     // Without animation frames no time passes, so no lesson can end before it is skipped.
     await page.evaluate('void (requestAnimationFrame = () => 0)');
@@ -221,7 +221,7 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     }
   });
 
-  it('the lab shows all five logs in every lesson on a short phone screen', async () => {
+  it('the lab shows the logs of all five servers in every lesson on a short phone screen', async () => {
     await open('', { viewport: { width: 375, height: 667 } });
     for (const [index, { question }] of LESSONS.entries()) {
       await page.goto(`${url}#lesson=${index + 1}`);

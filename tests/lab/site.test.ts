@@ -43,7 +43,7 @@ beforeAll(async () => {
   };
 }, 900_000);
 
-it('the site build keeps other files in the directory of --out', () => {
+it('building the documentation site keeps unrelated files in the output directory', () => {
   expect(read('CNAME')).toBe('example.org');
 });
 
@@ -100,7 +100,7 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     return page;
   }
 
-  it('search finds a page of the manual, and a function of the API', async () => {
+  it("the site's search finds a page of the manual, and a function of the API", async () => {
     const page = await open('docs/operating/run.html', DESKTOP);
     for (const [query, result, address] of [
       ['kill the leader', /guided tour.*Kill the leader/, /docs\/tour\.html#6-kill-the-leader$/],
@@ -115,7 +115,7 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     await page.getByRole('heading', { name: 'withLock()' }).waitFor();
   });
 
-  it('links lead to an example, and to its highlighted source', async () => {
+  it("the site's links lead to an example, and to its highlighted source", async () => {
     const page = await open('', DESKTOP);
     await page.getByRole('main').getByRole('link', { name: 'examples', exact: true }).click();
     await page.getByRole('main').getByRole('link', { name: 'distributed-lock' }).click();
@@ -145,7 +145,7 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     ).toBe(false);
   });
 
-  it('no page is wider than a phone', async () => {
+  it('no page of the documentation site is wider than a phone', async () => {
     // The layout is complete without scripts, and the pages load much faster.
     const page = await browser.newPage({ viewport: PHONE, javaScriptEnabled: false });
     onTestFinished(() => page.close());

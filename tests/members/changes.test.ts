@@ -77,7 +77,7 @@ describe('a cluster whose members change', () => {
     await cluster.untilConverged();
   });
 
-  it('an empty initial member rejoins with a snapshot from a leader that it does not know', async () => {
+  it('an initial member that lost its data rejoins with a snapshot from a leader that joined later', async () => {
     await using cleanup = new Cleanup();
     const limits = { snapshotEveryBytes: 64 << 10, logSegmentBytes: 4096, logRetainedBytes: 0 };
     const changing = await ChangingCluster.start(cleanup, 2, { limits });

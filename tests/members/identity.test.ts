@@ -25,12 +25,12 @@ async function expectDataOn({ cluster }: ChangingCluster, id: number): Promise<v
 }
 
 describe('the first server of a grown cluster that loses its disk', () => {
-  it('an emptied first server waits for its peers instead of bootstrapping, also with "existing"', async () => {
+  it('the server that a cluster grew from waits for its peers after losing its disk, instead of bootstrapping', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
     await cluster.wipe([1]);
-    // The wait ends with the first handshake, so a long one costs nothing.
+    // The server's wait for its peers ends with the first handshake, so a long limit costs nothing.
     await changing.run(1, { dependencies: { bounds: { peers: { redialMaxMs: 5_000 } } } });
     await cluster.untilConverged();
     await expectDataOn(changing, 1);
@@ -44,7 +44,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await expectDataOn(changing, 1);
   });
 
-  it('a first server with "existing" waits after a resync while the others are down', async () => {
+  it('the server that a cluster grew from waits after a resync with initialClusterState "existing" while the others are down', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;
@@ -58,7 +58,7 @@ describe('the first server of a grown cluster that loses its disk', () => {
     await expectDataOn(changing, 1);
   });
 
-  it('a first server that bootstrapped again while the others were down rejects clients once they return', async () => {
+  it('the server that a cluster grew from rejects clients if it bootstrapped again and the other members return', async () => {
     await using cleanup = new Cleanup();
     const changing = await grown(cleanup);
     const { cluster } = changing;

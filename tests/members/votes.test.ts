@@ -1,4 +1,4 @@
-// Votes follow servers that are started and stopped, without any command.
+// Tests that votes move between servers as they start and stop, without an operator's command.
 import { expect, it } from 'vitest';
 import { connectTo } from '../server/clients.js';
 import { StreamClient } from '../server/stream-client.js';
@@ -16,26 +16,29 @@ function untilReadiness(changing: ChangingCluster, id: number, text = 'ok\n'): P
   return until(`/readyz of server ${id} to say "${text}"`, async () => (await readiness(changing, id)).includes(text));
 }
 
-it.each([1, 3])('replaces %i servers by readiness alone, and an idle session follows', async (size) => {
-  await using cleanup = new Cleanup();
-  const changing = await ChangingCluster.start(cleanup, size);
-  const { cluster } = changing;
-  const client = cluster.client({ endpoints: [cluster.members[1]!] });
-  const session = await client.session();
-  await session.create('/held', '', { mode: 'ephemeral' });
-  for (let old = 1; old <= size; old++) {
-    await changing.run(old + size, PROBED);
-    await untilReadiness(changing, old + size);
-    await cluster.server(old).stop();
-    await cluster.kill([old]);
-    // Each join has removed the server that was stopped before it.
-    await changing.untilMembers([...cluster.servers.keys()], [old]);
-  }
-  expect(await client.exists('/held')).toBeTruthy();
-  expect(cluster.log.events('vote_not_transferred')).toEqual([]);
-});
+it.each([1, 3])(
+  '%i servers are replaced by waiting only for /readyz, and an idle session moves to the new ones',
+  async (size) => {
+    await using cleanup = new Cleanup();
+    const changing = await ChangingCluster.start(cleanup, size);
+    const { cluster } = changing;
+    const client = cluster.client({ endpoints: [cluster.members[1]!] });
+    const session = await client.session();
+    await session.create('/held', '', { mode: 'ephemeral' });
+    for (let old = 1; old <= size; old++) {
+      await changing.run(old + size, PROBED);
+      await untilReadiness(changing, old + size);
+      await cluster.server(old).stop();
+      await cluster.kill([old]);
+      // Each join has removed the server that was stopped before it.
+      await changing.untilMembers([...cluster.servers.keys()], [old]);
+    }
+    expect(await client.exists('/held')).toBeTruthy();
+    expect(cluster.log.events('vote_not_transferred')).toEqual([]);
+  },
+);
 
-it('gives a new server the vote of a stopped one before it is ready', async () => {
+it('a new server takes the vote of a stopped server before it reports ready', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3);
   await changing.cluster.server(1).stop();
@@ -46,7 +49,7 @@ it('gives a new server the vote of a stopped one before it is ready', async () =
   expect(members.map(({ role }) => role === members[1]!.role)).toEqual([false, true, true, true]);
 });
 
-it('keeps new servers unready beside a crashed voter, and the others ready', async () => {
+it('a crashed voter keeps new servers from reporting ready, but not the existing ones', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3, PROBED);
   await changing.run(4, PROBED);
@@ -58,7 +61,7 @@ it('keeps new servers unready beside a crashed voter, and the others ready', asy
   for (const id of [1, 2, 4]) expect(await readiness(changing, id)).toBe('ok\n');
 });
 
-it('removes a stopped server after a while, and returns its vote when it is back', async () => {
+it('the leader removes a stopped server after a while, and gives its vote back when it returns', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3, { timing: { replaceAfterMs: 300 } });
   await changing.run(4, PROBED);
@@ -70,7 +73,7 @@ it('removes a stopped server after a while, and returns its vote when it is back
   await changing.untilMembers([1, 2, 3], [4]);
 });
 
-it('ignores the data limit of an observer, and does not promote one that is too small', async () => {
+it("an observer's memory limit does not apply to the cluster, and an observer with too little is not promoted", async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 1, { timing: { shutdownGraceMs: 100 } });
   const client = changing.cluster.client();
@@ -82,7 +85,7 @@ it('ignores the data limit of an observer, and does not promote one that is too 
   expect(changing.cluster.log.events('vote_not_transferred', 1)).toHaveLength(1);
 });
 
-it('sends the members on a stream before the server stops', async () => {
+it("a server sends the member list on a client's stream before it stops", async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 1);
   const { cluster } = changing;

@@ -84,7 +84,7 @@ describe.each([
 });
 
 describe('the telemetry of a client', () => {
-  it('paths are recorded only on request and only on spans, and the polling for `state` is not traced', async () => {
+  it('telemetry records paths only on request and only on spans, and does not trace the polling for `client.state`', async () => {
     const { client, spans, metrics } = observed({ paths: true });
     await until('the state', () => client.state === 'connected');
     await client.exists('/shown');

@@ -100,7 +100,7 @@ describe('the metrics of a server', () => {
     expect(await counted(metrics, work)).toEqual({ 'set NO_AUTH': 1, 'get NO_AUTH': 1 });
   });
 
-  it('the metrics time one operation in 16, commits on the leader, and syncs on every server', async () => {
+  it('the latency metrics sample one operation in 16, commits on the leader, and log syncs on every server', async () => {
     await using client = createClient({ endpoints: [cluster.url(ids.follower)], discover: false });
     const commits = await valueOf(ids.leader, 'zkl_commit_seconds_count');
     const startedMs = performance.now();

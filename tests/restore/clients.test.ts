@@ -129,7 +129,7 @@ describe.concurrent('clients across a restore', () => {
     expect((await client.create('/new')).stat.czxid).toBeGreaterThan(65_536n << 32n);
   });
 
-  it('a client does not mistake a restored copy for its own cluster', async ({ expect }) => {
+  it('a client does not mistake a cluster restored with --copy for its own cluster', async ({ expect }) => {
     await using cleanup = new Cleanup();
     const [site, beside] = [await Site.of(cleanup, 1), await Site.of(cleanup, 1, { clusterId: 'staging' })];
     await site.serve([1]);

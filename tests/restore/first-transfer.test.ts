@@ -45,7 +45,7 @@ describe('the first transfer of restored data', () => {
     await until('both transfers', () => others.every(isReceiving));
     await site.kill([1]);
     await delay(ELECTION_MS);
-    // On a busy machine a transfer may have ended in time.
+    // On a busy machine a snapshot transfer may have finished before the kill, which is fine.
     expect(others.map((server) => server.status()).filter(({ caughtUp, znodes }) => caughtUp && znodes === 1)).toEqual(
       [],
     );

@@ -31,7 +31,7 @@ async function restoreBesideMajority(cleanup: Cleanup, copy: boolean) {
   return { site, links };
 }
 
-test('old servers with a quorum stop when one of them meets the restored server, and remember it', async () => {
+test('servers from before a restore stop serving for good when one of them meets the restored server', async () => {
   await using cleanup = new Cleanup();
   const { site, links } = await restoreBesideMajority(cleanup, false);
   await site.log.untilLoggedBy('superseded', 2, 3);
@@ -50,7 +50,7 @@ test('old servers with a quorum stop when one of them meets the restored server,
   await failure(readLocally(site, 2));
 });
 
-test('a copy does not stop its source', async () => {
+test('a cluster that is restored with --copy does not stop the original cluster', async () => {
   await using cleanup = new Cleanup();
   const { site } = await restoreBesideMajority(cleanup, true);
   await until(() => site.log.events('peer_dial_failed', 2).some((line) => line['code'] === 'OTHER_HISTORY'));

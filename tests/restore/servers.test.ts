@@ -11,7 +11,7 @@ import { Site } from './support.js';
 const ALL = [1, 2, 3];
 const EXISTING = { initialClusterState: 'existing' } as const;
 
-/** Three servers that all hold `/kept`. */
+/** Starts a cluster of three servers that all hold the znode `/kept`. */
 async function threeWithData(cleanup: Cleanup, options?: TestServerOptions): Promise<Site> {
   const site = await Site.of(cleanup, 3, options);
   await site.serve(ALL);
@@ -27,7 +27,7 @@ describe.concurrent('a restored cluster', () => {
     const client = site.client();
     await client.create('/last');
     await site.untilConverged(ALL);
-    // The survivor knows nothing of the last epoch.
+    // Start a new epoch without server 3, so that the survivor knows nothing of it.
     await site.kill();
     await site.serve([1, 2]);
     const lost = await client.create('/lost');
@@ -106,7 +106,9 @@ describe.concurrent('a restored cluster', () => {
     await site.untilConverged([1, 2]);
   });
 
-  it('of two survivors that were restored separately, one exits instead of joining', async ({ expect }) => {
+  it('of two surviving servers that were restored separately, one exits instead of joining the other', async ({
+    expect,
+  }) => {
     await using cleanup = new Cleanup();
     const site = await threeWithData(cleanup, quickExit());
     await site.kill();

@@ -167,7 +167,7 @@ describe.concurrent('a restore', () => {
     expect((await site.restore(1, older)).warnings).toEqual([]);
   });
 
-  it('a restore ends hundreds of sessions, and keeps the parent UUID when it is repeated in place', async ({
+  it('a restore ends hundreds of sessions, and still records the original cluster UUID when it is repeated in place', async ({
     expect,
   }) => {
     await using cleanup = new Cleanup();

@@ -28,7 +28,7 @@ async function endHolders(cluster: Cluster, cut: Cut, killsLeader: boolean): Pro
       const path = `/locks/${number}`;
       const session = await victim.session({ timeoutMs: SESSION_TIMEOUT_MS });
       const held = await new Lock(session, path).acquire();
-      // Reading `remainingMs` applies a deadline whose timer has not run yet.
+      // Reading `remainingMs` expires the session if its deadline has passed before its timer ran.
       const isHeld = (): boolean => session.remainingMs > 0 && !held.signal.aborted;
       const overlap = new Lock(waiter, path).acquire().then((next) => isHeld() || next.token <= held.token);
       return { session, isHeld, overlap };

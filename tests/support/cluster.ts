@@ -101,7 +101,7 @@ export class Cluster implements AsyncDisposable {
     cleanup.add(() => this.kill());
   }
 
-  /** As `startCluster`, for `await using`. */
+  /** Starts a cluster as `startCluster` does, for a test that disposes of it with `await using`. */
   static async start(size: number, options?: TestServerOptions): Promise<Cluster> {
     const cleanup = new Cleanup();
     try {

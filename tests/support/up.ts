@@ -3,11 +3,11 @@ import { until } from './until.js';
 /** What the harness needs to know about a server, whether it is embedded or a separate process. */
 export interface MemberState {
   readonly id: number;
-  /** It serves clients and counts towards a quorum. */
+  /** Whether the server serves clients and counts towards a quorum. */
   readonly servesAndVotes: boolean;
   readonly featureLevel: number;
   readonly enforcesPolicy: boolean;
-  /** The other servers in its member list. */
+  /** The other servers in this server's member list. */
   readonly peers: readonly { readonly id: number; readonly connected: boolean }[];
 }
 

@@ -7,7 +7,7 @@ export type Sdk = Pick<typeof sdk, 'createClient'> & Pick<typeof locks, 'Lock'>;
 
 const PATHS_PER_CLIENT = 4;
 const TICK_MS = 5;
-/** Longer than any server restart takes, even on a busy machine. */
+/** A session timeout that is longer than any server restart, even on a busy machine. */
 const SESSION_TIMEOUT_MS = 30_000;
 
 /** The clients' results at the end of an upgrade trial. */
@@ -27,7 +27,7 @@ export interface ClientsReport {
  * watches.
  */
 export class Clients {
-  /** The clients that write. */
+  /** The clients that write during the upgrade. */
   readonly #clients: readonly sdk.Client[];
   /**
    * The watching client does not write, because a server of release 0.1 drops a stream once 256 KiB

@@ -12,7 +12,7 @@ import type { Sdk } from './clients.js';
 /** A clock that all processes of a machine share. */
 const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
-/** Longer than a busy machine is expected to stall a process. */
+/** A session timeout that is longer than a busy machine is expected to stall a process. */
 const SESSION_TIMEOUT_MS = 2_000;
 
 const [sdk = '', endpoints = '', path = '', log = '', callers = '', faulty] = process.argv.slice(2);

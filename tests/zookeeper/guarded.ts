@@ -29,7 +29,7 @@ export function digestEntry(credentials: string, permissions = PERMISSION_ALL): 
   return { scheme: 'digest', id, permissions };
 }
 
-/** Starts a server with `POLICY`, or another one. */
+/** Starts a server that accepts ZooKeeper clients and enforces `policy`. */
 export async function startWithPolicy(cleanup: Cleanup, options: TestServerOptions = {}, policy = POLICY) {
   const policyFile = await fileWith(cleanup, policy);
   const started = await startZklServer(cleanup, { ...options, auth: { policyFile } });

@@ -24,7 +24,7 @@ export async function startZklCluster(cleanup: Cleanup, size = 3, options: TestS
   return cluster;
 }
 
-/** `host:port`, or a TCP or TLS socket. */
+/** Where a test's ZooKeeper client connects: `host:port`, or an open TCP or TLS socket. */
 type Target = string | Socket;
 
 function socketOf(cleanup: Cleanup, target: Target): Socket {

@@ -15,7 +15,7 @@ const ROWS = [2845, 3911, 4643, 4685, 4394, 4925, 3104, 4712, 2355, 4882, 4846, 
 );
 
 describe('the list of known ZooKeeper bugs', () => {
-  it('includes every bug that guided the design', () => {
+  it('the list of known ZooKeeper bugs includes every bug that guided the design', () => {
     const first = KNOWN_MISTAKES.map(({ knownAs }) => knownAs[0]);
     expect(first).toEqual(expect.arrayContaining([...ROWS, 'TLA+ issue 1', 'TLA+ issue 2', 'fuzzy snapshots']));
   });

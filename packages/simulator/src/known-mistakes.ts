@@ -1,13 +1,13 @@
 /** A bug in ZooKeeper or its specification, and the evidence that zkl does not have it. */
 export interface KnownMistake {
   readonly knownAs: readonly string[];
-  /** The rule that prevents the bug. */
+  /** The rule of the protocol that keeps zkl from having this known bug. */
   readonly rule: string;
   /** Scenario tests: files in packages/consensus/testdata, without `.txt`. */
   readonly stories: readonly string[];
-  /** The planted bugs that break the rule. */
+  /** The planted bugs that break this rule on purpose, to show that the tests detect it. */
   readonly switches: readonly string[];
-  /** Why zkl has no code in which the bug could be planted. */
+  /** If this known bug has no planted version: why zkl has no code in which to plant it. */
   readonly noSwitch?: string;
 }
 

@@ -159,7 +159,7 @@ async function outcomeOf(hostile: HostileServer, input: Uint8Array): Promise<str
 const hostileServer: FuzzTarget = {
   name: 'client-hostile-server',
   covers: ['packages/client-sdk/src/transport/http2/http2-call.ts'],
-  // The first byte selects the call, and the client that makes it.
+  // The first byte of a fuzz input selects the call, and the client that makes it.
   valid: fc
     .tuple(fc.nat(CALLS.length * 2 - 1), fc.nat(SAMPLES.length - 1))
     .map(([call, sample]) => new Uint8Array([call, ...(call % 2 === 1 ? streamed : SAMPLES[sample]!)])),

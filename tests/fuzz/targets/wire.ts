@@ -363,7 +363,7 @@ const encodedFrame = fc.oneof(
 const callFrames: FuzzTarget = {
   name: 'wire-call-frames',
   covers: ['packages/wire/src/call-frames.ts'],
-  // The first byte selects the kind of frame.
+  // The first byte of a fuzz input selects the kind of frame that is decoded.
   valid: encodedFrame.map(([kind, frame]) => new Uint8Array([kind, ...frame.subarray(FRAME_HEAD_BYTES)])),
   run: (input) => {
     const kind = (input[0] ?? 0) % FRAMES.length;

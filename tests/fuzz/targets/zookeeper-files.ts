@@ -64,7 +64,7 @@ function covers(...names: string[]): string[] {
   );
 }
 
-/** Mutations would mostly hit the padding, so it is shortened. */
+/** Shorten the zero padding of ZooKeeper's log file, or most mutations would hit only that. */
 const SHORT_LOG = LOG.subarray(0, LOG.findLastIndex((byte) => byte !== 0) + 20);
 
 export const zookeeperFileTargets: readonly FuzzTarget[] = [

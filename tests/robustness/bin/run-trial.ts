@@ -16,7 +16,7 @@ export interface TrialRunOptions {
   readonly seed: number;
   /** Returns the next fault to inject. */
   readonly draw: () => Fault;
-  /** Whether the trial should end after this many faults. */
+  /** Whether the trial should end, given the number of faults that it has injected. */
   readonly isOver: (rounds: number) => boolean;
   readonly pauseMsMax: number;
   readonly serverArgs: readonly string[];

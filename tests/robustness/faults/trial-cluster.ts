@@ -24,7 +24,7 @@ export interface TrialClusterOptions {
 export interface TrialCluster {
   readonly cluster: ProcessCluster;
   readonly network: Network | undefined;
-  /** The names of the trials that have run on this cluster. */
+  /** The names of the robustness trials that have run on this cluster. */
   readonly trials: Set<string>;
   /** Stops the servers. With `keep`, their data and logs are kept for inspection. */
   end(options: { readonly keep: boolean }): Promise<void>;

@@ -40,7 +40,7 @@ export class HistoryRecorder implements AsyncDisposable {
     });
   }
 
-  /** The records so far. */
+  /** The operations and observations that the clients have recorded so far. */
   get history(): readonly HistoryRecord[] {
     return this.#records;
   }

@@ -3,7 +3,7 @@
  * directory, which the preloaded module (`preload.ts`) polls.
  */
 export interface FaultSpec {
-  /** Incremented each time the file is written. */
+  /** Incremented each time the test writes the file that tells a server which faults to inject. */
   readonly version: number;
   readonly disk?: DiskFaultSpec | undefined;
   readonly clock?: ClockFaultSpec | undefined;

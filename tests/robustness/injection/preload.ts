@@ -32,7 +32,7 @@ if (dataFolder !== undefined) {
     try {
       return JSON.parse(readFileSync(faultSpecFileOf(dataFolder), 'utf8')) as FaultSpec;
     } catch {
-      // The file does not exist yet, or is incomplete.
+      // The file with the faults to inject does not exist yet, or is only partly written.
       return undefined;
     }
   };

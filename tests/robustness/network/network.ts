@@ -72,7 +72,7 @@ export class Network implements AsyncDisposable {
     return ['--members', members.join(','), '--host', '127.0.0.1', '--port', port];
   };
 
-  /** The servers' addresses for clients. */
+  /** The addresses at which clients reach the servers. */
   get endpoints(): readonly string[] {
     return this.#ids.map((id) => `127.0.0.1:${this.#proxy('clients', id).port}`);
   }

@@ -42,7 +42,7 @@ export class Path {
     return this.#spec.blocked === true;
   }
 
-  /** Replaces the path's faults. `{}` removes them all. */
+  /** Replaces the faults in this direction of the network. `{}` removes them all. */
   set(spec: PathFaultSpec): void {
     this.#spec = spec;
     for (const direction of this.directions) direction.pump();

@@ -17,7 +17,7 @@ export interface ScenarioOptions {
   readonly print: (line: string) => void;
 }
 
-/** A named trial with a pass criterion. */
+/** A named robustness test on server processes, with a criterion for passing. */
 export interface Scenario {
   readonly name: string;
   /** A description of the condition that must hold for the scenario to pass. */

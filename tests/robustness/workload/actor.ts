@@ -7,7 +7,7 @@ import type { Random } from './random.js';
 
 /** The context in which an actor of a workload runs. */
 export interface ActorContext {
-  /** The root of this workload's subtree. */
+  /** The znode below which this workload reads and writes. */
   readonly root: string;
   readonly recorder: HistoryRecorder;
   readonly random: Random;

@@ -12,7 +12,7 @@ export interface Part {
   readonly count: number;
 }
 
-/** The full workload. These clients may use any server. */
+/** All kinds of clients of the full workload. They may use any server. */
 export const ALL_PARTS: readonly Part[] = [
   { name: 'keys', actor: keys, count: 3 },
   { name: 'register', actor: register, count: 2 },

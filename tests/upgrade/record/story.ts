@@ -6,11 +6,11 @@ import { makeRandom } from '../../../packages/state-machine/src/testing/random.j
 /** A command, a command with tags, or raw bytes that are not a valid command. */
 type Write = Command | readonly [Command, CommandTags] | Uint8Array;
 
-/** A block with the results that the release produced for it. */
+/** A log block, with the results that the recorded release produced for it. */
 export interface TracedBlock {
   readonly block: Block;
   readonly results: readonly Result[];
-  /** The state's digest after the block. */
+  /** The digest of the state machine after it has applied this block. */
   readonly digest: string;
 }
 

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { temporaryDirectory, type Cleanup } from '../../support/cleanup.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
 
-/** The root of the unpacked packages. */
+/** The directory into which the third-party applications under test are unpacked. */
 export const APPLICATIONS = '/opt/zkl-test-applications';
 export const hasApplications = existsSync(APPLICATIONS);
 

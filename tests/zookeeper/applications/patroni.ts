@@ -54,7 +54,7 @@ export async function startPatroni(cleanup: Cleanup, name: string, hosts: readon
       parameters: { unix_socket_directories: '', shared_buffers: '16MB', fsync: 'off', jit: 'off' },
     },
   };
-  // JSON is valid YAML.
+  // Patroni reads YAML, of which JSON is a subset.
   await writeFile(join(directory, 'patroni.yml'), JSON.stringify(config), { mode: 0o644 });
   const application = new Application(cleanup, directory, [`${APPLICATIONS}/usr/bin/patroni`, 'patroni.yml'], {
     PYTHONPATH: `${APPLICATIONS}/usr/lib/python3/dist-packages`,

@@ -14,7 +14,7 @@ const IDS = [1, 2, 3];
 const solrPath = findProgram('solr');
 
 describe.skipIf(solrPath === undefined)('SolrCloud', { timeout: NEVER_MS }, () => {
-  it('creates collections and indexes before and after the leader is killed, and keeps its session', async () => {
+  it("SolrCloud creates collections and indexes before and after zkl's leader is killed, and keeps its session", async () => {
     await using cleanup = new Cleanup();
     const cluster = await ProcessCluster.of(cleanup, IDS.length);
     await cluster.serve(IDS, '--zookeeper-enabled');

@@ -25,7 +25,7 @@ export const zkCli = (...javaFlags: string[]): string[] => [
 /** The path of a program in this directory. */
 export const sourceOf = (name: string): string => fileURLToPath(new URL(name, import.meta.url));
 
-/** A client process. */
+/** A child process that runs a ZooKeeper client. */
 export interface Program {
   /** Writes a line to the program's standard input. */
   type(line: string): void;

@@ -7,7 +7,7 @@ import { entry, malformed, world } from './scripts.js';
 import { by, type Script } from './transcript.js';
 import { connectWith } from './watch-scripts.js';
 
-/** A script, and the outcomes of its last steps on each server. */
+/** A script of ZooKeeper requests, and how its last steps end on ZooKeeper and on zkl. */
 interface Shown {
   readonly script: Script;
   readonly zookeeper: readonly string[];

@@ -22,7 +22,7 @@ export type Step =
 export type Paths = Readonly<Record<'top' | 'a' | 'b' | 'c' | 'ab' | 'abc', string>>;
 export type Script = (paths: Paths) => readonly Step[];
 
-/** One step, and everything that any client received because of it. */
+/** One step of a script, and everything that any ZooKeeper client received because of it. */
 export interface Line {
   readonly step: string;
   readonly outcome: string;
@@ -39,7 +39,7 @@ const numberOf = ({ epoch, counter }: Zxid): bigint => (BigInt(epoch) << 32n) | 
 /** The longest session timeout that both servers grant. */
 const TIMEOUT_MS = 40_000;
 
-/** The writes whose response header has their own zxid. */
+/** The ZooKeeper writes whose response header carries the zxid of the write itself. */
 const WRITES: readonly number[] = [OP.create, OP.create2, OP.delete, OP.setData, OP.setAcl];
 
 /** Runs a script with new sessions, below a new znode at `top`. */
@@ -52,7 +52,7 @@ export async function transcribe(address: string, top: string, script: Script): 
   const lines: Line[] = [];
   for (const step of script(paths)) lines.push(await run.perform(step));
   await run.closeSessions();
-  // Each zxid becomes its rank, which preserves both equality and order.
+  // Replace each zxid by its rank, so that the transcripts of ZooKeeper and zkl can be compared.
   const zxids = [...new Set(lines.flatMap(({ outcome }) => outcome.match(/zxid#\d{20}/g) ?? []))].sort();
   const ranks = new Map(zxids.map((zxid, rank) => [zxid, `z${rank + 1}`]));
   return lines.map(({ step, outcome }) => ({

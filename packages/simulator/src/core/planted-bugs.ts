@@ -9,7 +9,7 @@ const bug = (
   override: Partial<Settings> = {},
 ): PlantedBug<Settings> => ({ switches: switches.split('+'), knownAs, from, within, override });
 
-/** A bug that needs membership changes. */
+/** Defines a planted bug that shows only in runs with membership changes. */
 const memberBug = (
   switches: string,
   from: number,

@@ -14,7 +14,7 @@ testLevel(CORE_LEVEL, {
   operationsMin: 1,
 });
 
-it('the core satisfies every property while members change, and reaches every kind of change', () => {
+it('the consensus core keeps every safety property while members change, in every kind of change', () => {
   const { failures, counts } = runMany({ from: seedBase(), seeds: 100, members: true });
   const failed = failures.map(
     ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain('core', seed, { members: true })}`,
@@ -32,11 +32,11 @@ it('the core satisfies every property while members change, and reaches every ki
   expect(kinds.filter((kind) => !counts.has(kind))).toEqual([]);
 });
 
-it('the simulator wipes no disk that is needed by a member list still in flight', () => {
+it('the simulator never wipes a disk that a pending member list needs for its quorum', () => {
   expect(runMany({ from: 1_033_893, seeds: 1, members: true }).failures).toEqual([]);
 });
 
-it('members change in about a quarter of the seeds, unless the caller decides', () => {
+it("about a quarter of the simulator's seeds have membership changes, unless an option decides", () => {
   const changing = (members?: boolean): number =>
     Array.from({ length: 400 }, (_, seed) => drawSettings(seed, { members })).filter((drawn) => drawn.members).length;
   expect([changing(true), changing(false)]).toEqual([400, 0]);

@@ -55,7 +55,7 @@ export class Workload {
     for (const { ticket } of ready.refused) this.#reads.delete(ticket);
   }
 
-  /** Removes and returns the pending read with this ticket. */
+  /** Removes and returns the pending linearizable read that the core knows by this ticket. */
   takeRead(ticket: number): PendingRead | undefined {
     const read = this.#reads.get(ticket);
     this.#reads.delete(ticket);
@@ -98,7 +98,7 @@ export class Workload {
   }
 }
 
-/** The driver refuses writes when too many wait (`pendingWritesMax`). */
+/** Whether a real server would refuse a write, because over `pendingWritesMax` are waiting. */
 function isOverloaded({ core }: CoreServer): boolean {
   return core !== undefined && core.last.counter - core.committed.counter > WAITING_MAX;
 }

@@ -122,7 +122,7 @@ describe('the linearizability search rejects', () => {
 });
 
 describe('the linearizability search', () => {
-  it('agrees with a brute-force search on small random histories', () => {
+  it('the linearizability search agrees with a brute-force search on small random histories', () => {
     const seen = { linearizable: 0, violation: 0, undecided: 0 };
     fc.assert(
       fc.property(fc.array(anyCall(), { minLength: 1, maxLength: 5 }), (history) => {
@@ -135,7 +135,7 @@ describe('the linearizability search', () => {
     expect(Math.min(seen.linearizable, seen.violation)).toBeGreaterThan(100);
   });
 
-  it('reports "undecided" when it reaches its work limit', () => {
+  it('the linearizability search reports "undecided" when it reaches its work limit', () => {
     const many = Array.from({ length: 30 }, (_, i) => ({
       client: `c${i}`,
       path,
@@ -153,7 +153,7 @@ describe('the linearizability search', () => {
 describe('checkHistory', () => {
   const write = { ...a, kind: 'create', value: 'x' } as const;
 
-  it('checks independent keys separately, and exempts local reads from linearizability', () => {
+  it('checkHistory checks independent keys separately, and exempts local reads from linearizability', () => {
     const report = checkHistory([
       { ...write, start: 0, end: 1, zxid: 1 },
       { ...write, path: '/other', start: 2, end: 3, zxid: 2 },
@@ -162,7 +162,7 @@ describe('checkHistory', () => {
     expect(report).toEqual({ faults: [], calls: 3, components: 2, searchUndecided: 0, replayUndecided: 0 });
   });
 
-  it('reports zxids that contradict real time across keys', () => {
+  it('checkHistory reports zxids that contradict real time across keys', () => {
     const { faults } = checkHistory([
       { ...write, start: 0, end: 1, zxid: 5 },
       { ...b, path: '/other', start: 2, end: 3, kind: 'get', consistency: 'linearizable', zxid: 4 },
@@ -170,7 +170,7 @@ describe('checkHistory', () => {
     expect(faults.map(({ property }) => property)).toEqual(['real-time']);
   });
 
-  it('accepts overlapping calls in any zxid order', () => {
+  it('checkHistory accepts overlapping calls in any zxid order', () => {
     const { faults } = checkHistory([
       { ...write, start: 0, end: 3, zxid: 5 },
       { ...b, path: '/other', start: 2, end: 4, kind: 'get', consistency: 'linearizable', zxid: 4 },
@@ -178,7 +178,7 @@ describe('checkHistory', () => {
     expect(faults).toEqual([]);
   });
 
-  it('reports two writes with the same zxid', () => {
+  it('checkHistory reports two writes with the same zxid', () => {
     const { faults } = checkHistory([
       { ...write, start: 0, end: 3, zxid: 5 },
       { ...write, path: '/other', start: 0, end: 3, zxid: 5 },
@@ -186,7 +186,7 @@ describe('checkHistory', () => {
     expect(faults.map(({ property }) => property)).toEqual(['unique-zxid']);
   });
 
-  it('parses the JSON lines that it formats, and names an invalid line', () => {
+  it('parseHistory reads the JSON lines of formatHistory, and names an invalid line', () => {
     const history: Call[] = [
       { ...write, start: 0, end: 1, zxid: 1 },
       { ...b, start: 4, kind: 'set', value: 'y', expected: 3 },
@@ -211,7 +211,7 @@ describe('checkHistory, with writes that got no response,', () => {
     return [faults.map(({ property }) => property), replayUndecided];
   };
 
-  it('places a create at the czxid that a read shows, though a set overwrote it (world seed 110157)', () => {
+  it('a create without a response is placed at the czxid that a read shows, though a set overwrote it (seed 110157)', () => {
     const read = { ...seen, czxid: 3 };
     expect(judge([unseenDelete, unseenCreate, create, set, read])).toEqual([[], 0]);
     expect(judge([create, set, read])).toEqual([['zxid-order'], 0]);
@@ -219,20 +219,20 @@ describe('checkHistory, with writes that got no response,', () => {
     expect(judge([unseenCreate, create, set, read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('never places such a write at the zxid of another write', () => {
+  it('a write without a response is never placed at the zxid of another write', () => {
     expect(judge([unseenDelete, unseenCreate, create, set, { ...seen, czxid: 4 }])).toEqual([['zxid-order'], 0]);
     const elsewhere: Call = { client: 'c', path: '/other', start: 1, end: 4, kind: 'create', value: 'z', zxid: 3 };
     const read = { ...seen, czxid: 3 };
     expect(judge([unseenDelete, unseenCreate, create, set, elsewhere, read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('never places such a write at a zxid that was already known when it began', () => {
+  it('a write without a response is never placed at a zxid that was already known when it began', () => {
     const read = { ...seen, czxid: 3, start: 8, end: 9 };
     const late = (call: Call): Call => ({ ...call, start: 6 });
     expect(judge([late(unseenDelete), late(unseenCreate), create, set, read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('places a set at the mzxid that a read shows', () => {
+  it('a set without a response is placed at the mzxid that a read shows', () => {
     const unseenSet: Call = { ...b, start: 2, kind: 'set', value: null };
     const exists = (mzxid: number, version: number): Call => ({
       ...a,
@@ -243,7 +243,7 @@ describe('checkHistory, with writes that got no response,', () => {
     expect(judge([create, unseenDelete, exists(3, 1)])).toEqual([['zxid-order'], 0]);
   });
 
-  it('places such a write before a visible one whose version includes it', () => {
+  it('a write without a response is placed before an observed write whose version counts it', () => {
     const write = (value: string): Call => ({ client: value, start: 0, kind: 'registerWrite', value });
     const read: Call = {
       client: 'r',
@@ -259,7 +259,7 @@ describe('checkHistory, with writes that got no response,', () => {
     expect(judge([write('y'), read])).toEqual([['zxid-order'], 0]);
   });
 
-  it('lets a sequential create use up a number although its session has ended', () => {
+  it('a sequential create without a response may use up a number, although its session has ended', () => {
     const child = { client: 's', path: '/k/n-', kind: 'create', value: null, mode: 'ephemeralSequential' } as const;
     const number = (counter: number): string => `/k/n-000000000${counter}`;
     const history = (second: number): Call[] => [

@@ -28,11 +28,11 @@ export interface CheckOptions {
 export interface HistoryReport {
   readonly faults: readonly HistoryFault[];
   readonly calls: number;
-  /** The number of independent groups of calls. */
+  /** The number of groups of calls that share no key, and are therefore checked separately. */
   readonly components: number;
-  /** The number of components for which the linearizability search gave up. */
+  /** The number of independent groups of calls for which the linearizability search gave up. */
   readonly searchUndecided: number;
-  /** The number of components for which the replay in zxid order gave up. */
+  /** The number of independent groups of calls for which the replay in zxid order gave up. */
   readonly replayUndecided: number;
 }
 

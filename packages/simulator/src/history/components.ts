@@ -105,7 +105,7 @@ function* impliedCalls(history: readonly HistoryRecord[], calls: readonly Call[]
   }
 }
 
-/** A union-find structure over keys. */
+/** A union-find structure that groups the keys which some call touches together. */
 class Groups {
   readonly #parents = new Map<string, string>();
 

@@ -11,7 +11,7 @@ export interface KnownZxid {
  * Tracks the highest zxid that any client knew at each time. Later calls cannot have lower ones.
  */
 export class KnownZxids {
-  /** The zxids that were the highest when they became known, sorted by time. */
+  /** Each zxid that was the highest so far when a client learned of it, sorted by that time. */
   readonly #latest: readonly KnownZxid[];
 
   constructor(history: readonly HistoryRecord[]) {

@@ -14,7 +14,7 @@ const MODELLED: ReadonlySet<string> = new Set([
   'SESSION_EXPIRED',
 ]);
 
-/** The result of a write on the model. */
+/** The result of applying a write to the checker's model of the znode tree. */
 export type Outcome =
   | StepResult
   | { readonly kind: 'registerWritten'; readonly version: number }

@@ -29,7 +29,7 @@ export type WriteCall = CallBase &
     | (RemoveRequest & { readonly kind: 'deleteRecursive'; readonly deleted?: number | undefined })
     | TransactionCall
     | { readonly kind: 'setQuota'; readonly path: string }
-    /** The zxid of this call is the session's id. */
+    /** Opens a session. The zxid of this call is the session's id. */
     | { readonly kind: 'sessionOpen' }
     | { readonly kind: 'sessionClose'; readonly session: number }
     | { readonly kind: 'registerWrite'; readonly value: string; readonly version?: number | undefined }
@@ -52,9 +52,9 @@ export type ReadCall = CallBase & {
   readonly atLeast?: number | undefined;
 } & (
     | ReadItem
-    /** Several reads of one state. */
+    /** Several reads that all see the state at the same zxid. */
     | { readonly kind: 'multiRead'; readonly reads: readonly ReadItem[] }
-    /** A sync returns only a zxid. */
+    /** Waits until the server has caught up with the leader, and returns only a zxid. */
     | { readonly kind: 'sync' }
     /** `value` is absent if the register was never written. */
     | {
@@ -135,7 +135,7 @@ export interface RemoveRequest {
 
 export type Compare = {
   readonly path: string;
-  /** Default `=`. */
+  /** How the znode's field is compared with the operand. Default `=`. */
   readonly operator?: '=' | '!=' | '<' | '>' | undefined;
 } & (
   | { readonly target: 'version' | 'cversion' | 'czxid' | 'mzxid'; readonly operand: number }
@@ -209,7 +209,7 @@ export type WatchRecord = {
   readonly client: string;
   /** Unique within the client. A watch keeps its name when it resumes on another server. */
   readonly watch: string | number;
-  /** When the consumer received the step. */
+  /** When the watch's consumer received this notification. */
   readonly at: number;
 } & (
   | {

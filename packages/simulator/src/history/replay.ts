@@ -31,26 +31,26 @@ export type ReplayVerdict =
   /** Writes of unknown outcome allow too many orders, or a successful write has no zxid. */
   | { readonly kind: 'undecided' };
 
-/** One step of the replay in zxid order. */
+/** One step of the check that replays a history's writes in zxid order against a model. */
 export type Item =
   | {
       readonly kind: 'call';
       readonly call: Call;
       readonly zxid: number;
       readonly isSeenOnly: boolean;
-      /** For a write: what the stats in other responses show of it. */
+      /** For a write: what the znode stats in other calls' responses reveal about it. */
       readonly shown?: readonly ShownWrite[] | undefined;
     }
   | ({ readonly kind: 'snapshot'; readonly zxid: number } & ScopeSnapshot)
-  /** A write that got no response, but that a stat reveals. */
+  /** A write that got no response, but that a znode's stat in another response reveals. */
   | ({ readonly kind: 'revealed' } & ShownWrite);
 
-/** What the replay of one component needs to know about the whole history. */
+/** What the replay of one independent group of calls needs to know about the whole history. */
 export interface ReplayContext {
   readonly placement: Placement;
   readonly known: KnownZxids;
   readonly snapshots: readonly ScopeSnapshot[];
-  /** The zxids that are known to belong to some write. */
+  /** The zxids that are known to belong to a write, so that no other write can be placed there. */
   readonly taken: ReadonlySet<number>;
 }
 
@@ -61,7 +61,7 @@ interface Choice {
   inserted: readonly WriteCall[];
 }
 
-/** The most orders that the replay tries before it gives up. */
+/** The most orders of writes with an unknown outcome that the replay tries before it gives up. */
 const TRIES_MAX = 20_000;
 /** The most writes of unknown outcome that are tried in every order to explain one response. */
 const INSERTED_MAX = 3;

@@ -7,7 +7,7 @@ export type Verdict =
   | { readonly kind: 'linearizable' }
   /** `longest` is the most calls that any order explains, and `stuck` a call that cannot follow. */
   | { readonly kind: 'violation'; readonly longest: number; readonly stuck: Call | undefined }
-  /** The search reached its work limit without a result. */
+  /** The linearizability search reached its work limit without a result. */
   | { readonly kind: 'undecided' };
 
 /** The start or the response of a call, in a doubly linked list that is sorted by time. */
@@ -50,9 +50,9 @@ class Search {
     readonly last: number;
   }[] = [];
   #work: number;
-  /** All calls before this index are in the current order. */
+  /** All calls before this index are part of the linearization that is being tried. */
   #firstOpen = 0;
-  /** No call after this index is in the current order. */
+  /** No call after this index is part of the linearization that is being tried. */
   #last = -1;
   #answeredPlaced = 0;
   #longest = 0;

@@ -13,7 +13,7 @@ export interface ShownWrite {
   readonly what: 'created' | 'written';
   /** The known fields of the stat right after the write. */
   readonly after: Seen;
-  /** The first record that showed the write. `at` is its time. */
+  /** The first history record that revealed the write. `at` is that record's time. */
   readonly witness: HistoryRecord;
   readonly at: number;
 }

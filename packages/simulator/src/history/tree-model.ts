@@ -1,21 +1,21 @@
 import type { CreateMode, Value } from './record.js';
 
-/** A znode in the model. */
+/** A znode in the model of the tree against which histories are checked. */
 export interface ModelNode {
   readonly value: Value;
   readonly version: number;
   readonly cversion: number;
-  /** Undefined if the zxid of the write is unknown. */
+  /** The zxid of the write that created the znode; undefined if the history does not show it. */
   readonly czxid: number | undefined;
   readonly mzxid: number | undefined;
   /** The session that owns an ephemeral znode; 0 for other znodes. */
   readonly owner: number;
   readonly kind: 'plain' | 'ephemeral' | 'container' | 'ttl';
-  /** The number of children that were ever created. */
+  /** The number of children that were ever created below this znode, including deleted ones. */
   readonly creates: number;
 }
 
-/** What is known about a parent that existed before the history. */
+/** What is known about a parent znode that existed before the recorded history began. */
 interface AssumedParent {
   readonly creates: number | undefined;
 }
@@ -46,7 +46,7 @@ export class TreeModel {
   readonly #creatable: ReadonlySet<string>;
   /** The zxid of the current write; undefined if it is unknown. */
   zxid: number | undefined;
-  /** All changes that were not undone. */
+  /** All changes to the model of the tree, except those that `undo` has rolled back. */
   readonly changes: ModelChange[] = [];
 
   /** @param creatable - All paths that calls of the history may create. */

@@ -11,7 +11,7 @@ export interface NodeView {
   readonly initialVoters: readonly ServerId[];
   readonly committed: CommittedLog;
   readonly history: readonly Call[];
-  /** Increments a counter in the report of the run. */
+  /** Increments a named counter, which the simulation prints in its report. */
   count(what: string): void;
   /** Reports that a property is violated, which ends the run. */
   violate(property: string, message: string): void;

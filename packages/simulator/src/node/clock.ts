@@ -3,12 +3,14 @@ import type { EventQueue } from '../shared/event-queue.js';
 import type { Random } from '../shared/random.js';
 import { UNITS_PER_MS } from '../shared/event-queue.js';
 
-/** What a simulated clock needs from its process. */
+/** What a simulated clock needs from the server process in which it runs. */
 export interface ClockHost {
-  /** Calls back unless the process has ended; later, if it is paused. */
+  /**
+   * Calls back unless the server's process has ended. A paused process calls back when it resumes.
+   */
   whenAwake(callback: () => void): void;
   readonly isAlive: boolean;
-  /** How far the machine's wall clock is off. */
+  /** The offset of the machine's wall clock from the true time, in milliseconds. */
   readonly wallOffsetMs: number;
 }
 

@@ -15,7 +15,7 @@ interface NodeFaultContext extends ProcessFaultContext<FaultKind, NodeServer> {
   readonly operator: Operator;
 }
 
-/** Injects the faults of the node level. */
+/** Injects faults into a simulation of consensus nodes with their log stores. */
 export class NodeFaults extends ProcessFaults<FaultKind, NodeServer, NodeFaultContext> {
   protected readonly slowDisk = { readUnits: 20, writeUnits: 150, spreadUnits: 300, stallRate: 0.05 };
   protected readonly mildDisk = { readUnits: 1, writeUnits: 1, spreadUnits: 10, stallRate: 0 };

@@ -44,7 +44,7 @@ export class Operator {
   /** The last committed member list, or the initial members. */
   #committed: Quorums;
   #committedAt: Zxid = ZXID_ZERO;
-  /** The changes that may still take effect. */
+  /** The requested membership changes that may still take effect. */
   readonly #open = new Set<MemberChange>();
   /** Each request gives one member an address of its own, which identifies its member lists. */
   readonly #refusedAddresses = new Set<string>();

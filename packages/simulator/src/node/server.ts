@@ -178,7 +178,8 @@ export class NodeServer implements RunServer {
     this.#isPaused = false;
     const held = this.#held;
     this.#held = [];
-    // Run the held callbacks in order, each in a separate event.
+    // Run the callbacks that were held while the process was paused, in order, each in its own
+    // event.
     for (const callback of held) this.context.queue.after(0, () => this.whenAwake(callback));
   }
 

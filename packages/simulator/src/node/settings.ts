@@ -34,7 +34,9 @@ export interface NodeFaultWeights {
   readonly rollingRestart: number;
 }
 
-/** All settings of a node-level run. Times are in units unless the name says otherwise. */
+/**
+ * All settings of a node-level run. Times are in units of virtual time, unless a name ends in `Ms`.
+ */
 export interface NodeSettings {
   readonly seed: number;
   /** The number of initial members. */
@@ -48,7 +50,7 @@ export interface NodeSettings {
   readonly electionTimeoutMs: number;
   readonly syncTimeoutMs: number;
   readonly settleMs: number;
-  /** The largest relative clock drift. */
+  /** The largest relative difference between the speed of a server's clock and true time. */
   readonly skew: number;
   /** The longest delay of an event loop iteration. */
   readonly turnDelayMax: number;
@@ -84,7 +86,7 @@ export type DrawNodeOptions = DrawOptions<NodeSettings>;
 const MEMBERS_SHARE = 0.3;
 const SIZES = [1, 2, 3, 3, 3, 3, 3, 3, 4, 5, 5, 5, 7, 9];
 
-/** Draws the settings of a seed. */
+/** Derives the random settings of a simulation of consensus nodes from its seed. */
 export function drawNodeSettings(seed: number, options: DrawNodeOptions = {}): NodeSettings {
   const random = new Random(seed, 11);
   const more = new Random(seed, 13);

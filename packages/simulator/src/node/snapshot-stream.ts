@@ -4,7 +4,9 @@ import { UNITS_PER_TICK, type EventQueue } from '../shared/event-queue.js';
 /** A server's process at one end of a snapshot transfer. */
 export interface StreamEnd {
   readonly isAlive: boolean;
-  /** Calls back unless the process has ended; later, if it is paused. */
+  /**
+   * Calls back unless the server's process has ended. A paused process calls back when it resumes.
+   */
   whenAwake(callback: () => void): void;
   /** Receives a snapshot. Returns undefined if the transport has not been started yet. */
   onSnapshot(from: ServerId, attempt: number, zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> | undefined;

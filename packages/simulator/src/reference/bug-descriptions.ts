@@ -1,4 +1,4 @@
-/** What each planted bug does, keyed by its switches joined with `+`. */
+/** What each planted bug does, keyed by the names that switch it on, joined with `+`. */
 export type BugDescriptions = Readonly<Record<string, string>>;
 
 export const CORE_DESCRIPTIONS: BugDescriptions = {

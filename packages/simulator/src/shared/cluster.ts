@@ -39,7 +39,7 @@ export abstract class SimulatedCluster<S, C> implements Run<S> {
    */
   abstract events(): Events;
 
-  /** Increments a counter in the report of the run. */
+  /** Increments a named counter, which the simulation prints in its report. */
   count(what: string): void {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
   }

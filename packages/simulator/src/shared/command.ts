@@ -14,9 +14,9 @@ import {
 import { runMany } from './run-many.js';
 import { runSeed, type RunResult } from './run-seed.js';
 
-/** The options of the command `vopr`. */
+/** The command-line options of `npm run vopr`, which runs the simulator. */
 export interface Flags {
-  /** The level to run. `both` means core and node. */
+  /** Which simulation to run: of the core, of nodes or of the world. `both` means core and node. */
   readonly level: LevelName | 'both' | 'all';
   readonly seed?: number;
   readonly from: number;

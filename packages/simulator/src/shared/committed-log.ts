@@ -16,7 +16,7 @@ export interface Change {
   readonly zxid: number;
   readonly type: ChangeType;
   readonly path: string;
-  /** The data after the change. Undefined for a deletion. */
+  /** The znode's data after the change. Undefined for a deletion. */
   readonly data: string | null | undefined;
   /** The data before the change. Undefined for a creation. */
   readonly previous: string | null | undefined;
@@ -122,12 +122,12 @@ export class CommittedLog {
     return keyOf(zxid) === this.#restored?.key ? this.#restored.digest : this.blockAt(zxid)?.digest;
   }
 
-  /** The block that ends at this zxid. */
+  /** The committed log block that ends at this zxid. */
   blockAt(zxid: Zxid): AppliedBlock | undefined {
     return this.#blocks.get(keyOf(zxid));
   }
 
-  /** The block that holds the write at `zxid`. */
+  /** The committed log block that holds the write with this zxid. */
   blockWith({ epoch, counter }: Zxid): AppliedBlock | undefined {
     for (let end = counter; end < counter + 1_000; end++) {
       const applied = this.blockAt({ epoch, counter: end });
@@ -162,7 +162,7 @@ export class CommittedLog {
     return { data, version, czxid, owner, mzxid: change.zxid };
   }
 
-  /** The names of the children at that zxid, sorted. */
+  /** The sorted names of the children that the znode `path` had at this zxid. */
   childrenAt(path: string, zxid: number): string[] {
     const before = path === '/' ? '/' : `${path}/`;
     const names: string[] = [];
@@ -173,7 +173,7 @@ export class CommittedLog {
     return names.sort();
   }
 
-  /** All znodes of a scope at that zxid. */
+  /** All znodes that a watch with this scope would cover, as they were at this zxid. */
   allAt(scope: Scope, zxid: number): ReadonlyMap<string, Znode> {
     const found = new Map<string, Znode>();
     for (const path of this.#byPath.keys()) {
@@ -183,7 +183,10 @@ export class CommittedLog {
     return found;
   }
 
-  /** The changes of a scope after one zxid and up to another, in order. */
+  /**
+   * The changes that a watch with this scope must report after one zxid and up to another, in
+   * order.
+   */
   between(scope: Scope, after: number, upTo: number): readonly Change[] {
     const found: Change[] = [];
     for (let at = lastUpTo(this.changes, after) + 1; at < this.changes.length; at++) {
@@ -283,7 +286,7 @@ function isDelivered(scope: Scope, { type, path }: Change): boolean {
   return isWithin(scope, path);
 }
 
-/** Whether a path is within the scope. */
+/** Whether a watch with this path and scope covers the path `other`. */
 function isWithin({ path, scope }: Scope, other: string): boolean {
   if (other === path) return true;
   const before = path === '/' ? '/' : `${path}/`;

@@ -14,7 +14,7 @@ export class EventQueue {
   #now = 0;
   #order = 0;
 
-  /** The time of the current event. */
+  /** The current virtual time, which is the time of the event that is running. */
   get now(): number {
     return this.#now;
   }
@@ -24,7 +24,7 @@ export class EventQueue {
     return this.#heap[0]?.time ?? Infinity;
   }
 
-  /** Calls `run` after `delay` units (at least 0). */
+  /** Calls `run` after `delay` units of virtual time (at least 0). */
   after(delay: number, run: () => void): void {
     const heap = this.#heap;
     heap.push({ time: this.#now + delay, order: this.#order++, run });

@@ -2,7 +2,7 @@ import type { ServerId } from '@zkl/consensus';
 import type { Random } from './random.js';
 import type { Trace } from './trace.js';
 
-/** One direction of the network between two parties. */
+/** One direction of the simulated network between two servers or clients. */
 export type Link = readonly [from: number, to: number];
 
 /** What fault injection needs from the servers of every level. */
@@ -23,9 +23,9 @@ export interface FaultyServer {
 /** The settings of fault injection. Each kind of fault is drawn in proportion to its weight. */
 export interface FaultSettings<K extends string> {
   readonly faults: Readonly<Record<K, number>>;
-  /** The mean time between two faults, in units; 0 for no faults. */
+  /** The mean time between two faults, in units of virtual time; 0 for no faults. */
   readonly faultEvery: number;
-  /** The mean duration of a fault, in units. */
+  /** The mean duration of a fault, in units of virtual time. */
   readonly faultLasts: number;
   /** The probability that a fault targets the leader. */
   readonly aimAtLeader: number;
@@ -105,7 +105,7 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     return leader !== undefined && random.chance(settings.aimAtLeader) ? leader : random.pick(servers);
   }
 
-  /** Whether the other servers with intact data are a quorum. */
+  /** Whether this server may lose its data, because the others with intact data are a quorum. */
   protected canLose(victim: V): boolean {
     const { servers } = this.context;
     const quorum = Math.floor(servers.length / 2) + 1;

@@ -1,4 +1,4 @@
-/** Where `npm run lab` serves the page that shows runs of the core. */
+/** The URL at which `npm run lab` serves the page that animates a simulation of the core. */
 export const LAB_URL = 'http://127.0.0.1:7400/';
 
 /** The URL fragment that makes the lab show a core-level seed, with these flags of `vopr`. */

@@ -5,21 +5,21 @@ import type { Trace } from './trace.js';
 
 export type LevelName = 'core' | 'node' | 'world';
 
-/** The settings that every level of the simulator has. */
+/** The settings that the core, node and world simulations have in common. */
 export interface CommonSettings {
   readonly seed: number;
   readonly plantedBugs: ReadonlySet<string>;
 }
 
-/** How the settings of a seed are drawn. */
+/** Options that constrain the random settings which are derived from a seed. */
 export interface DrawOptions<S> {
   /** The names of the planted bugs to switch on. */
   readonly plantedBugs?: ReadonlySet<string> | undefined;
-  /** A fixed number of servers, instead of a drawn one. */
+  /** A fixed number of servers. By default the seed determines it. */
   readonly servers?: number | undefined;
   /** World level: run only clusters of mixed releases, with a light workload, for speed. */
   readonly mixed?: boolean | undefined;
-  /** Whether the members change. By default they do in a share of the seeds. */
+  /** Whether the run has membership changes. By default a share of the seeds has them. */
   readonly members?: boolean | undefined;
   /** World level: whether there are ZooKeeper clients. By default a share of the seeds has them. */
   readonly zookeeper?: boolean | undefined;
@@ -32,7 +32,7 @@ export interface DrawOptions<S> {
 /** Receives each line of a run's trace. */
 export type Print = (line: string) => void;
 
-/** One run of a seed. */
+/** One simulation run, which its seed and settings determine completely. */
 export interface Run<S> {
   readonly settings: S;
   readonly trace: Trace;
@@ -43,7 +43,7 @@ export interface Run<S> {
   events(isStepped?: boolean): Events;
 }
 
-/** The statistics of a run that all levels report. */
+/** The statistics that every simulation run reports, whether of the core, nodes or world. */
 export interface Outcome {
   /** The number of committed blocks. */
   readonly committed: number;
@@ -56,7 +56,7 @@ export interface Outcome {
   readonly history?: readonly HistoryRecord[];
 }
 
-/** The part of a level that is needed to run a seed. */
+/** What the runner needs from the core, node or world simulation in order to run one seed. */
 export interface SeedRunner<S extends CommonSettings, R extends Run<S>, O extends Outcome> {
   drawSettings(seed: number, options: DrawOptions<S>): S;
   /** Sets up a run, without running any event. */
@@ -67,9 +67,9 @@ export interface SeedRunner<S extends CommonSettings, R extends Run<S>, O extend
 /** One level of the simulator, as the shared runner, minimiser and command line see it. */
 export interface Level<S extends CommonSettings, R extends Run<S>, O extends Outcome> extends SeedRunner<S, R, O> {
   readonly name: LevelName;
-  /** Whether the level's code uses promises. Runs without them are faster. */
+  /** Whether the simulated code uses promises. Simulations without them run faster. */
   readonly hasPromises: boolean;
-  /** The default number of seeds. */
+  /** How many seeds are run if the command line does not say. */
   readonly seeds: number;
   readonly plantedBugs: readonly PlantedBug<S>[];
   /** Variants of the settings that are each milder in one respect, the biggest saving first. */

@@ -6,7 +6,7 @@ import { runSeed } from './run-seed.js';
 
 const options = { plantedBugs: new Set(['edge-reads-without-barrier']), members: false };
 
-it('minimise finds milder settings with which a failing seed still violates the same property', async () => {
+it('the minimiser finds milder settings with which a failing simulation still violates the same property', async () => {
   const seed = await firstFailing();
   const before = await runSeed(NODE_LEVEL, seed, options);
   const lines: string[] = [];
@@ -23,7 +23,7 @@ it('minimise finds milder settings with which a failing seed still violates the 
   expect(kinds({ ...drawn, ...override })).toBeLessThan(kinds(drawn));
 });
 
-it('minimise returns undefined for a seed that does not fail', async () => {
+it('the minimiser returns undefined for a simulation seed that does not fail', async () => {
   const override = { safetyTicks: 20, servers: 1 };
   expect(await minimise(NODE_LEVEL, 3, { override }, () => undefined)).toBeUndefined();
   expect(await minimise(CORE_LEVEL, 3, { override }, () => undefined)).toBeUndefined();

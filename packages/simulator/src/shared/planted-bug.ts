@@ -6,13 +6,13 @@ export interface PlantedBug<S = object> {
   readonly knownAs: string;
   /** The number of seeds, counted from `from`, within which the bug must be detected. */
   readonly within: number;
-  /** The first seed to try, close to one that is known to detect the bug. */
+  /** The first seed to try for this planted bug, close to one that is known to detect it. */
   readonly from: number;
   /** Settings that make a run likely to hit a bug that is otherwise rare. */
   readonly override: Partial<S>;
-  /** Whether the members change in these runs. Default false. */
+  /** Whether the runs that look for this bug have membership changes. Default false. */
   readonly members?: boolean;
-  /** Whether these runs have ZooKeeper clients. Default false. */
+  /** Whether the runs that look for this bug have ZooKeeper clients. Default false. */
   readonly zookeeper?: boolean;
   /** The properties whose violation counts as detecting the bug. Default: any. */
   readonly by?: readonly string[];

@@ -18,7 +18,7 @@ function leaderOf<C extends Steered>({ servers }: C, not?: C['servers'][number])
 }
 
 describe('a simulation that is stepped manually', () => {
-  it('elects a new leader and converges after the test crashes the leader, at the core level', () => {
+  it('simulated consensus cores elect a new leader and converge after the test crashes the leader', () => {
     const cluster = prepareSeed(CORE_LEVEL, 1, { override: QUIET });
     const events = cluster.events();
     expect(runEventsAtOnce(events, () => leaderOf(cluster) === undefined)).toBe(true);
@@ -31,7 +31,7 @@ describe('a simulation that is stepped manually', () => {
     expect(cluster.servers.every(({ core }) => core?.status.serving)).toBe(true);
   });
 
-  it('elects a new leader and converges after the test stops the leader, at the node level', async () => {
+  it('simulated consensus nodes elect a new leader and converge after the test stops the leader', async () => {
     const cluster = prepareSeed(NODE_LEVEL, 1, { members: false, override: { ...QUIET, lateServers: 0 } });
     const events = cluster.events();
     expect(await runEvents(events, () => leaderOf(cluster) === undefined)).toBe(true);
@@ -44,7 +44,7 @@ describe('a simulation that is stepped manually', () => {
     expect(cluster.servers.every(({ run }) => run?.node.status.serving)).toBe(true);
   });
 
-  it('elects a new leader and converges after the test stops the leader, at the world level', async () => {
+  it('simulated servers with clients elect a new leader and converge after the test stops the leader', async () => {
     const override = { ...QUIET, clients: 1, operatorErrors: [], upgrades: false, safetyMs: 4_000 };
     const world = prepareSeed(WORLD_LEVEL, 1, { override });
     const events = world.events();
@@ -57,7 +57,7 @@ describe('a simulation that is stepped manually', () => {
     expect(world.calls.some(({ outcome }) => outcome === 'done')).toBe(true);
   });
 
-  it('has the same trace hash as an uninterrupted run', async () => {
+  it('a simulation that is stepped manually has the same trace hash as an uninterrupted run', async () => {
     const cluster = prepareSeed(NODE_LEVEL, 3);
     const events = cluster.events();
     let steps = 0;

@@ -2,7 +2,7 @@ import type { CommonSettings, Level, Outcome, Run } from './level.js';
 import { runSeed, runSeedAtOnce, type RunOptions, type RunResult } from './run-seed.js';
 
 export interface RunManyOptions<S, O extends Outcome = Outcome> extends RunOptions<S> {
-  /** The first seed. The following ones are consecutive. */
+  /** The first seed to run. The following seeds are consecutive numbers. */
   readonly from: number;
   /** The largest number of seeds to run. */
   readonly seeds: number;

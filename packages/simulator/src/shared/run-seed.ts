@@ -14,7 +14,7 @@ export type RunResult<S, O extends Outcome = Outcome> = O & {
   readonly failure: Error | undefined;
   /** 16 hexadecimal digits. The same seed, code and Node.js version give the same hash. */
   readonly traceHash: string;
-  /** How many events went into the hash. */
+  /** How many events went into the trace hash, which identifies the run. */
   readonly events: number;
 };
 

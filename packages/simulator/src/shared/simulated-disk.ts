@@ -2,7 +2,7 @@ import { MemoryDisk, type Disk, type DiskFile, type DiskOperation, type MemoryDi
 import type { EventQueue } from './event-queue.js';
 import type { Random } from './random.js';
 
-/** How long disk operations take, in units, and how often one stalls. */
+/** How long disk operations take, in units of virtual time, and how often one stalls. */
 export interface DiskTimes {
   readonly readUnits: number;
   readonly writeUnits: number;
@@ -16,7 +16,9 @@ export interface DiskHost {
   readonly plantedBugs: ReadonlySet<string>;
   /** Called before each disk operation. The server may lose power here. */
   onOperation(operation: DiskOperation): void;
-  /** Calls back unless the process has ended; later, if it is paused. */
+  /**
+   * Calls back unless the server's process has ended. A paused process calls back when it resumes.
+   */
   whenAwake(callback: () => void): void;
   /** A write or a read went to a wrong offset of its file. */
   onMisdirected(path: string): void;

@@ -18,7 +18,7 @@ export class Trace {
     this.#print = print;
   }
 
-  /** How many events went into the hash. */
+  /** How many events went into the trace hash, which identifies the run. */
   get events(): number {
     return this.#events;
   }
@@ -32,7 +32,7 @@ export class Trace {
     return this.#print !== undefined;
   }
 
-  /** Adds an event to the hash: its kind, its server, and a detail. */
+  /** Adds an event to the run's trace hash: its kind, its server, and a detail. */
   add(what: number, server: number, detail: number): void {
     this.#events++;
     this.#low = Math.imul(this.#low ^ (what + server * 64), 0x0100_0193);

@@ -45,7 +45,7 @@ export interface NetworkObserver {
 
 /** One direction of the network between two servers. */
 interface Path {
-  /** The connection that the receiving end of this path knows; 0 for none. */
+  /** The id of the connection that the receiver considers open in this direction; 0 for none. */
   connection: number;
   /** The arrival time of the last message. Later messages do not arrive before it. */
   lastArrival: number;
@@ -55,7 +55,7 @@ interface Path {
 }
 
 const HELD_MAX = 10_000;
-/** The longest delay of a duplicated message, in units. */
+/** The longest delay of a duplicated message, in units of virtual time. */
 const DUPLICATE_DELAY_MAX = 4_000;
 
 /**
@@ -69,7 +69,7 @@ export class VirtualNetwork {
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #events: NetworkEvents;
-  /** Indexed by sender and then receiver. */
+  /** The network path between each pair of servers, indexed by sender and then receiver. */
   readonly #paths: Path[][] = [];
   readonly #alive = new Set<ServerId>();
   readonly #ids: readonly ServerId[];
@@ -175,7 +175,7 @@ export class VirtualNetwork {
 
   sendOne(from: ServerId, to: ServerId, message: Message): void {
     const path = this.#paths[from]![to];
-    // The connection that the sender believes it has.
+    // The message belongs to the connection that the sender believes it has, which may be closed.
     const connection = this.#paths[to]?.[from]!.connection ?? 0;
     if (path === undefined || connection === 0) return;
     const { dropRate, duplicateRate } = this.settings;

@@ -24,7 +24,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
 ): void {
   const isShortRun = inject('isShortRun');
   describe(`the simulation at the ${level.name} level`, () => {
-    it('gives the same trace for the same seed, and a different trace for another seed', async () => {
+    it('the simulator gives the same trace for the same seed, and a different trace for another seed', async () => {
       for (const seed of isShortRun ? twice.slice(0, 1) : twice) {
         const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
         expect(second.traceHash).toBe(first.traceHash);
@@ -34,7 +34,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       }
     });
 
-    it('satisfies every property on seeds derived from the git commit', async () => {
+    it('simulated clusters keep every safety property on seeds derived from the git commit', async () => {
       const until = performance.now() + (isShortRun ? 0 : budgetMs);
       const missing = new Set(reached);
       let done = 0;

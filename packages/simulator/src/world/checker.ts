@@ -20,7 +20,7 @@ export interface WorldView {
   readonly forced: ReadonlySet<number>;
   /** Sessions that an operator has asked to end at their deadline. */
   readonly ending: ReadonlySet<number>;
-  /** Increments a counter in the report of the run. */
+  /** Increments a named counter, which the simulation prints in its report. */
   count(what: string): void;
   /** Reports that a property is violated, which ends the run. */
   violate(property: string, message: string): void;

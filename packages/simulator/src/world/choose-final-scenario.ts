@@ -26,7 +26,7 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
     ? (scenario: ScenarioContext): Events => rollBack(scenario, rollback)
     : staleWatch && ((scenario: ScenarioContext): Events => cutOffWatch(scenario, staleWatch));
   if (settings.servers !== 3) return otherwise;
-  // Servers compare only epochs whose beginning is not purged.
+  // Servers detect a reused epoch only while its first block has not been purged from their logs.
   if (reusesEpoch && logRetainedBytes > 0) return reuseEpoch;
   const isPurgedSoon = logRetainedBytes + segmentBytes + snapshotEveryBytes < PURGED_SOON_BYTES;
   if (finalScenario === 'copiedState' && isPurgedSoon) return copyWrongState;

@@ -8,7 +8,7 @@ export interface ClientProgram {
   readonly process: VirtualProcess;
   /** True once the client's workload has finished, or its process has died. */
   readonly isIdle: boolean;
-  /** The names of the actors that still run. */
+  /** The names of the client's concurrent tasks (actors) that are still running. */
   readonly busyWith: readonly string[];
   start(): void;
   /** Asks the client to finish its workload. */

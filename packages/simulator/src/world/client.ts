@@ -33,7 +33,7 @@ export interface WorldClientContext {
   readonly network: WorldNetwork;
   readonly committed: CommittedLog;
   readonly history: WorldHistory;
-  /** Sessions that an operator ended. */
+  /** The ids of the sessions that the simulated operator has ended by force. */
   readonly forced: ReadonlySet<number>;
   /** Replaces the hooks of the client's channels, to imitate the SDK of an earlier release. */
   readonly makeHooks?: (() => ChannelHooks) | undefined;
@@ -140,7 +140,7 @@ export class WorldClient {
     return !this.process.isAlive || this.#known.every((known) => known.hasAnyOf(addresses));
   }
 
-  /** The names of the actors that still run. */
+  /** The names of the client's concurrent tasks (actors) that are still running. */
   get busyWith(): readonly string[] {
     return [...this.#actors];
   }

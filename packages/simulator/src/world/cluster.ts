@@ -40,7 +40,7 @@ const STEP_MS = 100;
 const DISCOVERY_MS = 600;
 /** How long a client that only watches may take to notice a connection that died silently. */
 const NOTICE_SILENCE_MS = 17_000;
-/** The client slot of the operator's calls. */
+/** The index of the simulated client that makes the operator's calls. */
 const OPERATOR_SLOT = 50;
 const SESSION_OPERATOR_SLOT = 51;
 
@@ -48,10 +48,10 @@ const SESSION_OPERATOR_SLOT = 51;
 export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> implements WorldView {
   readonly committed: CommittedLog;
   readonly calls: CallRecord[] = [];
-  /** What the clients saw, for the checkers of histories. */
+  /** The calls and responses that the clients saw, which are checked for linearizability. */
   readonly history = new WorldHistory();
   readonly servers: readonly WorldServer[];
-  /** The current native client of each slot. */
+  /** The simulated SDK clients, by index. A client that has died is replaced at its index. */
   readonly clients: WorldClient[] = [];
   /** The current client of every slot: first the native clients, then the ZooKeeper clients. */
   readonly #programs: ClientProgram[] = [];

@@ -4,7 +4,7 @@ import type { WorldServer } from './server.js';
 
 const VALUE = 'x'.repeat(500);
 const SNAPSHOT_AFTER_MS = [200, 1_000] as const;
-/** Long enough for the two comparisons that precede a resync. */
+/** Delays long enough for the two digest comparisons after which a diverged server resyncs. */
 const COMPARED_AFTER_MS = [4_000, 6_000] as const;
 
 /**

@@ -52,7 +52,7 @@ export class Wire {
   readonly #network: WorldNetwork;
   readonly #ends = new Map<Party, WireEnd>();
   readonly #directions = new Map<Party, Direction>();
-  /** The ends that still consider the connection open. */
+  /** The processes that still consider this simulated connection open. */
   readonly #open = new Set<Party>();
   #isCut = false;
   #isSilent = false;

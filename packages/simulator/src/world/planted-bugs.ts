@@ -6,9 +6,9 @@ import type { ZooKeeperSettings } from './zookeeper/settings.js';
 
 /** A deliberate bug in sessions, watches, retries, transactions or recipes. */
 export interface PlantedWorldBug extends PlantedBug {
-  /** Settings that make a run likely to hit the bug. */
+  /** Settings that make a simulation run likely to trigger the planted bug. */
   readonly override: Partial<WorldSettings>;
-  /** The properties whose violation counts as detecting the bug. */
+  /** The safety properties whose violation counts as detecting this planted bug. */
   readonly by: readonly string[];
 }
 
@@ -26,7 +26,7 @@ function memberBug(name: string, by: readonly string[], from: number): PlantedWo
   return { switches: [name], from, within: 30, knownAs: '', by, override, members: true };
 }
 
-/** A bug in how servers serve ZooKeeper clients. */
+/** Defines a planted bug in how servers serve ZooKeeper clients. */
 function zookeeperBug(
   name: string,
   from: number,
@@ -79,7 +79,7 @@ const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
   moveRate: 0,
   locks: false,
 };
-/** Settings with little activity before the final scenario. */
+/** Settings with little client activity before the scripted scenario that ends a run. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
 /** Settings with frequent operator errors, and few other faults. */
 const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
@@ -222,7 +222,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
       faultLasts: 2_000,
       sessionTimeoutMs: 2_000,
       thinkMs: 100,
-      // With small buffers, the lock would change hands too seldom.
+      // Use the usual buffer sizes: with small ones, the lock would change hands too seldom.
       bounds: USUAL_BOUNDS,
     },
     263,

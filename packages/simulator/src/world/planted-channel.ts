@@ -40,7 +40,7 @@ export function plantInChannel(bugs: ReadonlySet<string>, random: Random): (serv
   });
 }
 
-/** The state that the planted bugs keep for one stream. */
+/** The state that the bugs planted in a client's channel keep for one stream. */
 interface StreamState {
   readonly isFirst: boolean;
   hasSkipped: boolean;

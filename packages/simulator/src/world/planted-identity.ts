@@ -74,7 +74,7 @@ const METHODS = new Map<string, DescMethod>(
   ),
 );
 
-/** Default values, by the name of a field or by `Message.field`. */
+/** The default values to which protobuf fields are reset, by field name or `Message.field`. */
 type Defaults = Readonly<Record<string, unknown>>;
 
 /** Clears some fields in all messages between a client and its servers. */

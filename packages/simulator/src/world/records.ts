@@ -28,9 +28,9 @@ export interface CallRecord {
   /** The zxid of a write, or of the state that a read saw. */
   readonly zxid?: number | undefined;
   readonly code?: string | undefined;
-  /** The state that the call saw at its zxid. */
+  /** The znodes and child lists that the call's response showed, as of its zxid. */
   readonly seen: readonly Seen[];
-  /** The changes that the response reports. */
+  /** The changes to znodes that the call's response reports. */
   readonly effects: readonly Effect[];
 }
 
@@ -40,7 +40,7 @@ export type Seen =
   | { readonly kind: 'children'; readonly path: string; readonly names: readonly string[] };
 
 interface SeenZnode {
-  /** Undefined if the response did not include the data. */
+  /** The znode's data. Undefined if the response did not include it. */
   readonly data?: string | null | undefined;
   readonly version: number;
 }
@@ -53,7 +53,7 @@ export interface Effect {
   readonly version?: number | undefined;
 }
 
-/** A watch of a client. */
+/** A client's watch, as the checkers track it. */
 export interface WatchRecord {
   readonly client: RecordedClient;
   readonly name: string;
@@ -78,7 +78,7 @@ export interface HoldRecord {
   readonly isOver: () => boolean;
 }
 
-/** One call of `withPartitions`. */
+/** One worker that shares partitions through `withPartitions`, as the checkers track it. */
 export interface WorkerRecord {
   readonly name: string;
   /** The partitions that the worker is willing to own. */

@@ -4,9 +4,9 @@ import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { VirtualProcess } from './virtual-process.js';
 import type { Party, Wire } from './network.js';
 
-/** A server, as its client connections see it. */
+/** The parts of a simulated server that a client's connection to it uses. */
 export interface CallServer {
-  /** Undefined while the server starts. */
+  /** The handlers of the server's RPCs. Undefined while the server starts. */
   readonly rpcCalls: RpcCalls | undefined;
   /** The number of unread bytes at which a stream to a client stops being writable. */
   readonly bufferedBytesMax: number;

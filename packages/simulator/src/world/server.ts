@@ -41,15 +41,15 @@ export class WorldServer {
   isAbsent = false;
   /** The server id in the data directory. */
   storedId: ServerId | undefined;
-  /** The log store of the last run on the current disk. */
+  /** The log store that the server's last process opened on its current disk. */
   #store: WatchedLogStore | undefined;
-  /** The log that the current run recovered when it started. */
+  /** The log that the server's current process recovered when it started. */
   found: RecoveredLog | undefined;
   /** How often a leader has repaired this server's log. */
   repairs = 0;
   /** True from when the server's state diverges until it has resynced. */
   differs = false;
-  /** The run that applies writes wrongly, so that its state diverges. */
+  /** The server process that was made to apply writes wrongly, so that its state diverges. */
   #divergingRun: ServerProcess | undefined;
   #powerLossIn = 0;
   #runs = 0;

@@ -69,7 +69,7 @@ const OPERATOR_ERRORS: readonly OperatorError[] = [
   'alone',
 ];
 
-/** The parameters of `rollBack`. */
+/** The settings of the scenario that restarts all servers on older copies of their data. */
 export interface RollbackSettings {
   /** The servers are stopped for the copy, so that the next epoch is used twice. */
   readonly isCold: boolean;
@@ -80,18 +80,21 @@ export interface RollbackSettings {
   readonly idleMs: number;
 }
 
-/** All settings of a world-level run. Times are in units unless the name says otherwise. */
+/**
+ * All settings of a world-level run. Times are in units of virtual time, unless a name ends in
+ * `Ms`.
+ */
 export interface WorldSettings {
   readonly seed: number;
   /** The number of initial members. */
   readonly servers: number;
   /** The settings for membership changes. Undefined if the members never change. */
   readonly members: WorldMemberSettings | undefined;
-  /** Undefined if there are no ZooKeeper clients. */
+  /** The settings of the run's ZooKeeper clients. Undefined if it has none. */
   readonly zookeeper: ZooKeeperSettings | undefined;
-  /** Undefined if the clients share no partitions. */
+  /** The settings of the workers that share partitions. Undefined if the run has none. */
   readonly partitions: PartitionSettings | undefined;
-  /** The number of native clients. */
+  /** The number of clients that use zkl's SDK, as opposed to ZooKeeper's protocol. */
   readonly clients: number;
   readonly heartbeatMs: number;
   readonly electionTimeoutMs: number;
@@ -112,7 +115,7 @@ export interface WorldSettings {
   readonly sessionTimeoutMs: number;
   readonly callTimeoutMs: number;
   readonly attemptTimeoutMs: number;
-  /** The mean pause between two calls of an actor. */
+  /** The mean pause between two calls of one client task, in milliseconds. */
   readonly thinkMs: number;
   /** The number of concurrent calls that each client makes. */
   readonly actors: number;
@@ -157,7 +160,9 @@ export interface WorldSettings {
   readonly levels: boolean;
   /** Whether the first leader loses power when its first write is on no other disk yet. */
   readonly firstLeaderFails: boolean;
-  /** Whether the run ends with the final scenario `reuseEpoch`. */
+  /**
+   * Whether the run ends with the scenario that starts an epoch twice from old data (`reuseEpoch`).
+   */
   readonly reusesEpoch: boolean;
   /** The final scenario if `reusesEpoch` does not apply. See `chooseFinalScenario`. */
   readonly finalScenario: 'copiedState' | 'restoredTwice' | 'deadSession' | 'replacedDirectory' | undefined;
@@ -183,7 +188,7 @@ const FINAL_SCENARIOS = [
   undefined,
 ] as const;
 
-/** Draws the settings of a seed. */
+/** Derives the random settings of a simulation of whole servers and clients from its seed. */
 export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}): WorldSettings {
   const random = new Random(seed, 21);
   // Settings that were added later have their own random stream, so old seeds do not change.

@@ -29,7 +29,7 @@ export interface ChannelContext {
   readonly party: Party;
   /** The number of unread bytes on a stream at which its writer must wait. */
   readonly bufferedBytesMax: number;
-  /** Returns the server that listens at a party, if any. */
+  /** Returns the server that listens at this address of the simulated network, if any. */
   readonly serverAt: (party: Party) => CallServer | undefined;
   /** Called for every message. Planted bugs use these hooks to change messages. */
   readonly onMessage: (server: Party, message: ServerMessage) => ServerMessage;
@@ -43,7 +43,7 @@ type UnaryCall = (
 /** A client's connection. Requests are held back until the server's first message arrives. */
 interface Connection {
   readonly wire: Wire;
-  /** The server's end, once it has accepted the connection. */
+  /** The server's end of this connection, once the server has accepted it. */
   there: ServerConnection | undefined;
   isReady: boolean;
   early: ClientMessage[];
@@ -242,7 +242,7 @@ interface StreamHooks {
   readonly taken: (bytes: number) => void;
 }
 
-/** One stream of a channel. */
+/** A streaming RPC on a client's simulated connection. */
 class SimulatedStream implements ChannelStream {
   readonly #listener: StreamListener;
   readonly #bufferedBytesMax: number;
@@ -273,7 +273,7 @@ class SimulatedStream implements ChannelStream {
   }
 
   keepAlive(): void {
-    // A simulated process lives until it is killed.
+    // There is no event loop to keep alive: a simulated process lives until it is killed.
   }
 
   close(): void {

@@ -157,7 +157,7 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
   }
 
   uncork(): void {
-    // See `cork`.
+    // Corking is not simulated, so there is nothing to flush.
   }
 
   setNoDelay(): this {

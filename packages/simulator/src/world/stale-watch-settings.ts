@@ -4,7 +4,7 @@ import { Random } from '../shared/random.js';
 export interface StaleWatchSettings {
   /** `minority` cuts it off with as many others as leave a quorum. `split` leaves no quorum. */
   readonly fault: 'isolated' | 'minority' | 'split' | 'paused';
-  /** Whether the connections break at once, or only fall silent. */
+  /** Whether the server's peer connections close at once, or silently stop carrying data. */
   readonly isNoticed: boolean;
   /** Whether the watch's client also makes local reads, which need no leader. */
   readonly readsLocally: boolean;

@@ -5,7 +5,7 @@ import type { StaleWatchSettings } from './stale-watch-settings.js';
 
 /** A client that only listens pings its server after 12 s, and waits 5 s for the response. */
 const CLIENT_NOTICES_MS = 17_000;
-/** For clock skew, late timers and message delays. */
+/** The tolerance of this scenario's deadlines, for clock skew, late timers and message delays. */
 const SLACK_MS = 600;
 const STEP_MS = 20;
 

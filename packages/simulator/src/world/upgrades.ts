@@ -37,7 +37,7 @@ export class WorldReleases {
     this.#random = new Random(context.settings.seed, 26);
   }
 
-  /** Whether any data directory is prepared for a feature level. */
+  /** Whether any server has prepared its data directory for a higher feature level. */
   get isPrepared(): boolean {
     return this.#earliest > FIRST_RELEASE;
   }

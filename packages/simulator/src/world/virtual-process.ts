@@ -42,15 +42,15 @@ export class VirtualProcess {
   readonly machine: Machine;
   /** The speed of the process's clock; 1 for no drift. */
   readonly clockRate: number;
-  /** How far the wall clock is off. */
+  /** The offset of the process's wall clock from the true time, in milliseconds. */
   wallOffsetMs = 0;
-  /** The longest delay of timers and event loop iterations, in units. */
+  /** The longest delay of timers and event loop iterations, in units of virtual time. */
   lateMax: number;
   #isAlive = true;
   #isPaused = false;
   #held: { readonly kind: Kind; readonly callback: () => void }[] = [];
   #lastTurn = 0;
-  /** The total time for which the machine was suspended, in units. */
+  /** The total virtual time for which the machine was suspended. */
   #slept = 0;
   #asleepSince: number | undefined;
   readonly #untilAwake: (() => void)[] = [];

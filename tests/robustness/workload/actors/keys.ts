@@ -73,7 +73,7 @@ export function readOptions({ random, recorder }: ActorContext): ReadOptions {
   return consistency === 'atLeast' ? { consistency, atLeast: BigInt(recorder.acknowledged) } : { consistency };
 }
 
-/** Writes, guesses and reads the register. */
+/** A client that writes, guesses and reads the value of the cluster's register. */
 export const register: Actor = async (context, caller) => {
   let value = 'nothing';
   await repeat(context, async () => {

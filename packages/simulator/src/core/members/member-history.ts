@@ -17,7 +17,7 @@ export class MemberHistory {
   readonly #initial: Configuration;
   /** The configuration at the end of each block, from the first block with a member list on. */
   readonly #configurations = new Map<number, Configuration>();
-  /** The last configuration that any server has applied. */
+  /** The last set of voters and observers that any server has applied. */
   committed: Configuration;
   /** The last proposed configuration, until a block at or after it is committed. */
   undecided: Configuration | undefined;
@@ -26,7 +26,7 @@ export class MemberHistory {
     this.committed = this.#initial = { zxid: ZXID_ZERO, quorums: Quorums.ofVoters(initial) };
   }
 
-  /** The configuration of a log that ends at `zxid`. */
+  /** The voters and observers that are in effect for a log that ends at `zxid`. */
   at(zxid: Zxid): Configuration {
     return this.#configurations.get(keyOf(zxid)) ?? this.#initial;
   }

@@ -41,7 +41,7 @@ export class Operator {
     this.#isStopped = true;
   }
 
-  /** Whether no change is in progress or due. */
+  /** Whether no membership change or leadership transfer is in progress or due. */
   isSettled(leader: CoreServer): boolean {
     const { quorums } = leader.core!;
     if (quorums.isJoint || !quorums.isVoter(leader.id) || !this.requests.isIdle) return false;
@@ -70,7 +70,7 @@ export class Operator {
   /** A server with an empty disk may be restarted without any configured members. */
   onWiped(server: CoreServer): void {
     const { history, settings, random } = this.#context;
-    // A real server's join completes only once the log has a member list.
+    // As in a real cluster, a server can join only once the log has a member list.
     const mayJoin = history.committed.zxid.epoch > 0 || settings.plantedBugs.has('join-without-member-list');
     if (mayJoin && random.chance(0.5)) server.config.voters = [];
   }
@@ -164,7 +164,9 @@ export class Operator {
     this.requests.change(leader, next, observers);
   }
 
-  /** Removes, adds or replaces at most one voter. */
+  /**
+   * Returns a voter set that differs from `voters` by one removal, addition or replacement at most.
+   */
   #nearby(voters: readonly ServerId[], pool: readonly ServerId[]): ServerId[] {
     const { random } = this.#context;
     const added = pool.find((id) => !voters.includes(id));

@@ -5,7 +5,7 @@ import { Random } from '../../shared/random.js';
 export interface MemberSettings {
   /** The number of servers that may join, in addition to the initial members. */
   readonly spareServers: number;
-  /** The mean time between two changes, in units. */
+  /** The mean time between two membership changes, in units of virtual time. */
   readonly changeEvery: number;
   /** True: a StatefulSet is scaled, and `nextVoters` chooses the voters. False: any change. */
   readonly isScaled: boolean;

@@ -6,7 +6,9 @@ import type { ModelChange } from '../tree-model.js';
 
 /** The changes that the replay of the writes found, against which watches are checked. */
 export interface KnownChanges {
-  /** The changes of the components whose responses agree with the zxid order. */
+  /**
+   * The changes to znodes, from those groups of calls whose responses agree with the zxid order.
+   */
   readonly changes: readonly ModelChange[];
   /**
    * Whether all changes of a path are known. False if writes of unknown outcome, or clients outside

@@ -12,7 +12,7 @@ import { zxidNumber, seenIn, toValue, toZxid } from './to-record.js';
 
 const EPOCH = 3;
 
-/** All changes of one write. */
+/** All changes that one write has made to the znode tree. */
 export interface ChangesAt {
   readonly zxid: number;
   readonly at: number;

@@ -4,7 +4,7 @@ import { isInScope } from '../../history/scope.js';
 import { ModelCluster } from './model-cluster.js';
 import { answerOf, zxidNumber, toCompare, toOperation } from './to-record.js';
 
-/** The options of {@link validHistory}. */
+/** The seed and the size of the correct history that {@link validHistory} generates. */
 export interface ValidHistoryOptions {
   readonly seed: number;
   /** The number of clients. Default 4. */
@@ -23,7 +23,7 @@ interface Slot {
   readonly client: string;
   readonly op: number;
   readonly start: number;
-  /** When the call takes effect. */
+  /** The moment between the call's start and end at which it takes effect. */
   readonly at: number;
   readonly end: number;
 }
@@ -37,7 +37,7 @@ export function validHistory(options: ValidHistoryOptions): HistoryRecord[] {
   return new Generator(options).run();
 }
 
-/** A write without its client and its times. */
+/** A write of a generated history, before it is assigned to a client and a time. */
 type Request =
   | Step
   | (Pick<WriteCall & { kind: 'transaction' }, 'kind' | 'compares' | 'then' | 'else'> & { kind: 'transaction' })
@@ -86,7 +86,7 @@ class Generator {
         slots.push({ client: `c${client}`, op, start, at, end: now });
       }
     }
-    // Scale the times, so that a whole session fits between two of them.
+    // Spread the calls out in time, so that a whole session fits between two of them.
     const spread = slots.map((slot) => ({ ...slot, start: 100 * slot.start, at: 100 * slot.at, end: 100 * slot.end }));
     return spread.sort((a, b) => a.at - b.at);
   }
@@ -265,7 +265,7 @@ class Generator {
     }
   }
 
-  /** Records a watch that delivers one reset and nothing else. */
+  /** Records a watch that delivers one snapshot of its scope (a reset) and nothing else. */
   #reset(at: number): void {
     const common = { kind: 'watch', client: 'w', watch: 'reset', at } as const;
     const { zxid } = this.#cluster;

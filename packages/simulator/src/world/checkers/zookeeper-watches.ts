@@ -3,11 +3,11 @@ import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 import type { ConnectionRecord, ZooKeeperSessionRecord } from '../zookeeper/records.js';
 import { isPersistent, triggers, WatchSet, type Watch } from '../zookeeper/watch-set.js';
 
-/** How far a watch has been checked. */
+/** How far the events of a ZooKeeper watch have been checked against the committed log. */
 interface Progress {
-  /** No event is missing up to this zxid. */
+  /** The watch has received every event that was due up to this zxid. */
   since: number;
-  /** The events after `since` that a persistent watch has received. */
+  /** The number of events after the zxid `since` that a persistent ZooKeeper watch has received. */
   received: number;
   /** True from a reconnect until the next read, which shows a state after `setWatches` ran. */
   isRestoring: boolean;

@@ -36,7 +36,7 @@ export function zookeeperWrites(world: WorldView): WorldChecker {
     },
     onZooKeeperResponse: (request, { error, zxid }) => {
       const [effect] = request.operation.effects ?? [];
-      // Writes with a value are checked like those of native clients.
+      // ZooKeeper writes with a value are covered by the same checkers as the SDK's writes.
       if (error !== ERROR.ok || effect?.type !== 'deleted') return;
       const scope = { path: effect.path, scope: 'node', types: ['deleted'] } as const;
       if (committed.between(scope, request.committedBefore, zxid).length === 0)

@@ -19,7 +19,7 @@ export interface MemberContext {
   readonly lists: MemberLists;
   /** Whether the cluster has the feature level for member lists, and no restore is in progress. */
   readonly mayChange: () => boolean;
-  /** Whether another scenario needs the servers to be left alone. */
+  /** Whether another scenario is running, during which the members must not change. */
   isHeld(): boolean;
   /** A new client process for the operator's calls. No fault affects it. */
   makeClient(): WorldClient;

@@ -18,7 +18,7 @@ export class KnownAddresses {
     return known.some((address) => addresses.includes(address));
   }
 
-  /** Reads the member lists that arrive on this channel. */
+  /** Wraps a client's channel to record the member lists that servers send on it. */
   watch(channel: Channel): Channel {
     const unary = channel.unary.bind(channel);
     channel.unary = (method, request, timeoutMs, onResult) =>

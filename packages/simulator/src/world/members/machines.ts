@@ -15,7 +15,7 @@ export class Machines {
   /** The machines whose servers are meant to be members. */
   readonly wanted = new Set<WorldServer>();
   readonly #context: MemberContext;
-  /** For how much longer a leader may append a voter set that is in no log yet, in units. */
+  /** For how much virtual time a leader may still append a voter set that is in no log yet. */
   #trialUnits = 0;
 
   constructor(context: MemberContext) {
@@ -88,7 +88,7 @@ export class Machines {
     if (this.#context.random.chance(0.5)) this.loseDisk(server);
   }
 
-  /** Starts the server of `from`, with its data, at the address of `to`. */
+  /** Moves a server with its data from the machine `from` to the address of the machine `to`. */
   move(from: WorldServer, to: WorldServer): void {
     from.log(`moves to machine ${to.id}`);
     from.losePower();

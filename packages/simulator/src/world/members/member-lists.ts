@@ -32,7 +32,7 @@ export class MemberLists {
     return this.history.length > 1 || this.#pending.size > 0;
   }
 
-  /** The lists that are in effect somewhere, or may take effect. */
+  /** The member lists that are in effect on some server, or may still take effect. */
   get possible(): MemberList[] {
     const unwritten = this.#servers.flatMap(({ status }) =>
       status?.role === 'leading' && status.members?.isCommitted === false ? [status.members.list] : [],
@@ -40,7 +40,9 @@ export class MemberLists {
     return [this.committed, ...this.#pending.values(), ...unwritten];
   }
 
-  /** Returns true if the write has a list that no server had stored before. */
+  /**
+   * Notes a write to a log. Returns true if it has a member list that no server had stored before.
+   */
   onWritten({ blocks }: LogWrite, committedKey: number): boolean {
     const { size } = this.#pending;
     for (const block of blocks) {
@@ -55,7 +57,7 @@ export class MemberLists {
     for (const key of this.#pending.keys()) if (key <= keyOf(endOf(block))) this.#pending.delete(key);
   }
 
-  /** The committed entry with the id and the address of this server. */
+  /** This server's entry in the committed member list, matched by id and address. */
   entryOf(server: WorldServer, list = this.committed): Member | undefined {
     return list.members.find(({ id, address }) => id === server.storedId && address === addressOf(server.id));
   }

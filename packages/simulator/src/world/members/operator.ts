@@ -61,7 +61,7 @@ export class Operator {
     return `${describeList(this.#context.lists.committed)}; wanted: ${wanted.join(', ')}`;
   }
 
-  /** Stops the removed servers, whether or not clients know others. */
+  /** Stops the removed servers, even if some client knows no other server. */
   stopRemoved(): void {
     for (const server of this.#unwanted) this.machines.takeAway(server);
   }
@@ -126,7 +126,7 @@ export class Operator {
     if (!mayChange()) return false;
     switch (action) {
       case 'replace':
-        // Mostly the oldest server, so that all of them are replaced in the end.
+        // Mostly replace the oldest server, so that all of them are replaced in the end.
         return this.#rolling!.begin(random.chance(0.7) ? wanted[0]! : victim);
       case 'scale':
         return this.#scale(random.between(1, this.#context.servers.length));

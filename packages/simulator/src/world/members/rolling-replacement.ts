@@ -45,7 +45,7 @@ export class RollingReplacement {
     return true;
   }
 
-  /** Takes the next step, if it is due. */
+  /** Takes the next step of the current machine replacement, if that step is due. */
   advance(): void {
     if (this.#steps?.next().done === true) this.#steps = undefined;
   }
@@ -55,7 +55,7 @@ export class RollingReplacement {
     return settings.faultEvery === 0 && members.interruptRate === 0 && settings.operatorErrors.length === 0;
   }
 
-  /** The number of voters whose machines exist. */
+  /** The number of voters whose machines the simulated operator has not deleted. */
   get #votes(): number {
     const { lists } = this.#context;
     const ids = this.#machines.present.map((server) => lists.entryOf(server)?.id);
@@ -65,7 +65,8 @@ export class RollingReplacement {
   *#replace(victim: WorldServer): Generator<void> {
     yield* this.#untilReady();
     const votes = this.#votes;
-    // Fewer than three voters have no quorum without one of them.
+    // With fewer than three voters, stopping one before its replacement starts would lose the
+    // quorum.
     const stopsFirst = this.#settings.stopsFirst && votes >= 3;
     if (!stopsFirst) yield* this.#startServer();
     if (!(yield* this.#stopServer(victim))) return;
@@ -88,7 +89,7 @@ export class RollingReplacement {
     while (!(isDue as boolean)) yield;
   }
 
-  /** Returns false if the server had to be started again. */
+  /** Shuts down the server that is being replaced. Returns false if it had to be started again. */
   *#stopServer(victim: WorldServer): Generator<void, boolean> {
     const machines = this.#machines;
     while (!victim.isReady) yield;

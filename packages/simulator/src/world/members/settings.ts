@@ -6,7 +6,7 @@ import type { WorldBounds } from '../bounds.js';
 export type MemberAction =
   'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale' | 'replace';
 
-/** The settings of `RollingReplacement`. */
+/** The settings of a run in which the operator replaces one machine after the other. */
 export interface RollingSettings {
   /** Whether the old server is stopped before the new one is started. */
   readonly stopsFirst: boolean;
@@ -19,11 +19,11 @@ export interface RollingSettings {
 export interface WorldMemberSettings {
   /** The number of machines on which servers may join, in addition to the initial members. */
   readonly spareMachines: number;
-  /** Each action is drawn as often as it is listed. */
+  /** The operator's actions on the members. One that is listed twice is twice as likely. */
   readonly actions: readonly MemberAction[];
-  /** The mean time between two actions, in units. */
+  /** The mean time between two actions of the operator, in units of virtual time. */
   readonly changeEvery: number;
-  /** The mean time until a removed server is stopped, or a lost one is removed, in units. */
+  /** The mean virtual time until a removed server is stopped, or a lost one is removed. */
   readonly cleanUpAfter: number;
   /** The probability that a server joins with the option `observer`. */
   readonly observerRate: number;
@@ -32,7 +32,9 @@ export interface WorldMemberSettings {
   readonly replaceAfterMs: number;
   /** Whether the run starts with a restored server and empty ones. */
   readonly isRestored: boolean;
-  /** Set if the operator only replaces machines, and by readiness alone. */
+  /**
+   * Set if the operator only replaces machines, and waits for nothing but `/readyz` between steps.
+   */
   readonly rolling?: RollingSettings;
 }
 
@@ -60,7 +62,7 @@ interface ChangedSettings {
 
 /** The share of seeds in which the members change, unless the caller decides. */
 const CHANGING_RATE = 0.2;
-/** The share of those in which machines are replaced by readiness alone. */
+/** Of the runs with membership changes, the share that replaces machines by `/readyz` alone. */
 const ROLLING_RATE = 0.25;
 const MACHINES_MAX = 7;
 const SCALED: readonly MemberAction[] = ['scale', 'scale', 'scale', 'transfer', 'loseDisk'];

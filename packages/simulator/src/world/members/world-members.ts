@@ -16,7 +16,7 @@ type Given = Omit<MemberContext, 'random' | 'lists' | 'mayChange' | 'isScaled'> 
   interrupt(server: WorldServer): void;
 };
 
-/** Simulates the membership changes of a run. It has its own random stream. */
+/** Simulates the membership changes of a run, with a random number generator of its own. */
 export class WorldMembers {
   readonly lists: MemberLists;
   readonly operator: Operator;

@@ -4,13 +4,16 @@ import { runManyWorlds, runWorldSeed } from '../level.js';
 it.each([
   { members: false, reached: ['write', 'read', 'event', 'setWatches', 'session resumed'] },
   { members: true, reached: ['write', 'read'] },
-])('ZooKeeper clients are served, and every property holds (members: $members)', async ({ members, reached }) => {
-  const { failures, counts } = await runManyWorlds({ from: 1, seeds: 8, zookeeper: true, members });
-  expect(failures.map(({ seed, failure }) => `seed ${seed}: ${failure?.message}`)).toEqual([]);
-  for (const kind of reached) expect(counts.get(`zookeeper ${kind}`), kind).toBeGreaterThan(0);
-});
+])(
+  'simulated ZooKeeper clients are served, and every safety property holds (members: $members)',
+  async ({ members, reached }) => {
+    const { failures, counts } = await runManyWorlds({ from: 1, seeds: 8, zookeeper: true, members });
+    expect(failures.map(({ seed, failure }) => `seed ${seed}: ${failure?.message}`)).toEqual([]);
+    for (const kind of reached) expect(counts.get(`zookeeper ${kind}`), kind).toBeGreaterThan(0);
+  },
+);
 
-it('a seed with ZooKeeper clients replays exactly', async () => {
+it('a simulation with ZooKeeper clients is deterministic for a given seed', async () => {
   const options = { zookeeper: true, members: false };
   const [first, second] = [await runWorldSeed(2, options), await runWorldSeed(2, options)];
   expect(first.counts.get('zookeeper write')).toBeGreaterThan(0);

@@ -98,7 +98,8 @@ export class ZooKeeperClient implements ClientProcess {
 
   #act(name: string, work: () => Promise<void>): void {
     this.#actors.add(name);
-    // A rejection is reported as unhandled, which is a violation.
+    // If the task rejects, the rejection is unhandled, and the simulator reports that as a
+    // violation.
     this.process.soon(() => void work().then(() => this.#actors.delete(name)));
   }
 

@@ -71,7 +71,7 @@ export class ZooKeeperConnection {
     this.#events.onClosed();
   }
 
-  /** Requests of the same event share one socket write. */
+  /** Queues bytes for the socket. Requests of the same simulation event share one write. */
   #write(bytes: Buffer): void {
     this.#sentAtMs = performance.now();
     if (this.#unsent.push(Buffer.from(bytes)) > 1) return;

@@ -12,9 +12,9 @@ export const ROOT = '/zk';
 export const GROUP = `${ROOT}/group`;
 const KEYS = [`${ROOT}/a`, `${ROOT}/b`, `${ROOT}/c`];
 const MEMBERS = [`${GROUP}/a`, `${GROUP}/b`];
-/** A znode and a parent that native clients change. */
+/** A znode and a parent that the SDK's clients change, so that both kinds of clients interact. */
 const [NATIVE_KEY, NATIVE_PARENT] = ['/k1', '/e'];
-/** Followed by a user name, a znode whose ACL admits only that user. */
+/** The path prefix of znodes whose ACL admits only one user, whose name completes the path. */
 const PRIVATE = `${ROOT}/private-`;
 const CREATOR_ONLY: Acl = [{ scheme: 'auth', id: '', permissions: PERMISSION_ALL }];
 /** An ACL that admits the same clients as `CREATOR_ONLY`, because none has this address. */

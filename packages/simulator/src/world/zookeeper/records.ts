@@ -2,7 +2,7 @@ import type { RawRequest, RawResponse, WatchEvent } from '@zkl/zookeeper/testing
 import type { Effect, SessionRecord, Seen } from '../records.js';
 import type { WatchKind } from './watch-set.js';
 
-/** A request, and what the checkers must know about it. */
+/** A ZooKeeper request, and what the checkers must know about it. */
 export interface Operation<T = unknown> {
   readonly kind: 'read' | 'write' | 'sync' | 'setWatches' | 'auth' | 'ping' | 'close';
   /** Describes the request in traces and violations. */
@@ -15,7 +15,7 @@ export interface Operation<T = unknown> {
   readonly watch?: WatchKind | undefined;
   /** What the request changes if it succeeds. Each value is unique in the run. */
   readonly effects?: readonly Effect[];
-  /** What a successful response shows of the state. */
+  /** The znodes and child lists that a successful response shows. */
   seen?(value: T): readonly Seen[];
 }
 
@@ -37,7 +37,7 @@ export interface ConnectionRecord {
   readonly pending: readonly RequestRecord[];
 }
 
-/** A request that was sent. */
+/** A ZooKeeper request that a simulated client has sent. */
 export interface RequestRecord {
   readonly connection: ConnectionRecord;
   /** The request's sequence number in its session. */

@@ -40,7 +40,7 @@ const LOST: Response<never> = { error: CONNECTION_LOSS, zxid: 0, value: undefine
  * never resends a request.
  */
 export class ZooKeeperSession {
-  /** Undefined until the first connect response. */
+  /** The session as the checkers track it. Undefined until the first connect response. */
   record: ZooKeeperSessionRecord | undefined;
   /** True once the session has expired, or the client has closed or abandoned it. */
   isEnded = false;
@@ -50,7 +50,7 @@ export class ZooKeeperSession {
   readonly #pending: Pending[] = [];
   #credentials: ConnectResponse | undefined;
   #connection: ZooKeeperConnection | undefined;
-  /** Set from the connect response until the connection closes. */
+  /** The session's connection, from its connect response until it closes. */
   #established: ConnectionRecord | undefined;
   readonly #waiters: (() => void)[] = [];
   #lastZxid: Zxid = ZXID_ZERO;
@@ -66,7 +66,10 @@ export class ZooKeeperSession {
     this.#connect();
   }
 
-  /** Whether the client may rely on the session. */
+  /**
+   * Whether the client may rely on its ZooKeeper session: it is connected, and cannot have timed
+   * out.
+   */
   get isTrusted(): boolean {
     const isAlive = this.#client.node.process.isAlive;
     return this.#established !== undefined && !this.#isClosing && isAlive && !this.#mayHaveTimedOut;
@@ -237,7 +240,9 @@ export class ZooKeeperSession {
     request.resolve(response);
   }
 
-  /** Describes a request for the checkers that native clients also have. */
+  /**
+   * Converts a ZooKeeper request to a call record, so that the checkers of SDK calls can check it.
+   */
   #callOf({ connection, number, operation, start }: Pending, { error, zxid, value }: Response): CallRecord {
     const { machine, committed } = this.#client.context;
     const { kind, what, path, effects = [] } = operation;

@@ -1,6 +1,6 @@
 import { ERROR, EVENT, type WatchEvent } from '@zkl/zookeeper/testing';
 
-/** The lists of `setWatches2`. The first three fire once. */
+/** The kinds of ZooKeeper watches, as `setWatches2` lists them. The first three fire only once. */
 export type WatchKind = 'data' | 'exists' | 'child' | 'persistent' | 'recursive';
 
 /** A watch, with the state that its owner keeps for it. */
