@@ -48,7 +48,9 @@ test.each(['has lost its leader', 'has had no leader since its start'])(
   async (situation) => {
     await using cleanup = new Cleanup();
     const { cluster, links, watchOn } = await start(cleanup);
-    const client = cluster.client({ endpoints: [cluster.members[1]!], discover: false });
+    // The client may see the last write, which a restarted server does not know to be committed.
+    // With monotonic reads, it would then refuse that server.
+    const client = cluster.client({ endpoints: [cluster.members[1]!], discover: false, monotonicReads: false });
     const mirror = await client.mirror('/config');
     // A restarted server applies only the writes that a later block records as committed.
     await cluster.client().create('/later');
