@@ -35,18 +35,18 @@ export default defineConfig(({ mode }) => {
 
   const project = (name: Project) => ({
     ...shared,
-    plugins: [usesBundle && name !== 'mocking' ? bundle : plantedBugs],
+    plugins: [usesBundle && name !== 'sources' ? bundle : plantedBugs],
     test: {
       name,
       include: files.filter((file) => file.project === name).map(({ path }) => path),
-      isolate: name === 'isolated' || name === 'mocking',
+      isolate: name === 'isolated' || name === 'sources',
       execArgv: [
         // Many tests cut clients off on purpose, and each of those clients would print a warning.
         '--disable-warning=ZKL_STILL_WAITING',
         // A larger young generation saves CPU time, but would disturb the tests of the heap's size.
         ...(name === 'isolated' ? [] : ['--max-semi-space-size=64']),
       ],
-      globalSetup: name === 'unit' || name === 'mocking' ? [] : ['tests/build/programs.ts'],
+      globalSetup: name === 'unit' || name === 'sources' ? [] : ['tests/build/programs.ts'],
       server: { deps: { external: [BUNDLED_FILES] } },
       setupFiles: ['tools/test-clock.ts'],
       tags: [{ name: 'stepped-clock' }, { name: 'variant', skip: isShortRun }],
@@ -65,7 +65,7 @@ export default defineConfig(({ mode }) => {
       // More workers than two cores, because many tests wait for elections and timeouts.
       maxWorkers: Math.max(4, availableParallelism()),
       // Projects start in alphabetical order, so the short unit tests fill the end of the run.
-      projects: [project('integration'), project('isolated'), project('mocking'), project('unit')],
+      projects: [project('integration'), project('isolated'), project('sources'), project('unit')],
       reporters: [tier === undefined ? 'default' : new QuietReporter(), 'json', new SummaryReporter()],
       outputFile: { json: `reports/vitest${tier === undefined || tier === 'quick' ? '' : `-${tier}`}.json` },
       coverage: {

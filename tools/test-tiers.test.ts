@@ -22,7 +22,7 @@ it.each([
   ['tools/test-tiers.test.ts', 'unit'],
   ['tests/cli/examples.test.ts', 'integration'],
   ['packages/simulator/src/world/simulation.test.ts', 'isolated'],
-  ['packages/client-sdk/src/engine/stream/retry-pause.test.ts', 'mocking'],
+  ['packages/client-sdk/src/engine/stream/retry-pause.test.ts', 'sources'],
 ])('%s belongs to the project %s', (path, project) => {
   expect(projectOf(path)).toBe(project);
 });

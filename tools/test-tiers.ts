@@ -11,7 +11,7 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** `quick` is `npm test`, `ci` is what `.ci/run` adds, and `nightly` is `npm run test:nightly`. */
 export const TIERS = ['quick', 'ci', 'nightly'] as const;
 export type Tier = (typeof TIERS)[number];
-export type Project = 'unit' | 'integration' | 'isolated' | 'mocking';
+export type Project = 'unit' | 'integration' | 'isolated' | 'sources';
 
 /** Files that are too slow for every change. */
 export const NIGHTLY_FILES: readonly string[] = [
@@ -104,11 +104,12 @@ const ISOLATED_CODE = /\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
 /**
  * Files of `unit` and `integration` share worker processes, because loading the server's modules
  * takes longer than most tests do. Each file of `isolated` gets a new process. So does each
- * file of `mocking`, which loads the sources instead of the bundle, as a module mock requires.
+ * file of `sources`, which loads the sources instead of the bundle, as module mocks and imports of
+ * computed paths require.
  */
 export function projectOf(path: string): Project {
   const code = readFileSync(join(ROOT, path), 'utf8');
-  if (/\bvi\.(?:mock|doMock)\(/.test(code)) return 'mocking';
+  if (/\bvi\.(?:mock|doMock)\(|@vite-ignore/.test(code)) return 'sources';
   if (ISOLATED_PATHS.test(path) || ISOLATED_CODE.test(code)) return 'isolated';
   return path.startsWith('tests/') ? 'integration' : 'unit';
 }
