@@ -14,10 +14,10 @@ async function start(cleanup: Cleanup) {
   await cluster.untilUp();
   await cluster.client().create('/config', 'a');
   await cluster.untilConverged();
-  const watchOn = (id: number) =>
-    createClient(WatchService, connectTo(cleanup, cluster.url(id)))
-      .watch({ path: '/config', scope: WatchScope.NODE })
-      [Symbol.asyncIterator]();
+  const watchOn = (id: number) => {
+    const watches = createClient(WatchService, connectTo(cleanup, cluster.url(id)));
+    return watches.watch({ path: '/config', scope: WatchScope.NODE })[Symbol.asyncIterator]();
+  };
   return { cluster, links, watchOn };
 }
 

@@ -33,6 +33,6 @@ it('sibling directories that import each other are a cycle, also through differe
   ];
   expect(directoryCycleFindings([...layered, file('b/two.test', '../a/two')])).toEqual([]);
   expect(directoryCycleFindings([...layered, file('b/two', '../a/two')])).toMatchObject([
-    { path: 'packages/p/src/a', message: expect.stringContaining('packages/p/src/b') },
+    { path: 'packages/p/src/a', message: expect.stringContaining('packages/p/src/b') as string },
   ]);
 });

@@ -32,7 +32,7 @@ import { addressesOf, clockOf, transportOptionsOf } from './server-dependencies.
  * the view can be given functions that use the components that are built on them.
  */
 export function composeReplica(context: RunContext): Replica {
-  const { options, logger, logStore, dependencies, onFatal } = context;
+  const { options, logger, logStore, dependencies } = context;
   const membership = new Membership(options.serverId, options.members);
   const { history, state } = createState(options);
   const digested = new DigestedState(state);
@@ -74,6 +74,41 @@ export function composeReplica(context: RunContext): Replica {
 
   const levelMax = dependencies.levelMax ?? LEVEL_MAX;
   const core: ReplicaCore = { options, logger, logStore, membership, state, transport, node, levelMax };
+  const components: Components = composeComponents(context, core, { digested, witness, view, dataBytesMax });
+  const { identity, foreign, protections, uuidAssigner, levels, digests, members } = components;
+
+  return {
+    ...core,
+    ...{ members, history, digested, view, identity, protections, levels, dataBytesMax },
+    levelGate: new LevelGate({
+      level: () => state.rules.level,
+      members: () => levels.allMembers,
+      uuid: () => state.rules.historyId,
+    }),
+    leaderTasks: [uuidAssigner, levels, members.controller, members.incarnations],
+    awaitsFirstLevel: awaitsFirstLevel(core, levels),
+    quorumReachable: () => membership.isQuorum((id) => id === options.serverId || transport.isConnected(id)),
+  };
+}
+
+interface Components {
+  readonly identity: ClusterIdentity;
+  readonly foreign: ForeignData;
+  readonly protections: Protections;
+  readonly uuidAssigner: ReturnType<typeof composeUuidAssigner>;
+  readonly levels: FeatureLevels;
+  readonly digests: DigestChecker;
+  readonly members: MemberComponents;
+}
+
+/** Builds the components that use the node and the transport, and subscribes them to both. */
+function composeComponents(
+  context: RunContext,
+  core: ReplicaCore,
+  parts: { digested: DigestedState; witness: Witness; view: ClusterView; dataBytesMax: number },
+): Components {
+  const { dependencies, onFatal } = context;
+  const { digested, witness, view, dataBytesMax } = parts;
   const identity: ClusterIdentity = composeIdentity(core, {
     delays: dependencies.bounds?.identity,
     resync: context.resync,
@@ -103,25 +138,13 @@ export function composeReplica(context: RunContext): Replica {
     agreeing: () => digests.agreeing,
     dataBytesMax,
   });
-  transport.on('ping', () => {
+  core.transport.on('ping', () => {
     digests.onPing();
     members.reports.onPing();
   });
   // The identity comes first, because later observers read the cluster UUID.
   for (const observer of [identity, levels, digests]) digested.observe(observer);
-
-  return {
-    ...core,
-    ...{ members, history, digested, view, identity, protections, levels, dataBytesMax },
-    levelGate: new LevelGate({
-      level: () => state.rules.level,
-      members: () => levels.allMembers,
-      uuid: () => state.rules.historyId,
-    }),
-    leaderTasks: [uuidAssigner, levels, members.controller, members.incarnations],
-    awaitsFirstLevel: awaitsFirstLevel(core, levels),
-    quorumReachable: () => membership.isQuorum((id) => id === options.serverId || transport.isConnected(id)),
-  };
+  return { identity, foreign, protections, uuidAssigner, levels, digests, members };
 }
 
 /** The options of the consensus node that depend on no other component. */

@@ -71,21 +71,15 @@ export interface LiveValue<T> extends AsyncDisposable {
  *   refusals such as `NO_AUTH`.
  */
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
-  if (typeof options !== 'object' || options === null || !('default' in options))
-    throw badArguments('liveValue needs a schema and a default', 'Pass { schema, default } after the path', path);
-  onlyKnown('liveValue', options, ['schema', 'default', 'defaultAfterMs', 'onError', 'signal']);
-  const { signal, onError } = options;
-  checkCallOptions('liveValue', { signal }, []);
-  if (onError !== undefined && typeof onError !== 'function')
-    throw badArguments(`Invalid onError: ${show(onError)}`, 'Pass a function');
-  const waitMs = wholeNumber('defaultAfterMs', options.defaultAfterMs, 0, TIMEOUT_MS_MAX, Infinity);
+  const { signal, onError, waitMs } = resolveOptions(path, options);
   const codec = toCodec(options.schema);
   const node = client.node(path, codec);
   const decode = (data: Uint8Array | null) => convert(path, 'The data cannot be decoded', () => codec.decode(data));
   const callbacks = new Set<(value: T, previous: T) => void>();
   const closing = new AbortController();
   const loaded = withResolvers<void>();
-  let [changed, zxid, isStarting] = [withResolvers<void>(), -1n, true];
+  const { wake, next } = createNotifier();
+  let [zxid, isStarting] = [-1n, true];
   let watch: Watch | undefined;
 
   function report(err: ZklError): void {
@@ -112,13 +106,11 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
           apply(event);
           zxid = event.zxid;
           loaded.resolve();
-          changed.resolve();
-          changed = withResolvers<void>();
+          wake();
         }
         throw closedError();
       } catch (error) {
-        changed.resolve();
-        changed = withResolvers<void>();
+        wake();
         either.signal.throwIfAborted();
         if (isStarting || !isZklError(error) || error.code === 'CLIENT_CLOSED') throw error;
         if (live.error?.code !== error.code) report(error);
@@ -141,7 +133,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     },
     async set(value, call) {
       const written = await node.put(value, call);
-      while (zxid < written.zxid && watch?.isCurrent === true) await changed.promise;
+      while (zxid < written.zxid && watch?.isCurrent === true) await next();
     },
     close,
     [Symbol.asyncDispose]: close,
@@ -151,6 +143,31 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   await loaded.promise.finally(() => clearTimeout(timer));
   isStarting = false;
   return live;
+}
+
+function resolveOptions<T>(
+  path: string,
+  options: LiveValueOptions<T>,
+): Pick<LiveValueOptions<T>, 'signal' | 'onError'> & { readonly waitMs: number } {
+  if (typeof options !== 'object' || options === null || !('default' in options))
+    throw badArguments('liveValue needs a schema and a default', 'Pass { schema, default } after the path', path);
+  onlyKnown('liveValue', options, ['schema', 'default', 'defaultAfterMs', 'onError', 'signal']);
+  const { signal, onError } = options;
+  checkCallOptions('liveValue', { signal }, []);
+  if (onError !== undefined && typeof onError !== 'function')
+    throw badArguments(`Invalid onError: ${show(onError)}`, 'Pass a function');
+  const waitMs = wholeNumber('defaultAfterMs', options.defaultAfterMs, 0, TIMEOUT_MS_MAX, Infinity);
+  return { ...options, waitMs };
+}
+
+/** `next` resolves at the following call of `wake`. */
+function createNotifier(): { readonly wake: () => void; readonly next: () => Promise<void> } {
+  let changed = withResolvers<void>();
+  const wake = (): void => {
+    changed.resolve();
+    changed = withResolvers<void>();
+  };
+  return { wake, next: () => changed.promise };
 }
 
 /** Calls the application's function. Its exception becomes an unhandled rejection. */

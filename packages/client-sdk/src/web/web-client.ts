@@ -9,6 +9,7 @@ const noClusterNames = {
   hint: 'Pass an address, such as https://example.org/zkl',
 };
 
+// eslint-disable-next-line no-console -- Browsers have no process warnings.
 const defaultWarning = (message: string): void => console.warn(message);
 
 /** Creates the client for both browser entries. */

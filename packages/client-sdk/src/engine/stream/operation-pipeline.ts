@@ -160,8 +160,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     return new Promise<T>((resolve, reject) => {
       const orRepeat =
         repeat &&
-        ((error: unknown) =>
-          error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : reject(error as Error));
+        ((error: unknown) => (error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : reject(error)));
       const operation = new Operation(body, path, bytes, toResult, resolve, orRepeat ?? reject);
       operation.timeoutMs = timeoutMs;
       operation.observed = this.#options.options.observer?.onOperation(operation);

@@ -106,7 +106,7 @@ export class RollingReplacement {
   }
 
   #fail(message: string): void {
-    const { lists, violate } = this.#context;
-    if (this.#isFaultless) violate('replacement-is-safe', `${message}: ${describeList(lists.committed)}`);
+    const { lists } = this.#context;
+    if (this.#isFaultless) this.#context.violate('replacement-is-safe', `${message}: ${describeList(lists.committed)}`);
   }
 }
