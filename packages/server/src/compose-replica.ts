@@ -105,7 +105,7 @@ interface Components {
 function composeComponents(
   context: RunContext,
   core: ReplicaCore,
-  parts: { digested: DigestedState; witness: Witness; view: ClusterView; dataBytesMax: number },
+  parts: { digested: DigestedState; witness: Witness; view: ClusterView; dataBytesMax: () => number },
 ): Components {
   const { dependencies, onFatal } = context;
   const { digested, witness, view, dataBytesMax } = parts;
