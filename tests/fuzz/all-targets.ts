@@ -4,6 +4,7 @@ import { backupTargets } from './targets/backup.js';
 import { clientTargets } from './targets/client.js';
 import { directEndpointTargets } from './targets/direct-endpoint.js';
 import { endpointTargets } from './targets/endpoints.js';
+import { environmentTargets } from './targets/environment.js';
 import { exportFileTargets } from './targets/export-file.js';
 import { hostileServerTargets } from './targets/hostile-server.js';
 import { hostileWebTargets } from './targets/hostile-web.js';
@@ -32,6 +33,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...zookeeperTargets,
   ...zookeeperFileTargets,
   ...textTargets,
+  ...environmentTargets,
   ...exportFileTargets,
   ...authTargets,
   ...telemetryTargets,

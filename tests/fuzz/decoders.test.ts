@@ -22,6 +22,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
     "JSON.parse and a zod schema on the API server's response; any failure becomes one error",
   'packages/cli/src/kubernetes/pod-address.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
+  'packages/cli/src/transfer/read-backup.ts': "passes an option's text to the parser of zxids or of --until",
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/client-sdk/src/recipes/group.ts': 'TextDecoder, which takes any bytes',
   'packages/client-sdk/src/recipes/counter.ts':

@@ -99,7 +99,8 @@ const CALLS: readonly Call[] = [
   reading('get', '/b'),
   reading('get', '/none'),
   reading('get', '/a/'),
-  reading('get', `/${'long'.repeat(2_000)}`),
+  reading('get', `/${'long'.repeat(4_000)}`),
+  reading('exists', `/${'long'.repeat(2_000)}`),
   reading('exists', '/b'),
   reading('exists', '/none'),
   reading('exists', '/a/'),
@@ -237,4 +238,19 @@ describe('all protocols give the same responses', () => {
       expect(await answersOfUnary(transport(), tree)).toEqual(expected);
     },
   );
+});
+
+it('a unary error shortens a valid path of over 4,096 bytes, to fit the header limit of gRPC clients', async () => {
+  const path = `/${'long'.repeat(2_000)}`;
+  const stream = await StreamClient.open(connectTo(cleanup, baseUrl));
+  cleanup.add(() => stream.kill());
+  stream.operate({ kind: 'read', query: { kind: 'get', path } });
+  expect((await stream.nextReplies(1)).map(ofStream)).toEqual([failed('NO_NODE', path, 'rejected')]);
+  for (const [, transport] of WAYS) {
+    const error: unknown = await createClient(ZnodeService, transport())
+      .get({ path })
+      .catch((reason: unknown) => reason);
+    const details = ConnectError.from(error).findDetails(ErrorDetailSchema);
+    expect(details.map(ofDetail)).toEqual([failed('NO_NODE', `${path.slice(0, 256)}...`, 'rejected')]);
+  }
 });

@@ -65,7 +65,7 @@ const connectionString: FuzzTarget = {
 const clientPath: FuzzTarget = {
   name: 'client-path',
   covers: ['packages/client-sdk/src/base/options/path.ts'],
-  valid: texts('/a/b', '/', '/__proto__', '/a/../b', '/\u00e9\u4e2d', '/a//b', '/\ud800', `/${'x'.repeat(4_095)}`),
+  valid: texts('/a/b', '/', '/__proto__', '/a/../b', '/\u00e9\u4e2d', '/a//b', '/\ud800', `/${'x'.repeat(15_999)}`),
   run: (input) => {
     const text = textOf(input);
     try {

@@ -31,8 +31,11 @@ export const PORT_LIMITS = {
   requestTimeoutMs: { default: 60_000, min: 0, max: HOUR_MS },
   /** How long an HTTP/1.1 connection may be idle between requests. */
   keepAliveTimeoutMs: { default: 65_000, min: 100, max: 24 * HOUR_MS },
-  /** Maximum size of the headers of one request, for both HTTP/1.1 and HTTP/2. */
-  headerBytesMax: { default: 16 * KIB, min: KIB, max: MIB },
+  /**
+   * Maximum size of the headers of one request, for both HTTP/1.1 and HTTP/2. They include the URL
+   * of a GET request, in which the longest znode path takes 21 KiB as base64.
+   */
+  headerBytesMax: { default: 32 * KIB, min: KIB, max: MIB },
   /** Time for a new HTTP/2 connection to send its SETTINGS frame. */
   http2HandshakeTimeoutMs: { default: 5_000, min: 100, max: 60_000 },
   /**
