@@ -113,6 +113,47 @@ it('the history in a backup can start at a zxid or a time, shows a subtree by zn
   expect((await history()).slice(2)).toEqual(['deleted /a', 'gap', 'existing /a after the gap']);
 });
 
+it('`history -R --since` starts at the versions that were current then, and --hide-values omits values', async () => {
+  await using cleanup = new Cleanup();
+  const { client, directory, run } = await startSite(cleanup);
+  await client.put('/db/user', 'secret-0');
+  await catchUp(client, directory);
+  await client.transaction().create('/db/host', 'secret-1').create('/db/gone').commit();
+  const { zxid } = await client.transaction().set('/db/host', 'secret-2').delete('/db/gone').commit();
+  await client.set('/db/host', 'secret-3');
+  await catchUp(client, directory);
+  const followed = ['/db', '-R', '--from', directory, '--since', hex(zxid)];
+  expect((await run(['history', ...followed, '--json'])).lines()).toMatchObject([
+    { change: 'existing', path: '/db' },
+    { change: 'existing', path: '/db/user', value: 'secret-0' },
+    { change: 'set', path: '/db/host', value: 'secret-2' },
+    { change: 'set', path: '/db/host', value: 'secret-3' },
+    { changes: 1 },
+  ]);
+  for (const words of [followed, [...followed, '--json'], ['/db/host'], ['/db/host', '--json']]) {
+    const { stdout } = await run(['history', ...words, '--hide-values']);
+    expect([stdout.includes(hex(zxid)), stdout.includes('secret')]).toEqual([true, false]);
+  }
+  expect((await run(['history', '/db/host'])).stderr).toContain('the right observe');
+});
+
+it('an export with --at and --all-counters restores an empty queue without reusing its numbers', async () => {
+  await using cleanup = new Cleanup();
+  const { client, directory, run } = await startSite(cleanup);
+  const enqueue = async () => (await client.create('/app/queue/job-', '', { sequential: true })).path;
+  await client.put('/app/queue', '');
+  for (let job = 0; job < 3; job++) await client.delete(await enqueue());
+  const at = hex((await client.get('/app')).zxid);
+  await catchUp(client, directory);
+  const file = join(await temporaryDirectory(cleanup), 'app.json');
+  for (const from of [[], ['--from', directory]]) {
+    await client.deleteRecursive('/app');
+    await run(['export', '/app', ...from, '--at', at, '--all-counters', '--to-file', file]);
+    expect((await run(['import', '/app', '--prune', '--from-file', file])).code).toBe(0);
+    expect(await enqueue()).toBe('/app/queue/job-0000000003');
+  }
+});
+
 it('znodes can be exported from a single backup file, and unusable input is explained', async () => {
   await using cleanup = new Cleanup();
   const { client, directory, run } = await startSite(cleanup);

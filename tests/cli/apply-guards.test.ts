@@ -105,6 +105,29 @@ test('`apply --exclude` neither stores nor prunes the excluded paths, and `apply
   expect(await site.run(words)).toMatchObject(failure(2, 'which is skipped'));
 });
 
+test('`apply --strict` changes nothing if git ignores a file or the target of a link', async () => {
+  const [root, directory] = [site.newPath(), await site.files({ '.gitignore': '*.key\n', a: '1', 'db/b.key': 'x' })];
+  execFileSync('git', ['init', '-q', directory]);
+  const words = ['apply', directory, root, '--text', '--strict', '--prune'];
+  expect(await site.run(words)).toMatchObject(failure(2, 'git ignores 1 file (db/b.key)'));
+  expect(await site.client.exists(root)).toBeUndefined();
+  expect((await site.run([...words, '--exclude', '*.key'])).code).toBe(0);
+  await symlink('db/b.key', join(directory, 'link'));
+  expect(await site.run(words)).toMatchObject(failure(2, 'git ignores 2 files'));
+  expect(await site.dump(root)).toEqual({ '.': null, a: '1', db: null });
+});
+
+test('`apply --strict` refuses a YAML alias without an anchor, and does not repeat it', async () => {
+  const result = await site.run([
+    'apply',
+    await site.files({ 'a.yml': 'password: *abc123' }),
+    site.newPath(),
+    '--strict',
+  ]);
+  expect(result).toMatchObject(failure(2, 'a.yml is not valid YAML, in line 1'));
+  expect(result.stderr).not.toContain('abc123');
+});
+
 test('data that starts with a dash is not echoed in the error, and `-` with piped input is not stored as data', async () => {
   const path = site.newPath();
   const put = ['--endpoints', site.endpoint, 'put', path];

@@ -7,6 +7,7 @@ import { sequenceOf } from './sequences.js';
 import type { Snapshot } from './snapshot.js';
 
 type State = LoadedBackup['state'];
+type Znode = Exclude<ReturnType<State['get']>, { kind: 'error' }>;
 
 /** Whether the value of an option has the form of a zxid, and so is not a time. */
 export function isZxidLike(text: string): boolean {
@@ -75,6 +76,18 @@ function attributesOf(state: State, root: string): ReadonlyMap<string, Partial<E
 }
 
 function* entriesOf(state: State, root: string, attributes: ReadonlyMap<string, Partial<Entry>>): Generator<Entry> {
+  for (const { path, data, stat } of znodesOf(state, root))
+    yield {
+      ...attributes.get(path),
+      path,
+      data,
+      ephemeral: stat.ephemeralOwner.counter !== 0,
+      sequence: sequenceOf(stat),
+    };
+}
+
+/** Lists a subtree that exists in a backup's state, parents first, with relative paths. */
+export function* znodesOf(state: State, root: string): Generator<Znode & { readonly path: string }> {
   const levels: Iterator<string>[] = [[''].values()];
   while (levels.length > 0) {
     const next = levels.at(-1)!.next();
@@ -85,15 +98,8 @@ function* entriesOf(state: State, root: string, attributes: ReadonlyMap<string, 
     const path = next.value;
     const znode = state.get(toAbsolute(root, path));
     if (znode.kind === 'error') throw new Error(`the backup lists ${path}, but does not have it`);
-    const { data, stat } = znode;
-    yield {
-      ...attributes.get(path),
-      path,
-      data,
-      ephemeral: stat.ephemeralOwner.counter !== 0,
-      sequence: sequenceOf(stat),
-    };
-    if (stat.numChildren > 0) levels.push(childrenOf(state, root, path));
+    yield { ...znode, path };
+    if (znode.stat.numChildren > 0) levels.push(childrenOf(state, root, path));
   }
 }
 

@@ -185,7 +185,9 @@ class DirectoryReader {
     if (data.length > valueBytesMax) throw tooLarge();
     if (!text) for (const what of invisibleBytesOf(bytes)) onRemark(what, path.slice(1));
     else if (normalized === undefined) onRemark('notText', path.slice(1));
-    if (this.#isGitIgnored(path)) onRemark('gitIgnored', path.slice(1));
+    // A link that is in git can lead to a file that is not.
+    const target = file.slice(this.#real.length).replaceAll(sep, '/');
+    if (this.#isGitIgnored(path) || this.#isGitIgnored(target)) onRemark('gitIgnored', path.slice(1));
     return data;
   }
 

@@ -3,8 +3,8 @@ import { formatZxid, hexZxid } from '../../base/zxid.js';
 import type { Context } from '../../framework/context.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';
-import { isBelow } from '../../transfer/entry.js';
-import { describeMoment, parseMoment, toBigint } from '../../transfer/read-backup.js';
+import { isBelow, toAbsolute } from '../../transfer/entry.js';
+import { describeMoment, parseMoment, toBigint, znodesOf } from '../../transfer/read-backup.js';
 import { requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
 
@@ -13,6 +13,7 @@ export interface BackupHistoryOptions {
   readonly from: string;
   readonly since?: string | undefined;
   readonly recursive?: boolean | undefined;
+  readonly hideValues?: boolean | undefined;
 }
 
 /** A change, or for `existing` a value whose change is not in the directory. */
@@ -30,24 +31,21 @@ export async function showBackupHistory(context: Context, path: string, options:
   const { isAfter, replayChanges } = await import('@zkl/server/backup');
   const since = options.since === undefined ? undefined : await parseMoment('--since', options.since);
   const counts = { changes: 0, gaps: 0 };
-  /** The znode's last version before the range that is shown. */
-  let earlier: Line | undefined;
+  /** Each znode's last version before the range that is shown. */
+  const earlier = new Map<string, Line>();
   const showEarlier = (): void => {
-    if (earlier !== undefined) show(context, earlier);
-    earlier = undefined;
+    const lines = [...earlier.values()].sort((a, b) => Number(toBigint(a.zxid) - toBigint(b.zxid)));
+    for (const line of lines) show(context, line, options);
+    earlier.clear();
   };
   const { from, to, warnings } = await replayChanges(options.from, since, {
     onState: (state) => {
-      const znode = state.get(path);
-      if (znode.kind === 'error') return;
-      earlier = {
-        change: 'existing',
-        path,
-        caller: '',
-        data: znode.data,
-        zxid: znode.stat.mzxid,
-        timeMs: znode.stat.mtimeMs,
-      };
+      if (state.get(path).kind === 'error') return;
+      for (const { path: relative, data, stat } of znodesOf(state, path)) {
+        const line = { path: toAbsolute(path, relative), zxid: stat.mzxid, timeMs: stat.mtimeMs };
+        earlier.set(line.path, { ...line, change: 'existing', caller: '', data: data?.slice() ?? null });
+        if (options.recursive !== true) break;
+      }
     },
     onChange: (view, timeMs) => {
       signal.throwIfAborted();
@@ -57,9 +55,10 @@ export async function showBackupHistory(context: Context, path: string, options:
       const line = { change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null };
       if (since === undefined || isAfter(line, since)) {
         showEarlier();
-        show(context, line);
+        show(context, line, options);
         counts.changes += 1;
-      } else if (changed === path) earlier = line;
+      } else if (change === 'deleted' && changed !== path) earlier.delete(changed);
+      else earlier.set(changed, line);
     },
     onGap: (after, through) => {
       showEarlier();
@@ -82,10 +81,14 @@ export async function showBackupHistory(context: Context, path: string, options:
   });
 }
 
-function show({ output }: Context, { change, path, zxid, timeMs, caller, data }: Line): void {
+function show(
+  { output }: Context,
+  { change, path, zxid, timeMs, caller, data }: Line,
+  { hideValues }: BackupHistoryOptions,
+): void {
   const { style } = output;
   const [at, time] = [toBigint(zxid), new Date(timeMs).toISOString()];
-  const value = change === 'deleted' ? undefined : jsonValue(data);
+  const value = change === 'deleted' || hideValues === true ? undefined : jsonValue(data);
   output.verbatim({ command: 'history', path, at: hexZxid(at), time, caller: caller || null, change, ...value }, () =>
     [
       style.quiet(`${formatZxid(at)}  ${time}`),

@@ -26,8 +26,8 @@ export const exportCommand: CommandSpec = {
     'left out, with a note. --from needs no server, but about as much memory as one.',
   examples: [
     'export /app',
-    'export /app --at 1:42 --to-file app.json',
-    'export /app --from followed --at 2026-03-14T09:30Z',
+    'export /app --at 1:42 --all-counters --to-file app.json',
+    'export /app --from followed --at 2026-03-14T09:30Z --all-counters',
   ],
   options: [
     { flags: '--at <zxid>', summary: 'export the state at this zxid or, with --from, at this time' },

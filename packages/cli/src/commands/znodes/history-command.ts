@@ -39,8 +39,9 @@ export const historyCommand: CommandSpec = {
       type: 'directory',
       summary: 'read a directory of `backup follow` instead of the cluster',
     },
-    { flags: '--since <zxid|time>', summary: 'with --from: start at the version that was current then' },
+    { flags: '--since <zxid|time>', summary: 'with --from: start at the versions that were current then' },
     { flags: '-R, --recursive', summary: 'with --from: also show the changes below the path' },
+    { flags: '--hide-values', summary: 'leave out the values, as for secrets' },
     ...readOptions,
   ],
   run: async (context, [what = '20'], options) =>
@@ -52,9 +53,10 @@ export const historyCommand: CommandSpec = {
 async function showVersions(context: Context, path: string, options: Options): Promise<void> {
   const { connection, output } = context;
   const { from, since, recursive } = options as { from?: string; since?: string; recursive?: boolean };
+  const hideValues = options.hideValues === true;
   if (from !== undefined && options.limit !== undefined)
     throw new UsageError('--limit does not work with --from', 'Use --since, or pipe the output to tail.');
-  if (from !== undefined) return showBackupHistory(context, path, { from, since, recursive });
+  if (from !== undefined) return showBackupHistory(context, path, { from, since, recursive, hideValues });
   if (since !== undefined || recursive === true)
     throw new UsageError('--since and --recursive require --from', 'Name a directory of `backup follow` with --from.');
   const client = await connection.client();
@@ -62,7 +64,9 @@ async function showVersions(context: Context, path: string, options: Options): P
   const found = await client.history(path, { ...toReadOptions(options), limit, ...callOptions(context) });
   const { versions, more, rememberedAfter } = found;
   for (const version of versions)
-    output.answer({ command: 'history', path, ...jsonVersion(version) }, () => formatVersion(version, context));
+    output.answer({ command: 'history', path, ...jsonVersion(version, hideValues) }, () =>
+      formatVersion(version, context, hideValues),
+    );
   const end = { versions: versions.length, more, rememberedAfter: hexZxid(rememberedAfter), zxid: hexZxid(found.zxid) };
   output.answer({ command: 'history', path, ...end }, () => {
     const none = versions.length === 0 ? `no versions found for ${showName(path)}; ` : '';
@@ -70,18 +74,27 @@ async function showVersions(context: Context, path: string, options: Options): P
     const since = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
     return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
+  if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
+    output.note(output.style.quiet('callers are shown only with an access policy, to those with the right observe'));
 }
 
-function formatVersion({ zxid, stat, data, caller = '-' }: ZnodeVersion, { output: { style } }: Context): string {
+function formatVersion(
+  { zxid, stat, data, caller = '-' }: ZnodeVersion,
+  { output: { style } }: Context,
+  hideValues: boolean,
+): string {
   const when = zxid === undefined ? 'earlier' : formatZxid(zxid);
   if (stat === undefined) return `${style.quiet(when)}  ${showName(caller)}  ${style.bad('deleted')}`;
   const time = stat.mtime === 0 ? '' : `${new Date(stat.mtime).toISOString()}  `;
-  return `${style.quiet(`${when}  ${time}`)}${showName(caller)}  ${style.quiet(`version ${stat.version}`)}  ${style.value(showValue(data))}`;
+  const value = hideValues ? '' : `  ${style.value(showValue(data))}`;
+  return `${style.quiet(`${when}  ${time}`)}${showName(caller)}  ${style.quiet(`version ${stat.version}`)}${value}`;
 }
 
-function jsonVersion({ zxid, stat, data, caller }: ZnodeVersion) {
+function jsonVersion({ zxid, stat, data, caller }: ZnodeVersion, hideValues: boolean) {
   const at = { at: zxid === undefined ? null : hexZxid(zxid), caller: caller ?? null };
-  return stat === undefined ? { ...at, deleted: true } : { ...at, ...jsonValue(data), stat: jsonStat(stat) };
+  return stat === undefined
+    ? { ...at, deleted: true }
+    : { ...at, ...(!hideValues && jsonValue(data)), stat: jsonStat(stat) };
 }
 
 async function showLines({ output, shell }: Context, count: string): Promise<void> {

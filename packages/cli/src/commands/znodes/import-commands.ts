@@ -31,7 +31,10 @@ const sharedOptions: readonly OptionSpec[] = [
   { flags: '--dry-run', summary: 'print the differences, and change nothing' },
   { flags: '--check', summary: 'like --dry-run, but exit with 4 if there are differences' },
   { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
-  { flags: '--strict', summary: 'fail if a value named *.json, *.yaml or *.yml has a syntax error; default: a note' },
+  {
+    flags: '--strict',
+    summary: 'fail on a syntax error in *.json, *.yaml or *.yml, and on a file that git ignores; default: a note',
+  },
   { flags: '--prune', summary: 'also delete the znodes that the input does not have, except ephemeral ones' },
   {
     flags: '--max-delete <n>',
@@ -130,6 +133,10 @@ async function applyDirectory(context: Context, directory: string, root: string,
     valueBytesMax: await prepare(context, root),
     onRemark: (remark, file) => (remarks[remark] ??= new Examples()).add(file),
   });
+  if (options.strict === true && remarks.gitIgnored !== undefined) {
+    const problem = `git ignores ${remarks.gitIgnored.describe('file')}, which may hold secrets`;
+    throw invalidInput('--strict', problem, 'Leave such files out with --exclude, or add them to git.');
+  }
   const notes = Object.entries(remarks).map(([remark, files]) => describeRemark(remark as Remark, files));
   const result = { command: 'apply', directory, path: root };
   const isProtected = (path: string): boolean => isSkipped(path, filter);
