@@ -38,6 +38,22 @@ it.each([1, 3])(
   },
 );
 
+it('a client without calls, sessions or watches follows two replacements of all servers', async () => {
+  await using cleanup = new Cleanup();
+  const changing = await ChangingCluster.start(cleanup, 3);
+  const { cluster } = changing;
+  const leader = await cluster.untilLeader();
+  const client = cluster.client({ endpoints: [cluster.members[(leader % 3) + 1]!] });
+  await client.create('/before');
+  for (let old = 1; old <= 6; old++) {
+    await changing.run(old + 3, PROBED);
+    await untilReadiness(changing, old + 3);
+    await cluster.server(old).stop();
+    await cluster.kill([old]);
+  }
+  expect(await client.exists('/before')).toBeTruthy();
+});
+
 it('a new server takes the vote of a stopped server before it reports ready', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3);

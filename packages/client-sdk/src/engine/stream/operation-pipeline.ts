@@ -272,6 +272,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Sends the queued operations, in one message unless they exceed the message size. */
   readonly #flush = (): void => {
     this.#flushing = false;
+    if (this.#moving && this.isOpen && this.isAnswered() && this.isWanted()) return this.#connection.move();
     let stream = this.#connection.open;
     while (stream !== undefined && !this.#full && !this.#moving && this.#gap === undefined) {
       const message = this.#writer.next(this.#queue, (operation, error) => this.#callers.reject(operation, error));
@@ -378,7 +379,8 @@ export class OperationPipeline implements StreamConnectionEvents {
       this.#closeGap();
     }
     if (origin.serverId !== 0) this.#learnEpoch();
-    if (this.#moving && this.#queue.inFlight.first === undefined) this.#connection.move();
+    // An idle client moves with its next call. Until then it needs the stream to learn of members.
+    if (this.#moving && this.isAnswered() && this.isWanted()) this.#connection.move();
     else if (this.#queue.waiting.first !== undefined) this.#flushLater();
   }
 

@@ -38,6 +38,8 @@ export class StreamConnection {
   #stream: SessionStream | undefined;
   #endpoint: Endpoint | undefined;
   #everOpen = false;
+  /** After a server's shutdown even an idle client reconnects, to learn of further new members. */
+  #followsMembers = false;
   /** The value of `Histories.changes` when the stream was opened. */
   #changes = 0;
   #movedAtMs = Number.NEGATIVE_INFINITY;
@@ -177,7 +179,7 @@ export class StreamConnection {
 
   #connectIfWanted(): void {
     this.#events.onRetry(this.#rounds);
-    if (this.#state === 'idle' && this.#events.isWanted()) this.#connect();
+    if (this.#state === 'idle' && (this.#followsMembers || this.#events.isWanted())) this.#connect();
   }
 
   #connect(): void {
@@ -239,8 +241,7 @@ export class StreamConnection {
       onMet: (header) => {
         endpoint.answered();
         if (!this.#dependencies.histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
-        const { serverId, leaderId } = header;
-        this.origin = { serverId, leaderId };
+        this.origin = { serverId: header.serverId, leaderId: header.leaderId };
         this.#dependencies.onView(endpoint, header);
       },
       onLeader: ({ leaderId, epoch, history, membersZxid, members }) => {
@@ -296,6 +297,7 @@ export class StreamConnection {
     this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);
     if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
+    this.#followsMembers = false;
     this.#events.onOpen(welcome);
   }
 
@@ -327,6 +329,7 @@ export class StreamConnection {
     if (end.kind === 'lost' && end.sent) this.#events.onLost();
     if (end.kind === 'goodbye') {
       const { detail } = end;
+      this.#followsMembers ||= detail.code === 'SHUTTING_DOWN' && this.#dependencies.router.membersZxid > 0n;
       return this.#onServerRefused(endpoint, { kind: 'refused', code: '', message: '', detail });
     }
     if (end.kind === 'unimplemented' && end.status === undefined && this.#dependencies.byRequests) {
@@ -377,6 +380,7 @@ export class StreamConnection {
   }
 
   #pause(): void {
+    this.#followsMembers = false;
     this.#state = 'pausing';
     this.#pausing.begin(this.#rounds.pauseMs());
   }
