@@ -49,7 +49,7 @@ export default defineConfig(({ mode }) => {
       globalSetup: name === 'unit' || name === 'sources' ? [] : ['tests/build/programs.ts'],
       server: { deps: { external: [BUNDLED_FILES] } },
       setupFiles: ['tools/test-clock.ts'],
-      tags: [{ name: 'stepped-clock' }, { name: 'variant', skip: isShortRun }],
+      tags: [{ name: 'stepped-clock' }, { name: 'optional' }, { name: 'variant', skip: isShortRun }],
       provide: { isShortRun },
       unstubEnvs: true,
       // These limits only catch tests that hang. A busy machine must not reach them.

@@ -1,5 +1,5 @@
 import { relative } from 'node:path';
-import { DefaultReporter, type Reporter, type TestModule } from 'vitest/node';
+import { DefaultReporter, type Reporter, type TestCase, type TestModule } from 'vitest/node';
 
 const SLOWEST_FILES = 10;
 
@@ -12,7 +12,8 @@ export class QuietReporter extends DefaultReporter {
 
 /**
  * Ends a test run with its slowest files. With `FAIL_ON_SKIP=1` it also fails the run if any test
- * was skipped: CI installs all that the tests need, so a skip there means lost coverage.
+ * was skipped: CI installs all that the tests need, so a skip there means lost coverage. Only
+ * tests with the tag `optional` need a program that CI does not install.
  */
 export class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
@@ -36,14 +37,16 @@ function printSlowest(modules: readonly TestModule[]): void {
 }
 
 function countVariants(modules: readonly TestModule[]): void {
-  const skipped = modules.flatMap((module) => [...module.children.allTests('skipped')]);
-  const { length } = skipped.filter(({ tags }) => tags.includes('variant'));
+  const { length } = skippedIn(modules).filter(({ tags }) => tags.includes('variant'));
   if (length > 0)
     console.log(`${length} skipped tests are variants of others. ALL_VARIANTS=1 and .ci/run include them.`);
 }
 
+const skippedIn = (modules: readonly TestModule[]): TestCase[] =>
+  modules.flatMap((module) => [...module.children.allTests('skipped')]);
+
 function failOnSkips(modules: readonly TestModule[]): void {
-  const skipped = modules.flatMap((module) => [...module.children.allTests('skipped')]);
+  const skipped = skippedIn(modules).filter(({ tags }) => !tags.includes('optional'));
   if (skipped.length === 0) return;
   console.error(`\nFAIL: ${skipped.length} test(s) were skipped, and FAIL_ON_SKIP is set.`);
   console.error('All tests together need Linux, root, a full git clone and .ci/install-programs.');

@@ -13,7 +13,7 @@ import { Application, applicationDirectory } from './application.js';
 const IDS = [1, 2, 3];
 const solrPath = findProgram('solr');
 
-describe.skipIf(solrPath === undefined)('SolrCloud', { timeout: NEVER_MS }, () => {
+describe.skipIf(solrPath === undefined)('SolrCloud', { tags: 'optional', timeout: NEVER_MS }, () => {
   it("SolrCloud creates collections and indexes before and after zkl's leader is killed, and keeps its session", async () => {
     await using cleanup = new Cleanup();
     const cluster = await ProcessCluster.of(cleanup, IDS.length);
