@@ -1,4 +1,7 @@
-/** The entry point for the core level. It uses no Node.js API, so it also runs in a browser. */
+/**
+ * The entry point for simulating the consensus core alone. It uses no Node.js API, so it also runs
+ * in a browser.
+ */
 export type { Checker, CoreView } from './core/checker.js';
 export { ALL_CHECKERS } from './core/checkers/all-checkers.js';
 export { CoreCluster, type CheckerFactory } from './core/cluster.js';

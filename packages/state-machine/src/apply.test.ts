@@ -63,7 +63,8 @@ describe('the state digest', () => {
     const note = (): void => {
       expect(feeder.machine.digest).toMatch(/^[0-9a-f]{16}$/);
       seen.add(feeder.machine.digest);
-      // The log's time is part of the digest. Freeze it, so that only each write's effect counts.
+      // The log's time is part of the state's hash. Freeze it, so that only each write's effect
+      // counts.
       feeder.timeMs = 0;
     };
     note();

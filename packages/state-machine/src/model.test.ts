@@ -538,8 +538,8 @@ describe('the state machine compared with a reference model', () => {
         const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
         const machine = new ZnodeStateMachine({ limits, history });
         const twin = new ZnodeStateMachine({ limits, hashSeed: 0xdead_beef, lookaheadZnodesMin: 1 });
-        // This machine builds no results, and its digest is read only at the end, like a
-        // follower's.
+        // This state machine builds no results, and its state's hash is read only at the end, like
+        // a follower's.
         const quietHistory = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
         const quiet = new ZnodeStateMachine({ limits, history: quietHistory });
         const splitHistory = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
@@ -571,8 +571,8 @@ describe('the state machine compared with a reference model', () => {
         expectSameChanges(history, model);
         expectSameChanges(quietHistory, model);
         expectSameChanges(splitHistory, model);
-        // A restore computes the digest from scratch, and checks it against the incrementally
-        // updated one.
+        // Restoring a snapshot computes the state's hash from scratch, and checks it against the
+        // incrementally updated one.
         const restored = new ZnodeStateMachine({ limits, hashSeed: 77 });
         await restored.restore(stream(machine.snapshot()));
         expect(restored.digest).toBe(machine.digest);

@@ -131,7 +131,7 @@ describe('children', () => {
       using fieldReads = vi.spyOn(Rows.prototype, 'get');
       const page = feeder.machine.children('/f', { startAfter: String(i * 399).padStart(6, '0'), limit: 100 });
       expect(page).toMatchObject({ more: true });
-      // Sorting or scanning the children would read each of the 20,000 rows.
+      // Sorting or scanning the children would read each of their 20,000 rows in the znode table.
       const reads = rowReads.mock.calls.length + fieldReads.mock.calls.length;
       expect(reads).toBeGreaterThan(100);
       expect(reads).toBeLessThan(3_000);

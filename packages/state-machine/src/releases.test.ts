@@ -7,7 +7,9 @@ import { ZnodeStateMachine } from './znode-state-machine.js';
 
 const releases = new URL('../testdata/releases/', import.meta.url);
 
-/** A recorded block with its results and the digest after it. Bytes are in base64. */
+/**
+ * A recorded log block with its results and the hash of the state after it. Bytes are in base64.
+ */
 interface Recorded extends Omit<CommittedBlock, 'payload'> {
   readonly payload: string;
   readonly results: readonly string[];

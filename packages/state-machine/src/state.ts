@@ -30,8 +30,8 @@ export class State {
   }
 
   /**
-   * Returns the state's digest: the sum of the incrementally kept digests and a hash of the
-   * counters.
+   * Returns the digest, a hash of the whole state by which replicas are compared: the sum of the
+   * tables' incrementally kept hashes and a hash of the counters.
    */
   digest(): DigestLanes {
     const { store, register, exactlyOnce, rules } = this;

@@ -5,7 +5,9 @@ export interface VoterCandidates {
   readonly voters: readonly ServerId[];
   /** The voters that have been silent for so long that they should be replaced. */
   readonly silent: readonly ServerId[];
-  /** The observers that want a vote and can be promoted, in order of preference. */
+  /**
+   * The observers that are configured to become voters and can be promoted, best candidate first.
+   */
   readonly ready: readonly ServerId[];
 }
 

@@ -79,7 +79,7 @@ export type Announcement = Pick<
 >;
 
 /**
- * Whether the fields reported to status listeners are unchanged. Called on every run of the core.
+ * Whether the fields reported to status listeners are unchanged. Called after each batch of inputs.
  */
 export function isSameAnnouncement(one: Announcement, other: Announcement): boolean {
   return (

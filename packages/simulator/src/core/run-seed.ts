@@ -27,7 +27,9 @@ export const CORE_RUNNER: SeedRunner<Settings, CoreCluster, CoreOutcome> = {
   }),
 };
 
-/** Runs one seed at the core level, until it ends or a property is violated. */
+/**
+ * Simulates the consensus core with one seed, until the simulation ends or a property is violated.
+ */
 export function runSeed(seed: number, options?: RunOptions): RunResult {
   return runSeedAtOnce(CORE_RUNNER, seed, options);
 }

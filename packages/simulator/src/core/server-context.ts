@@ -24,7 +24,7 @@ interface ServerEvents<S> {
   onWiped(server: S): void;
 }
 
-/** How a server is started. The operator may change it between runs. */
+/** How a simulated server is started. The operator may change this before a restart. */
 export interface ServerConfig {
   /** The initial members; empty for a server that joins. */
   voters: readonly ServerId[];

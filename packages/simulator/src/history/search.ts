@@ -81,7 +81,10 @@ class Search {
     return { kind: 'undecided' };
   }
 
-  /** Appends the call to the order, if its response allows that and the result is new. */
+  /**
+   * Appends the call to the linearization that is being tried, if its response allows that and the
+   * result is new.
+   */
   #place(entry: Entry): boolean {
     const { call, index } = entry;
     const mark = this.#model.mark();

@@ -4,7 +4,7 @@ import type { CommittedLog } from '../shared/committed-log.js';
 import type { NodeServer } from './server.js';
 import type { Call } from '../history/record.js';
 
-/** The state of a node-level run that checkers can read. */
+/** What checkers can read of a simulation of consensus nodes with their log stores. */
 export interface NodeView {
   readonly servers: readonly NodeServer[];
   /** The voters until the log has a member list. */
@@ -13,11 +13,11 @@ export interface NodeView {
   readonly history: readonly Call[];
   /** Increments a named counter, which the simulation prints in its report. */
   count(what: string): void;
-  /** Reports that a property is violated, which ends the run. */
+  /** Reports that a property is violated, which ends the simulation. */
   violate(property: string, message: string): void;
 }
 
-/** Checks one property. Its hooks are called for the events of a run. */
+/** Checks one property. Its hooks are called for the events of a simulation. */
 export interface NodeChecker {
   onOpened?(server: NodeServer, recovered: RecoveredLog): void;
   /** A write to the server's log store begins. */

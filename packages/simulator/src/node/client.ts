@@ -66,7 +66,7 @@ export class NodeClient {
     this.#isStopped = true;
   }
 
-  /** Makes this call without the usual pause, for the last calls of a run. */
+  /** Makes this call without the usual pause, for the last calls of a simulation. */
   callNow(plan: Plan): void {
     this.#begin(plan);
   }

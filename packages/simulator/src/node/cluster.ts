@@ -21,8 +21,8 @@ import { SnapshotStream } from './snapshot-stream.js';
 const LAST_CALLS_MAX = 5;
 
 /**
- * One run at the node level: production consensus nodes with their log stores and state machines,
- * and clients, faults and checkers.
+ * One simulation of production consensus nodes with their log stores and state machines, and
+ * clients, faults and checkers.
  */
 export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> implements NodeView {
   readonly committed = new CommittedLog();

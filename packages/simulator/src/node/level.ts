@@ -38,14 +38,14 @@ export const NODE_LEVEL: Level<NodeSettings, NodeCluster, NodeOutcome> = {
 };
 
 /**
- * Runs one seed at the node level, until it ends or a property is violated. Only one seed can run
- * at a time.
+ * Simulates consensus nodes with one seed, until the simulation ends or a property is violated.
+ * Only one seed can run at a time.
  */
 export function runNodeSeed(seed: number, options?: RunNodeOptions): Promise<NodeRunResult> {
   return runSeed(NODE_LEVEL, seed, options);
 }
 
-/** Runs several seeds at the node level, one after the other. */
+/** Simulates consensus nodes with several seeds, one after the other. */
 export function runManyNodes(options: RunManyNodesOptions): Promise<NodeTotals> {
   return runMany(NODE_LEVEL, options);
 }

@@ -50,8 +50,8 @@ export class NodeServer implements RunServer {
   wallOffsetMs = 0;
   turnDelayMax: number;
   /**
-   * The last run that may not have noticed damage to the disk. The disk counts as lost until a
-   * later run serves as a voter.
+   * The server's last process that may not have noticed damage to the disk. The disk counts as lost
+   * until a later process serves as a voter.
    */
   damagedInRun: number | undefined;
   /** The number of disk operations and messages after which the power is cut; 0 for never. */

@@ -4,7 +4,7 @@ import { Random } from '../shared/random.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
 import type { NetworkSettings } from '../shared/virtual-network.js';
 
-/** The relative probability of each kind of fault at the node level. */
+/** The relative probability of each kind of fault in a simulation of consensus nodes. */
 export interface NodeFaultWeights {
   readonly kill: number;
   readonly powerLoss: number;
@@ -35,7 +35,8 @@ export interface NodeFaultWeights {
 }
 
 /**
- * All settings of a node-level run. Times are in units of virtual time, unless a name ends in `Ms`.
+ * All settings of a simulation of consensus nodes. Times are in units of virtual time, unless a
+ * name ends in `Ms`.
  */
 export interface NodeSettings {
   readonly seed: number;
@@ -202,7 +203,7 @@ const FIRST_WEIGHTS_MAX: Omit<NodeFaultWeights, LaterFault> = {
 
 export const WEIGHTS_MAX: NodeFaultWeights = { ...FIRST_WEIGHTS_MAX, ...LATER_WEIGHTS_MAX };
 
-/** Draws the fault weights. Half of the runs concentrate on one to three kinds of faults. */
+/** Draws the fault weights. Half of the simulations concentrate on one to three kinds of faults. */
 function drawNodeFaults(random: Random): Omit<NodeFaultWeights, LaterFault> {
   const kinds = random.shuffled(Object.keys(FIRST_WEIGHTS_MAX) as (keyof NodeFaultWeights)[]);
   const count = random.chance(0.5) ? random.between(1, 3) : random.between(4, kinds.length);

@@ -8,12 +8,12 @@ import type { Events } from './run-events.js';
 const SETTLE_MS_MAX = 30_000;
 const STEP_MS = 100;
 
-/** The base class of a run: servers and clients in virtual time, faults, and checkers. */
+/** The base class of a simulation: servers and clients in virtual time, faults, and checkers. */
 export abstract class SimulatedCluster<S, C> implements Run<S> {
   readonly settings: S;
   readonly queue = new EventQueue();
   readonly trace: Trace;
-  /** How often each kind of event happened, which shows what the run has actually tested. */
+  /** How often each kind of event happened, which shows what the simulation has actually tested. */
   readonly counts = new Map<string, number>();
   abstract readonly servers: readonly {
     readonly id: number;
@@ -44,12 +44,12 @@ export abstract class SimulatedCluster<S, C> implements Run<S> {
     this.counts.set(what, (this.counts.get(what) ?? 0) + 1);
   }
 
-  /** Reports that a property is violated, which ends the run. */
+  /** Reports that a property is violated, which ends the simulation. */
   violate(property: string, message: string): void {
     this.fail(new Violation(property, message));
   }
 
-  /** Fails the run. Only the first failure is kept. */
+  /** Fails the simulation. Only the first failure is kept. */
   protected fail(error: Error): void {
     this.#failure ??= error;
   }

@@ -5,7 +5,7 @@ import type { Trace } from './trace.js';
 /** One direction of the simulated network between two servers or clients. */
 export type Link = readonly [from: number, to: number];
 
-/** What fault injection needs from the servers of every level. */
+/** What fault injection needs from a simulated server, in every kind of simulation. */
 export interface FaultyServer {
   readonly id: ServerId;
   readonly isRunning: boolean;
@@ -73,7 +73,7 @@ export abstract class Faults<K extends string, V extends FaultyServer, A extends
     if (this.context.settings.faultEvery > 0 && this.#kinds.length > 0) this.#nextLater();
   }
 
-  /** Stops injecting faults. Each level overrides this to repair what an operator would repair. */
+  /** Stops injecting faults. Subclasses override this to repair what an operator would repair. */
   healAll(): void {
     this.#isOver = true;
   }

@@ -17,19 +17,28 @@ export interface DrawOptions<S> {
   readonly plantedBugs?: ReadonlySet<string> | undefined;
   /** A fixed number of servers. By default the seed determines it. */
   readonly servers?: number | undefined;
-  /** World level: run only clusters of mixed releases, with a light workload, for speed. */
+  /**
+   * For simulations of whole servers: only clusters of mixed releases, with a light workload, for
+   * speed.
+   */
   readonly mixed?: boolean | undefined;
-  /** Whether the run has membership changes. By default a share of the seeds has them. */
+  /** Whether the simulation has membership changes. By default a share of the seeds has them. */
   readonly members?: boolean | undefined;
-  /** World level: whether there are ZooKeeper clients. By default a share of the seeds has them. */
+  /**
+   * For simulations of whole servers: whether there are ZooKeeper clients. By default a share of
+   * the seeds has them.
+   */
   readonly zookeeper?: boolean | undefined;
-  /** World level: whether clients share partitions. By default they do in a share of the seeds. */
+  /**
+   * For simulations of whole servers: whether clients share partitions. By default they do in a
+   * share of the seeds.
+   */
   readonly partitions?: boolean | undefined;
   /** Replaces drawn settings, for the minimiser and for bugs that few runs would hit. */
   readonly override?: Partial<S> | undefined;
 }
 
-/** Receives each line of a run's trace. */
+/** Receives each line of a simulation's trace. */
 export type Print = (line: string) => void;
 
 /** One simulation run, which its seed and settings determine completely. */
@@ -50,16 +59,19 @@ export interface Outcome {
   /** The number of client operations that completed and were checked. */
   readonly operations: number;
   readonly simulatedSeconds: number;
-  /** How often each kind of event happened, which shows what the run has actually tested. */
+  /** How often each kind of event happened, which shows what the simulation has actually tested. */
   readonly counts: ReadonlyMap<string, number>;
-  /** The calls and responses that the clients saw, at the node and world levels. */
+  /**
+   * The calls and responses that the clients saw. Absent in a simulation of the consensus core
+   * alone.
+   */
   readonly history?: readonly HistoryRecord[];
 }
 
 /** What the runner needs from the core, node or world simulation in order to run one seed. */
 export interface SeedRunner<S extends CommonSettings, R extends Run<S>, O extends Outcome> {
   drawSettings(seed: number, options: DrawOptions<S>): S;
-  /** Sets up a run, without running any event. */
+  /** Sets up a simulation, without running any of its events. */
   prepare(settings: S, print?: Print): R;
   outcomeOf(run: R): O;
 }

@@ -8,11 +8,11 @@ export interface PlantedBug<S = object> {
   readonly within: number;
   /** The first seed to try for this planted bug, close to one that is known to detect it. */
   readonly from: number;
-  /** Settings that make a run likely to hit a bug that is otherwise rare. */
+  /** Settings that make a simulation likely to hit a bug that is otherwise rare. */
   readonly override: Partial<S>;
-  /** Whether the runs that look for this bug have membership changes. Default false. */
+  /** Whether the simulations that look for this bug have membership changes. Default false. */
   readonly members?: boolean;
-  /** Whether the runs that look for this bug have ZooKeeper clients. Default false. */
+  /** Whether the simulations that look for this bug have ZooKeeper clients. Default false. */
   readonly zookeeper?: boolean;
   /** The properties whose violation counts as detecting the bug. Default: any. */
   readonly by?: readonly string[];

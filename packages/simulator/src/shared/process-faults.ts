@@ -40,7 +40,9 @@ export interface ProcessFaultContext<K extends string, V extends ProcessServer> 
 
 const HOUR_MS = 3_600_000;
 
-/** Injects the faults that the node level and the world level have in common. */
+/**
+ * Injects the faults that the simulations of consensus nodes and of whole servers have in common.
+ */
 export abstract class ProcessFaults<
   K extends string,
   V extends ProcessServer,

@@ -1,6 +1,6 @@
 /**
- * The events of a run. The caller may inspect or change the run after each one. If a promise is
- * yielded, it must be awaited before the next event.
+ * The events of a simulation. The caller may inspect or change the simulation after each one. If a
+ * promise is yielded, it must be awaited before the next event.
  */
 export type Events = Generator<Promise<void> | undefined, void, void>;
 

@@ -34,7 +34,7 @@ export async function runMany<S extends CommonSettings, R extends Run<S>, O exte
   return totals;
 }
 
-/** A synchronous `runMany`, for a level that uses no promises. */
+/** A synchronous `runMany`, for simulations that use no promises. */
 export function runManyAtOnce<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
   options: RunManyOptions<S, O>,

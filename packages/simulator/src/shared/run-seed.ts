@@ -6,15 +6,15 @@ export interface RunOptions<S> extends DrawOptions<S> {
   readonly print?: Print | undefined;
 }
 
-/** The result of running one seed, including the level's own outcome. */
+/** The result of simulating one seed, including the statistics of that kind of simulation. */
 export type RunResult<S, O extends Outcome = Outcome> = O & {
   readonly seed: number;
   readonly settings: S;
-  /** The violation or error that ended the run. Undefined if all properties held. */
+  /** The violation or error that ended the simulation. Undefined if all properties held. */
   readonly failure: Error | undefined;
   /** 16 hexadecimal digits. The same seed, code and Node.js version give the same hash. */
   readonly traceHash: string;
-  /** How many events went into the trace hash, which identifies the run. */
+  /** How many events went into the trace hash, which identifies the simulation. */
   readonly events: number;
 };
 
@@ -37,7 +37,7 @@ export async function runSeed<S extends CommonSettings, R extends Run<S>, O exte
   return resultOf(level, run);
 }
 
-/** A synchronous `runSeed`, for a level that uses no promises. */
+/** A synchronous `runSeed`, for simulations that use no promises. */
 export function runSeedAtOnce<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: SeedRunner<S, R, O>,
   seed: number,

@@ -2,8 +2,8 @@ import type { EventQueue } from './event-queue.js';
 import { UNITS_PER_TICK } from './event-queue.js';
 
 /**
- * The trace of a run: a hash of all events, and optionally readable lines. Two runs with the same
- * hash behaved the same.
+ * The trace of a simulation: a hash of all events, and optionally readable lines. Two simulations
+ * with the same hash behaved the same.
  */
 export class Trace {
   readonly #queue: EventQueue;
@@ -18,7 +18,7 @@ export class Trace {
     this.#print = print;
   }
 
-  /** How many events went into the trace hash, which identifies the run. */
+  /** How many events went into the trace hash, which identifies the simulation. */
   get events(): number {
     return this.#events;
   }
@@ -32,7 +32,7 @@ export class Trace {
     return this.#print !== undefined;
   }
 
-  /** Adds an event to the run's trace hash: its kind, its server, and a detail. */
+  /** Adds an event to the simulation's trace hash: its kind, its server, and a detail. */
   add(what: number, server: number, detail: number): void {
     this.#events++;
     this.#low = Math.imul(this.#low ^ (what + server * 64), 0x0100_0193);

@@ -36,7 +36,7 @@ export interface NetworkEvents {
   onPeerLost(at: ServerId, peer: ServerId): void;
 }
 
-/** Observes the network without affecting the run. */
+/** Observes the network without affecting the simulation. */
 export interface NetworkObserver {
   /** A message is sent. `arrivesAt` is undefined if its link is blocked. */
   onSent(link: Link, message: Message, arrivesAt: number | undefined): void;

@@ -8,10 +8,10 @@ import { runSeed } from '../shared/run-seed.js';
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How long `.ci/run` runs random seeds. Every run does at least `seedsMin`. */
+  /** How long `.ci/run` simulates random seeds. Every test run simulates at least `seedsMin`. */
   readonly budgetMs: number;
   readonly seedsMin: number;
-  /** The kinds of events that must occur, so that the runs are known to have tested them. */
+  /** The kinds of events that must occur, so that the simulations are known to have tested them. */
   readonly reached: readonly string[];
   readonly committedMin: number;
   readonly operationsMin: number;
@@ -60,7 +60,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
   });
 }
 
-/** Checks that the simulation of a level finds each bug that is planted in it. */
+/** Checks that a simulation detects each bug that is planted in the code which it covers. */
 export function testPlantedBugs<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
 ): void {

@@ -13,7 +13,7 @@ export interface WorldView {
   readonly committed: CommittedLog;
   readonly history: WorldHistory;
   readonly servers: readonly WorldServer[];
-  /** The member lists of the run. Undefined if the members never change. */
+  /** The member lists of the simulation. Undefined if the members never change. */
   readonly lists: MemberLists | undefined;
   readonly sessions: ReadonlyMap<number, SessionRecord>;
   /** Sessions that an operator expired immediately, so that their clients had no warning. */
@@ -22,13 +22,13 @@ export interface WorldView {
   readonly ending: ReadonlySet<number>;
   /** Increments a named counter, which the simulation prints in its report. */
   count(what: string): void;
-  /** Reports that a property is violated, which ends the run. */
+  /** Reports that a property is violated, which ends the simulation. */
   violate(property: string, message: string): void;
   /** Calls back after the current event, without advancing virtual time. */
   soon(callback: () => void): void;
 }
 
-/** Checks one property. Its hooks are called for the events of a run. */
+/** Checks one property. Its hooks are called for the events of a simulation. */
 export interface WorldChecker extends ZooKeeperChecker {
   /** A server has opened its data directory. */
   onOpened?(server: WorldServer): void;

@@ -7,7 +7,7 @@ import type { WatchRecord } from './records.js';
 /** The parent of the ephemeral znodes that simulated clients create. */
 const EPHEMERALS = '/e/';
 
-/** Records what all clients saw during a run, as input for the history checker. */
+/** Records what all clients saw during a simulation, as input for the history checker. */
 export class WorldHistory {
   readonly #records: HistoryRecord[] = [];
   /** Writes without a response yet. Those of a client that dies stay here. */

@@ -1,7 +1,7 @@
 import type { Party } from './network.js';
 import type { VirtualProcess } from './virtual-process.js';
 
-/** The process of a native client or a ZooKeeper client, as a run and its faults see it. */
+/** The process of a native client or a ZooKeeper client, as a simulation and its faults see it. */
 export interface ClientProgram {
   readonly name: string;
   readonly party: Party;

@@ -172,7 +172,7 @@ export class WorldClient {
     for (const watch of this.watches) watch.isOver = true;
   }
 
-  /** Starts an actor, which the run waits for. Any error that it throws is a violation. */
+  /** Starts an actor, which the simulation waits for. Any error that it throws is a violation. */
   act(name: string, work: () => Promise<void>): void {
     this.#actors.add(name);
     this.background(name, async () => {
@@ -181,7 +181,9 @@ export class WorldClient {
     });
   }
 
-  /** Starts a task that the run does not wait for. Any error that it throws is a violation. */
+  /**
+   * Starts a task that the simulation does not wait for. Any error that it throws is a violation.
+   */
   background(name: string, work: () => Promise<void>): void {
     work().catch((error: unknown) => {
       const description = error instanceof Error ? (error.stack ?? error.message) : String(error);
@@ -189,7 +191,7 @@ export class WorldClient {
     });
   }
 
-  /** Returns a value that nothing else in the run writes. */
+  /** Returns a value that nothing else in the simulation writes. */
   newValue(): string {
     return `${this.name}:${++this.#values}`;
   }

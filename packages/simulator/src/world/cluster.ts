@@ -34,7 +34,7 @@ import { addressOf } from './shared-options.js';
 import { OperatorErrors } from './operator-errors.js';
 import { ZooKeeperClient } from './zookeeper/client.js';
 
-/** The polling interval while a run waits, for example until a client may start. */
+/** The polling interval while a simulation waits, for example until a client may start. */
 const STEP_MS = 100;
 /** How long a client may take to fetch a member list after it is notified of it. */
 const DISCOVERY_MS = 600;
@@ -44,7 +44,7 @@ const NOTICE_SILENCE_MS = 17_000;
 const OPERATOR_SLOT = 50;
 const SESSION_OPERATOR_SLOT = 51;
 
-/** One run at the world level: complete servers and SDK clients, with faults and checkers. */
+/** One simulation of complete servers and SDK clients, with faults and checkers. */
 export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> implements WorldView {
   readonly committed: CommittedLog;
   readonly calls: CallRecord[] = [];

@@ -4,7 +4,10 @@ import type { WorldServer } from './server.js';
 
 const VALUE = 'x'.repeat(500);
 const SNAPSHOT_AFTER_MS = [200, 1_000] as const;
-/** Delays long enough for the two digest comparisons after which a diverged server resyncs. */
+/**
+ * Delays long enough for the two comparisons of state digests after which a diverged server
+ * resyncs.
+ */
 const COMPARED_AFTER_MS = [4_000, 6_000] as const;
 
 /**

@@ -23,7 +23,7 @@ interface WorldFaultContext extends ProcessFaultContext<FaultKind, WorldServer> 
 
 const MILD_NETWORK = { latencyMin: 1, latencySpread: 4, noticeMax: 40, splitRate: 0 };
 
-/** Injects the faults of the world level, which affect clients as well as servers. */
+/** Injects faults into a simulation of whole servers. They affect clients as well as servers. */
 export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaultContext> {
   protected readonly slowDisk = { readUnits: 10, writeUnits: 80, spreadUnits: 150, stallRate: 0.03 };
   protected readonly mildDisk = { readUnits: 1, writeUnits: 1, spreadUnits: 4, stallRate: 0 };

@@ -45,14 +45,14 @@ export const WORLD_LEVEL: Level<WorldSettings, WorldCluster, WorldOutcome> = {
 };
 
 /**
- * Runs one seed at the world level, until it ends or a property is violated. Only one seed can run
- * at a time.
+ * Simulates whole servers and clients with one seed, until the simulation ends or a property is
+ * violated. Only one seed can run at a time.
  */
 export function runWorldSeed(seed: number, options?: RunWorldOptions): Promise<WorldRunResult> {
   return runSeed(WORLD_LEVEL, seed, options);
 }
 
-/** Runs several seeds at the world level, one after the other. */
+/** Simulates whole servers and clients with several seeds, one after the other. */
 export async function runManyWorlds(options: RunManyWorldsOptions): Promise<WorldTotals> {
   const totals = await runMany(WORLD_LEVEL, options);
   return { ...totals, calls: totals.operations };

@@ -23,7 +23,8 @@ export class ObservedState implements StateMachine<Result> {
 
   apply(block: Block, resultsWanted: boolean): readonly Result[] {
     const planted = plantInBlock(this.#plantedBugs, block);
-    // Diverge by changing the block's time, which affects the digest but which no client reads.
+    // Make the state diverge by changing the block's time, which changes the state's hash but which
+    // no client reads.
     const own = this.#events.isDiverging() ? { ...planted, timeMs: planted.timeMs + 1 } : planted;
     const results = this.#machine.apply(own, resultsWanted);
     this.#events.onApplied(block);

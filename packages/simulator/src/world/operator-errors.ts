@@ -54,7 +54,7 @@ export class OperatorErrors {
   /** A separate random stream, so that seeds without operator errors are not affected. */
   readonly #random: Random;
   readonly #copies = new Map<WorldServer, Copy>();
-  /** The servers whose state has already diverged once in this run. */
+  /** The servers whose state has already diverged once in this simulation. */
   readonly #diverged = new Set<WorldServer>();
   #otherDirectory: MemoryDisk | undefined;
   #isAlone = false;

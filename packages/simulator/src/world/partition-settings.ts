@@ -3,7 +3,7 @@ import { Random } from '../shared/random.js';
 /** The path under which the simulated workers share partitions. */
 export const PARTITIONS_PATH = '/shared';
 
-/** The settings of a run whose native clients run workers of the recipe `partitions`. */
+/** The settings of a simulation whose native clients run workers of the recipe `partitions`. */
 export interface PartitionSettings {
   readonly count: number;
   /** The number of workers on each client. */

@@ -48,7 +48,7 @@ function only(...kinds: (keyof WorldFaultWeights)[]): WorldFaultWeights {
   return Object.fromEntries(weights) as WorldFaultWeights;
 }
 
-/** Settings that keep a run short. */
+/** Settings that keep a simulation short. */
 const SMALL: Partial<WorldSettings> = {
   servers: 1,
   clients: 2,
@@ -79,7 +79,7 @@ const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
   moveRate: 0,
   locks: false,
 };
-/** Settings with little client activity before the scripted scenario that ends a run. */
+/** Settings with little client activity before the scripted scenario that ends a simulation. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
 /** Settings with frequent operator errors, and few other faults. */
 const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
@@ -122,7 +122,7 @@ const HOLDING: Partial<WorldSettings> = {
 };
 
 /**
- * The bugs that the world level must detect, each within a number of seeds.
+ * The bugs that the simulation of whole servers must detect, each within a number of seeds.
  * docs/internals/planted-bugs.md describes each.
  */
 export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [

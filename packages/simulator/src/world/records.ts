@@ -22,7 +22,7 @@ export interface CallRecord {
   readonly start: number;
   readonly end: number;
   readonly consistency: 'write' | 'linearizable' | 'local' | 'atLeast';
-  /** The values that the call writes. Each is unique in the run. */
+  /** The values that the call writes. Each is unique in the simulation. */
   readonly values: readonly string[];
   readonly outcome: 'done' | 'rejected' | 'unknown';
   /** The zxid of a write, or of the state that a read saw. */

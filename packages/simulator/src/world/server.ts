@@ -32,7 +32,9 @@ export class WorldServer {
   /** The running release, and the one that starts next, as indexes into `RELEASES`. */
   release: number;
   installed: number;
-  /** The last run before the disk was lost. Cleared once the server serves as a voter again. */
+  /**
+   * The server's last process before its disk was lost. Cleared once it serves as a voter again.
+   */
   damagedInRun: number | undefined;
   operatorError: Misconfiguration | undefined;
   /** The server's member options. Undefined if the members never change. */

@@ -10,9 +10,9 @@ import { FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
 
-/** The relative probability of each kind of fault at the world level. */
+/** The relative probability of each kind of fault in a simulation of whole servers and clients. */
 export interface WorldFaultWeights {
-  // Faults of server processes and disks, the same as at the node level.
+  // Faults of server processes and disks, the same as in a simulation of consensus nodes.
   readonly kill: number;
   readonly powerLoss: number;
   readonly powerLossAll: number;
@@ -81,8 +81,8 @@ export interface RollbackSettings {
 }
 
 /**
- * All settings of a world-level run. Times are in units of virtual time, unless a name ends in
- * `Ms`.
+ * All settings of a simulation of whole servers and clients. Times are in units of virtual time,
+ * unless a name ends in `Ms`.
  */
 export interface WorldSettings {
   readonly seed: number;
@@ -90,9 +90,9 @@ export interface WorldSettings {
   readonly servers: number;
   /** The settings for membership changes. Undefined if the members never change. */
   readonly members: WorldMemberSettings | undefined;
-  /** The settings of the run's ZooKeeper clients. Undefined if it has none. */
+  /** The settings of the simulation's ZooKeeper clients. Undefined if it has none. */
   readonly zookeeper: ZooKeeperSettings | undefined;
-  /** The settings of the workers that share partitions. Undefined if the run has none. */
+  /** The settings of the workers that share partitions. Undefined if the simulation has none. */
   readonly partitions: PartitionSettings | undefined;
   /** The number of clients that use zkl's SDK, as opposed to ZooKeeper's protocol. */
   readonly clients: number;
@@ -109,7 +109,7 @@ export interface WorldSettings {
   readonly faultEvery: number;
   readonly faultLasts: number;
   readonly aimAtLeader: number;
-  /** The operator errors that the run injects. See `OperatorErrors`. */
+  /** The operator errors that the simulation injects. See `OperatorErrors`. */
   readonly operatorErrors: readonly OperatorError[];
   readonly operatorErrorEvery: number;
   readonly sessionTimeoutMs: number;
@@ -150,9 +150,9 @@ export interface WorldSettings {
   readonly snapshotEveryBytes: number;
   readonly blockBytesMax: number;
   readonly safetyMs: number;
-  /** Whether servers are upgraded and downgraded during the run. See `WorldReleases`. */
+  /** Whether servers are upgraded and downgraded during the simulation. See `WorldReleases`. */
   readonly upgrades: boolean;
-  /** The release on which a run with upgrades starts, as an index into `RELEASES`. */
+  /** The release on which a simulation with upgrades starts, as an index into `RELEASES`. */
   readonly upgradesFrom: number;
   readonly releaseEvery: number;
   readonly upgradeDelayMs: number;
@@ -161,7 +161,8 @@ export interface WorldSettings {
   /** Whether the first leader loses power when its first write is on no other disk yet. */
   readonly firstLeaderFails: boolean;
   /**
-   * Whether the run ends with the scenario that starts an epoch twice from old data (`reuseEpoch`).
+   * Whether the simulation ends with the scenario that starts an epoch twice from old data
+   * (`reuseEpoch`).
    */
   readonly reusesEpoch: boolean;
   /** The final scenario if `reusesEpoch` does not apply. See `chooseFinalScenario`. */
@@ -353,7 +354,7 @@ export const WORLD_WEIGHTS_MAX: WorldFaultWeights = {
   expire: 2,
 };
 
-/** Draws the fault weights. Half of the runs concentrate on one to three kinds of faults. */
+/** Draws the fault weights. Half of the simulations concentrate on one to three kinds of faults. */
 function drawFaults(random: Random): WorldFaultWeights {
   const kinds = random.shuffled(Object.keys(WORLD_WEIGHTS_MAX) as (keyof WorldFaultWeights)[]);
   const chosen = new Set(kinds.slice(0, random.chance(0.5) ? random.between(1, 3) : random.between(4, kinds.length)));

@@ -8,7 +8,7 @@ import { NO_SLOT, SlotIndex } from '../store/slot-index.js';
 /** The fields of a row in the client table. Links are stored as slot + 1, and 0 means none. */
 const REF = 0;
 const HASH = 1;
-/** The length of the client id in bytes, or 0 in a free row. */
+/** The length of the client id in bytes, or 0 if this row of the client table is free. */
 export const ID_LENGTH = 2;
 export const ID_A = 3;
 export const ID_B = 4;
@@ -20,8 +20,8 @@ export const KEPT = 7;
 export const FIRST = 8;
 export const LAST = 9;
 /**
- * The highest request id that the client has acknowledged. The digest covers the six words from
- * here.
+ * The highest request id that the client has acknowledged. The state's hash covers the six words
+ * from here.
  */
 export const ANSWERED_LOW = 10;
 export const ANSWERED_HIGH = 11;
@@ -49,10 +49,13 @@ export class ClientTable {
   readonly #arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
   readonly #index = new SlotIndex();
   readonly #hasher = new WordHasher();
-  /** The owners by slot. A client without an owner has the same digest as in earlier releases. */
+  /**
+   * The caller that owns each client id, by its row in the client table. A client without an owner
+   * adds the same to the state's hash as in earlier releases.
+   */
   readonly #owners = new Map<number, Owner>();
   readonly #seed: number;
-  /** The least and the most recently active client, each as its row index + 1. */
+  /** The least and the most recently active client, each as its index in the client table + 1. */
   #oldest = 0;
   #newest = 0;
   /**
@@ -77,7 +80,7 @@ export class ClientTable {
     return this.#oldest - 1;
   }
 
-  /** The sum of the digests of all clients. */
+  /** The sum of the hashes of all clients, which is their part of the state's hash (its digest). */
   get digestA(): number {
     this.#digestChanged();
     return this.#digestA;
@@ -124,12 +127,18 @@ export class ClientTable {
     return this.#arena.offset(this.rows.get(slot, REF));
   }
 
-  /** Allocates a row for a new client, which is not yet in the activity list or the digest. */
+  /**
+   * Allocates a row of the client table for a new client, which is not yet in the activity list or
+   * the state's hash.
+   */
   allocate(): number {
     return this.rows.allocate();
   }
 
-  /** Stores a new client's id in its row, and indexes the row so that `find` returns it. */
+  /**
+   * Stores a new client's id in its row of the client table, and indexes it so that `find` returns
+   * it.
+   */
   name(slot: number, bytes: Uint8Array, start: number, end: number): void {
     const length = end - start;
     const words = (length + 3) >> 2;
@@ -198,8 +207,8 @@ export class ClientTable {
   }
 
   /**
-   * Records that a client's row has changed. The digest is updated lazily, when another client
-   * changes or the digest is read.
+   * Records that a client's entry has changed. The state's hash is updated lazily, when another
+   * client changes or the hash is read.
    */
   noteChange(slot: number): void {
     if (this.#changed === slot) return;

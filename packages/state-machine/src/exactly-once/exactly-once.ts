@@ -243,7 +243,10 @@ export class ExactlyOnce {
     this.#insertReply(client, requestId, reply + 1);
   }
 
-  /** Inserts a stored reply, given as its row index + 1, into its client's list of replies. */
+  /**
+   * Inserts a stored reply, given as its index in the reply table + 1, into its client's list of
+   * replies.
+   */
   #insertReply(client: number, requestId: number, reply: number): void {
     const { replies } = this;
     const row = this.clients.rows.chunk(client);

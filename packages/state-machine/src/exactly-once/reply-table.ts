@@ -24,7 +24,10 @@ const REPLY_CHARGE_BYTES = 64;
  * sorted by request id, whose ends are in the client's row.
  */
 export class ReplyTable {
-  /** The sum of the digests of all stored replies. */
+  /**
+   * The sum of the hashes of all stored replies, which is their part of the state's hash (its
+   * digest).
+   */
   digestA = 0;
   digestB = 0;
   /**
@@ -42,7 +45,7 @@ export class ReplyTable {
 
   /**
    * Stores an encoded result as the reply to a request, and returns its slot. `idA` and `idB` are
-   * the hash of the client id, for the digest.
+   * the hash of the client id, which goes into the state's hash.
    */
   add(idA: number, idB: number, requestId: number, bytes: Uint8Array, start: number, length: number): number {
     const slot = this.#make(requestId, length);

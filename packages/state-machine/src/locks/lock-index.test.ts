@@ -112,7 +112,8 @@ it.each([100_000, 50])(
     }
     for (let round = 0; round < 3; round++) {
       expect(index.advance(history.end)).toBe('working');
-      // The new znodes take the rows of the deleted ones, before and behind the scan's cursor.
+      // The new znodes take the deleted ones' rows in the znode table, before and behind the scan's
+      // cursor.
       for (let number = round; number < 2_000; number += 50) {
         feeder.delete(pathOf(number));
         expected.delete(`/l/${number}`);

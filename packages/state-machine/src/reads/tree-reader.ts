@@ -7,7 +7,7 @@ import type { ZnodeStore } from '../store/znode-store.js';
 /** The bytes that each child adds to the size of a page, in addition to its name and data. */
 const ENTRY_CHARGE_BYTES = 16;
 const STAT_CHARGE_BYTES = 96;
-/** Returned by `find` instead of a znode's row index if the path is invalid. */
+/** Returned by `find` instead of a znode's index in the znode table if the path is invalid. */
 const NOT_ALLOWED = -2;
 
 /**

@@ -112,7 +112,8 @@ export class Rules {
           `the log raises the feature level to ${command.level}, but this release supports levels up to ${LEVEL_MAX}`,
         );
         if (!arePossible(command.limits)) return 'BAD_ARGUMENTS';
-        // A new leader may propose a level that its predecessor has already raised the cluster to.
+        // A new leader may propose a feature level that its predecessor has already raised the
+        // cluster to.
         if (command.level > level)
           this.set({ level: command.level, limits: command.limits, ...named(command.history), plan: 'wait' });
         return undefined;

@@ -109,7 +109,8 @@ export class NodeRestorer {
   }
 
   /**
-   * Computes the path hash and digest of a znode, and of all descendants that were waiting for it.
+   * Computes the path hash of a znode and adds it to the state's hash, and likewise for all
+   * descendants that were waiting for it.
    */
   #completePath(first: number): void {
     const { table } = this.#store;

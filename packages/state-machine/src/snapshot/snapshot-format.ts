@@ -53,7 +53,7 @@ export const RECORD_ATTACHED_SESSION = 7;
 export const RECORD_ACL = 8;
 export const RECORD_NODE_ACL = 9;
 export const RECORD_SESSION_IDLE = 10;
-/** The number of words of a client's row that a snapshot stores: ANSWERED_LOW to SEEN_COUNTER. */
+/** How many words of a row of the client table a snapshot stores: ANSWERED_LOW to SEEN_COUNTER. */
 export const CLIENT_WORDS = 6;
 
 /** The limits, in the order in which a snapshot's header stores them. */

@@ -54,7 +54,8 @@ import { State } from '../state.js';
 import { StoredAcl } from '../store/acl-table.js';
 
 /**
- * The digest and the record counts that the snapshot's header declares, to be verified at the end.
+ * The state's hash and the record counts that the snapshot's header declares, to be verified at the
+ * end.
  */
 interface Declared {
   readonly digest: DigestLanes;
@@ -64,8 +65,8 @@ interface Declared {
 }
 
 /**
- * Builds a state from a snapshot's chunks. It verifies every chunk, every record and the final
- * digest.
+ * Builds a state from a snapshot's chunks. It verifies every chunk, every record and the hash of
+ * the final state.
  */
 export class SnapshotReader {
   readonly #state: State;
@@ -88,7 +89,8 @@ export class SnapshotReader {
   }
 
   /**
-   * Returns the restored state. Throws if the snapshot is incomplete or does not match its digest.
+   * Returns the restored state. Throws if the snapshot is incomplete or the state's hash differs
+   * from the recorded one.
    */
   finish(): State {
     const declared = this.#declared;
@@ -329,7 +331,10 @@ function readId(reader: ByteReader): Uint8Array {
 class AclRestorer {
   readonly #state: State;
   readonly #acls: StoredAcl[] = [];
-  /** Which restored znode has which ACL, as pairs of its row index and an index into `#acls`. */
+  /**
+   * Which restored znode has which ACL, as pairs of its index in the znode table and an index into
+   * `#acls`.
+   */
   readonly #assignments: number[] = [];
 
   constructor(state: State) {
@@ -357,7 +362,10 @@ class AclRestorer {
     return true;
   }
 
-  /** Call it after all znodes are restored: the digest of an ACL depends on its znode's path. */
+  /**
+   * Call it after all znodes are restored: an ACL's part of the state's hash depends on its znode's
+   * path.
+   */
   finish(): void {
     const { table, acls } = this.#state.store;
     for (let i = 0; i < this.#assignments.length; i += 2) {

@@ -55,8 +55,8 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
   #isWalked = false;
 
   /**
-   * `mark` must differ from that of every earlier snapshot. `onEnd` is called once no more rows
-   * need saving.
+   * `mark` must differ from that of every earlier snapshot. `onEnd` is called once no more table
+   * rows must be saved for this snapshot.
    */
   constructor(state: State, mark: number, onEnd: () => void, slotsPerStep = SLOTS_PER_STEP_MAX) {
     this.#state = state;

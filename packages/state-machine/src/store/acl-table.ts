@@ -60,13 +60,17 @@ export class AclTable {
   /** The number of distinct ACLs, and their approximate memory. */
   count = 0;
   chargedBytes = 0;
-  /** The sum of the digests of all pairs of path and ACL. */
+  /**
+   * The sum of the hashes of all pairs of path and ACL, which is their part of the state's hash
+   * (its digest).
+   */
   digestA = 0;
   digestB = 0;
   readonly #nodes: NodeTable;
   readonly #seed: number;
   /**
-   * The id of each znode's ACL, for row indexes below `#columnEnd`. 0 allows everyone everything.
+   * The id of each znode's ACL, for indexes in the znode table below `#columnEnd`. 0 allows
+   * everyone everything.
    */
   readonly #column = new Rows(1);
   #columnEnd = 0;

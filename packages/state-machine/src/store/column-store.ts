@@ -163,7 +163,7 @@ export class ColumnStore implements ZnodeStore {
     this.#updateParent(parent, -1, moment);
   }
 
-  /** Unlinks and frees a znode. The caller must update the row of its parent. */
+  /** Unlinks and frees a znode. The caller must update its parent's row in the znode table. */
   take(node: number, parent: number): void {
     const { table } = this;
     const { rows } = table;

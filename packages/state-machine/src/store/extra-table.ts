@@ -2,15 +2,15 @@ import { WordHasher } from './hash.js';
 import { Rows } from './rows.js';
 
 /**
- * The fields of the extra row of an ephemeral, container or TTL znode. Links are stored as slot + 1
- * of an extra row, and 0 means none.
+ * The fields of a row in the side table of ephemeral, container and TTL znodes. Links are stored as
+ * another such row's slot + 1, and 0 means none.
  */
 export const NODE = 0;
 /** ZooKeeper's create mode without the sequential flag: 1 ephemeral, 4 container, 5 TTL. */
 export const MODE = 1;
 /**
- * The owning session's epoch and counter, or the two words of the TTL. Part of the digest, like
- * MODE.
+ * The owning session's epoch and counter, or the two words of the TTL. Part of the state's hash,
+ * like MODE.
  */
 export const PARAM_A = 2;
 export const PARAM_B = 3;
@@ -59,7 +59,8 @@ export class ExtraTable {
   }
 
   /**
-   * Adds a row to the digest (`sign` 1) or subtracts it (-1), seeded with its znode's path hash.
+   * Adds a znode's extra fields to the state's hash (`sign` 1) or subtracts them (-1), seeded with
+   * its path hash.
    */
   digest(slot: number, pathA: number, pathB: number, sign: 1 | -1): void {
     const at = this.rows.at(slot) + MODE;
@@ -68,7 +69,10 @@ export class ExtraTable {
     this.digestB = (this.digestB + sign * this.#hasher.b) | 0;
   }
 
-  /** Inserts a row at the front of a list, and returns the list's new head. */
+  /**
+   * Inserts a row of this side table at the front of a linked list, and returns the list's new
+   * head.
+   */
   link(slot: number, first: number): number {
     this.rows.set(slot, NEXT, first);
     this.rows.set(slot, PREVIOUS, 0);
@@ -76,14 +80,14 @@ export class ExtraTable {
     return slot + 1;
   }
 
-  /** Appends a row to a non-empty list. */
+  /** Appends a row of this side table to a non-empty linked list. */
   append(slot: number, last: number): void {
     this.rows.set(slot, NEXT, 0);
     this.rows.set(slot, PREVIOUS, last);
     this.rows.set(last - 1, NEXT, slot + 1);
   }
 
-  /** Removes a row from its list, and returns the list's new head. */
+  /** Removes a row of this side table from its linked list, and returns the list's new head. */
   unlink(slot: number, first: number): number {
     const next = this.rows.get(slot, NEXT);
     const previous = this.rows.get(slot, PREVIOUS);

@@ -83,13 +83,13 @@ export class WordHasher {
   }
 }
 
-/** A 64-bit digest, as two 32-bit halves (lanes). */
+/** A 64-bit hash of the state or of a part of it (a digest), as two 32-bit halves (lanes). */
 export interface DigestLanes {
   readonly a: number;
   readonly b: number;
 }
 
-/** Formats a digest as 16 hexadecimal digits. */
+/** Formats a 64-bit hash of the state as 16 hexadecimal digits. */
 export function hexOf({ a, b }: DigestLanes): string {
   return (a >>> 0).toString(16).padStart(8, '0') + (b >>> 0).toString(16).padStart(8, '0');
 }

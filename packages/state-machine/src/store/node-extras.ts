@@ -133,14 +133,16 @@ export class NodeExtras {
   /** Returns the ephemeral znode that uses this row of the extra table, if any. */
   ephemeralAt(slot: number): number | undefined {
     const { rows } = this.#nodes;
-    // In an unused row, the NODE field links to the next unused row, and refers to no znode.
+    // In an unused row of the side table, the NODE field links to the next unused row, and refers
+    // to no znode.
     const node = this.table.get(slot, x.NODE);
     const isUsed = node < rows.end && this.#nodes.isLive(node) && rows.get(node, f.EXTRA) === slot + 1;
     return isUsed && this.table.get(slot, x.MODE) === MODE_EPHEMERAL ? node : undefined;
   }
 
   /**
-   * Returns the session that owns a znode, if it is ephemeral. The znode must have an extra row.
+   * Returns the session that owns a znode, if it is ephemeral. The znode must have a row in the
+   * side table.
    */
   owner(node: number): SessionId | undefined {
     const slot = this.#nodes.rows.get(node, f.EXTRA) - 1;

@@ -16,9 +16,9 @@ export const LEFT = 3;
 export const RIGHT = 4;
 export const CHILD_ROOT = 5;
 export const CHILD_COUNT = 6;
-/** The length of the znode's name in bytes + 1, or 0 if the row holds no znode. */
+/** The length of the znode's name in bytes + 1, or 0 if this row of the znode table is free. */
 export const NAME_MARK = 7;
-/** A hash of the znode's full path, which identifies the znode in the digest. */
+/** A hash of the znode's full path, which identifies the znode in the hash of the whole state. */
 export const PATH_A = 8;
 export const PATH_B = 9;
 
@@ -33,7 +33,9 @@ export const CTIME_HIGH = 13;
 export const AVERSION = 14;
 export const BIRTH_WORDS = 5;
 
-/** The group of fields that a set changes. They are hashed together for the digest. */
+/**
+ * The group of a znode's fields that a set changes. They are hashed together for the state's hash.
+ */
 export const DATA = 15;
 export const MZXID_EPOCH = 15;
 export const MZXID_COUNTER = 16;

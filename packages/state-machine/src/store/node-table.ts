@@ -41,7 +41,8 @@ export class NodeTable {
   readonly rows = new Rows(NODE_STRIDE);
   readonly arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
   /**
-   * The two lanes of the sum of all znodes' digests. A sum does not depend on the order of changes.
+   * The two 32-bit halves of the sum of all znodes' hashes. A sum does not depend on the order of
+   * changes.
    */
   digestA = 0;
   digestB = 0;
@@ -179,8 +180,8 @@ export class NodeTable {
   }
 
   /**
-   * Adds a group of a znode's fields to the digest (`sign` 1), or subtracts it (-1). Subtract a
-   * group before changing it, and add it afterwards.
+   * Adds a group of a znode's fields to the state's hash (`sign` 1), or subtracts it (-1). Subtract
+   * a group before changing it, and add it afterwards.
    */
   digestBirth(slot: number, sign: 1 | -1): void {
     this.#digestPart(slot, BIRTH, BIRTH_WORDS, sign);

@@ -18,7 +18,7 @@ interface Entry {
  * snapshots.
  */
 export class QuotaTable {
-  /** The sum of the digests of all quotas. */
+  /** The sum of the hashes of all quotas, which is their part of the state's hash (its digest). */
   digestA = 0;
   digestB = 0;
   readonly #nodes: NodeTable;

@@ -11,7 +11,7 @@ export class Rows {
   readonly stride: number;
   readonly #chunks: Int32Array[] = [];
   #end = 0;
-  /** The first row that is free for reuse, as its index + 1, or 0 if there is none. */
+  /** The first table row that is free for reuse, as its index + 1, or 0 if there is none. */
   #free = 0;
   #freeCount = 0;
 
@@ -19,17 +19,21 @@ export class Rows {
     this.stride = stride;
   }
 
-  /** One past the highest row index ever used, which is where a scan of all rows ends. */
+  /**
+   * One past the highest index ever used in this table, which is where a scan of all its rows ends.
+   */
   get end(): number {
     return this.#end;
   }
 
-  /** The number of rows in use. */
+  /** The number of rows of this table that are in use. */
   get count(): number {
     return this.#end - this.#freeCount;
   }
 
-  /** Returns the array that holds a row. The row's fields start at the index `at(slot)`. */
+  /**
+   * Returns the typed array that holds a table row. The row's fields start at the index `at(slot)`.
+   */
   chunk(slot: number): Int32Array {
     return this.#chunks[slot >>> CHUNK_BITS]!;
   }
@@ -46,7 +50,9 @@ export class Rows {
     this.#chunks[slot >>> CHUNK_BITS]![(slot & (ROWS_PER_CHUNK - 1)) * this.stride + field] = value;
   }
 
-  /** Allocates a row and returns its slot. A reused row still holds its old values. */
+  /**
+   * Allocates a table row and returns its index (slot). A reused row still holds its old values.
+   */
   allocate(): number {
     if (this.#free !== 0) {
       const slot = this.#free - 1;
@@ -67,7 +73,8 @@ export class Rows {
   }
 
   /**
-   * Allocates zeroed storage up to `slot` without marking rows as used, for restoring in any order.
+   * Allocates zeroed storage up to `slot` without marking table rows as used, so that a snapshot
+   * can be restored in any order.
    */
   reserve(slot: number): void {
     while (this.#chunks.length <= slot >>> CHUNK_BITS) {
@@ -75,7 +82,10 @@ export class Rows {
     }
   }
 
-  /** Rebuilds the free list after rows were restored into the slots below `end`. */
+  /**
+   * Rebuilds the table's free list after a snapshot's rows were restored into the slots below
+   * `end`.
+   */
   adopt(end: number, isUsed: (slot: number) => boolean): void {
     if (end > 0) this.reserve(end - 1);
     this.#end = end;

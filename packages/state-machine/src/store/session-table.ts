@@ -5,7 +5,7 @@ import { NO_SLOT, SlotIndex } from './slot-index.js';
 
 /** The fields of a row in the session table. */
 const EPOCH = 1;
-/** The counter of the session's id, or 0 in a free row. */
+/** The counter of the session's id, or 0 if this row of the session table is free. */
 const COUNTER = 2;
 /**
  * The head of the session's list of ephemeral znodes (slot + 1 in the extra table), and their
@@ -13,13 +13,20 @@ const COUNTER = 2;
  */
 const FIRST = 3;
 const COUNT = 4;
-/** The session timeout in milliseconds. The digest covers the fields from here to ATTACHMENT. */
+/**
+ * The session timeout in milliseconds. The state's hash covers the fields from here to ATTACHMENT.
+ */
 const TIMEOUT = 5;
 const SECRET = 6;
 const SECRET_WORDS = SECRET_HASH_BYTES >> 2;
-/** The number of `sessionAttach` commands applied. It is in the digest only if it is not 0. */
+/**
+ * The number of `sessionAttach` commands applied. It is in the state's hash only if it is not 0.
+ */
 const ATTACHMENT = SECRET + SECRET_WORDS;
-/** The checkpointed idle time in milliseconds. It is in the digest only if it is not 0. */
+/**
+ * The session's checkpointed idle time in milliseconds. It is in the state's hash only if it is not
+ * 0.
+ */
 const IDLE = ATTACHMENT + 1;
 /** The last snapshot that wrote this session, so that no snapshot writes it twice. */
 export const SAVED = IDLE + 1;
@@ -33,7 +40,9 @@ const SESSION_TAG = 103;
 /** The open sessions, indexed by their id, which is the zxid that created them. */
 export class SessionTable {
   readonly rows = new Rows(STRIDE);
-  /** The sum of the digests of all sessions. */
+  /**
+   * The sum of the hashes of all sessions, which is their part of the state's hash (its digest).
+   */
   digestA = 0;
   digestB = 0;
   /** The number of ephemeral znodes of all sessions. */
@@ -55,7 +64,10 @@ export class SessionTable {
     return this.rows.get(slot, COUNTER) !== 0;
   }
 
-  /** Returns the row index of the open session with this id, or NO_SLOT if there is none. */
+  /**
+   * Returns the session table's index of the open session with this id, or NO_SLOT if there is
+   * none.
+   */
   find(epoch: number, counter: number): number {
     for (let slot = this.#index.first(hashOf(epoch, counter)); slot !== NO_SLOT; slot = this.#index.next()) {
       if (this.epoch(slot) === epoch && this.counter(slot) === counter) return slot;

@@ -54,7 +54,9 @@ export class SlotIndex {
     return shard === undefined ? NO_SLOT : shard[((hash << 1) & (shard.length - 1)) + 1]! - 1;
   }
 
-  /** Adds a row index to the hash table under this hash. It must not be in the table yet. */
+  /**
+   * Adds the index of a table row to this hash index under `hash`. It must not be in the index yet.
+   */
   add(hash: number, slot: number): void {
     const number = hash >>> (32 - SHARD_BITS);
     let shard = this.#shards[number];

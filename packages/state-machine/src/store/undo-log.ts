@@ -33,7 +33,10 @@ export class UndoLog implements Journal {
     this.#store = store;
   }
 
-  /** Records a znode's creation for a rollback. Called before the new znode's row is filled in. */
+  /**
+   * Records a znode's creation for a rollback. Called before its row in the znode table is filled
+   * in.
+   */
   onInsert(slot: number, parent: number): void {
     this.#note({ kind: 'inserted', slot, parent, words: this.#words(parent, f.FAMILY, f.FAMILY_WORDS) }, 0);
   }
@@ -95,7 +98,7 @@ export class UndoLog implements Journal {
   }
 
   /**
-   * Copies fields of a row into a plain array, which is much cheaper to create than a small typed
+   * Copies fields of a znode into a plain array, which is much cheaper to create than a small typed
    * one.
    */
   #words(slot: number, field: number, count: number): readonly number[] {

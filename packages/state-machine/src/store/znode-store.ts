@@ -16,9 +16,9 @@ export interface Moment {
 export interface ZnodeStore {
   /** The number of znodes, including the root. */
   readonly count: number;
-  /** The row index of the root znode, which always exists. */
+  /** The index of the root znode in the znode table. The root always exists. */
   readonly root: number;
-  /** Returns the row index of the child with this name, or NO_SLOT if there is none. */
+  /** Returns the znode table's index of the child with this name, or NO_SLOT if there is none. */
   child(parent: number, name: Name): number;
   /** Creates a znode, and updates its parent's cversion, pzxid and create counter. */
   insert(parent: number, name: Name, bytes: Uint8Array, start: number, length: number, moment: Moment): number;

@@ -25,7 +25,7 @@ export function isThere(feeder: Feeder, path: string): boolean {
   return answer.kind === 'exists' && answer.stat !== undefined;
 }
 
-/** Returns the digest that the state would have after `writes` more writes that change no znode. */
+/** Returns the hash that the state would have after `writes` more writes that change no znode. */
 export async function digestAfter(feeder: Feeder, writes: number): Promise<string> {
   const copy = new Feeder({}, new ZnodeStateMachine());
   await copy.machine.restore(stream(feeder.machine.snapshot()));

@@ -1,7 +1,7 @@
 import { UNITS_PER_TICK } from '../../shared/event-queue.js';
 import { Random } from '../../shared/random.js';
 
-/** The settings of a run in which the members change. */
+/** The settings of a simulation in which the members change. */
 export interface MemberSettings {
   /** The number of servers that may join, in addition to the initial members. */
   readonly spareServers: number;
@@ -13,7 +13,7 @@ export interface MemberSettings {
   readonly staleCopyEvery: number;
   /** The probability that a leader crashes or is isolated just after it proposes a member list. */
   readonly interruptRate: number;
-  /** Whether the run starts with a restore, after which one server is the only voter. */
+  /** Whether the simulation starts with a restore, after which one server is the only voter. */
   readonly isRestored: boolean;
 }
 

@@ -9,7 +9,7 @@ import { oneLeader } from './one-leader.js';
 import { readsAreHistory } from './reads-are-history.js';
 import { votersChangeJointly } from './voters-change-jointly.js';
 
-/** The checkers of every property that a node-level run must satisfy. */
+/** The checkers of every property that a simulation of consensus nodes must satisfy. */
 export const ALL_NODE_CHECKERS: readonly NodeCheckerFactory[] = [
   oneLeader,
   oneHistory,

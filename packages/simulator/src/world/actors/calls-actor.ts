@@ -4,7 +4,7 @@ import type { CallRecord, Effect, Seen } from '../records.js';
 import type { WorldClient } from '../client.js';
 import { makeCall, type Plan, type CallResult } from './call.js';
 
-/** The most calls that one actor makes, so that a run stays short. */
+/** The most calls that one actor makes, so that a simulation stays short. */
 const CALLS_MAX = 60;
 
 /** Simulates a client that makes random calls of all kinds, one at a time. */

@@ -23,7 +23,8 @@ export function startActors(client: WorldClient): void {
     if (settings.mirrors) client.act('mirror', () => mirrorActor(client));
     for (let n = 1; n <= (settings.partitions?.workers ?? 0); n++)
       client.act(`worker ${n}`, () => partitionsActor(client, settings.partitions!));
-    // Watches run for as long as the client lives, and must have caught up when the run ends.
+    // Watches run for as long as the client lives, and must have caught up when the simulation
+    // ends.
     for (let n = 1; n <= settings.watches; n++) {
       const [calls, stream] = client.random.chance(0.3) ? [client.listener, 'listener'] : [client.client, 'client'];
       client.background(`watch ${n}`, () => watchActor(client, calls, stream));

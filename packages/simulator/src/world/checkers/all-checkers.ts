@@ -20,7 +20,7 @@ import { zookeeperSessions } from './zookeeper-sessions.js';
 import { zookeeperWatches } from './zookeeper-watches.js';
 import { zookeeperWrites } from './zookeeper-writes.js';
 
-/** The checkers of every property that a world-level run must satisfy. */
+/** The checkers of every property that a simulation of whole servers and clients must satisfy. */
 export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   equalReplicas,
   durableOnQuorum,

@@ -154,7 +154,9 @@ export class Operator {
     }
   }
 
-  /** Decides to remove these servers, unless no server that wants a vote would be left. */
+  /**
+   * Decides to remove these servers, unless only servers with the option `observer` would be left.
+   */
   #dismiss(servers: readonly WorldServer[]): boolean {
     const { wanted } = this.machines;
     if ([...wanted].every((server) => servers.includes(server) || server.placement!.isObserver)) return false;
@@ -194,7 +196,8 @@ export class Operator {
     this.#rolling?.advance();
     const surplus = lists.committed.members.filter((member) => !this.#isWanted(member));
     const isRunning = ({ id }: Member): boolean => machines.present.some(({ storedId }) => storedId === id);
-    // At the end of a run, the cluster must replace lost voters before the operator removes them.
+    // At the end of a simulation, the cluster must replace lost voters before the operator removes
+    // them.
     const waits = (this.#isEnding && this.#isPromotionDue) || this.#rolling?.allowsCleanUp(this.#isEnding) === false;
     if (surplus.length > 0 && mayChange() && !waits && (surplus.some(isRunning) || isDue()))
       this.#requests.remove(surplus.map(({ id }) => id));

@@ -6,7 +6,7 @@ import type { WorldBounds } from '../bounds.js';
 export type MemberAction =
   'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale' | 'replace';
 
-/** The settings of a run in which the operator replaces one machine after the other. */
+/** The settings of a simulation in which the operator replaces one machine after the other. */
 export interface RollingSettings {
   /** Whether the old server is stopped before the new one is started. */
   readonly stopsFirst: boolean;
@@ -15,7 +15,7 @@ export interface RollingSettings {
   readonly shutdownGraceMs: number;
 }
 
-/** The settings of a run in which the members change. */
+/** The settings of a simulation in which the members change. */
 export interface WorldMemberSettings {
   /** The number of machines on which servers may join, in addition to the initial members. */
   readonly spareMachines: number;
@@ -30,7 +30,7 @@ export interface WorldMemberSettings {
   /** The probability that the first server to store a member list loses power right after that. */
   readonly interruptRate: number;
   readonly replaceAfterMs: number;
-  /** Whether the run starts with a restored server and empty ones. */
+  /** Whether the simulation starts with a restored server and empty ones. */
   readonly isRestored: boolean;
   /**
    * Set if the operator only replaces machines, and waits for nothing but `/readyz` between steps.
@@ -38,7 +38,7 @@ export interface WorldMemberSettings {
   readonly rolling?: RollingSettings;
 }
 
-/** The settings of a run that are drawn differently if its members change. */
+/** The settings of a simulation that are drawn differently if its members change. */
 interface ChangedSettings {
   readonly servers: number;
   readonly members: WorldMemberSettings;
@@ -62,7 +62,9 @@ interface ChangedSettings {
 
 /** The share of seeds in which the members change, unless the caller decides. */
 const CHANGING_RATE = 0.2;
-/** Of the runs with membership changes, the share that replaces machines by `/readyz` alone. */
+/**
+ * Of the simulations with membership changes, the share that replaces machines by `/readyz` alone.
+ */
 const ROLLING_RATE = 0.25;
 const MACHINES_MAX = 7;
 const SCALED: readonly MemberAction[] = ['scale', 'scale', 'scale', 'transfer', 'loseDisk'];

@@ -16,7 +16,7 @@ type Given = Omit<MemberContext, 'random' | 'lists' | 'mayChange' | 'isScaled'> 
   interrupt(server: WorldServer): void;
 };
 
-/** Simulates the membership changes of a run, with a random number generator of its own. */
+/** Simulates the membership changes of a simulation, with a random number generator of its own. */
 export class WorldMembers {
   readonly lists: MemberLists;
   readonly operator: Operator;
@@ -43,7 +43,7 @@ export class WorldMembers {
     return this.lists.committed === this.#restored;
   }
 
-  /** Restores a backup on one initial member, if the run starts with that. */
+  /** Restores a backup on one initial member, if the simulation starts with that. */
   async prepare(): Promise<void> {
     const { settings, members, servers, committed } = this.#given;
     if (!members.isRestored) return;

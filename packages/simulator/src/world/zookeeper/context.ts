@@ -18,11 +18,14 @@ export interface ClientProcess extends RecordedClient {
   readonly settings: ZooKeeperSettings;
   readonly node: NetworkNode;
   readonly random: Random;
-  /** The user name for digest authentication. All processes of a client slot have the same. */
+  /**
+   * The user name for ZooKeeper's `digest` authentication. A client keeps it when its process is
+   * replaced.
+   */
   readonly user: string;
   /** True once the faults have ended. */
   readonly isStopping: boolean;
-  /** Returns a value that nothing else in the run writes. */
+  /** Returns a value that nothing else in the simulation writes. */
   newValue(): string;
   sleep(ms: number): Promise<void>;
   log(text: string): void;

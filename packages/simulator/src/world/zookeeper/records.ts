@@ -13,7 +13,7 @@ export interface Operation<T = unknown> {
   readonly errors: readonly number[];
   /** The watch that the request sets on `path`, unless it fails. */
   readonly watch?: WatchKind | undefined;
-  /** What the request changes if it succeeds. Each value is unique in the run. */
+  /** What the request changes if it succeeds. Each value is unique in the simulation. */
   readonly effects?: readonly Effect[];
   /** The znodes and child lists that a successful response shows. */
   seen?(value: T): readonly Seen[];

@@ -4,7 +4,7 @@ import { Random } from '../../shared/random.js';
 import { SECOND_RELEASE } from '../releases.js';
 import type { WorldBounds } from '../bounds.js';
 
-/** The settings of a run that has ZooKeeper clients. */
+/** The settings of a simulation that has ZooKeeper clients. */
 export interface ZooKeeperSettings {
   readonly clients: number;
   readonly sessionTimeoutMs: number;
@@ -23,7 +23,7 @@ export interface ZooKeeperSettings {
   readonly locks: boolean;
 }
 
-/** The settings of a run that are drawn differently if it has ZooKeeper clients. */
+/** The settings of a simulation that are drawn differently if it has ZooKeeper clients. */
 interface ChangedSettings {
   readonly zookeeper: ZooKeeperSettings | undefined;
   readonly servers: number;
@@ -47,7 +47,9 @@ interface ChangedSettings {
 
 /** The share of seeds that have ZooKeeper clients, unless the caller decides. */
 const ZOOKEEPER_RATE = 0.2;
-/** The faults that make clients change servers, or leave a server behind. Each run has some. */
+/**
+ * The faults that make clients change servers, or leave a server behind. Each simulation has some.
+ */
 const STRESSING = [
   'pause',
   'isolate',
@@ -91,7 +93,7 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
     faultEvery: Math.min(drawn.faultEvery, UNITS_PER_MS * random.pick([150, 300, 500])),
     // The protocol has no cluster UUID, so its clients cannot tell a standalone server from theirs.
     operatorErrors: drawn.operatorErrors.filter((operatorError) => operatorError !== 'alone'),
-    // Most of a run with upgrades is below the feature level that these clients need.
+    // Most of a simulation with upgrades is below the feature level that these clients need.
     upgrades: random.chance(0.15) && drawn.upgrades,
     upgradesFrom: SECOND_RELEASE,
     levels: true,
