@@ -43,7 +43,7 @@ export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Pr
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="${ICON}">
 <title>Try to make these five servers forget · zkl lab</title>
-<meta name="description" content="Kill the leader, cut lines and go back in time. A real consensus protocol runs in this page.">
+<meta name="description" content="A real consensus protocol runs in this page.">
 <style>${style}</style>
 <div id="lab"></div>
 <noscript>The servers of this lab run in your browser, so it needs JavaScript.</noscript>
