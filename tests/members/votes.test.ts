@@ -77,6 +77,20 @@ it('a crashed voter keeps new servers from reporting ready, but not the existing
   for (const id of [1, 2, 4]) expect(await readiness(changing, id)).toBe('ok\n');
 });
 
+it('a new server that takes the vote of a stopped server stays unready while another voter is down', async () => {
+  await using cleanup = new Cleanup();
+  const changing = await ChangingCluster.start(cleanup, 3);
+  await changing.cluster.kill([3]);
+  await changing.run(4, PROBED);
+  await untilReadiness(changing, 4, 'waits for voter 3');
+  await changing.cluster.server(1).stop();
+  await changing.cluster.kill([1]);
+  await changing.untilMembers([2, 3, 4], [1]);
+  expect(await readiness(changing, 4)).toContain('waits for voter 3');
+  await changing.run(3);
+  await untilReadiness(changing, 4);
+});
+
 it('the leader removes a stopped server after a while, and gives its vote back when it returns', async () => {
   await using cleanup = new Cleanup();
   const changing = await ChangingCluster.start(cleanup, 3, { timing: { replaceAfterMs: 300 } });

@@ -37,15 +37,15 @@ export function composeMembers(
     relog: () => controller.relog(),
   });
   const reports = new MemberReports(core, dependencies.dataBytesMax);
-  const vote = new OwnVote(core, reports);
   const controller = new MembersController({ ...core, ...dependencies, incarnations, reports });
+  const vote = new OwnVote(core, reports, () => controller.promotionObstacle(membership.selfId));
   const requests = new MemberRequests(core, controller);
   const own = new OwnMembership({ ...core, ...dependencies, requests });
   transport.on('memberRequest', (from, request, reply) => void requests.onRequest(from, request).then(reply));
   transport.on('stopping', (from) => reports.onStopping(from));
   transport.on('fitnessReport', (from, report) => {
     reports.onReport(from, report);
-    const value = membership.voters.includes(from) ? undefined : controller.promotionObstacle(from);
+    const value = controller.promotionObstacle(from);
     if (value !== undefined) transport.sendControl(from, { case: 'promotionObstacle', value });
   });
   transport.on('promotionObstacle', (from, obstacle) => vote.onObstacle(from, obstacle));

@@ -26,6 +26,9 @@ function lead(input: object = {}) {
     identity: { mismatchWith: () => undefined, hasConflict: false },
     respondsAtAddress: 'joiner',
     limits: { valueBytesMax: 100 },
+    levels: { goal: 3, allMembers: [] as { connected: boolean; levelMax: number }[] },
+    disconnected: [] as ServerId[],
+    unprotected: undefined as string | undefined,
   };
   const node = {
     get status() {
@@ -49,14 +52,14 @@ function lead(input: object = {}) {
     state: { rules: { level: 3, limits: facts.limits } },
     transport: {
       incarnationOf: (id: ServerId) => (id === 1 ? 'leader' : undefined),
-      isConnected: () => true,
+      isConnected: (id: ServerId) => !facts.disconnected.includes(id),
       versionOf: () => 3,
       probe: async () => facts.respondsAtAddress,
     },
     identity: facts.identity,
     incarnations: { stamp: (members: unknown) => members, refusalOf: () => undefined },
-    protections: { refusalOf: () => undefined },
-    levels: { goal: 3, allMembers: [] },
+    protections: { refusalOf: () => facts.unprotected },
+    levels: facts.levels,
     reports: { of: (id: ServerId) => (id === 1 ? { dataBytesMax: 1 << 30 } : undefined), isStopping: () => false },
     agreeing: () => facts.agreeing,
   } as unknown as MembersControllerDependencies);
@@ -197,4 +200,34 @@ it.each([
   expect(reply).toMatchObject({ kind: 'refused', message: expect.stringContaining(reason) as string });
   expect(changes).toEqual([]);
   expect(await controller.handle({ kind: 'remove', ids: [3] })).toMatchObject({ kind: 'done' });
+});
+
+it('removes a silent observer for a feature level only after the others have supported it for the rollback window', async () => {
+  const { membership, facts, changes } = lead({ timing: { upgradeDelayMs: 5_000 } });
+  logList(membership, memberListOf([[1]], [2]));
+  facts.disconnected = [2];
+  facts.silentMs.set(2, 60_000);
+  Object.assign(facts.levels, { goal: 5, allMembers: [{ connected: true, levelMax: 4 }] });
+  await vi.advanceTimersByTimeAsync(10_000);
+  facts.levels.allMembers = [{ connected: true, levelMax: 5 }];
+  await vi.advanceTimersByTimeAsync(4_900);
+  expect(changes).toEqual([]);
+  await vi.advanceTimersByTimeAsync(300);
+  expect(changes[0]).toMatchObject({ removed: [2] });
+});
+
+it("requires the cluster's TLS and policy of a new server, but not of a removed one that returns with its data", async () => {
+  const { controller, facts } = lead();
+  facts.unprotected = 'The cluster requires TLS';
+  expect(await controller.handle(ANNOUNCE, JOINER)).toMatchObject({ kind: 'refused' });
+  expect(await controller.handle(ANNOUNCE, { ...JOINER, id: 2 })).toMatchObject({ kind: 'refused' });
+  const returning = { ...JOINER, id: 2, info: { ...JOINER.info!, history: 'ab' } };
+  expect(await controller.handle(ANNOUNCE, returning)).toEqual({ kind: 'done', id: 2 });
+});
+
+it("logging the data incarnations does not log the leader's unchecked new address", async () => {
+  const members = '1=localhost:7001,2=localhost:7002';
+  const { controller, changes } = lead({ serverId: 1, members, advertise: 'localhost:8000' });
+  await controller.relog();
+  expect(changes[0]?.members[0]?.address).toBe('localhost:7001');
 });

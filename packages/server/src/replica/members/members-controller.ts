@@ -53,6 +53,8 @@ export class MembersController {
   #states: MemberStates;
   /** Since when a majority of a restored cluster's members has been in sync. */
   #majoritySinceMs: number | undefined;
+  /** Since when all connected members have supported the next feature level. */
+  #supportedSinceMs: number | undefined;
 
   constructor(dependencies: MembersControllerDependencies) {
     this.#dependencies = dependencies;
@@ -69,7 +71,7 @@ export class MembersController {
   end(): void {
     this.#isLeading = false;
     clearInterval(this.#timer);
-    this.#timer = this.#majoritySinceMs = undefined;
+    this.#timer = this.#majoritySinceMs = this.#supportedSinceMs = undefined;
   }
 
   /**
@@ -103,15 +105,15 @@ export class MembersController {
   relog(): Promise<LeaderReply> {
     const { membership } = this.#dependencies;
     return this.#enqueue(() =>
-      this.#commit({ kind: 'change', id: 0, voters: membership.voters, members: this.#list.members }),
+      this.#commit({ kind: 'change', id: 0, voters: membership.voters, members: membership.currentList.members }),
     );
   }
 
-  /** Why an observer could not take over a vote now. Empty if it could; undefined if unknown. */
+  /** Why a new member is not ready: see `whyNoStandby`. Empty if it is; undefined if unknown. */
   promotionObstacle(id: ServerId): string | undefined {
     const states = this.#obstacle === undefined ? this.#states.read() : [];
-    const observer = states.find((member) => member.id === id && !member.isVoter);
-    return observer && (whyNoStandby(observer, states) ?? '');
+    const member = states.find((one) => one.id === id);
+    return member && (whyNoStandby(member, states) ?? '');
   }
 
   async #enqueue(job: () => Promise<LeaderReply>): Promise<LeaderReply> {
@@ -151,9 +153,10 @@ export class MembersController {
     if (mismatch !== undefined) return refused(`The server does not belong to this cluster: ${mismatch.message}.`);
     const replaced = from?.info && this.#dependencies.incarnations.refusalOf(id, from.info);
     if (replaced !== undefined) return refused(`The id is in use: ${replaced.message}.`);
-    const unprotected = membership.members.has(id)
-      ? undefined
-      : this.#dependencies.protections.refusalOf(from?.info?.protections);
+    // A server with this cluster's data may have been removed while it was stopped for a change of
+    // its TLS mode or policy, which it must be able to complete.
+    const isKnown = membership.members.has(id) || (id !== 0 && from?.info?.history !== undefined);
+    const unprotected = isKnown ? undefined : this.#dependencies.protections.refusalOf(from?.info?.protections);
     if (unprotected !== undefined) return refused(unprotected);
     const plan = planAnnouncement(this.#list, membership.zxid !== undefined, {
       id,
@@ -271,18 +274,22 @@ export class MembersController {
     const { voters, isRestoring, currentList: list } = membership;
     const { replaceAfterMs } = options.timing;
     const states = this.#states.read();
-    const next = isRestoring ? this.#restoredVoters() : planVoters(states, replaceAfterMs, this.#isLevelDue);
-    const removed = isRestoring ? [] : departed(states, replaceAfterMs, this.#isLevelDue ? 'featureLevel' : 'none');
+    const isLevelDue = this.#checkLevelDue();
+    const next = isRestoring ? this.#restoredVoters() : planVoters(states, replaceAfterMs, isLevelDue);
+    const removed = isRestoring ? [] : departed(states, replaceAfterMs, isLevelDue ? 'featureLevel' : 'none');
     if (next.join() === voters.join() && removed.length === 0) return { kind: 'done', id: 0 };
     return { kind: 'change', id: 0, voters: next, members: list.members, removed };
   }
 
-  /** Whether the connected members could move to a higher feature level. */
-  get #isLevelDue(): boolean {
-    const { levels, state } = this.#dependencies;
+  /** Whether the connected members alone would raise the feature level now. */
+  #checkLevelDue(): boolean {
+    const { levels, state, options } = this.#dependencies;
     const { level, plan } = state.rules;
-    const isSupported = levels.allMembers.every(({ connected, levelMax }) => !connected || levelMax > level);
-    return plan !== 'hold' && levels.goal > level && isSupported;
+    const isSupported = levels.allMembers.every(({ connected, levelMax }) => !connected || levelMax >= levels.goal);
+    const nowMs = performance.now();
+    this.#supportedSinceMs = isSupported && levels.goal > level ? (this.#supportedSinceMs ?? nowMs) : undefined;
+    if (this.#supportedSinceMs === undefined || plan === 'hold') return false;
+    return plan === 'now' || nowMs - this.#supportedSinceMs >= options.timing.upgradeDelayMs;
   }
 
   /** After a restore, all members become voters in one change, without a comparison of digests. */

@@ -17,8 +17,12 @@ export class OwnVote {
   #obstacle = 'waits for a response from the leader';
   /** It stays true, so that one server's failure does not make others unready. */
   #hasBeenReady = false;
+  /** A vote that came in this run does not make it ready: another voter may still be down. */
+  #wasObserver = false;
+  readonly #obstacleAsLeader: () => string | undefined;
 
-  constructor(core: ReplicaCore, reports: MemberReports) {
+  constructor(core: ReplicaCore, reports: MemberReports, obstacleAsLeader: () => string | undefined) {
+    this.#obstacleAsLeader = obstacleAsLeader;
     this.#core = core;
     this.#reports = reports;
   }
@@ -27,13 +31,20 @@ export class OwnVote {
   whyNotReady(): string | undefined {
     const { options, membership } = this.#core;
     if (this.#reports.isStopping(membership.selfId)) return 'This server is stopping.';
-    const isVoter = membership.committedList.voters.every((set) => set.includes(membership.selfId));
+    const isVoter =
+      !this.#wasObserver && membership.committedList.voters.every((set) => set.includes(membership.selfId));
+    this.#obstacle = this.#obstacleAsLeader() ?? this.#obstacle;
     this.#hasBeenReady ||= isVoter || options.observer || this.#obstacle === '' || this.#isLeaderOld;
-    return this.#hasBeenReady ? undefined : `This server serves clients, but cannot vote yet. It ${this.#obstacle}.`;
+    return this.#hasBeenReady
+      ? undefined
+      : `This server serves clients, but cannot replace another one yet. It ${this.#obstacle}.`;
   }
 
   onObstacle(from: ServerId, obstacle: string): void {
-    if (from === this.#core.node.status.leader) this.#obstacle = obstacle;
+    const { membership, node } = this.#core;
+    if (from !== node.status.leader) return;
+    this.#obstacle = obstacle;
+    this.#wasObserver ||= !membership.voters.includes(membership.selfId);
   }
 
   /**

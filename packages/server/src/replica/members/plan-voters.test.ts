@@ -61,6 +61,15 @@ it.each<[Differences, string | undefined]>([
   expect(whyNoStandby(members[3]!, members)).toBe(expected);
 });
 
+it('a promoted server waits only while the voters that are down make the next stop unsafe', () => {
+  const three = membersOf(3, [1, 2, 3], { 1: DOWN });
+  expect(whyNoStandby(three[2]!, three)).toContain('waits for voter 1');
+  const five = membersOf(5, [1, 2, 3, 4, 5], { 1: DOWN });
+  expect(whyNoStandby(five[4]!, five)).toBeUndefined();
+  const one = membersOf(1, [1]);
+  expect(whyNoStandby(one[0]!, one)).toBeUndefined();
+});
+
 describe('departed', () => {
   it.each([
     ['none', [3]],

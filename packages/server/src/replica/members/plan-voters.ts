@@ -35,11 +35,15 @@ export function promotable(members: readonly MemberState[]): ServerId[] {
 
 /**
  * Why an observer cannot take the vote of the next server that stops. It is also an obstacle that a
- * voter is down, because the observer is needed to replace that one.
+ * voter is down, because the observer is needed to replace that one. For a member that has got a
+ * vote since, the only obstacle is that the voters that are down leave no stop to spare.
  */
-export function whyNoStandby(observer: MemberState, members: readonly MemberState[]): string | undefined {
-  const down = members.find((member) => member.isVoter && !isAvailable(member));
-  return obstacleOf(observer, members, []) ?? (down && `waits for voter ${down.id} to return or to be replaced`);
+export function whyNoStandby(candidate: MemberState, members: readonly MemberState[]): string | undefined {
+  const voters = members.filter(({ isVoter }) => isVoter);
+  const down = voters.filter((voter) => !isAvailable(voter));
+  const waits = down[0] && `waits for voter ${down[0].id} to return or to be replaced`;
+  if (candidate.isVoter) return 2 * (down.length + 1) < voters.length ? undefined : waits;
+  return obstacleOf(candidate, members, []) ?? waits;
 }
 
 /** A voter that reaches only the leader cannot help to elect that leader's successor. */

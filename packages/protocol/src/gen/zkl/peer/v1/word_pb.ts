@@ -96,8 +96,8 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
     case: "fitnessReport";
   } | {
     /**
-     * From the leader, in response to an observer's fitness_report: why the observer could not take
-     * over a vote now, as the end of a sentence about it. Empty if it could.
+     * From the leader, in response to a fitness_report: why the receiver could not replace
+     * another server now, as the end of a sentence about it. Empty if it could.
      *
      * @generated from field: string promotion_obstacle = 9;
      */
