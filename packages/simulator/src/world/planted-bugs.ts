@@ -137,21 +137,21 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('watch-tells-another-previous-value', 20, ['watches-are-slices'], WATCHING),
   bug('watch-resets-without-snapshot', 20, ['watches-are-slices'], WATCHING),
   bug('slow-reader-loses-events', 10, ['watches-are-slices', 'events-come-first'], WATCHING, 3),
-  bug(
-    'full-queue-wakes-nobody',
-    10,
-    ['liveness'],
-    {
-      ...WATCHING,
-      clients: 4,
-      actors: 4,
-      thinkMs: 5,
-      // With small buffers, other queues would resume the stalled producer, and hide the bug.
-      streamBytesMax: 1 << 18,
-      bounds: USUAL_BOUNDS,
-    },
-    21,
-  ),
+  bug('full-queue-wakes-nobody', 10, ['liveness'], {
+    ...WATCHING,
+    clients: 4,
+    actors: 4,
+    thinkMs: 5,
+    // The bug leaves a watch stalled, and any reconnect would resume it.
+    watches: 8,
+    faultEvery: 0,
+    lateMax: 3,
+    attemptTimeoutMs: 60_000,
+    sessionTimeoutMs: 10_000,
+    // With small buffers, other queues would resume the stalled producer, and hide the bug.
+    streamBytesMax: 1 << 18,
+    bounds: USUAL_BOUNDS,
+  }),
   bug('mirror-applies-half-a-batch', 20, ['mirror-is-state'], { ...WATCHING, watches: 0, mirrors: true }),
   bug('ttl-cut-short', 20, ['ttl-is-lived'], { ...WATCHING, watches: 0, ttls: true, faultEvery: 0 }),
   bug(
