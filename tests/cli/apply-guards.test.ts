@@ -37,7 +37,7 @@ test.each([
   ['sets a value', { a: '2', b: '1' }, 'a was set'],
   ['creates a znode', { a: '1', b: '1', c: '1' }, 'c was created'],
   ['deletes a znode', { b: '1' }, 'a was deleted'],
-])('`apply --base` fails if another job %s that it would not write', async (_, theirs, what) => {
+])('`apply --prune --base` fails if another job %s that it would not write', async (_, theirs, what) => {
   const [first, second] = [await site.files(theirs), await site.files({ a: '1', b: '2' })];
   for (const isSimultaneous of [false, true]) {
     const root = await site.tree({ a: '1', b: '1' });
@@ -48,6 +48,16 @@ test.each([
     expect(result).toMatchObject(failure(isSimultaneous ? 3 : 1, `${root}/${what}`));
     if (!isSimultaneous) expect(await site.dump(root)).toEqual({ '.': null, ...theirs });
   }
+});
+
+test('`apply --base` without `--prune` keeps a later change outside its diff, and prints a note', async () => {
+  const root = await site.tree({ a: '1', b: '1' });
+  const base = `0x${(await site.client.get(root)).zxid.toString(16)}`;
+  await site.client.set(`${root}/a`, 'by hand');
+  const result = await site.run(['apply', await site.files({ a: '1', b: '2' }), root, '--base', base, '--json']);
+  expect(result.code).toBe(0);
+  expect(result.lines().at(-1)?.notes).toEqual([expect.stringContaining(`${root}/a was set`)]);
+  expect(await site.dump(root)).toEqual({ '.': null, a: 'by hand', b: '2' });
 });
 
 test('`apply --text` stores small binary files and other encodings unchanged, and prints a note', async () => {

@@ -4,7 +4,7 @@ import type { CommandSpec, OptionSpec } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { glob, integerIn, zxid } from '../../framework/option-parsers.js';
 import { showName } from '../../output/bytes.js';
-import { UsageError } from '../../output/explain-error.js';
+import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { loadSyntaxCheck } from '../../transfer/check-syntax.js';
 import { forEachItem, parentOf, type Tree } from '../../transfer/entry.js';
@@ -47,7 +47,8 @@ const sharedOptions: readonly OptionSpec[] = [
   },
   {
     flags: '--base <zxid>',
-    summary: 'apply the differences that a dry run showed at this zxid, and fail if they are no longer the same',
+    summary:
+      'apply the differences that a dry run showed at this zxid, and fail if their znodes have changed; with --prune, if any has',
     parse: zxid,
   },
 ];
@@ -216,10 +217,15 @@ async function synchronize(context: Context, request: Request): Promise<number> 
     },
     review: async (totals) => {
       const notes = [...request.notes, ...check.finish(totals)];
-      if (at !== undefined) await requireOnly(reviewed);
+      if (at === undefined) return notes;
+      await requireOnly(reviewed).catch((error: unknown) => {
+        // Only `--prune` promises that the whole subtree equals the input afterwards.
+        if (options.prune === true || !(error instanceof CommandError) || error.code !== 'CHANGED') throw error;
+        notes.push(`${error.message}, and is left as it is. With --prune, this is an error.`);
+      });
       return notes;
     },
-    ...(at !== undefined && { verify: (zxid) => requireOnly(new Map(), zxid) }),
+    ...(at !== undefined && options.prune === true && { verify: (zxid) => requireOnly(new Map(), zxid) }),
     // With the same --base, a second run would conflict with the writes of the first.
     resumeHint: at === undefined ? RESUME_HINT : reviewHint,
     changedHint: () => reviewHint,
