@@ -158,9 +158,9 @@ export class OperationPipeline implements StreamConnectionEvents {
   ): Promise<T> {
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#options.options.timeoutMs);
     return new Promise<T>((resolve, reject) => {
+      const fail: Operation['reject'] = reject;
       const orRepeat =
-        repeat &&
-        ((error: unknown) => (error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : reject(error)));
+        repeat && ((error: unknown) => (error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : fail(error)));
       const operation = new Operation(body, path, bytes, toResult, resolve, orRepeat ?? reject);
       operation.timeoutMs = timeoutMs;
       operation.observed = this.#options.options.observer?.onOperation(operation);
