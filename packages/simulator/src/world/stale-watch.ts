@@ -16,10 +16,15 @@ const STEP_MS = 20;
  */
 export function* cutOffWatch(scenario: ScenarioContext, stale: StaleWatchSettings): Events {
   const { servers, settings, network } = scenario;
+  // Let the servers drop the watches of the workload's clients. Those on a half-open connection
+  // stay, because the simulated network has no TCP keepalive, so count only additional watches.
+  yield* scenario.runFor(SLACK_MS);
+  const watchesOn = ({ status }: WorldServer): number => status?.watches ?? 0;
+  const leftOver = servers.map(watchesOn);
   const [watcher, writer] = [scenario.makeClient(0), scenario.makeClient(1)];
   const mirror = yield* run(scenario, watcher, () => watcher.client.mirror('/'));
   yield* scenario.runFor(stale.idleMs);
-  const holders = (): WorldServer[] => servers.filter(({ status }) => (status?.watches ?? 0) > 0);
+  const holders = (): WorldServer[] => servers.filter((server, at) => watchesOn(server) > leftOver[at]!);
   yield* scenario.runUntil(() => mirror.isCurrent && holders().length === 1, 'a mirror settles on no server');
   const victim = holders()[0]!;
 
