@@ -1,5 +1,5 @@
 /** `npm run tidy`: what neither compiler nor linter looks at. */
-import { existsSync, writeFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { importsAgainstLayers } from './directory-layers.js';
 import { brokenLinks } from './doc-links.js';
 import { circleFindings, directoryCycleFindings } from './import-circles.js';
@@ -7,19 +7,11 @@ import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from '.
 import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lock-rules.js';
 import { findWorkspaces, readRepository, type Finding } from './repository.js';
 import { textRules } from './text-rules.js';
-import { newWideLines, wideLines, wideLinesFile } from './wrapping.js';
+import { wideLines } from './wrapping.js';
 
 const files = readRepository(process.cwd());
 const workspaces = findWorkspaces(files);
 const lockFiles = files.filter(({ path }) => /(?:^|\/)package-lock\.json$/.test(path));
-const linesOf = (name: string): Set<string> => new Set(files.find(({ path }) => path === name)?.text.split('\n'));
-const known = linesOf(wideLinesFile);
-
-// Forgets the lines that were wrapped since; it never takes in a new one.
-if (process.argv.includes('--forget-wrapped')) {
-  const left = new Set(files.flatMap(wideLines).map(({ mark }) => mark));
-  writeFileSync(wideLinesFile, `${[...known].filter((mark) => left.has(mark)).join('\n')}\n`);
-}
 
 const findings: Finding[] = [
   ...files.flatMap((file) => [
@@ -27,8 +19,8 @@ const findings: Finding[] = [
     ...undeclaredImports(file, workspaces),
     ...escapingImports(file, workspaces),
     ...importsAgainstLayers(file),
+    ...wideLines(file),
   ]),
-  ...newWideLines(files, known),
   ...brokenLinks(files, existsSync),
   ...circleFindings(files),
   ...directoryCycleFindings(files),

@@ -4,7 +4,7 @@ import { dependenciesOutsideLayers, escapingImports, findImports, undeclaredImpo
 import { missingOptionalDependencies, resolvedAddresses } from './lock-rules.js';
 import type { SourceFile, Workspace } from './repository.js';
 import { textRules } from './text-rules.js';
-import { newWideLines, wideLines } from './wrapping.js';
+import { wideLines } from './wrapping.js';
 
 const core = 'packages/consensus/src/core/core.ts';
 const messages = (file: SourceFile): string[] => textRules.flatMap((rule) => rule(file)).map(({ message }) => message);
@@ -45,10 +45,9 @@ describe('wrapping', () => {
     ['packages/server/src/a.ts', `  // ${words}`],
     ['packages/server/src/a.ts', `   * ${words}`],
     ['proto/zkl/v1/a.proto', `// ${words}`],
-  ])('reports a wide line of %s, unless it was there before', (path, text) => {
+  ])('reports a wide line of %s', (path, text) => {
     const file = { path, text: `short\n${text}\n` };
-    expect(newWideLines([file], new Set())).toMatchObject([{ path, line: 2 }]);
-    expect(newWideLines([file], new Set(wideLines(file).map(({ mark }) => mark)))).toEqual([]);
+    expect(wideLines(file)).toMatchObject([{ path, line: 2 }]);
   });
 
   it.each([

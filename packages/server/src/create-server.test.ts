@@ -115,7 +115,8 @@ describe('createServer', () => {
   });
 
   it('rejects ready when it is stopped before it serves', async () => {
-    // The second member is never there. Another process may take the port between its choice and its use.
+    // The second member is never there. Another process may take the port between its choice and
+    // its use.
     let server: ZklServer | undefined;
     while (server === undefined) {
       const members = `1=127.0.0.1:${await freePort()},2=127.0.0.1:1`;

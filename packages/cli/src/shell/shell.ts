@@ -186,7 +186,8 @@ class Shell {
 
   /** @param server - The `--server` of this command line, if it has one. */
   #control(server: number | undefined): ShellControl {
-    // eslint-disable-next-line @typescript-eslint/no-this-alias -- the accessors below have a `this` of their own
+    // The accessors below have a `this` of their own.
+    // eslint-disable-next-line @typescript-eslint/no-this-alias
     const shell = this;
     return {
       lines: this.#lines,

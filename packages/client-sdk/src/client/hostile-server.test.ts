@@ -35,7 +35,9 @@ function tcp(onSocket: (socket: Socket) => void): Promise<string> {
   return listen(createTcpServer(onSocket));
 }
 
-/** For what ends by what the server answers, not by the deadline: as long as a slow machine needs. */
+/**
+ * For what ends by what the server answers, not by the deadline: as long as a slow machine needs.
+ */
 const PATIENT = { timeoutMs: 15_000 };
 
 /** By how much a call may miss its deadline, on the stepped clock. */
@@ -73,8 +75,8 @@ async function failure(promise: Promise<unknown>, withinMs = 500 + LATE_MS): Pro
 }
 
 /**
- * How a call ends that is tried until its deadline. One that ends before it has met the server says nothing of it: the machine is busy, and
- * the next call gets more time.
+ * How a call ends that is tried until its deadline. One that ends before it has met the server says
+ * nothing of it: the machine is busy, and the next call gets more time.
  *
  * @param hasMet - Default: anything but a timeout.
  */
@@ -144,7 +146,8 @@ const stat = {
 describe('a server that is none, or broken, ends in a typed error within the deadline', () => {
   it('accepts and says nothing', async () => {
     const error = await failure(open([await tcp(() => undefined)]).register.write('x'));
-    // No request leaves before the server's HTTP/2 settings have come: it certainly was not applied.
+    // No request leaves before the server's HTTP/2 settings have come: it certainly was not
+    // applied.
     expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'rejected' });
   });
 

@@ -1,6 +1,9 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
 
-/** A TCP proxy that can stop to carry anything, while its connections stay open: a frozen process, or a network that swallows. */
+/**
+ * A TCP proxy that can stop to carry anything, while its connections stay open: a frozen process,
+ * or a network that swallows.
+ */
 export class FrozenProxy {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();

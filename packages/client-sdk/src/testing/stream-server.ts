@@ -17,8 +17,10 @@ import type { Channel, ChannelStream, OpenChannel, StreamListener } from '../tra
 const ZXID = { epoch: 1, counter: 1 };
 
 /**
- * One server behind a channel of this process, without a network: it takes the numbered writes of session streams as a server does (in order, each number once, none after
- * a gap), but keeps no tree: every delete finds its znode, every read finds none. A disk that is full is a matter of one call, and so is a server that lets clients wait.
+ * One server behind a channel of this process, without a network: it takes the numbered writes of
+ * session streams as a server does (in order, each number once, none after a gap), but keeps no
+ * tree: every delete finds its znode, every read finds none. A disk that is full is a matter of one
+ * call, and so is a server that lets clients wait.
  */
 export class StreamServer {
   /** The paths of the deletes that were applied, in order. */
@@ -44,7 +46,10 @@ export class StreamServer {
 
   readonly open: OpenChannel = () => this.#channel();
 
-  /** From here on the disk is full, or the memory: a write is refused, and a stream that comes after a refusal is not welcomed before `recover`. */
+  /**
+   * From here on the disk is full, or the memory: a write is refused, and a stream that comes after
+   * a refusal is not welcomed before `recover`.
+   */
   fill(code: 'DISK_FULL' | 'MEMORY_FULL' = 'DISK_FULL'): void {
     this.#full = code;
   }

@@ -84,8 +84,9 @@ export function refusal(
 }
 
 /**
- * Servers that speak the protocol over real sockets and share one state in memory: enough of a cluster to try a client on, with faults that a
- * real one shows only by luck. Applies a numbered write once, and counts how often each was seen.
+ * Servers that speak the protocol over real sockets and share one state in memory: enough of a
+ * cluster to try a client on, with faults that a real one shows only by luck. Applies a numbered
+ * write once, and counts how often each was seen.
  */
 export class TestCluster {
   readonly tree = new TestTree();

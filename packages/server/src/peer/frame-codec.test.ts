@@ -144,7 +144,8 @@ describe('messages as frames', () => {
         bytes[bit >> 3] = (bytes[bit >> 3] ?? 0) ^ (1 << (bit & 7));
         const decode = (): unknown[] =>
           framesOf(bytes, [1 << 20]).map((frame) => decodeMessage(new FrameCursor(frame)));
-        // A changed length may leave the frame waiting for bytes that never come: then nothing is delivered either.
+        // A changed length may leave the frame waiting for bytes that never come: then nothing is
+        // delivered either.
         expect(() => {
           if (decode().length > 0) throw new Error('delivered');
         }).not.toThrow('delivered');

@@ -19,7 +19,9 @@ vi.mock('node:crypto', async (original) => ({
   randomBytes: () => chance.next,
 }));
 
-/** What one side of a connection that was let in has sent: frames in base64, without their length. */
+/**
+ * What one side of a connection that was let in has sent: frames in base64, without their length.
+ */
 interface RecordedHandshake {
   readonly clusterId: string;
   readonly secret: string;
@@ -36,7 +38,9 @@ function read<T>(release: string, file: string): T[] {
   }) as T[];
 }
 
-/** A connection on which the other side says what it said then; `said` are the frames of this side. */
+/**
+ * A connection on which the other side says what it said then; `said` are the frames of this side.
+ */
 function playBack(frames: readonly string[]): { readonly socket: FrameSocket; readonly said: string[] } {
   const left = frames.map((frame) => Buffer.from(frame, 'base64'));
   const said: string[] = [];

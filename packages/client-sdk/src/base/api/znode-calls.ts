@@ -146,7 +146,8 @@ export interface ZnodeCalls {
    * import { createClient } from '@zkl/client-sdk';
    *
    * await using client = createClient('zkl://127.0.0.1:7001');
-   * for await (const event of client.watch('/cfg', { scope: 'subtree', data: true })) console.log(event.type);
+   * for await (const event of client.watch('/cfg', { scope: 'subtree', data: true }))
+   * console.log(event.type);
    * ```
    */
   watch(path: string, options?: WatchOptions): Watch;

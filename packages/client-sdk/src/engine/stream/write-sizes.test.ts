@@ -20,7 +20,10 @@ function set(bytes: number): Operation {
   return write({ kind: 'set', path: '/a', data: new Uint8Array(bytes), expectedVersion: -1 }, bytes);
 }
 
-/** The sizes of the messages that come of these writes, the numbers of writes in each, and what is refused. */
+/**
+ * The sizes of the messages that come of these writes, the numbers of writes in each, and what is
+ * refused.
+ */
 function send(operations: readonly Operation[], welcome: { valueBytesMax: number; writeBytesMax: number }) {
   const counts = { writesInFlightMax: 10_000, writesQueuedMax: 0, readsInFlightMax: 1, readsQueuedMax: 0 };
   const queue = new OperationQueue({ ...counts, bounds: CLIENT_BOUNDS });

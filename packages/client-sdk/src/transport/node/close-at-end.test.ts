@@ -48,7 +48,8 @@ it('lets an HTTP/2 session write while its connection ends', async () => {
   stream.on('error', () => undefined);
   await once(stream, 'response');
   const closed = once(session, 'close');
-  // Whoever hears of the end after the session writes in the same turn: without closeAtEnd the process dies here.
+  // Whoever hears of the end after the session writes in the same turn: without closeAtEnd the
+  // process dies here.
   near.once('end', () => stream.write('more'));
   near.push(null);
   await closed;

@@ -12,7 +12,10 @@ const LEADING: Status = { role: 'leading', serving: true, epoch: 1, leader: 1 };
 const FOLLOWING: Status = { role: 'following', serving: true, epoch: 1, leader: 2 };
 const LOOKING: Status = { role: 'looking', serving: false, epoch: 1, leader: undefined };
 
-/** The request path between scripted ends: what the node and the leader answer, in turn; the last answer stays. `undefined` never comes. */
+/**
+ * The request path between scripted ends: what the node and the leader answer, in turn; the last
+ * answer stays. `undefined` never comes.
+ */
 interface Script {
   readonly status?: Status;
   readonly proposals?: readonly (ProposalReply | undefined)[];

@@ -252,7 +252,8 @@ describe('the watch hub', () => {
     }
     const last = sink.pieces.at(-1)!;
     expect(last.last).toBe(true);
-    // Given in more than one turn, it is older than the last round: that is caught up with in a later turn.
+    // Given in more than one turn, it is older than the last round: that is caught up with in a
+    // later turn.
     await until(() => tree.hub.behind === 0);
     const seen = new Map(sink.pieces.flatMap(({ entries }) => entries).map((entry) => [entry.path, entry]));
     for (const { events } of sink.batches) {
