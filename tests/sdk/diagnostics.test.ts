@@ -1,3 +1,5 @@
+import { once } from 'node:events';
+import { createServer, type AddressInfo } from 'node:net';
 import { createClient, jsonCodec, leaderTerms, liveValue, runOnce, withLock, withPartitions } from '@zkl/client-sdk';
 import type { Client, ClientLogFields } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
@@ -68,11 +70,23 @@ describe('without a server', () => {
     'without a server, withLock times out and reports the cause: %o',
     async (options) => {
       await using client = createClient({ endpoints: [nobody], timeoutMs: 300, logger: false });
+      // On a busy machine a wait may time out before the connection is refused.
+      await until(async () => (await failure(client.exists('/'))).code === 'CONNECTION_LOSS');
       const error = await rejection(withLock(client, '/a', nothing, options));
       expect(error).toMatchObject({ name: 'TimeoutError', cause: { code: 'CONNECTION_LOSS' } });
       expect(error.message).toContain(nobody);
     },
   );
+
+  it('a call that times out before its server has responded names the address', async () => {
+    await using silent = createServer((socket) => socket.resume().on('error', nothing)).listen(0, '127.0.0.1');
+    await once(silent, 'listening');
+    const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    await using client = createClient({ endpoints: [address], timeoutMs: 50, logger: false });
+    const error = await failure(client.create('/a'));
+    expect(error).toMatchObject({ code: 'TIMEOUT', outcome: 'rejected' });
+    expect(error.message).toContain(address);
+  });
 });
 
 describe('a wait that times out', () => {

@@ -72,13 +72,9 @@ export function forgottenError(operation: Operation): ZklError {
   });
 }
 
-/**
- * The error for an operation whose deadline has passed. If it was never sent, a slow server is not
- * named as the cause, because that server never received it.
- */
+/** The error for an operation whose deadline has passed. */
 export function deadlineOf(operation: Operation, problem: Problem | undefined, server: number | undefined): ZklError {
-  const last = problem?.failure.kind === 'slow' && operation.attempts === 0 ? undefined : problem;
-  return deadlineError({ ...historyOf(operation), server }, operation, last);
+  return deadlineError({ ...historyOf(operation), server }, operation, problem);
 }
 
 /** Converts an error reply on the stream into the refusal that a unary call would get. */
