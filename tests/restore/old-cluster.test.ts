@@ -6,9 +6,14 @@ import { PeerLinks } from '../support/peer-links.js';
 import { until } from '../support/until.js';
 import { Site } from './support.js';
 
-async function readLocally(cluster: Cluster, id: number): Promise<unknown> {
+/** The message with which a server refuses a local read. Throws if the server serves the read. */
+async function refusalOf(cluster: Cluster, id: number): Promise<string> {
   await using client = cluster.client({ endpoints: [cluster.members[id]!], discover: false, timeoutMs: 300 });
-  return await client.get('/', { consistency: 'local' });
+  // On a busy machine a read may time out before it has any response.
+  return await until(`a refusal by server ${id}`, async () => {
+    const { code, message } = await failure(client.get('/', { consistency: 'local' }));
+    return code !== 'TIMEOUT' && message;
+  });
 }
 
 /** Servers 2 and 3 serve beside the restored server 1, which only server 2 reaches. */
@@ -37,9 +42,7 @@ test('servers from before a restore stop serving for good when one of them meets
   await site.log.untilLoggedBy('superseded', 2, 3);
   await until(() => site.leaderId !== 2 && site.leaderId !== 3);
   expect(site.log.messages('superseded')).toContainEqual(expect.stringMatching(/^server 3 .* server 2 at /));
-  await expect(failure(readLocally(site, 3))).resolves.toMatchObject({
-    message: expect.stringContaining('a restore') as string,
-  });
+  expect(await refusalOf(site, 3)).toContain('a restore');
 
   await site.stop();
   site.log.clear();
@@ -47,7 +50,7 @@ test('servers from before a restore stop serving for good when one of them meets
   await site.log.untilMessage('peer_dial_failed', 'a restore has replaced its cluster');
   expect(site.log.events('superseded')).toHaveLength(2);
   expect(site.running.map((server) => server.status().role)).toEqual(['looking', 'looking']);
-  await failure(readLocally(site, 2));
+  expect(await refusalOf(site, 2)).toContain('a restore');
 });
 
 test('a cluster that is restored with --copy does not stop the original cluster', async () => {
@@ -68,7 +71,7 @@ test('a server on the directory of another cluster gives clients neither its dat
   await cluster.client({ endpoints: [cluster.members[1]!] }).create('/config', 'production');
   await cluster.start(3);
 
-  expect((await failure(readLocally(cluster, 3))).message).toContain('cluster UUID');
+  expect(await refusalOf(cluster, 3)).toContain('cluster UUID');
   const mirrors = await Promise.all(Array.from({ length: 12 }, () => cluster.client().mirror('/config')));
   expect(new Set(mirrors.map((mirror) => mirror.get('/config')?.text()))).toEqual(new Set(['production']));
 });
