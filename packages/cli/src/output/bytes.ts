@@ -44,3 +44,14 @@ export function jsonValue(bytes: Uint8Array | null | undefined): { value: string
   const text = asText(bytes);
   return text === undefined ? { valueBase64: Buffer.from(bytes).toString('base64') } : { value: text };
 }
+
+/**
+ * Characters that JSON allows unescaped, but that terminals interpret or editors drop: controls,
+ * line separators, bidirectional marks, the byte-order mark and the replacement character.
+ */
+const INVISIBLE = /[\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffd]/g;
+
+/** Like `JSON.stringify`, with invisible characters as escapes. Use it for all printed JSON. */
+export function jsonText(value: string | object): string {
+  return JSON.stringify(value).replace(INVISIBLE, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`);
+}

@@ -121,3 +121,17 @@ describe('Output', () => {
     expect(read()).toEqual(['answer\n', 'by the way\nfailed\n']);
   });
 });
+
+test('JSON results and errors escape what a terminal would interpret, and parse to the same text', () => {
+  const out = new PassThrough();
+  const output = new Output({ json: true, colors: false, streams: { out, error: out } });
+  const text = 'é\u001b\u007f\u009b2J\u061c\u200f\u2028\u202e\u2066\ufeff';
+  output.answer({ [text]: text }, () => '');
+  output.error({ message: text }, () => '');
+  const lines = String(out.read()).trimEnd().split('\n');
+  expect(lines.join('')).toMatch(/^[ -~é]+$/);
+  expect(lines.map((line): unknown => JSON.parse(line))).toEqual([
+    { ok: true, [text]: text },
+    { ok: false, message: text },
+  ]);
+});

@@ -3,6 +3,7 @@ import type { Writable } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 import { createStyle, type Style } from './style.js';
 import { fitLines } from './wrap.js';
+import { jsonText } from './bytes.js';
 
 /**
  * A value in JSON output. zxids are `0x...` strings, because JSON numbers are exact only to 2^53.
@@ -62,7 +63,7 @@ export class Output {
 
   /** Like `answer`, but never wraps the text. For results with lines that the user will copy. */
   verbatim(object: JsonObject, text: () => string): void {
-    this.#streams.out.write(this.json ? `${JSON.stringify({ ok: true, ...object })}\n` : `${text()}\n`);
+    this.#streams.out.write(this.json ? `${jsonText({ ok: true, ...object })}\n` : `${text()}\n`);
   }
 
   /**
@@ -79,7 +80,7 @@ export class Output {
    * with `"ok": false`.
    */
   error(object: JsonObject, text: () => string): void {
-    if (this.json) this.#streams.out.write(`${JSON.stringify({ ok: false, ...object })}\n`);
+    if (this.json) this.#streams.out.write(`${jsonText({ ok: false, ...object })}\n`);
     else this.#toStandardError(text());
   }
 

@@ -5,6 +5,7 @@ import { InputProblem, parseJson, type Position, type Token } from './json-token
 import { SEQUENCE_MAX } from './sequences.js';
 import { spooled } from './spool.js';
 import { FORMAT } from './write-export.js';
+import { jsonText } from '../output/bytes.js';
 
 export interface ReadExportOptions {
   /** What errors call the input: the name of a file, or `standard input`. */
@@ -145,7 +146,7 @@ function scalarOf(token: Token): Scalar | undefined {
 }
 
 function excerpt(text: string): string {
-  return JSON.stringify(text.length > 80 ? `${text.slice(0, 80)}...` : text);
+  return jsonText(text.length > 80 ? `${text.slice(0, 80)}...` : text);
 }
 
 /** @throws InputProblem */

@@ -1,5 +1,5 @@
 import type { structuredPatch } from 'diff';
-import { asText, jsonValue, showName, showValue } from '../output/bytes.js';
+import { asText, jsonText, jsonValue, showName, showValue } from '../output/bytes.js';
 import type { Output } from '../output/output.js';
 import type { Style } from '../output/style.js';
 import type { Step } from './plan.js';
@@ -21,7 +21,7 @@ export function* writtenLines(
 ): Generator<string, void, void> {
   let count = 0;
   for (const { kind, path } of writes) {
-    if (json) yield `${JSON.stringify({ ok: true, change: kind, path })}\n`;
+    if (json) yield `${jsonText({ ok: true, change: kind, path })}\n`;
     else if (++count > limit) return yield `${style.quiet('...')}\n`;
     else yield `${style.good(DONE[kind]!)} ${showName(path)}\n`;
   }
@@ -39,13 +39,13 @@ export async function diffLines(
     for (const { kind, path, wanted, current, next } of writes) {
       if (kind === 'advance') {
         const object = { ok: true, change: kind, path, sequence: next };
-        yield `${json ? JSON.stringify(object) : style.strong(`advance ${showName(path)} to sequence number ${next}`)}\n`;
+        yield `${json ? jsonText(object) : style.strong(`advance ${showName(path)} to sequence number ${next}`)}\n`;
         continue;
       }
       const [before, after] = [current && (current.data ?? null), wanted && (wanted.data ?? null)];
       if (json) {
         const values = withValues && { before: current && jsonValue(before), after: wanted && jsonValue(after) };
-        yield `${JSON.stringify({ ok: true, change: kind, path, ...values })}\n`;
+        yield `${jsonText({ ok: true, change: kind, path, ...values })}\n`;
         continue;
       }
       yield `${style.strong(`${kind} ${showName(path)}`)}\n`;

@@ -1,15 +1,9 @@
-import { asText } from '../output/bytes.js';
+import { asText, jsonText } from '../output/bytes.js';
 import type { JsonObject } from '../output/output.js';
 import type { Entry } from './entry.js';
 
 /** The value of `format`. A file that older releases would misread needs a new one. */
 export const FORMAT = 'zkl-export/1';
-
-/**
- * Characters that JSON allows unescaped, but that terminals interpret or editors drop: controls,
- * line separators, bidirectional marks, the byte-order mark and the replacement character.
- */
-const INVISIBLE = /[\u007f-\u009f\u061c\u200e\u200f\u2028-\u202e\u2066-\u2069\ufeff\ufffd]/g;
 
 /**
  * Yields the text of an export in pieces. Each znode has its own line, and nothing depends on the
@@ -27,11 +21,11 @@ export function* exportText(entries: Iterable<Entry>, result?: () => JsonObject)
     yield `${separator}${indent}${formatEntry(entry)}`;
     separator = ',';
   }
-  yield `${newline}]${result ? `, ${JSON.stringify({ ok: true, ...result() }).slice(1)}` : '}'}\n`;
+  yield `${newline}]${result ? `, ${jsonText({ ok: true, ...result() }).slice(1)}` : '}'}\n`;
 }
 
 function formatEntry({ path, data, container, ttlMs, sequence, hasAcl }: Entry): string {
-  let fields = `"path": ${quote(path.slice(1) || '.')}, ${formatValue(data)}`;
+  let fields = `"path": ${jsonText(path.slice(1) || '.')}, ${formatValue(data)}`;
   if (container) fields += ', "container": true';
   if (ttlMs !== undefined) fields += `, "ttlMs": ${ttlMs}`;
   if (sequence !== undefined) fields += `, "sequence": ${sequence}`;
@@ -42,9 +36,5 @@ function formatEntry({ path, data, container, ttlMs, sequence, hasAcl }: Entry):
 function formatValue(data: Entry['data']): string {
   if (!data) return '"value": null';
   const text = data.includes(0) ? undefined : asText(data);
-  return text === undefined ? `"valueBase64": "${Buffer.from(data).toString('base64')}"` : `"value": ${quote(text)}`;
-}
-
-function quote(text: string): string {
-  return JSON.stringify(text).replace(INVISIBLE, (mark) => `\\u${mark.charCodeAt(0).toString(16).padStart(4, '0')}`);
+  return text === undefined ? `"valueBase64": "${Buffer.from(data).toString('base64')}"` : `"value": ${jsonText(text)}`;
 }

@@ -1,6 +1,7 @@
 import { formatZxid, type Block, type MemberList, type Zxid } from '@zkl/consensus';
 import type { InspectOptions } from '@zkl/log-store';
 import { decodeCommand, type Command, type DecodedCommand } from '@zkl/state-machine';
+import { escapeControls } from '../base/escape-controls.js';
 
 /**
  * One logged write, as `inspect --records` prints it. Only the size of a value is shown, because
@@ -26,7 +27,8 @@ interface WriteRecord {
 
 /** Returns callbacks that print each write, and each truncation of the log, as the log is read. */
 export function recordPrinter(asJson: boolean): Pick<InspectOptions, 'onBlock' | 'onTruncate'> {
-  const print = (record: object, line: string): void => console.log(asJson ? JSON.stringify(record) : line);
+  const print = (record: object, line: string): void =>
+    console.log(escapeControls(asJson ? JSON.stringify(record) : line));
   return {
     onBlock: (block) => {
       for (const record of recordsOf(block)) print(record, lineOf(record));

@@ -3,7 +3,7 @@ import type { CommandSpec } from '../../framework/command.js';
 import { answer, callOptions, type Context } from '../../framework/context.js';
 import { byteSize, duration, integerIn, glob } from '../../framework/option-parsers.js';
 import { readOptions, toReadOptions } from './register-commands.js';
-import { showName } from '../../output/bytes.js';
+import { jsonText, showName } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
 import type { Facts } from '../../output/facts.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
@@ -192,7 +192,7 @@ async function find(context: Context, root: string, options: Options): Promise<v
   const facts = await visitAll(context, root, options, { withData: value !== undefined, onZnode });
   function* lines(): Generator<string> {
     for (const { path, stat } of found) {
-      if (output.json) yield `${JSON.stringify({ ok: true, path, stat: stat && jsonStat(stat) })}\n`;
+      if (output.json) yield `${jsonText({ ok: true, path, stat: stat && jsonStat(stat) })}\n`;
       else yield `${output.style.value(showName(path))}${stat ? output.style.quiet(`  ${listStat(stat)}`) : ''}\n`;
     }
   }
