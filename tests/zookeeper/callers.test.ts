@@ -1,11 +1,12 @@
 // Tests of how ZooKeeper clients are authenticated as callers, how they are revoked, and when ACLs
 // are accepted.
+import { writeFile } from 'node:fs/promises';
 import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { OPEN_ACL, PERMISSION_ALL, PERMISSION_READ } from '@zkl/wire';
 import { CREATE_FLAGS, ERROR, requests } from '@zkl/zookeeper/testing';
 import { afterEach, expect, it } from 'vitest';
-import { tokenOf } from '../auth/support.js';
+import { fileWith, tokenOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { eventually, until } from '../support/until.js';
 import { handshake, newAuthority, type Files } from '../tls/support.js';
@@ -18,7 +19,7 @@ import {
   POLICY,
   startWithPolicy,
 } from './guarded.js';
-import { openSession, sendWord, startZklServer, tryConnect } from './harness.js';
+import { openSession, sendWord, startZklCluster, startZklServer, tryConnect } from './harness.js';
 
 const cleanup = new Cleanup();
 afterEach(() => cleanup[Symbol.asyncDispose]());
@@ -135,6 +136,43 @@ it('the ZooKeeper session of a revoked token ends, even if its client keeps reco
     },
     20_000,
   );
+});
+
+it('a ZooKeeper client that is disconnected when its token is revoked cannot resume its session', async () => {
+  const site = await startWithPolicy(cleanup);
+  const { socket, connected } = await site.as('app');
+  socket.destroy();
+  // This connection never sends the token, so the change of the policy does not close it.
+  const silent = await site.as('anyone', connected);
+  await site.setPolicy(WITHOUT_APP);
+  void silent.client.send(requests.ping());
+  await eventually('the connection to close', silent.client.closed);
+  const { applied } = site.server.status();
+  expect((await tryConnect(cleanup, site.address, connected)).connected).toBeUndefined();
+  expect(site.server.status().applied).toEqual(applied);
+  expect(site.log.events('audit').at(-1)).toMatchObject({ method: 'Attach', code: 'CREDENTIALS_REFUSED' });
+  await site.setPolicy(POLICY);
+  await (await site.as('app', connected)).client.call(requests.create('/app'));
+});
+
+it('no server resumes the session of a revoked token, even after a restart', async () => {
+  const policyFile = await fileWith(cleanup, POLICY);
+  const cluster = await startZklCluster(cleanup, 3, { auth: { policyFile } });
+  const { socket, client, connected } = await openSession(cleanup, cluster.members[1]!);
+  await client.call(tokenAuth('app'));
+  socket.destroy();
+  await writeFile(policyFile, WITHOUT_APP);
+  await cluster.reload();
+  await cluster.serve([1]);
+  for (const address of cluster.endpoints) {
+    const refusals = (): number =>
+      cluster.log.events('audit').filter(({ code }) => code === 'CREDENTIALS_REFUSED').length;
+    const before = refusals();
+    await until(`${address} to refuse the session`, async () => {
+      (await tryConnect(cleanup, address, connected)).socket.destroy();
+      return refusals() > before;
+    });
+  }
 });
 
 it('a revoked certificate can neither resume its ZooKeeper session nor write to the log', async () => {

@@ -13,11 +13,13 @@ import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.js';
 import type { StreamPort } from '../../coordination/stream/stream-output.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { ADMIN, EXISTS, READ } from '../../security/auth/rights.js';
+import type { SessionTokens } from './session-tokens.js';
 
 /** What all ZooKeeper connections of a server share. */
 export interface LinkDependencies extends Pick<Link, 'protects'> {
   readonly streams: SessionStreamDependencies;
   readonly barriers: OrderingBarriers;
+  readonly tokens: SessionTokens;
   /** Calls back when sessions can be opened, or with the reason why they cannot. */
   readonly whenAvailable: (done: (failure: Failure | undefined) => void) => void;
   /** Makes the leader reject the session's heartbeats, so that it expires at its deadline. */
@@ -80,7 +82,9 @@ export class ZooKeeperLink implements Link {
   }
 
   ping(number: number): void {
-    this.#stream?.onPing(number);
+    const refusal = this.#session && this.#checkToken('KeepAlive', this.#session);
+    if (refusal === undefined) this.#stream?.onPing(number);
+    else this.#stream?.end(refusal);
   }
 
   beforeWrite(clientId: string, requestId: number, callback: () => void): () => void {
@@ -110,13 +114,15 @@ export class ZooKeeperLink implements Link {
   }
 
   async authenticate(token: string): Promise<boolean> {
-    if (this.#permit?.isKnownToken(token) !== true) return true;
+    const hash = this.#permit?.knownHashOf(token);
+    if (this.#permit === undefined || hash === undefined) return true;
     // A rejected token ends the stream. The client must get AUTHFAILED before the connection
     // closes, or it reconnects and sends the token again.
     this.#isAuthenticating = true;
     const failure = await this.#permit.authenticate(token);
     this.#isAuthenticating = failure !== undefined;
     if (failure === undefined && this.#stream?.ended === true) this.#fail(rejected('CONNECTION_LOSS'));
+    if (failure === undefined) this.#dependencies.tokens.set(this.#session!, hash);
     const { clients } = this.#dependencies.streams.attachments;
     const listed = this.#session && clients.get(this.#session);
     if (listed !== undefined) clients.set(this.#session!, { ...listed, caller: this.#permit.callerName });
@@ -142,7 +148,7 @@ export class ZooKeeperLink implements Link {
     const onVerdict = (verdict: AccessVerdict): void => {
       if (verdict.kind === 'gone') return this.#fail(rejected('SESSION_EXPIRED'));
       if (verdict.kind === 'refused') return this.#fail(verdict.failure);
-      const refusal = this.#permit?.checkHeartbeat('Attach', verdict.timeoutMs);
+      const refusal = this.#permit?.checkHeartbeat('Attach', verdict.timeoutMs) ?? this.#checkToken('Attach', session);
       if (refusal !== undefined) return this.#fail(refusal);
       return this.#write(encodeCommand({ kind: 'sessionAttach' }, { session }), (result) => {
         if (result.kind === 'sessionAttached') this.#begin(session, secret, result.attachment, result.zxid);
@@ -150,6 +156,10 @@ export class ZooKeeperLink implements Link {
     };
     const call = { method: 'Attach', permit: this.#permit };
     this.#dependencies.streams.access.check(credentials, performance.now() + CONNECT_MS, onVerdict, call);
+  }
+
+  #checkToken(method: string, session: Zxid): Failure | undefined {
+    return this.#permit?.checkSessionToken(method, this.#dependencies.tokens.hashOf(session));
   }
 
   #write(operation: Uint8Array, done: (result: Result) => void): void {
@@ -180,8 +190,7 @@ export class ZooKeeperLink implements Link {
       },
       goodbye: (failure = rejected('CONNECTION_LOSS')) => {
         if (this.#isAuthenticating) return;
-        // A client sends its token only after it has attached, so a revoked one could come back as
-        // `anyone` and keep its locks.
+        // Servers of release 0.3 would let a revoked client resume the session as `anyone`.
         if (permit?.isRevoked === true && permit.identity.by === 'token') this.#dependencies.endSession(session);
         this.#fail(failure);
       },

@@ -17,6 +17,7 @@ import { aclBypass } from '../../security/auth/policy-status.js';
 import { securityOf } from '../../security/tls/socket-security.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
 import type { ServerStatus } from '../services/cluster-service.js';
+import { SessionTokens } from './session-tokens.js';
 import { ZooKeeperLink, type LinkDependencies } from './zookeeper-link.js';
 
 /** The exports of `@zkl/zookeeper`. */
@@ -82,6 +83,7 @@ export class ZooKeeperPort {
     const shared: LinkDependencies = {
       streams: coordination.streams,
       barriers: replica.digested.barriers,
+      tokens: new SessionTokens(replica),
       whenAvailable: (done) => this.#whenAvailable(done, WAITS_MAX),
       protects: (path) => this.#protects(path),
       endSession: (session) => this.#endSession(session),

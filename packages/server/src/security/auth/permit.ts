@@ -35,6 +35,7 @@ const CLIENT_ID_CHARS_MIN = 22;
 const SHORT_ID = `With a policy, a client id must have at least ${CLIENT_ID_CHARS_MIN} characters: generate it randomly.`;
 const OTHER_CALLER = 'The new bearer token belongs to a different caller than the previous one: open a new connection.';
 const CERTIFICATE_REMOVED = 'The client certificate no longer matches a caller in the policy.';
+const TOKEN_REMOVED = 'The token with which the session was used no longer matches a caller in the policy.';
 const NAMED_SESSION =
   'The session counts as opened by a named caller, so "anyone" cannot keep it alive: present the credentials of a caller in the policy, or open a new session.';
 
@@ -195,10 +196,16 @@ export class Permit {
     this.#issuer.audit.read({ ...this.#who(), method, path, code });
   }
 
-  /** Whether the policy lists this bearer token. JWTs are not considered. */
-  isKnownToken(text: string): boolean {
+  /** The hash of this bearer token, if the policy lists it. JWTs are not considered. */
+  knownHashOf(text: string): string | undefined {
     const token = readToken(text);
-    return 'hash' in token && this.#issuer.trust.policy.content.owners.token.has(token.hash);
+    return 'hash' in token && this.#issuer.trust.policy.content.owners.token.has(token.hash) ? token.hash : undefined;
+  }
+
+  /** Refuses to keep a ZooKeeper session alive whose last token has been revoked. */
+  checkSessionToken(method: string, hash: string | undefined): Failure | undefined {
+    if (hash === undefined || this.#issuer.trust.policy.content.owners.token.has(hash)) return undefined;
+    return this.#refuse('CREDENTIALS_REFUSED', method, TOKEN_REMOVED);
   }
 
   /**

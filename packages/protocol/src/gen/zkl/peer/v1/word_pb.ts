@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSLzAwoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAQgYKBHdoYXQiSAoMRGlnZXN0UmVwb3J0EicKBXN0YXRlGAEgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QSDwoHd2l0bmVzcxgCIAEoCCI6Cg1GaXRuZXNzUmVwb3J0EhEKCWNvbm5lY3RlZBgBIAMoDRIWCg5kYXRhX2J5dGVzX21heBgCIAEoBCJVCg9Db25uZWN0aW9uRW5kZWQSFQoNc2Vzc2lvbl9lcG9jaBgBIAEoDRIXCg9zZXNzaW9uX2NvdW50ZXIYAiABKA0SEgoKYXR0YWNobWVudBgDIAEoBCJFCgVRdWVyeRIKCgJpZBgBIAEoDRIOCgZyZXBvcnQYAiABKAgSEwoLc2Vzc2lvbl9pZHMYAyADKAQSCwoDZW5kGAQgASgIImgKDVF1ZXJ5UmVzcG9uc2USCgoCaWQYASABKA0SJAoGcmVwb3J0GAIgASgLMhQuemtsLnYxLk1lbWJlclJlcG9ydBIlCghzZXNzaW9ucxgDIAMoCzITLnprbC52MS5TZXNzaW9uSW5mb2IGcHJvdG8z", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKpBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAQgYKBHdoYXQiSAoMRGlnZXN0UmVwb3J0EicKBXN0YXRlGAEgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QSDwoHd2l0bmVzcxgCIAEoCCI6Cg1GaXRuZXNzUmVwb3J0EhEKCWNvbm5lY3RlZBgBIAMoDRIWCg5kYXRhX2J5dGVzX21heBgCIAEoBCJVCg9Db25uZWN0aW9uRW5kZWQSFQoNc2Vzc2lvbl9lcG9jaBgBIAEoDRIXCg9zZXNzaW9uX2NvdW50ZXIYAiABKA0SEgoKYXR0YWNobWVudBgDIAEoBCJFCgVRdWVyeRIKCgJpZBgBIAEoDRIOCgZyZXBvcnQYAiABKAgSEwoLc2Vzc2lvbl9pZHMYAyADKAQSCwoDZW5kGAQgASgIImgKDVF1ZXJ5UmVzcG9uc2USCgoCaWQYASABKA0SJAoGcmVwb3J0GAIgASgLMhQuemtsLnYxLk1lbWJlclJlcG9ydBIlCghzZXNzaW9ucxgDIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyI7Cg1TZXNzaW9uVG9rZW5zEioKB2VudHJpZXMYASADKAsyGS56a2wucGVlci52MS5TZXNzaW9uVG9rZW4iPgoMU2Vzc2lvblRva2VuEhIKCnNlc3Npb25faWQYASABKAQSDAoEaGFzaBgCIAEoCRIMCgR6eGlkGAMgASgEYgZwcm90bzM", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -125,6 +125,14 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
      */
     value: QueryResponse;
     case: "queryResponse";
+  } | {
+    /**
+     * To all members: ZooKeeper sessions whose clients have authenticated with a token.
+     *
+     * @generated from field: zkl.peer.v1.SessionTokens session_tokens = 18;
+     */
+    value: SessionTokens;
+    case: "sessionTokens";
   } | {
     /**
      * To all members: the current value of About.protections, which a reloaded policy changes.
@@ -290,4 +298,52 @@ export type QueryResponse = Message<"zkl.peer.v1.QueryResponse"> & {
  */
 export const QueryResponseSchema: GenMessage<QueryResponse> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_word, 5);
+
+/**
+ * @generated from message zkl.peer.v1.SessionTokens
+ */
+export type SessionTokens = Message<"zkl.peer.v1.SessionTokens"> & {
+  /**
+   * @generated from field: repeated zkl.peer.v1.SessionToken entries = 1;
+   */
+  entries: SessionToken[];
+};
+
+/**
+ * Describes the message zkl.peer.v1.SessionTokens.
+ * Use `create(SessionTokensSchema)` to create a new message.
+ */
+export const SessionTokensSchema: GenMessage<SessionTokens> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_word, 6);
+
+/**
+ * @generated from message zkl.peer.v1.SessionToken
+ */
+export type SessionToken = Message<"zkl.peer.v1.SessionToken"> & {
+  /**
+   * @generated from field: uint64 session_id = 1;
+   */
+  sessionId: bigint;
+
+  /**
+   * The token's hash, as the policy lists it.
+   *
+   * @generated from field: string hash = 2;
+   */
+  hash: string;
+
+  /**
+   * The last zxid that the server had applied when it accepted the token.
+   *
+   * @generated from field: uint64 zxid = 3;
+   */
+  zxid: bigint;
+};
+
+/**
+ * Describes the message zkl.peer.v1.SessionToken.
+ * Use `create(SessionTokenSchema)` to create a new message.
+ */
+export const SessionTokenSchema: GenMessage<SessionToken> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_word, 7);
 
