@@ -1,6 +1,7 @@
 import type { LogStore } from '@zkl/consensus';
 import type { Logger } from './base/logger.js';
 import type { ReloadState } from './base/watched-files.js';
+import type { Owners } from './coordination/owners/owners.js';
 import type { Measures } from './metrics/measures.js';
 import type { MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
@@ -18,6 +19,7 @@ export interface ServerContext {
   readonly logger: Logger;
   readonly dependencies: ServerDependencies;
   readonly accessControl: AccessControl;
+  readonly owners: Owners;
   readonly peerSecurity: PeerSecurity;
   readonly stateMemory: StateMemory;
   readonly announcement: AnnouncementMemory;

@@ -7,6 +7,7 @@ import { AccessControl } from './security/auth/access-control.js';
 import { leaveCluster } from './replica/members/leave-cluster.js';
 import { ResyncQueue, type ResyncOptions } from './replica/resync.js';
 import { deferred } from './base/deferred.js';
+import { Owners, sharedLimits } from './coordination/owners/owners.js';
 import { DirectPort } from './api/direct/direct-port.js';
 import { ServerError } from './base/server-error.js';
 import { toServerError } from './base/to-server-error.js';
@@ -71,6 +72,7 @@ export class ZklServer implements AsyncDisposable {
       dependencies,
       peerSecurity: peerSecurityOf(options, logger, files, this.#tls),
       accessControl: new AccessControl(options, logger, files),
+      owners: new Owners(sharedLimits(options.limits), logger),
       stateMemory: { verdict: 'unknown' },
       announcement: { isSettled: false },
       connections: () => this.connections,

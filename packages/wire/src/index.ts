@@ -140,6 +140,8 @@ export {
   SHORT_PATH_BYTES_MAX,
   REQUEST_ID_MAX,
   SECRET_HASH_BYTES,
+  MAY_USE_RESERVE,
+  reserveOf,
   SESSION_TIMEOUT_MS_MAX,
   SESSIONS_LIMIT_MAX,
   TIMER_MS_MAX,
@@ -174,6 +176,7 @@ export {
   LEVEL_RELEASES,
   LEVEL_OF_LONG_PATHS,
   LEVEL_OF_SEQUENCES,
+  LEVEL_OF_SESSION_RESERVE,
   levelOfKind,
 } from './levels.js';
 export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';

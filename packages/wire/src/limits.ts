@@ -41,6 +41,17 @@ export const SESSIONS_LIMIT_MAX = 1_000_000;
  */
 export const SESSION_TIMEOUT_MS_MAX = 86_400_000;
 
+/** The reserve on top of a limit that all clients share. It is for the clients that hold little. */
+export function reserveOf(limit: number): number {
+  return Math.ceil(limit / 10);
+}
+
+/**
+ * A server adds this to the timeout of a `sessionOpen` that may use the reserve of `sessionsMax`,
+ * from LEVEL_OF_SESSION_RESERVE on. A client cannot, because servers clamp the timeouts of clients.
+ */
+export const MAY_USE_RESERVE = 2 ** 30;
+
 /**
  * The longest delay of a JavaScript timer: 24.8 days, in milliseconds. A timer with a longer delay
  * fires immediately.

@@ -1,4 +1,5 @@
 import { totalmem } from 'node:os';
+import { getHeapStatistics } from 'node:v8';
 
 const MIB = 1024 * 1024;
 
@@ -40,4 +41,21 @@ function memoryBytes(): number {
 
 function dataBytesFor(memory: number): number {
   return Math.max(DATA_BYTES_MIN, Math.floor((memory - OWN_BYTES) * DATA_SHARE));
+}
+
+/**
+ * The memory budget of all clients: 60 % of the heap, of which streams and watches may take two
+ * thirds. Buffers get the rest, and always enough for the largest response.
+ */
+export function clientMemory(heapBytes = oldSpaceBytes()): { memoryBytes: number; bufferedBytes: number } {
+  // The cap keeps the number of watches below the 2^24 entries that a `Map` can have.
+  const memoryBytes = Math.min(2_048 * MIB, Math.floor(0.4 * heapBytes));
+  return { memoryBytes, bufferedBytes: memoryBytes + Math.max(32 * MIB, memoryBytes >> 1) };
+}
+
+/** V8's heap limit includes up to 192 MiB of young generation, where nothing lasting can stay. */
+function oldSpaceBytes(): number {
+  const flags = [process.env.NODE_OPTIONS, ...process.execArgv].join(' ');
+  const given = Number([...flags.matchAll(/--max[-_]old[-_]space[-_]size=(\d+)/g)].at(-1)?.[1]) * MIB;
+  return Math.min(given || Infinity, getHeapStatistics().heap_size_limit);
 }

@@ -298,7 +298,7 @@ export class DirectConnection implements StreamCarrier {
       // Stop reading until the token is verified, so that the calls behind it run with the new
       // identity.
       if (path === AUTHENTICATE) this.pause(id);
-      return services.call(path, message, timeoutMs, onAnswer, this.#permit);
+      return services.call(path, message, timeoutMs, onAnswer, this.#permit, stream.remoteAddress);
     };
     this.#calls.set(id, new UnaryCall(begin, onAnswer));
   }

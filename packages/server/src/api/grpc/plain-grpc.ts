@@ -103,6 +103,7 @@ export class PlainGrpc implements RpcCalls {
     timeoutMs: number | undefined,
     done: (answer: CallAnswer) => void,
     permit = this.#options.accessControl.ofConnection(undefined),
+    address?: string,
   ): () => void {
     const method = this.#methods.get(path);
     if (method === undefined) {
@@ -110,6 +111,7 @@ export class PlainGrpc implements RpcCalls {
       return () => undefined;
     }
     const call = new RpcCall(method.desc, timeoutMs, permit);
+    call.address = address;
     const isTooLarge = message.byteLength > requestBytesMax(path, this.#options.readMaxBytes);
     const failure = permit?.checkBeforeBody(path) ?? (isTooLarge ? rejected('MESSAGE_TOO_LARGE') : undefined);
     const answer = failure ? Promise.reject(toConnectError(failure, 0)) : this.#answer(method, message, call);
@@ -160,6 +162,7 @@ export class PlainGrpc implements RpcCalls {
     // A stream error only means that the client is gone. The `close` listener cancels the call.
     stream.on('error', ignore);
     const call = new RpcCall(method.desc, timeout.timeoutMs, permit, headers);
+    call.address = stream.session?.socket.remoteAddress;
     // Cancel on `close`, not on `aborted`, which Node.js omits once the request was sent in full.
     // After a normal response the abort is harmless, because the signal has no listeners left.
     const onClose = (): void => call.signal.abort();

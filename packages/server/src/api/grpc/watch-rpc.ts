@@ -48,7 +48,8 @@ export function serveWatch(
       if (request === undefined || watcher !== undefined) return sink.end(rejected('MARSHALLING_ERROR'));
       const start = unary.closedToWatch(request.history) ?? watchStartOf(request);
       if ('code' in start) return sink.end(start);
-      const opened = openWatch(hub, { ...start, sink }, permit, (_watcher, failure) => sink.end(failure));
+      const client = { permit, owner: unary.owners.of(permit, rpc.remoteAddress) };
+      const opened = openWatch(hub, { ...start, sink }, client, (_watcher, failure) => sink.end(failure));
       if ('code' in opened) return sink.end(opened);
       watcher = opened;
       const header = unary.header(unary.state.appliedZxid);

@@ -14,6 +14,11 @@ export function permitOf(context: HandlerContext): Permit | undefined {
   return context instanceof RpcCall ? context.permit : context.values.get(PERMIT);
 }
 
+/** Returns the IP address of the client's connection. */
+export function addressOf(context: HandlerContext): string | undefined {
+  return context instanceof RpcCall ? context.address : context.values.get(REMOTE_ADDRESS);
+}
+
 /** Returns a request header by its lowercase name, or an empty string if it is missing. */
 export function headerOf(context: HandlerContext, name: string): string {
   return String((context instanceof RpcCall ? context.headers?.[name] : context.requestHeader.get(name)) ?? '');
@@ -39,6 +44,7 @@ export class RpcCall implements RpcContext {
   readonly isDirect: boolean;
   /** The HTTP/2 request headers; undefined on a direct connection. */
   readonly headers: IncomingHttpHeaders | undefined;
+  address: string | undefined;
   readonly #timeoutMs: number | undefined;
 
   /** @param timeoutMs - The client's timeout, or undefined if it set none. */

@@ -38,6 +38,7 @@ export interface RpcCalls {
     timeoutMs: number | undefined,
     done: (answer: CallAnswer) => void,
     permit?: Permit,
+    address?: string,
   ): () => void;
   /** Serves a streaming call. Returns false if `path` is no streaming method. */
   stream(path: string, stream: RpcStream, permit?: Permit): boolean;

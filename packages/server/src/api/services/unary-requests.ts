@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { Code, ConnectError, type HandlerContext } from '@connectrpc/connect';
-import { compareZxid, type ServerId, type Zxid } from '@zkl/consensus';
+import type { ServerId, Zxid } from '@zkl/consensus';
 import {
   Consistency,
   ResponseHeaderSchema,
@@ -21,6 +21,7 @@ import {
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
+import type { Client, Owners } from '../../coordination/owners/owners.js';
 import type { Admission } from '../../coordination/request/admission.js';
 import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
@@ -35,13 +36,14 @@ import {
   type WriteRequest,
 } from '../../coordination/request/write-path.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
-import { permitOf } from '../rpc/rpc-call.js';
+import { addressOf, permitOf } from '../rpc/rpc-call.js';
 import {
   awaitedBy,
   type SessionAccess,
   type SessionCall,
   type SessionCredentials,
 } from '../../coordination/session/session-access.js';
+import { admitted, type End } from './admitted-call.js';
 import { credentialsOf, isSession, NO_SESSION } from './session-ref.js';
 import { readWriteId, reusedWriteId } from './write-id.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
@@ -52,6 +54,7 @@ export interface UnaryRequestsDependencies extends WriteRules, WritePathDependen
   readonly state: ZnodeStateMachine;
   readonly levelGate: Pick<LevelGate, 'refusal' | 'refusalOfParentsField'>;
   readonly admission: Admission;
+  readonly owners: Owners;
   readonly access: SessionAccess;
   readonly requestTimeoutMs: number;
   /**
@@ -83,6 +86,15 @@ export class UnaryRequests {
 
   get state(): ZnodeStateMachine {
     return this.#dependencies.state;
+  }
+
+  get owners(): Owners {
+    return this.#dependencies.owners;
+  }
+
+  clientOf(context: HandlerContext): Client {
+    const permit = permitOf(context);
+    return { permit, owner: this.owners.of(permit, addressOf(context)) };
   }
 
   /** The cluster's current size limit for a znode's value. SetLimits can change it at any time. */
@@ -134,7 +146,7 @@ export class UnaryRequests {
       if (writeId !== undefined && 'code' in writeId) return end(writeId);
       const credentials = session === undefined ? undefined : credentialsOf(session, id?.history);
       if (credentials !== undefined && !isSession(credentials.session)) return end(NO_SESSION);
-      const permit = permitOf(context);
+      const { permit, owner } = this.clientOf(context);
       const encoded = encodeCommand(command, { writeId, session: credentials?.session });
       const operation = admitWrite(this.#dependencies, encoded, permit);
       if ('code' in operation) return end(operation);
@@ -144,8 +156,9 @@ export class UnaryRequests {
       const hasParents = command.kind === 'put' || command.kind === 'createWithParents';
       const audited = hasParents ? encoded : operation;
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
-      return this.#admitted(
-        { permit, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials && awaitedBy(credentials) },
+      return admitted(
+        this.#dependencies,
+        { permit, owner, bytes: operation.byteLength + WRITE_BYTES, awaits: credentials && awaitedBy(credentials) },
         end,
         (settle) => {
           const onReply = (reply: WriteReply): void => {
@@ -221,39 +234,44 @@ export class UnaryRequests {
       const credentials = credentialsOf(session, history);
       if (!isSession(credentials.session)) return end(NO_SESSION);
       const deadlineMs = this.#deadline(context);
-      const permit = permitOf(context);
-      return this.#admitted<T>({ permit, bytes: READ_BYTES, awaits: awaitedBy(credentials) }, end, (settle) => {
-        let timer: NodeJS.Timeout | undefined;
-        let cancelPending: (() => void) | undefined;
-        const late = (): void => {
-          cancelPending?.();
-          settle(rejected(this.#dependencies.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM'));
-        };
-        const stop = this.#dependencies.access.check(
-          credentials,
-          deadlineMs,
-          (verdict) => {
-            if (verdict.kind === 'refused') return settle(verdict.failure);
-            if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
-            const refusal = permit?.checkHeartbeat(context.method.name, verdict.timeoutMs);
-            if (refusal !== undefined) return settle(refusal);
-            const timeoutMs = permit?.reportedTimeoutMs(verdict.timeoutMs) ?? verdict.timeoutMs;
-            timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
-            cancelPending = act(credentials.session, timeoutMs, (failure, reply) => {
-              clearTimeout(timer);
-              settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
-            });
-            return undefined;
-          },
-          { method: context.method.name, permit },
-        );
-        return (why) => {
-          if (cancelPending === undefined) return stop(why);
-          clearTimeout(timer);
-          if (why === 'deadline') return late();
-          return cancelPending();
-        };
-      });
+      const { permit, owner } = this.clientOf(context);
+      return admitted<T>(
+        this.#dependencies,
+        { permit, owner, bytes: READ_BYTES, awaits: awaitedBy(credentials) },
+        end,
+        (settle) => {
+          let timer: NodeJS.Timeout | undefined;
+          let cancelPending: (() => void) | undefined;
+          const late = (): void => {
+            cancelPending?.();
+            settle(rejected(this.#dependencies.quorumReachable() ? 'NO_LEADER' : 'NO_QUORUM'));
+          };
+          const stop = this.#dependencies.access.check(
+            credentials,
+            deadlineMs,
+            (verdict) => {
+              if (verdict.kind === 'refused') return settle(verdict.failure);
+              if (verdict.kind === 'gone') return settle(rejected('SESSION_EXPIRED'));
+              const refusal = permit?.checkHeartbeat(context.method.name, verdict.timeoutMs);
+              if (refusal !== undefined) return settle(refusal);
+              const timeoutMs = permit?.reportedTimeoutMs(verdict.timeoutMs) ?? verdict.timeoutMs;
+              timer = setTimeout(late, Math.max(1, deadlineMs - performance.now()));
+              cancelPending = act(credentials.session, timeoutMs, (failure, reply) => {
+                clearTimeout(timer);
+                settle(failure, reply?.(this.header(this.#dependencies.state.appliedZxid)));
+              });
+              return undefined;
+            },
+            { method: context.method.name, permit },
+          );
+          return (why) => {
+            if (cancelPending === undefined) return stop(why);
+            clearTimeout(timer);
+            if (why === 'deadline') return late();
+            return cancelPending();
+          };
+        },
+      );
     });
   }
 
@@ -272,21 +290,25 @@ export class UnaryRequests {
   ): Promise<T> {
     return this.#call(context, options?.history, (end) => {
       if (invalid !== undefined) return end(invalid);
-      const permit = permitOf(context);
+      const { permit, owner } = this.clientOf(context);
       const atLeast = options?.atLeastZxid ? zxidFromBigint(options.atLeastZxid) : undefined;
-      return this.#admitted({ permit, bytes: READ_BYTES, heldBytes, awaits: atLeast }, end, (settle) =>
-        awaitRead(
-          this.#dependencies,
-          {
-            linearizable: options?.consistency !== Consistency.LOCAL,
-            atLeast,
-            deadlineMs: this.#deadline(context),
-          },
-          (failure) => {
-            if (failure === undefined) settle(undefined, respond(this.header(this.state.appliedZxid), permit));
-            else settle(failure);
-          },
-        ),
+      return admitted(
+        this.#dependencies,
+        { permit, owner, bytes: READ_BYTES, heldBytes, awaits: atLeast },
+        end,
+        (settle) =>
+          awaitRead(
+            this.#dependencies,
+            {
+              linearizable: options?.consistency !== Consistency.LOCAL,
+              atLeast,
+              deadlineMs: this.#deadline(context),
+            },
+            (failure) => {
+              if (failure === undefined) settle(undefined, respond(this.header(this.state.appliedZxid), permit));
+              else settle(failure);
+            },
+          ),
       );
     });
   }
@@ -307,30 +329,6 @@ export class UnaryRequests {
       membersZxid: view.membersZxid,
       ...(id && { history: id }),
     });
-  }
-
-  #admitted<T>(load: Load, end: End<T>, begin: (settle: End<T>) => GiveUp): GiveUp | undefined {
-    const { admission, state } = this.#dependencies;
-    const { heldBytes = 0, awaits } = load;
-    const caller = load.permit?.identity.caller.name;
-    if (!admission.tryEnter(load.bytes, caller)) return end(rejected('THROTTLED'));
-    admission.grow(heldBytes);
-    const bytes = load.bytes + heldBytes;
-    const isStalled = awaits !== undefined && compareZxid(awaits, state.appliedZxid) > 0;
-    if (isStalled) admission.setStalled(load, { caller, requests: 1, bytes, evict: () => cancel('deadline') });
-    const leave = (): void => {
-      if (isStalled) admission.setStalled(load, undefined);
-      admission.leave(bytes);
-    };
-    const cancel = begin((failure, reply) => {
-      leave();
-      return end(failure, reply);
-    });
-    return (why) => {
-      cancel(why);
-      // After a deadline, `cancel` has already settled the call, which released its bytes.
-      if (why === 'cancelled') leave();
-    };
   }
 
   /**
@@ -371,20 +369,6 @@ export class UnaryRequests {
     });
   }
 }
-
-/** What a call takes from the limits on requests in flight. */
-interface Load {
-  readonly permit: Permit | undefined;
-  /** The call is admitted only if this many bytes fit. */
-  readonly bytes: number;
-  /** Further bytes, which count even if they do not fit, so that no valid call is too large. */
-  readonly heldBytes?: number;
-  /** A zxid that the client chose, and that this server must apply before it serves the call. */
-  readonly awaits: Zxid | undefined;
-}
-
-/** Finishes a call with a failure or with a reply, which may itself be a failure. Call it once. */
-type End<T> = (failure: Failure | undefined, reply?: T | Failure) => undefined;
 
 /**
  * Distinguishes a `Failure`, which is a plain object, from a protobuf message, which has

@@ -8,7 +8,6 @@ import {
   type WatchResponse,
   type WatchService,
 } from '@zkl/protocol';
-import { permitOf } from '../rpc/rpc-call.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { eventLoopBudget } from './event-loop-budget.js';
@@ -52,7 +51,8 @@ async function* watch(
   const queue = new WatchQueue();
   const start = unary.closedToWatch(request.history) ?? watchStartOf(request);
   const onRevoked = (revoked: Watcher, { code }: Failure): void => queue.fail(revoked, code);
-  const watcher = 'code' in start ? start : openWatch(hub, { ...start, sink: queue }, permitOf(context), onRevoked);
+  const watcher =
+    'code' in start ? start : openWatch(hub, { ...start, sink: queue }, unary.clientOf(context), onRevoked);
   if ('code' in watcher) throw toConnectError(watcher, unary.leaderId);
   const onAbort = (): void => queue.wake();
   context.signal.addEventListener('abort', onAbort, { once: true });

@@ -1,19 +1,14 @@
+import type { Owner, Owners } from '../owners/owners.js';
+
 /** How often `whenEmpty` checks whether all requests have completed. */
 const POLL_MS = 2;
-
-/** Limits on the client requests that one server has in flight. */
-export interface AdmissionLimits {
-  readonly requestsInFlightMax: number;
-  readonly requestBytesInFlightMax: number;
-}
 
 /**
  * Admitted requests of one call or stream that wait for something that their client controls, such
  * as a zxid that it chose, or for the client to read its replies.
  */
 export interface StalledRequests {
-  /** The caller's name. Undefined on a server that identifies no callers. */
-  readonly caller: string | undefined;
+  readonly owner: Owner;
   readonly requests: number;
   readonly bytes: number;
   /** Must fail the requests with a retryable error, and call `leave` for them before it returns. */
@@ -24,102 +19,96 @@ export interface StalledRequests {
  * Protects the server from overload by limiting the number and total size of requests in flight. A
  * unary request over the limit fails with THROTTLED, and a stream waits until there is space.
  *
- * A caller can stall its requests at no cost. So a request that does not fit evicts the oldest
- * stalled requests of other callers, for as long as those hold more than half of a limit.
+ * A client can stall its requests at no cost. So a request that does not fit evicts the oldest
+ * stalled requests of other owners, for as long as those hold more than half of a limit.
  */
 export class Admission {
-  readonly #limits: AdmissionLimits;
-  #requests = 0;
-  #bytes = 0;
+  readonly #owners: Owners;
   /** By the call or stream that they belong to, oldest first. */
   readonly #stalled = new Map<object, StalledRequests>();
-  /** The sums of the stalled requests of each caller that has any. */
-  readonly #stalledOf = new Map<string | undefined, { requests: number; bytes: number }>();
+  /** The sums of the stalled requests of each owner that has any. */
+  readonly #stalledOf = new Map<Owner, { requests: number; bytes: number }>();
 
-  constructor(limits: AdmissionLimits) {
-    this.#limits = limits;
+  constructor(owners: Owners) {
+    this.#owners = owners;
   }
 
   get requests(): number {
-    return this.#requests;
+    return this.#owners.total.requests;
   }
 
   get bytes(): number {
-    return this.#bytes;
+    return this.#owners.total.requestBytes;
   }
 
   /** Resolves when no request is in flight, or after `timeoutMs` at the latest. */
   async whenEmpty(timeoutMs: number): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
-    while (this.#requests > 0 && performance.now() < untilMs) await pause();
+    while (this.requests > 0 && performance.now() < untilMs) await pause();
   }
 
   /**
-   * Admits a request if it fits the limits. After true, the caller must call `leave` exactly once,
-   * with the same size, when the request completes.
+   * Admits a request, or returns the limit that it does not fit. An admitted request must `leave`
+   * exactly once, with the same size and owner.
    */
-  tryEnter(bytes: number, caller: string | undefined): boolean {
-    if (!this.#fits(bytes) && !this.#evictFor(bytes, caller)) return false;
-    this.#requests += 1;
-    this.#bytes += bytes;
-    return true;
+  enter(bytes: number, owner: Owner): 'requests' | 'requestBytes' | undefined {
+    if (!this.#fits(bytes) && !this.#evictFor(bytes, owner)) {
+      if (!owner.fits('requests', 1)) return 'requests';
+      if (!owner.fits('requestBytes', bytes)) return 'requestBytes';
+    }
+    owner.add('requests', 1);
+    owner.add('requestBytes', bytes);
+    return undefined;
   }
 
-  /**
-   * Charges more bytes to an admitted request, even beyond the limit. `leave` must include them.
-   */
-  grow(bytes: number): void {
-    this.#bytes += bytes;
-  }
-
-  leave(bytes: number): void {
-    this.#requests -= 1;
-    this.#bytes -= bytes;
+  leave(bytes: number, owner: Owner): void {
+    owner.add('requests', -1);
+    owner.add('requestBytes', -bytes);
   }
 
   /** Records the stalled requests of a call or stream. Undefined means that it has none left. */
-  setStalled(owner: object, stalled: StalledRequests | undefined): void {
-    const before = this.#stalled.get(owner);
+  setStalled(holder: object, stalled: StalledRequests | undefined): void {
+    const before = this.#stalled.get(holder);
     if (before !== undefined) this.#count(before, -1);
-    if (stalled === undefined) return void this.#stalled.delete(owner);
-    this.#stalled.set(owner, stalled);
+    if (stalled === undefined) return void this.#stalled.delete(holder);
+    this.#stalled.set(holder, stalled);
     return this.#count(stalled, 1);
   }
 
-  #count({ caller, requests, bytes }: StalledRequests, sign: 1 | -1): void {
-    const sum = this.#stalledOf.get(caller) ?? { requests: 0, bytes: 0 };
+  #count({ owner, requests, bytes }: StalledRequests, sign: 1 | -1): void {
+    const sum = this.#stalledOf.get(owner) ?? { requests: 0, bytes: 0 };
     sum.requests += sign * requests;
     sum.bytes += sign * bytes;
-    if (sum.requests === 0) this.#stalledOf.delete(caller);
-    else this.#stalledOf.set(caller, sum);
+    if (sum.requests === 0) this.#stalledOf.delete(owner);
+    else this.#stalledOf.set(owner, sum);
   }
 
   #fits(bytes: number): boolean {
-    const { requestsInFlightMax, requestBytesInFlightMax } = this.#limits;
-    return this.#requests < requestsInFlightMax && this.#bytes + bytes <= requestBytesInFlightMax;
+    const { max, total } = this.#owners;
+    return total.requests < max.requests && total.requestBytes + bytes <= max.requestBytes;
   }
 
   /** Evicts stalled requests until one of this size fits. Returns false if it still does not. */
-  #evictFor(bytes: number, caller: string | undefined): boolean {
-    if (!this.#othersStallHalf(caller)) return false;
-    for (const [owner, stalled] of this.#stalled) {
-      if (stalled.caller === caller) continue;
-      this.setStalled(owner, undefined);
+  #evictFor(bytes: number, owner: Owner): boolean {
+    if (!this.#othersStallHalf(owner)) return false;
+    for (const [holder, stalled] of this.#stalled) {
+      if (stalled.owner === owner) continue;
+      this.setStalled(holder, undefined);
       stalled.evict();
       if (this.#fits(bytes)) return true;
-      if (!this.#othersStallHalf(caller)) break;
+      if (!this.#othersStallHalf(owner)) break;
     }
     return false;
   }
 
-  #othersStallHalf(caller: string | undefined): boolean {
+  #othersStallHalf(owner: Owner): boolean {
     let [requests, bytes] = [0, 0];
     for (const [other, sum] of this.#stalledOf) {
-      if (other === caller) continue;
+      if (other === owner) continue;
       requests += sum.requests;
       bytes += sum.bytes;
     }
-    return 2 * requests > this.#limits.requestsInFlightMax || 2 * bytes > this.#limits.requestBytesInFlightMax;
+    return 2 * requests > this.#owners.max.requests || 2 * bytes > this.#owners.max.requestBytes;
   }
 }
 

@@ -12,6 +12,7 @@ import { rejected } from '../../base/failure.js';
 import { CallerStamper } from '../../security/auth/caller-stamper.js';
 import { CLASS_NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
+import type { Owner } from '../owners/owners.js';
 import { admitWrite, type PrepareWrite, type WriteRules } from '../request/admit-write.js';
 import { commandFailure, withGrantedTimeout } from './check-write.js';
 import { countedKind } from './operation-counts.js';
@@ -62,10 +63,10 @@ export class OperationParser {
   }
 
   /** Queues the operations of an admitted message. Returns false if a part of it is malformed. */
-  enqueue(bytes: Uint8Array): boolean {
+  enqueue(bytes: Uint8Array, owner: Owner): boolean {
     const { queue, barriers } = this.#stream;
     const reader = operationReader;
-    const ticket = queue.beginMessage(bytes.byteLength);
+    const ticket = queue.beginMessage(bytes.byteLength, owner);
     let requested = 0;
     reader.reset(bytes);
     for (let start = 0; reader.next(); start = reader.bodyEnd) {

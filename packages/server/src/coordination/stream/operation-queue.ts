@@ -1,5 +1,6 @@
 import { CLASS_READ, CLASS_WATCH, type ErrorCode } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
+import type { Owner } from '../owners/owners.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import { queuedBytes } from './stream-limits.js';
 import type { StreamOperation } from './stream-operation.js';
@@ -56,9 +57,9 @@ export class OperationQueue {
    * Starts an admitted client message: `push` its operations, then call `endMessage`. The ticket
    * starts at 1, so that it is not released in between.
    */
-  beginMessage(bytes: number): OperationsTicket {
+  beginMessage(bytes: number, owner: Owner): OperationsTicket {
     this.#bytes += bytes;
-    return { bytes, arrivedAtMs: performance.now(), left: 1, queuedBytes: 0 };
+    return { bytes, owner, arrivedAtMs: performance.now(), left: 1, queuedBytes: 0 };
   }
 
   push(operation: StreamOperation): void {
@@ -70,7 +71,7 @@ export class OperationQueue {
     ticket.queuedBytes += queuedBytes(ticket.left - 1);
     this.#messages += 1;
     this.#queuedBytes += ticket.queuedBytes;
-    this.#dependencies.admission.grow(ticket.queuedBytes);
+    ticket.owner.add('requestBytes', ticket.queuedBytes);
     this.#dependencies.counts.operations += ticket.left - 1;
     this.#releaseTicket(ticket);
   }
@@ -105,7 +106,7 @@ export class OperationQueue {
     for (const operation of this.#operations.slice(this.#head) as StreamOperation[]) {
       const { ticket } = operation;
       ticket.left -= 1;
-      if (ticket.left === 0) admission.leave(ticket.bytes + ticket.queuedBytes);
+      if (ticket.left === 0) admission.leave(ticket.bytes + ticket.queuedBytes, ticket.owner);
       counts.ended?.onEnd(operation.counted, failure?.code ?? 'CANCELLED', ticket.arrivedAtMs);
       if (operation.kind !== 'write') continue;
       operation.audit();
@@ -125,6 +126,6 @@ export class OperationQueue {
     this.#bytes -= ticket.bytes;
     this.#messages -= 1;
     this.#queuedBytes -= ticket.queuedBytes;
-    this.#dependencies.admission.leave(ticket.bytes + ticket.queuedBytes);
+    this.#dependencies.admission.leave(ticket.bytes + ticket.queuedBytes, ticket.owner);
   }
 }

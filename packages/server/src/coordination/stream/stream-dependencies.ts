@@ -2,6 +2,7 @@ import type { RefusalReason, Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { SessionTouch } from '../../peer/touch-codec.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
+import type { Owners } from '../owners/owners.js';
 import type { Admission } from '../request/admission.js';
 import type { SessionTimeouts } from '../session/granted-timeout.js';
 import type { LockTurns } from '../watch/lock-turns.js';
@@ -20,6 +21,7 @@ export interface SessionStreamDependencies extends AttachmentDependencies, Write
   readonly turns: LockTurns | undefined;
   readonly attachments: Attachments;
   readonly admission: Admission;
+  readonly owners: Owners;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
   readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;

@@ -1,6 +1,6 @@
 import { appendReply, decodeResult, type Result, type TurnReply } from '@zkl/wire';
 import { NEEDS } from '../../security/auth/needs.js';
-import type { Permit } from '../../security/auth/permit.js';
+import type { Client } from '../owners/owners.js';
 import type { TurnWaiter } from '../watch/lock-turns.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOutput } from './stream-output.js';
@@ -10,15 +10,15 @@ type Dependencies = Pick<SessionStreamDependencies, 'turns' | 'state'>;
 /** The lock waiters of one stream. Like a watch, a waiter needs the right to read the lock. */
 export class StreamTurns {
   readonly #dependencies: Dependencies;
-  readonly #permit: Permit | undefined;
+  readonly #client: Client;
   readonly #onDue: () => void;
   readonly #waiters = new Set<TurnWaiter>();
   #due: Pick<TurnReply, 'id' | 'czxid' | 'isFirst'>[] = [];
 
   /** @param onDue - Called when there is a reply for `appendDue`. */
-  constructor(dependencies: Dependencies, permit: Permit | undefined, onDue: () => void) {
+  constructor(dependencies: Dependencies, client: Client, onDue: () => void) {
     this.#dependencies = dependencies;
-    this.#permit = permit;
+    this.#client = client;
     this.#onDue = onDue;
   }
 
@@ -43,15 +43,17 @@ export class StreamTurns {
       name: entry.path.slice(slash + 1),
       czxid,
       onTurn: (isFirst) => {
-        this.#waiters.delete(waiter);
+        this.#forget(waiter);
         this.#due.push({ id, czxid, isFirst });
         this.#onDue();
       },
     };
-    if (slash === 0 || !this.#mayRead(waiter)) return false;
+    const { owner } = this.#client;
+    if (slash === 0 || !owner.fits('watches', 1) || !this.#mayRead(waiter)) return false;
+    owner.add('watches', 1);
     this.#waiters.add(waiter);
     const isAdded = this.#dependencies.turns?.add(waiter) === true;
-    if (!isAdded) this.#waiters.delete(waiter);
+    if (!isAdded) this.#forget(waiter);
     return isAdded;
   }
 
@@ -75,10 +77,17 @@ export class StreamTurns {
   }
 
   end(): void {
-    for (const waiter of this.#waiters) this.#dependencies.turns?.remove(waiter);
+    for (const waiter of this.#waiters) {
+      this.#dependencies.turns?.remove(waiter);
+      this.#forget(waiter);
+    }
+  }
+
+  #forget(waiter: TurnWaiter): void {
+    if (this.#waiters.delete(waiter)) this.#client.owner.add('watches', -1);
   }
 
   #mayRead({ lock }: TurnWaiter): boolean {
-    return this.#permit?.check(NEEDS.watch, lock) === undefined;
+    return this.#client.permit?.check(NEEDS.watch, lock) === undefined;
   }
 }

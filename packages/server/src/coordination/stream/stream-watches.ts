@@ -1,6 +1,6 @@
 import { CLASS_PROGRESS, type OperationReader, type Reply, type Result } from '@zkl/wire';
 import { rejected } from '../../base/failure.js';
-import type { Permit } from '../../security/auth/permit.js';
+import type { Client } from '../owners/owners.js';
 import { refusedReply } from '../request/answer-query.js';
 import { openWatch } from '../watch/open-watch.js';
 import type { Watcher } from '../watch/watcher.js';
@@ -22,7 +22,7 @@ export class StreamWatches {
   hasUnconfirmed = false;
   readonly #dependencies: Dependencies;
   readonly #output: StreamOutput;
-  readonly #permit: Permit | undefined;
+  readonly #client: Client;
   readonly #onTurnDue: () => void;
   readonly #watchers = new Map<number, Watcher>();
   /** Watches that lag behind the applied state, or have a progress notification pending. */
@@ -30,10 +30,10 @@ export class StreamWatches {
   /** Caches, until the next `pump` or `open`, that no lagging watch holds back the replies. */
   #watchesCaughtUp = false;
 
-  constructor(dependencies: Dependencies, output: StreamOutput, permit: Permit | undefined, onTurnDue: () => void) {
+  constructor(dependencies: Dependencies, output: StreamOutput, client: Client, onTurnDue: () => void) {
     this.#dependencies = dependencies;
     this.#output = output;
-    this.#permit = permit;
+    this.#client = client;
     this.#onTurnDue = onTurnDue;
   }
 
@@ -83,7 +83,7 @@ export class StreamWatches {
     const watcher =
       start === undefined || this.#watchers.has(reader.watchId)
         ? rejected('BAD_ARGUMENTS')
-        : openWatch(hub, { ...start, sink: this.#output }, this.#permit, this.#onWatchRevoked, this.#isAtLimit);
+        : openWatch(hub, { ...start, sink: this.#output }, this.#client, this.#onWatchRevoked, this.#isAtLimit);
     if ('code' in watcher) return refusedReply(watcher.code, state.appliedZxid, view.leaderId, watcher.path);
     this.#watchers.set(watcher.id, watcher);
     if (watcher.state !== 'synced') this.#behind.add(watcher);
@@ -103,9 +103,9 @@ export class StreamWatches {
 
   /** Runs an `awaitTurn` operation. `join` is the result of the write just before it, if any. */
   awaitTurn(id: number, join: Result | Uint8Array | undefined): Reply {
-    const { hub, state } = this.#dependencies;
-    this.turns ??= new StreamTurns(this.#dependencies, this.#permit, this.#onTurnDue);
-    const isWaiting = join !== undefined && !this.#isAtLimit && !hub.isFull && this.turns.add(id, join);
+    const { state } = this.#dependencies;
+    this.turns ??= new StreamTurns(this.#dependencies, this.#client, this.#onTurnDue);
+    const isWaiting = join !== undefined && !this.#isAtLimit && this.turns.add(id, join);
     return { kind: isWaiting ? 'watching' : 'done', zxid: state.appliedZxid };
   }
 

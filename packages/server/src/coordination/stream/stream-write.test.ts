@@ -1,12 +1,14 @@
 import { asCaller, ResultEncoder, type Result } from '@zkl/wire';
 import { expect, it } from 'vitest';
 import { StreamWrite } from './stream-write.js';
+import { testOwners } from '../owners/test-owners.js';
 
 it('knows when an id went to another caller between two attempts of a write', () => {
   const forgotten: Result = { kind: 'error', code: 'CLIENT_FORGOTTEN', zxid: { epoch: 2, counter: 1 }, path: '/' };
   const verdictOf = (result: Result | Uint8Array, mayBeApplied: boolean): boolean => {
     const write = new StreamWrite(asCaller(Uint8Array.of(), Uint8Array.of(0x82)), true, true, {
       bytes: 0,
+      owner: testOwners({}).ownerAt('a'),
       arrivedAtMs: 0,
       queuedBytes: 0,
       left: 1,

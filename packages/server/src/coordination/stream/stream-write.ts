@@ -1,6 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
 import { decodeResult, KIND_AS, KIND_MASK, KIND_SESSION_OPEN, tagOf, type ErrorCode, type Result } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
+import type { Owner } from '../owners/owners.js';
 import { resultOfParents } from '../request/parents.js';
 
 /**
@@ -9,6 +10,7 @@ import { resultOfParents } from '../request/parents.js';
  */
 export interface OperationsTicket {
   readonly bytes: number;
+  readonly owner: Owner;
   readonly arrivedAtMs: number;
   left: number;
   /** The memory of its queued operations, which counts against the server's limit too. */

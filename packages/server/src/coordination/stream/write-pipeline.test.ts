@@ -7,6 +7,7 @@ import { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalReply } from '../../base/proposal.js';
 import { StreamWrite } from './stream-write.js';
 import { WritePipeline } from './write-pipeline.js';
+import { testOwners } from '../owners/test-owners.js';
 
 const pipelines: WritePipeline[] = [];
 afterEach(() => {
@@ -57,6 +58,7 @@ function setUp() {
   const write = (number: number, { hasWriteId = true, ordered = true } = {}): StreamWrite => {
     const made = new StreamWrite(new Uint8Array([number]), hasWriteId, ordered, {
       bytes: 1,
+      owner: testOwners({}).ownerAt('a'),
       arrivedAtMs: 0,
       queuedBytes: 0,
       left: 1,

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { testOwners } from '../owners/test-owners.js';
 import { permitFor } from '../request/test-permit.js';
 import { openWatch } from './open-watch.js';
 import { RecordingSink, TestTree } from './test-tree.js';
@@ -18,14 +19,18 @@ function startOf(path: string): WatchStart {
   return { spec, sink: new RecordingSink(), id: 1, from: undefined, withSnapshot: false, progressIntervalMs: 60_000 };
 }
 
+const ownerWith = (watches = 10, memoryBytes = 1e6) => testOwners({ watches, memoryBytes }).ownerAt('a');
+
 describe('openWatch', () => {
   it('checks the grant before the limits, and leaves no subscription behind when it refuses', () => {
     const { permit, isObserved } = permitFor('/a');
-    const full = new TestTree({}, { watchesMax: 0 }).hub;
     const { hub } = new TestTree();
-    expect(openWatch(full, startOf('/b'), permit, vi.fn(), true)).toMatchObject({ code: 'NO_AUTH', path: '/b' });
-    expect(openWatch(full, startOf('/a'), permit, vi.fn())).toMatchObject({ code: 'TOO_MANY_WATCHES' });
-    expect(openWatch(hub, startOf('/a'), permit, vi.fn(), true)).toMatchObject({ code: 'TOO_MANY_WATCHES' });
+    const open = (path: string, owner = ownerWith(), isAtLimit = false) =>
+      openWatch(hub, startOf(path), { permit, owner }, vi.fn(), isAtLimit);
+    expect(open('/b', ownerWith(0), true)).toMatchObject({ code: 'NO_AUTH', path: '/b' });
+    expect(open('/a', ownerWith(0))).toMatchObject({ code: 'TOO_MANY_WATCHES' });
+    expect(open('/a', ownerWith(10, 100))).toMatchObject({ code: 'TOO_MANY_WATCHES' });
+    expect(open('/a', ownerWith(), true)).toMatchObject({ code: 'TOO_MANY_WATCHES' });
     expect([hub.size, isObserved()]).toEqual([0, false]);
   });
 
@@ -33,7 +38,7 @@ describe('openWatch', () => {
     const { permit, grantOnly, isObserved } = permitFor('/a');
     const { hub } = new TestTree();
     const onRevoked = vi.fn();
-    const watcher = openWatch(hub, startOf('/a'), permit, onRevoked);
+    const watcher = openWatch(hub, startOf('/a'), { permit, owner: ownerWith() }, onRevoked);
     grantOnly('/');
     expect(hub.size).toBe(1);
     grantOnly('/b');
@@ -45,9 +50,10 @@ describe('openWatch', () => {
   it('stops checking a watch that was removed from the hub', () => {
     const { permit, isObserved } = permitFor('/a');
     const { hub } = new TestTree();
-    const watcher = openWatch(hub, startOf('/a'), permit, vi.fn());
-    expect(isObserved()).toBe(true);
+    const owner = ownerWith();
+    const watcher = openWatch(hub, startOf('/a'), { permit, owner }, vi.fn());
+    expect([isObserved(), owner.held.watches]).toEqual([true, 1]);
     hub.remove(watcher as Watcher);
-    expect(isObserved()).toBe(false);
+    expect([isObserved(), owner.held.watches, owner.held.memoryBytes]).toEqual([false, 0, 0]);
   });
 });

@@ -1,34 +1,47 @@
 import { rejected, type Failure } from '../../base/failure.js';
 import { NEEDS } from '../../security/auth/needs.js';
-import type { Permit } from '../../security/auth/permit.js';
+import type { Client } from '../owners/owners.js';
 import type { WatchHub, WatchStart } from './watch-hub.js';
 import type { Watcher } from './watcher.js';
+
+/** The heap that a watch takes beside its path, as measured, with a margin. */
+const WATCH_BYTES = 900;
 
 /**
  * Opens a watch for a client of any protocol, if the client may read the watched path. The grant is
  * checked again whenever the policy or the client's token changes, until `hub.remove` closes the
  * watch.
  *
- * @param permit - Undefined on a server without access control.
  * @param onRevoked - Called when the client has lost the grant. The watch is already closed.
  * @param isAtLimit - True if the client's connection has reached its own limit on watches.
  */
 export function openWatch(
   hub: WatchHub,
   start: WatchStart,
-  permit: Permit | undefined,
+  { permit, owner }: Client,
   onRevoked: (watcher: Watcher, failure: Failure) => void,
   isAtLimit = false,
 ): Watcher | Failure {
   const refusal = permit?.check(NEEDS.watch, start.spec.path);
   if (refusal !== undefined) return refusal;
+  if (isAtLimit) return rejected('TOO_MANY_WATCHES');
+  const bytes = WATCH_BYTES + 2 * start.spec.path.length;
+  if (!owner.fits('watches', 1)) return owner.refuse('watches', permit);
+  if (!owner.fits('memoryBytes', bytes)) return { ...owner.refuse('memoryBytes', permit), code: 'TOO_MANY_WATCHES' };
+  const charge = (count: number): void => {
+    owner.add('watches', count);
+    owner.add('memoryBytes', count * bytes);
+  };
   const unsubscribe = permit?.onChange(() => {
     const failure = permit.check(NEEDS.watch, start.spec.path);
-    if (failure === undefined || watcher === undefined) return;
+    if (failure === undefined) return;
     hub.remove(watcher);
     onRevoked(watcher, failure);
   });
-  const watcher = isAtLimit ? undefined : hub.add(start, unsubscribe);
-  if (watcher === undefined) unsubscribe?.();
-  return watcher ?? rejected('TOO_MANY_WATCHES');
+  charge(1);
+  const watcher = hub.add(start, () => {
+    charge(-1);
+    unsubscribe?.();
+  });
+  return watcher;
 }

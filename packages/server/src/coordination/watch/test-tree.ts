@@ -17,14 +17,14 @@ export class TestTree {
   #epoch = 1;
   #counter = 0;
 
-  constructor(history: ChangeHistoryOptions = {}, limits: Partial<SnapshotLimits & { watchesMax: number }> = {}) {
+  constructor(history: ChangeHistoryOptions = {}, limits: Partial<SnapshotLimits> = {}) {
     this.history = new ChangeHistory(history);
     this.state = new ZnodeStateMachine({ history: this.history });
     this.hub = new WatchHub({
       isLost: (zxid) => this.#gaps.contains(zxid),
       source: this.history,
       tree: this.state,
-      limits: { watchesMax: 100_000, snapshotBytesMax: 1 << 26, snapshotsBytesMax: 1 << 28, ...limits },
+      limits: { snapshotBytesMax: 1 << 26, snapshotsBytesMax: 1 << 28, ...limits },
     });
   }
 
@@ -93,7 +93,7 @@ export class TestTree {
     more: Partial<WatchStart> & Partial<WatchStart['spec']> = {},
   ): Watcher {
     const { withData = false, withStat = false, withPrevious = false, types = ALL_TYPES, ...rest } = more;
-    const watcher = this.hub.add({
+    return this.hub.add({
       spec: { scope, path, types, withData, withStat, withPrevious },
       sink,
       id: 1,
@@ -102,8 +102,6 @@ export class TestTree {
       progressIntervalMs: 60_000,
       ...rest,
     });
-    if (watcher === undefined) throw new Error('too many watches');
-    return watcher;
   }
 }
 

@@ -305,16 +305,13 @@ describe('the watch hub', () => {
     expect(whole).toHaveLength(2_001);
   });
 
-  it('refuses a snapshot that is too large, and more watches than it may have', async () => {
-    const tree = new TestTree({}, { snapshotBytesMax: 65_536, watchesMax: 2 });
+  it('refuses a snapshot that is too large', async () => {
+    const tree = new TestTree({}, { snapshotBytesMax: 65_536 });
     for (let i = 0; i < 500; i += 1) tree.create(`/n${i}`);
     const { sink } = start(tree, 'subtree', '/', { withSnapshot: true });
     await until(() => sink.log.length > 0);
     expect(sink.log).toEqual(['failed MESSAGE_TOO_LARGE']);
     expect(tree.hub.size).toBe(0);
-    start(tree, 'node', '/');
-    start(tree, 'node', '/');
-    expect(() => start(tree, 'node', '/')).toThrow('too many watches');
   });
 
   it('gives an empty snapshot of what does not exist', async () => {

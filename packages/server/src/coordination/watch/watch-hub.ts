@@ -18,9 +18,7 @@ export interface WatchHubDependencies {
   readonly tree: SnapshotState;
   /** Whether a zxid was lost in a rollback. A watch that starts from such a zxid is reset. */
   readonly isLost: (zxid: Zxid) => boolean;
-  readonly limits: SnapshotLimits & { readonly watchesMax: number };
-  /** The lock waiters, which count against `watchesMax` too. */
-  readonly waiters?: { readonly size: number } | undefined;
+  readonly limits: SnapshotLimits;
 }
 
 /** The parameters for opening a watch. */
@@ -73,8 +71,6 @@ export class WatchHub {
   readonly #source: ChangeSource;
   readonly #tree: SnapshotState;
   readonly #isLost: (zxid: Zxid) => boolean;
-  readonly #watchesMax: number;
-  readonly #waiters: WatchHubDependencies['waiters'];
   readonly #snapshots: SharedSnapshots;
   /** Delivers new changes to the watches that are up to date. */
   readonly #live: ChangeDispatcher;
@@ -88,12 +84,10 @@ export class WatchHub {
   #workDue = false;
   #pumping = false;
 
-  constructor({ source, tree, isLost, limits, waiters }: WatchHubDependencies) {
+  constructor({ source, tree, isLost, limits }: WatchHubDependencies) {
     this.#source = source;
     this.#tree = tree;
     this.#isLost = isLost;
-    this.#watchesMax = limits.watchesMax;
-    this.#waiters = waiters;
     this.#snapshots = new SharedSnapshots(source, tree, limits);
     const onDelivered = (watcher: Watcher, changes: number): void => {
       this.counts.events += changes;
@@ -129,10 +123,6 @@ export class WatchHub {
     return this.#all.size;
   }
 
-  get isFull(): boolean {
-    return this.#all.size + (this.#waiters?.size ?? 0) >= this.#watchesMax;
-  }
-
   /** The number of watches that are catching up or being reset, and so receive no live events. */
   get behind(): number {
     return this.#all.size - this.#live.index.size;
@@ -144,12 +134,10 @@ export class WatchHub {
   }
 
   /**
-   * Opens a watch, or returns undefined if the server's limit on watches is reached. The new
-   * watch's sink is not called synchronously, so check `state` to see whether the watch starts out
-   * lagging.
+   * Opens a watch. Its sink is not called synchronously, so check `state` to see whether the watch
+   * starts out lagging.
    */
-  add(start: WatchStart, onRemoved?: () => void): Watcher | undefined {
-    if (this.isFull) return undefined;
+  add(start: WatchStart, onRemoved?: () => void): Watcher {
     this.pump();
     const watcher = new Watcher({
       spec: start.spec,
