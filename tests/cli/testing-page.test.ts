@@ -31,7 +31,7 @@ test('the vitest, Jest and workflow examples in docs/testing-your-app.md pass', 
     edit: (text) =>
       text
         .replace(' @zkl/testing vitest', ` @zkl/client-sdk@file:../zkl.tgz vitest@${devDependencies.vitest}`)
-        .replace("'@zkl/testing'", "'@zkl/client-sdk/testing'")
+        .replace("'@zkl/testing", "'@zkl/client-sdk/testing")
         .replace('--save-dev jest', `--save-dev ${JEST}`)
         // Raise the timeouts of the page's tests, which assume an idle machine.
         .replace(/vitest run|npx jest/, `$& --testTimeout=${PATIENCE_MS}`)
@@ -43,5 +43,5 @@ test('the vitest, Jest and workflow examples in docs/testing-your-app.md pass', 
   await project.run('rm cluster.test.cjs');
   let printed = '';
   for (const [, step = ''] of page.matchAll(/^ +- run: (.*)/gm)) printed += await project.run(step);
-  expect(printed).toContain('4 passed');
+  expect(printed).toContain('5 passed');
 });

@@ -36,7 +36,7 @@ export function libraryEntries(packages: ReadonlyMap<string, Manifest>): readonl
       const peers = Object.keys(manifest.peerDependencies ?? {});
       return [...sourcesOf(new Map([[folder, manifest]]))]
         .map(([name, source]) => ({ name: nameInOne(name), source, peers }))
-        .filter(({ name }) => name !== 'server/testing');
+        .filter(({ name }) => name !== 'server/testing' && name !== 'testing/virtual-time');
     });
 }
 

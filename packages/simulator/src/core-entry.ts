@@ -10,7 +10,7 @@ export { PLANTED_BUGS } from './core/planted-bugs.js';
 export type { CoreServer } from './core/server.js';
 export { drawSettings, NO_FAULTS, serverCount, type Settings } from './core/settings.js';
 export { isServingLeader } from './core/workload.js';
-export { UNITS_PER_MS } from './shared/event-queue.js';
+export { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 export type { Link } from './shared/faults.js';
 export { LAB_URL, stormFragment } from './shared/lab-link.js';
 export { switchPlantedBugs } from './shared/planted-switches.js';

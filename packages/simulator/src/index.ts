@@ -59,6 +59,6 @@ export { drawSettings, type DrawOptions, type Settings } from './core/settings.j
 export { PLANTED_BUGS } from './core/planted-bugs.js';
 export type { PlantedBug } from './shared/planted-bug.js';
 export { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
-export { Random } from './shared/random.js';
+export { Random } from '@zkl/testing/virtual-time';
 export { drawWorldBounds, type WorldBounds } from './world/bounds.js';
 export { Violation } from './shared/violation.js';

@@ -1,3 +1,5 @@
+import { AsyncResource } from 'node:async_hooks';
+
 /** A delivery that waits until it is due. */
 interface Waiting {
   readonly step: () => void;
@@ -20,6 +22,12 @@ export class Gate {
   #lastDueMs = 0;
   #waiting: Waiting[] = [];
   #timer: NodeJS.Timeout | NodeJS.Immediate | undefined;
+  readonly #scope: AsyncResource;
+
+  /** @param scope - The async context of the gate's timers, which must outlive any sender. */
+  constructor(scope: AsyncResource = new AsyncResource('zkl.gate')) {
+    this.#scope = scope;
+  }
 
   get isOpen(): boolean {
     return this.#open;
@@ -62,8 +70,9 @@ export class Gate {
     if (!this.#open || first === undefined || this.#timer !== undefined) return;
     const waitMs = first.dueMs - performance.now();
     if (waitMs > TIMER_MS_MAX) return;
-    this.#timer =
-      waitMs <= 0 ? setImmediate(() => this.#release()) : setTimeout(() => this.#release(), Math.ceil(waitMs));
+    this.#timer = this.#scope.runInAsyncScope(() =>
+      waitMs <= 0 ? setImmediate(() => this.#release()) : setTimeout(() => this.#release(), Math.ceil(waitMs)),
+    );
   }
 
   #unschedule(): void {

@@ -1,11 +1,15 @@
+import { AsyncResource } from 'node:async_hooks';
 import { Gate } from './gate.js';
 import { MemorySocket } from './memory-socket.js';
 
-/** The owner of one end of a connection: a server id, or 0 for any client. */
+/** The owner of one end of a connection: a server id, or 0 or less for a client. */
 export type Party = number;
 
-/** The party that stands for all clients. */
+/** The clients that have no party of their own. As the end of a delay, it means all clients. */
 export const CLIENTS: Party = 0;
+
+/** Selects directions of traffic. */
+export type Directions = (from: Party, to: Party) => boolean;
 
 interface Listener {
   readonly party: Party;
@@ -24,8 +28,17 @@ export class MemoryNetwork {
   /** The owner of each address, which is remembered after the owner stops listening. */
   readonly #parties = new Map<string, Party>();
   readonly #frozen = new Set<Party>();
-  #isCut: (from: Party, to: Party) => boolean = () => false;
+  readonly #blocks = new Set<Directions>();
+  readonly #delays = new Map<string, number>();
+  readonly #scope = new AsyncResource('zkl.network');
+  #isCut: Directions = () => false;
+  #lastClient = CLIENTS;
   #ports = 40_000;
+
+  /** Returns a new party for a client that faults can hit alone. */
+  addClient(): Party {
+    return (this.#lastClient -= 1);
+  }
 
   /** Listens on an address, which must be free. Returns a function that stops listening. */
   listen(address: string, party: Party, onConnection: (socket: MemorySocket) => void): () => void {
@@ -62,10 +75,27 @@ export class MemoryNetwork {
     const key = `${from} ${to}`;
     let gate = this.#gates.get(key);
     if (gate === undefined) {
-      this.#gates.set(key, (gate = new Gate()));
+      this.#gates.set(key, (gate = new Gate(this.#scope)));
+      gate.delay(this.#delayOf(from, to));
       if (this.#isClosed(from, to)) gate.close();
     }
     return gate;
+  }
+
+  /** Sets the latency from one party to another, in milliseconds. */
+  delay(from: Party, to: Party, delayMs: number): void {
+    this.#delays.set(`${from} ${to}`, delayMs);
+    for (const [key, gate] of this.#gates) gate.delay(this.#delayOf(...partiesOf(key)));
+  }
+
+  /** Blocks some directions until the returned function is called. Blocks may overlap. */
+  block(directions: Directions): () => void {
+    this.#blocks.add(directions);
+    this.#settle();
+    return () => {
+      this.#blocks.delete(directions);
+      this.#settle();
+    };
   }
 
   /** Blocks all traffic to and from a party. */
@@ -84,7 +114,7 @@ export class MemoryNetwork {
    * Blocks the directions for which `isCut` returns true, and unblocks all others, which delivers
    * the traffic that they held back.
    */
-  cut(isCut: (from: Party, to: Party) => boolean): void {
+  cut(isCut: Directions): void {
     this.#isCut = isCut;
     this.#settle();
   }
@@ -92,6 +122,13 @@ export class MemoryNetwork {
   /** Resets all connections of a party, as happens when its process is killed. */
   reset(party: Party): void {
     for (const socket of this.#sockets.get(party) ?? []) socket.reset();
+  }
+
+  /** Like `reset`, but the party's own code is not notified, so it cannot react to its death. */
+  resetSilently(party: Party): void {
+    for (const socket of this.#sockets.get(party) ?? []) socket.removeAllListeners().on('error', () => undefined);
+    this.reset(party);
+    this.#sockets.delete(party);
   }
 
   /** Shuts the network down without delivering any further traffic. */
@@ -105,13 +142,17 @@ export class MemoryNetwork {
   }
 
   #isClosed(from: Party, to: Party): boolean {
-    return this.#frozen.has(from) || this.#frozen.has(to) || this.#isCut(from, to);
+    if (this.#frozen.has(from) || this.#frozen.has(to)) return true;
+    return [this.#isCut, ...this.#blocks].some((isBlocked) => isBlocked(from, to));
+  }
+
+  #delayOf(from: Party, to: Party): number {
+    return this.#delays.get(`${Math.max(from, CLIENTS)} ${Math.max(to, CLIENTS)}`) ?? 0;
   }
 
   #settle(): void {
     for (const [key, gate] of this.#gates) {
-      const [from = 0, to = 0] = key.split(' ').map(Number);
-      if (this.#isClosed(from, to)) gate.close();
+      if (this.#isClosed(...partiesOf(key))) gate.close();
       else gate.open();
     }
   }
@@ -155,6 +196,10 @@ export class MemoryNetwork {
     this.#ports = this.#ports >= 65_535 ? 40_000 : this.#ports + 1;
     return this.#ports;
   }
+}
+
+function partiesOf(key: string): [Party, Party] {
+  return key.split(' ').map(Number) as [Party, Party];
 }
 
 function splitAddress(address: string): { host: string; port: number } {

@@ -1,3 +1,4 @@
+import { AsyncResource } from 'node:async_hooks';
 import { Duplex } from 'node:stream';
 import type { Gate } from './gate.js';
 
@@ -26,6 +27,8 @@ export class MemorySocket extends Duplex {
   /** True until the other end has accepted the connection. Writes are queued meanwhile. */
   connecting: boolean;
   readonly #out: Gate;
+  /** As with a real socket, events run in the async context of the code that created it. */
+  readonly #scope = new AsyncResource('zkl.socket');
   #other: MemorySocket | undefined;
   #unsent: (() => void)[] = [];
   #heldUp: WriteDone | undefined;
@@ -74,7 +77,8 @@ export class MemorySocket extends Duplex {
   }
 
   override emit(event: string | symbol, ...values: unknown[]): boolean {
-    if (event !== 'end' || !this.#closesAtEnd) return super.emit(event as 'data', ...values);
+    if (event !== 'end' || !this.#closesAtEnd)
+      return this.#scope.runInAsyncScope(() => super.emit(event as 'data', ...values));
     this.destroy();
     return true;
   }
@@ -116,7 +120,8 @@ export class MemorySocket extends Duplex {
     heldUp?.();
   }
 
-  override _write(chunk: Buffer, _encoding: BufferEncoding, done: WriteDone): void {
+  override _write(chunk: Buffer, _encoding: BufferEncoding, onDone: WriteDone): void {
+    const done: WriteDone = (error) => this.#scope.runInAsyncScope(onDone, undefined, error);
     // Copy the bytes, because the writer may reuse its buffer once the write completes.
     const bytes = Buffer.from(chunk);
     this.bytesWritten += bytes.byteLength;

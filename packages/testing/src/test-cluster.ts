@@ -5,17 +5,15 @@
  * call.
  */
 
-import { mkdtemp, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
-import { createClient, type Client, type NodeClientOptions, type TlsOptions } from '@zkl/client-sdk';
+import type { Client, NodeClientOptions, TlsOptions } from '@zkl/client-sdk';
 import type { ServerId } from '@zkl/consensus';
 import type { CreateServerOptions } from '@zkl/server';
-import { writeAuthority, writeCertificate } from '@zkl/server/certificates';
 import { TestClusterError } from './errors.js';
 import { warnOfFakeTimers } from './fake-timers.js';
 import { LoopbackRelays } from './loopback-relays.js';
 import { CLIENTS, MemoryNetwork } from './memory-network.js';
+import { makeTestCertificates, type TestCertificates } from './test-certificates.js';
+import { TestClient } from './test-client.js';
 import { TestServer } from './test-server.js';
 import { waitUntil } from './wait-until.js';
 
@@ -107,7 +105,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #members: Readonly<Record<string, string>>;
   readonly #network = new MemoryNetwork();
   readonly #relays = new LoopbackRelays(this.#network);
-  readonly #clients = new Set<Client>();
+  readonly #clients = new Map<Client, TestClient>();
   readonly #stopWarning = warnOfFakeTimers();
   readonly #timeoutMs: number;
   readonly #certificates: TestCertificates | undefined;
@@ -125,6 +123,11 @@ export class TestCluster implements AsyncDisposable {
   /** The servers, ordered by id: 1, 2, 3, ... Removed members stay in this array. */
   get servers(): readonly TestServer[] {
     return this.#servers;
+  }
+
+  /** @internal */
+  get network(): MemoryNetwork {
+    return this.#network;
   }
 
   /** The endpoints of the servers, for clients of this cluster. */
@@ -168,14 +171,9 @@ export class TestCluster implements AsyncDisposable {
   ): Client {
     const { of, ...rest } = options;
     const endpoints = of === undefined ? this.endpoints : of.map((id) => this.server(id).endpoint);
-    const client = createClient({
-      tls: this.tls,
-      ...rest,
-      endpoints,
-      connect: ({ host, port }) => this.#network.connect(CLIENTS, `${host}:${port}`),
-    });
-    this.#clients.add(client);
-    return client;
+    const own = new TestClient(this.#network, { tls: this.tls, ...rest, endpoints });
+    this.#clients.set(own.client, own);
+    return own.client;
   }
 
   /**
@@ -253,27 +251,40 @@ export class TestCluster implements AsyncDisposable {
     const groupOf = new Map(groups.flatMap((ids, group) => ids.map((id) => [this.server(id).id, group] as const)));
     const reached = options.clients && new Set(options.clients);
     this.#network.cut((from, to) => {
-      if (from === CLIENTS || to === CLIENTS) return reached !== undefined && !reached.has(from + to);
+      if (from <= CLIENTS || to <= CLIENTS) return reached !== undefined && !reached.has(Math.max(from, to));
       const group = groupOf.get(from);
       return group === undefined || group !== groupOf.get(to);
     });
   }
 
-  /** Partitions one server from the others. Clients can still reach it. */
-  isolate(id: ServerId): void {
-    this.partition([[id], this.servers.map((server) => server.id).filter((other) => other !== id)]);
+  /**
+   * Partitions one server from the others; clients can still reach it. Or cuts one client off from
+   * all servers, so that it loses its locks when its sessions time out.
+   */
+  isolate(target: ServerId | Client): void {
+    if (typeof target === 'object') return this.#own(target).isolate();
+    this.partition([[target], this.servers.map(({ id }) => id).filter((other) => other !== target)]);
+  }
+
+  /**
+   * Acts as if the client's process were killed and its sessions had timed out: the servers get no
+   * further request, and free its locks. The code that uses the client sees it closed.
+   */
+  async crash(client: Client): Promise<void> {
+    await Promise.all((await this.#own(client).crash()).map((id) => this.expireSession({ id })));
   }
 
   /** Removes all partitions, and delivers the traffic that was held back. */
   heal(): void {
     this.#network.cut(() => false);
+    for (const client of this.#clients.values()) client.heal();
   }
 
   /**
    * Sets the latency from one server to another, in milliseconds. The id 0 stands for all clients.
    */
   delay(from: ServerId, to: ServerId, delayMs: number): void {
-    this.#network.gate(from, to).delay(delayMs);
+    this.#network.delay(from, to, delayMs);
   }
 
   /**
@@ -296,11 +307,17 @@ export class TestCluster implements AsyncDisposable {
     this.#stopWarning();
     this.heal();
     for (const server of this.servers) if (server.state === 'paused') server.resume();
-    await Promise.all([...this.#clients].map((client) => client.close()));
+    await Promise.all([...this.#clients.keys()].map((client) => client.close()));
     await Promise.all(this.servers.filter(({ state }) => state !== 'down').map((server) => server.kill()));
     this.#relays.close();
     this.#network.close();
     await this.#certificates?.remove();
+  }
+
+  #own(client: Client): TestClient {
+    const own = this.#clients.get(client);
+    if (own === undefined) throw new TestClusterError('BAD_ARGUMENTS', 'pass a client from cluster.client()');
+    return own;
   }
 
   async #openRelays(): Promise<void> {
@@ -327,36 +344,5 @@ export class TestCluster implements AsyncDisposable {
       ...own,
     };
     return new TestServer(id, endpointOf(id), options, this.#network, surroundings?.(id));
-  }
-}
-
-interface TlsFiles {
-  readonly caFile: string;
-  readonly certFile: string;
-  readonly keyFile: string;
-}
-
-/** The certificates of one test cluster, in a temporary directory. */
-interface TestCertificates {
-  readonly server: TlsFiles;
-  /** Issued for the name `zkl:ops`. */
-  readonly client: TlsFiles;
-  remove(): Promise<void>;
-}
-
-/** Creates a CA, one server certificate for all `hosts`, and one client certificate. */
-async function makeTestCertificates(hosts: readonly string[]): Promise<TestCertificates> {
-  const folder = await mkdtemp(join(tmpdir(), 'zkl-test-tls-'));
-  const remove = (): Promise<void> => rm(folder, { recursive: true, force: true });
-  try {
-    const authority = await writeAuthority({ folder });
-    const make = async (use: 'server' | 'client', names: readonly string[]): Promise<TlsFiles> => ({
-      caFile: authority.certFile,
-      ...(await writeCertificate({ folder, authority, use, names, fileName: use })),
-    });
-    return { server: await make('server', hosts), client: await make('client', ['zkl:ops']), remove };
-  } catch (error) {
-    await remove();
-    throw error;
   }
 }

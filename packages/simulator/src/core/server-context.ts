@@ -1,6 +1,5 @@
 import type { Block, PersistBatch, Ready, ServerId, Zxid } from '@zkl/consensus';
-import type { EventQueue } from '../shared/event-queue.js';
-import type { Random } from '../shared/random.js';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
 import type { Settings } from './settings.js';
 import type { Trace } from '../shared/trace.js';
 import type { VirtualNetwork } from '../shared/virtual-network.js';

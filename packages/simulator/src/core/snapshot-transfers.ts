@@ -1,7 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
-import type { EventQueue } from '../shared/event-queue.js';
-import { UNITS_PER_TICK } from '../shared/event-queue.js';
-import type { Random } from '../shared/random.js';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { Settings } from './settings.js';
 import type { Trace } from '../shared/trace.js';
 import type { MachineState } from './disk.js';

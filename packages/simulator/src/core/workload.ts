@@ -1,7 +1,6 @@
 import { compareZxid, maxZxid, ZXID_ZERO, type Ready, type Status, type Zxid } from '@zkl/consensus';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
 import type { PendingRead } from './checker.js';
-import type { EventQueue } from '../shared/event-queue.js';
-import type { Random } from '../shared/random.js';
 import type { Settings } from './settings.js';
 import type { CoreServer } from './server.js';
 

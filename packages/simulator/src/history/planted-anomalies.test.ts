@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { Random } from '../shared/random.js';
+import { Random } from '@zkl/testing/virtual-time';
 import { checkHistory } from './check-history.js';
 import { PLANTED_ANOMALIES } from '../testing/history/planted-anomalies.js';
 import { validHistory } from '../testing/history/valid-history.js';

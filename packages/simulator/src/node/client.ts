@@ -1,10 +1,10 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { maxZxid, ZXID_ZERO } from '@zkl/consensus';
 import { encodeCommand, type Command, type Result } from '@zkl/state-machine';
-import { UNITS_PER_TICK, type EventQueue } from '../shared/event-queue.js';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { Call } from '../history/record.js';
 import { keyOf } from '../shared/zxid-key.js';
-import type { Random } from '../shared/random.js';
 import { submitRead, submitWrite, type ReadAnswer, type WriteAnswer } from './request-handling.js';
 import type { NodeSettings } from './settings.js';
 import { drawOperation, answeredRead, answeredWrite, type Plan } from './operation-plan.js';

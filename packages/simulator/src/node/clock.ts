@@ -1,7 +1,5 @@
 import type { Clock } from '@zkl/consensus';
-import type { EventQueue } from '../shared/event-queue.js';
-import type { Random } from '../shared/random.js';
-import { UNITS_PER_MS } from '../shared/event-queue.js';
+import { UNITS_PER_MS, type EventQueue, type Random } from '@zkl/testing/virtual-time';
 
 /** What a simulated clock needs from the server process in which it runs. */
 export interface ClockHost {

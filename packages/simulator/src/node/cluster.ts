@@ -1,9 +1,9 @@
 import { formatZxid, Quorums, sameZxid, type Block, type RecoveredLog, type ServerId, type Zxid } from '@zkl/consensus';
 import type { Result } from '@zkl/state-machine';
+import { Random } from '@zkl/testing/virtual-time';
 import { describeMessage } from '../shared/describe-message.js';
-import { UNITS_PER_TICK } from '../shared/event-queue.js';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { Call } from '../history/record.js';
-import { Random } from '../shared/random.js';
 import { SimulatedCluster } from '../shared/cluster.js';
 import { CommittedLog } from '../shared/committed-log.js';
 import type { Print } from '../shared/level.js';

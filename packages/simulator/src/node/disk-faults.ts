@@ -1,5 +1,5 @@
 import { decodeRecord, encodeRecord, recordBytesAt } from '@zkl/log-store';
-import type { Random } from '../shared/random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { NodeServer } from './server.js';
 
 const SLOT_BYTES = 64;

@@ -1,4 +1,4 @@
-import { UNITS_PER_TICK } from '../shared/event-queue.js';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import { corruptHardState, corruptSomeFile } from './disk-faults.js';
 import type { Operator } from './operator.js';
 import type { NodeFaultWeights, NodeSettings } from './settings.js';

@@ -1,4 +1,4 @@
-import { UNITS_PER_TICK } from '../shared/event-queue.js';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { Call } from '../history/record.js';
 import { ALL_NODE_CHECKERS } from './checkers/all-checkers.js';
 import { NodeCluster } from './cluster.js';

@@ -1,7 +1,7 @@
 import type { Command, Result } from '@zkl/state-machine';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { Call, Consistency } from '../history/record.js';
 import { keyOf } from '../shared/zxid-key.js';
-import type { Random } from '../shared/random.js';
 import type { ReadAnswer } from './request-handling.js';
 import type { NodeSettings } from './settings.js';
 

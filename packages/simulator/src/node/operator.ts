@@ -12,8 +12,8 @@ import {
   type ServerId,
   type Zxid,
 } from '@zkl/consensus';
-import { UNITS_PER_TICK, type EventQueue } from '../shared/event-queue.js';
-import { Random } from '../shared/random.js';
+import { Random, type EventQueue } from '@zkl/testing/virtual-time';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { NodeServer } from './server.js';
 import type { NodeSettings } from './settings.js';
 

@@ -11,9 +11,9 @@ import {
 } from '@zkl/consensus';
 import { FileLogStore } from '@zkl/log-store';
 import { ZnodeStateMachine, type Result } from '@zkl/state-machine';
-import { TICK_MS, type EventQueue } from '../shared/event-queue.js';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
+import { TICK_MS } from '../shared/ticks.js';
 import type { DurableLog } from '../shared/durable-log.js';
-import type { Random } from '../shared/random.js';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { SimulatedClock } from './clock.js';
 import type { NodeSettings } from './settings.js';

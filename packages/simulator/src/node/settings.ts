@@ -1,6 +1,6 @@
-import { TICK_MS, UNITS_PER_TICK } from '../shared/event-queue.js';
+import { Random } from '@zkl/testing/virtual-time';
+import { TICK_MS, UNITS_PER_TICK } from '../shared/ticks.js';
 import type { DrawOptions } from '../shared/level.js';
-import { Random } from '../shared/random.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
 import type { NetworkSettings } from '../shared/virtual-network.js';
 

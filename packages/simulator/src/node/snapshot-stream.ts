@@ -1,5 +1,6 @@
 import type { ServerId, SnapshotReader, Zxid } from '@zkl/consensus';
-import { UNITS_PER_TICK, type EventQueue } from '../shared/event-queue.js';
+import type { EventQueue } from '@zkl/testing/virtual-time';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 
 /** A server's process at one end of a snapshot transfer. */
 export interface StreamEnd {

@@ -1,4 +1,4 @@
-import { EventQueue, UNITS_PER_MS } from './event-queue.js';
+import { EventQueue, UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { Trace } from './trace.js';
 import { Violation } from './violation.js';
 import type { Print, Run } from './level.js';

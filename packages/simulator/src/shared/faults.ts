@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import type { Random } from './random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { Trace } from './trace.js';
 
 /** One direction of the simulated network between two servers or clients. */

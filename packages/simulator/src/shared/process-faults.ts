@@ -1,5 +1,5 @@
 import type { DiskTimes, SimulatedDisk } from './simulated-disk.js';
-import { UNITS_PER_TICK } from './event-queue.js';
+import { UNITS_PER_TICK } from './ticks.js';
 import { Faults, type FaultSettings, type FaultContext, type FaultyServer, type Link } from './faults.js';
 
 /** A simulated server with a process and a file system. */

@@ -1,6 +1,5 @@
 import { MemoryDisk, type Disk, type DiskFile, type DiskOperation, type MemoryDiskOptions } from '@zkl/log-store';
-import type { EventQueue } from './event-queue.js';
-import type { Random } from './random.js';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
 
 /** How long disk operations take, in units of virtual time, and how often one stalls. */
 export interface DiskTimes {

@@ -1,6 +1,5 @@
 import type { Envelope, Message, ServerId } from '@zkl/consensus';
-import type { EventQueue } from './event-queue.js';
-import type { Random } from './random.js';
+import type { EventQueue, Random } from '@zkl/testing/virtual-time';
 import type { Link } from './faults.js';
 
 /** How the network behaves. Times are in units of virtual time. */

@@ -1,6 +1,6 @@
 import type { ClientBounds } from '@zkl/client-sdk/channels';
 import type { ServerBounds } from '@zkl/server/testing';
-import { Random } from '../shared/random.js';
+import { Random } from '@zkl/testing/virtual-time';
 
 /**
  * The limits of all queues and buffers between clients and servers, and among servers. Small limits

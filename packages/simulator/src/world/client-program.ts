@@ -1,11 +1,11 @@
 import type { Party } from './network.js';
-import type { VirtualProcess } from './virtual-process.js';
+import type { SuspendableProcess } from './suspendable-process.js';
 
 /** The process of a native client or a ZooKeeper client, as a simulation and its faults see it. */
 export interface ClientProgram {
   readonly name: string;
   readonly party: Party;
-  readonly process: VirtualProcess;
+  readonly process: SuspendableProcess;
   /** True once the client's workload has finished, or its process has died. */
   readonly isIdle: boolean;
   /** The names of the client's concurrent tasks (actors) that are still running. */

@@ -1,12 +1,11 @@
 import type { Client, Session } from '@zkl/client-sdk';
 import { createClientOver } from '@zkl/client-sdk/channels';
-import type { Random } from '../shared/random.js';
+import { Random, type Machine } from '@zkl/testing/virtual-time';
 import type { Trace } from '../shared/trace.js';
 import type { CommittedLog } from '../shared/committed-log.js';
 import type { ChannelHooks } from './channel-hooks.js';
 import { SimulatedChannel } from './simulated-channel.js';
 import type { CallServer } from './server-connection.js';
-import { VirtualProcess, type Machine } from './virtual-process.js';
 import type { CallRecord, HoldRecord, SessionRecord, WatchRecord, WorkerRecord } from './records.js';
 import type { WatchStep } from '@zkl/client-sdk';
 import { CLIENTS_FROM, type Party, type WorldNetwork } from './network.js';
@@ -16,6 +15,7 @@ import { addressOf } from './shared-options.js';
 import type { WorldSettings } from './settings.js';
 import { plantInChannel } from './planted-channel.js';
 import { WithoutClusterUuid } from './planted-identity.js';
+import { SuspendableProcess } from './suspendable-process.js';
 
 /** The workload of a simulated client. */
 interface Program {
@@ -55,7 +55,7 @@ export interface WorldClientContext {
 export class WorldClient {
   readonly name: string;
   readonly party: Party;
-  readonly process: VirtualProcess;
+  readonly process: SuspendableProcess;
   readonly context: WorldClientContext;
   readonly client: Client;
   /** A second SDK client that only watches, so no failing call reveals a dead connection to it. */
@@ -78,7 +78,7 @@ export class WorldClient {
     this.party = CLIENTS_FROM + slot;
     this.context = context;
     const rate = 1 + settings.skew * (2 * machine.random.fraction() - 1);
-    this.process = new VirtualProcess(`client ${this.name}`, machine, rate, settings.lateMax);
+    this.process = new SuspendableProcess(`client ${this.name}`, machine, rate, settings.lateMax);
     this.process.countsSleep = !settings.plantedBugs.has('sleep-is-not-counted');
     this.isUnary = machine.random.chance(settings.unaryShare);
     const planted = plantInChannel(settings.plantedBugs, machine.random);

@@ -1,8 +1,7 @@
 import { endOf, formatZxid, sameZxid, type Block, type LogWrite } from '@zkl/consensus';
 import type { WatchStep } from '@zkl/client-sdk';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { UNITS_PER_MS } from '../shared/event-queue.js';
-import { Random } from '../shared/random.js';
+import { Machine, Random, UNITS_PER_MS, VirtualProcess, installGlobals } from '@zkl/testing/virtual-time';
 import { SimulatedCluster } from '../shared/cluster.js';
 import type { Print } from '../shared/level.js';
 import type { Events } from '../shared/run-events.js';
@@ -14,8 +13,6 @@ import type { ScenarioContext } from './final-scenario.js';
 import { USUAL_BOUNDS } from './bounds.js';
 import { plantInLeader } from './planted-leader.js';
 import { plantInBlock } from './planted-state.js';
-import { installGlobals } from './virtual-globals.js';
-import { Machine, VirtualProcess } from './virtual-process.js';
 import type { WorldChecker, WorldCheckerFactory, WorldView } from './checker.js';
 import type { CallRecord, HoldRecord, SessionRecord, WatchRecord } from './records.js';
 import { WorldClient, type WorldClientContext } from './client.js';
@@ -188,7 +185,13 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
 
   *events(): Events {
     yield this.#operatorErrors.prepare();
-    const restore = installGlobals(this.#machine);
+    // A run fits between two iterations of the real event loop, so no other code sees the globals.
+    const machine = this.#machine;
+    const running = (): VirtualProcess => {
+      if (machine.running === undefined) throw new Error('a clock was read outside any simulated process');
+      return machine.running;
+    };
+    const restore = installGlobals({ process: running, wallClock: running, random: () => machine.random });
     const onUnhandled = (reason: unknown): void => {
       const description = reason instanceof Error ? (reason.stack ?? reason.message) : String(reason);
       this.violate('no-unhandled-rejection', description);

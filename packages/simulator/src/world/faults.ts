@@ -1,6 +1,6 @@
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { ProcessFaults, type ProcessFault, type ProcessFaultContext } from '../shared/process-faults.js';
 import type { Link } from '../shared/faults.js';
-import { UNITS_PER_MS } from '../shared/event-queue.js';
 import type { SessionRecord } from './records.js';
 import type { ClientProgram } from './client-program.js';
 import { CLIENTS_FROM, type Party, type Wire, type WorldNetwork } from './network.js';

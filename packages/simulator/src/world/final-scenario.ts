@@ -1,6 +1,6 @@
 import { isZklError } from '@zkl/client-sdk';
+import type { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
-import type { Random } from '../shared/random.js';
 import type { Events } from '../shared/run-events.js';
 import type { ChannelHooks } from './channel-hooks.js';
 import type { WorldClient } from './client.js';

@@ -1,4 +1,4 @@
-import { UNITS_PER_TICK } from '../shared/event-queue.js';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { HistoryRecord } from '../history/record.js';
 import type { Level, Outcome } from '../shared/level.js';
 import { withoutOneKind } from '../shared/minimise.js';

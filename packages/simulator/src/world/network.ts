@@ -1,6 +1,5 @@
-import type { Random } from '../shared/random.js';
+import type { Machine, Random, VirtualProcess } from '@zkl/testing/virtual-time';
 import type { Link } from '../shared/faults.js';
-import type { Machine, VirtualProcess } from './virtual-process.js';
 
 /** Identifies a network endpoint. Servers start at 1, and clients at `CLIENTS_FROM`. */
 export type Party = number;

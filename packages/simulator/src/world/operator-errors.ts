@@ -1,9 +1,8 @@
 import { hasForgotten, ZXID_ZERO, type HardState, type Remembered, joinOperations, type Block } from '@zkl/consensus';
 import { MemoryDisk, FileLogStore } from '@zkl/log-store';
+import { Random, UNITS_PER_MS, type Machine } from '@zkl/testing/virtual-time';
 import { encodeCommand, HISTORY_ID_BYTES, type Command } from '@zkl/wire';
 import type { CommittedLog } from '../shared/committed-log.js';
-import { UNITS_PER_MS } from '../shared/event-queue.js';
-import { Random } from '../shared/random.js';
 import type { WorldClient } from './client.js';
 import type { WorldFaults } from './faults.js';
 import type { WorldMembers } from './members/world-members.js';
@@ -13,7 +12,6 @@ import type { WorldServer } from './server.js';
 import type { OperatorError, WorldSettings } from './settings.js';
 import type { Misconfiguration } from './shared-options.js';
 import type { WorldReleases } from './upgrades.js';
-import type { Machine } from './virtual-process.js';
 
 export interface OperatorErrorContext {
   readonly settings: WorldSettings;

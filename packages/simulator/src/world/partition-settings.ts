@@ -1,4 +1,4 @@
-import { Random } from '../shared/random.js';
+import { Random } from '@zkl/testing/virtual-time';
 
 /** The path under which the simulated workers share partitions. */
 export const PARTITIONS_PATH = '/shared';

@@ -6,7 +6,7 @@ import {
   type SnapshotPart,
   type WatchBatch,
 } from '@zkl/protocol';
-import type { Random } from '../shared/random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { ClientMessage, ServerMessage } from './call-messages.js';
 import type { ChannelHooks } from './channel-hooks.js';
 import { WithoutClusterUuid, WithoutFields } from './planted-identity.js';

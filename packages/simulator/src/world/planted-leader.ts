@@ -1,6 +1,5 @@
+import { UNITS_PER_MS, type Machine } from '@zkl/testing/virtual-time';
 import type { CommittedLog } from '../shared/committed-log.js';
-import { UNITS_PER_MS } from '../shared/event-queue.js';
-import type { Machine } from './virtual-process.js';
 import type { WorldServer } from './server.js';
 
 const POLL_MS = 20;

@@ -2,7 +2,7 @@ import { encodeSnapshotPrefix, type MemberList, type ServerId } from '@zkl/conse
 import { FileLogStore, MemoryDisk, type RestoredData } from '@zkl/log-store';
 import { bootstrapRestoredData, resolveOptions } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { Random } from '../shared/random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { WorldSettings } from './settings.js';
 import { sharedOptions } from './shared-options.js';
 

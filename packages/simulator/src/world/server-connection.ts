@@ -1,7 +1,7 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { refusalOf, type CallAnswer, type RpcCalls, type RpcStream, type RpcStreamEvents } from '@zkl/server/testing';
+import type { VirtualProcess } from '@zkl/testing/virtual-time';
 import type { ClientMessage, ServerMessage } from './call-messages.js';
-import type { VirtualProcess } from './virtual-process.js';
 import type { Party, Wire } from './network.js';
 
 /** The parts of a simulated server that a client's connection to it uses. */

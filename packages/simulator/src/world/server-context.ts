@@ -1,7 +1,7 @@
 import type { Block, LogWrite } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
+import type { Machine } from '@zkl/testing/virtual-time';
 import type { Trace } from '../shared/trace.js';
-import type { Machine } from './virtual-process.js';
 import type { WorldNetwork } from './network.js';
 import type { WorldSettings } from './settings.js';
 

@@ -1,8 +1,8 @@
 import type { Socket } from 'node:net';
 import type { ServerDependencies } from '@zkl/server/testing';
+import type { VirtualProcess } from '@zkl/testing/virtual-time';
 import { hostOf, PORT } from './shared-options.js';
 import { SimulatedSocket } from './simulated-socket.js';
-import type { VirtualProcess } from './virtual-process.js';
 import type { WorldBounds } from './bounds.js';
 import type { Party, WorldNetwork } from './network.js';
 

@@ -1,8 +1,8 @@
 import type { RpcCalls, ServerOptions, ZklServer } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
+import type { VirtualProcess } from '@zkl/testing/virtual-time';
 import { FIRST_RELEASE } from './releases.js';
 import type { CallServer } from './server-connection.js';
-import type { VirtualProcess } from './virtual-process.js';
 import type { WorldSettings } from './settings.js';
 
 /** One process of the production server, from its start to its exit. */

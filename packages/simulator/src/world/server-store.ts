@@ -1,7 +1,7 @@
 import { FileLogStore } from '@zkl/log-store';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { WatchedLogStore, type LogStoreEvents } from '../shared/watched-log-store.js';
-import type { Random } from '../shared/random.js';
 import { plantInStore } from './planted-identity.js';
 import { FirstReleaseStore, SecondReleaseStore, ThirdReleaseStore } from './releases.js';
 import type { WorldSettings } from './settings.js';

@@ -2,6 +2,7 @@ import { endOf, formatZxid, type RecoveredLog, type ServerId, type StateMachine,
 import type { DiskOperation } from '@zkl/log-store';
 import { createServerIn, type ServerDependencies, type ZklServer } from '@zkl/server/testing';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
+import { VirtualProcess } from '@zkl/testing/virtual-time';
 import { DurableLog } from '../shared/durable-log.js';
 import { SimulatedDisk } from '../shared/simulated-disk.js';
 import type { WatchedLogStore } from '../shared/watched-log-store.js';
@@ -16,7 +17,6 @@ import { optionsOf } from './server-options.js';
 import type { Misconfiguration } from './shared-options.js';
 import { plantInEndpoint } from './planted-endpoint.js';
 import { comparesNothing, plantInUuidAssigner, plantInWitness } from './planted-identity.js';
-import { VirtualProcess } from './virtual-process.js';
 import type { WorldServerContext } from './server-context.js';
 
 /** One simulated server. Its disk persists, while its process can be killed and restarted. */

@@ -1,6 +1,6 @@
 import { isZklError } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import { Random } from '../shared/random.js';
+import { Random } from '@zkl/testing/virtual-time';
 import { showZxid } from './checker.js';
 import type { WorldClient } from './client.js';
 import type { WorldServer } from './server.js';

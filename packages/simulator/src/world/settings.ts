@@ -1,6 +1,6 @@
-import { UNITS_PER_TICK } from '../shared/event-queue.js';
+import { Random } from '@zkl/testing/virtual-time';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
-import { Random } from '../shared/random.js';
 import type { DrawOptions } from '../shared/level.js';
 import { drawWorldBounds, type WorldBounds } from './bounds.js';
 import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';

@@ -14,9 +14,9 @@ import type {
   UnaryMethod,
   UnaryResult,
 } from '@zkl/client-sdk/channels';
+import type { VirtualProcess } from '@zkl/testing/virtual-time';
 import type { ClientMessage, ServerMessage } from './call-messages.js';
 import { ServerConnection, type CallServer } from './server-connection.js';
-import type { VirtualProcess } from './virtual-process.js';
 import type { Party, Wire, WorldNetwork } from './network.js';
 
 /** The same connect timeout as in the SDK's real channel. */

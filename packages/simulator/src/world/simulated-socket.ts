@@ -1,5 +1,5 @@
 import { EventEmitter } from 'node:events';
-import type { VirtualProcess } from './virtual-process.js';
+import type { VirtualProcess } from '@zkl/testing/virtual-time';
 import type { WorldBounds } from './bounds.js';
 import type { Party, Wire, WireEnd, WorldNetwork } from './network.js';
 

@@ -1,4 +1,4 @@
-import { Random } from '../shared/random.js';
+import { Random } from '@zkl/testing/virtual-time';
 
 /** How the server of a watch stops receiving the cluster's writes. */
 export interface StaleWatchSettings {

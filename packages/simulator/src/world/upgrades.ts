@@ -1,7 +1,6 @@
+import { Random, type Machine } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
-import { Random } from '../shared/random.js';
 import { FIRST_RELEASE, firstReleaseFor, LAST_RELEASE, PRESENT_RELEASE } from './releases.js';
-import type { Machine } from './virtual-process.js';
 import type { WorldFaults } from './faults.js';
 import type { WorldServer } from './server.js';
 import type { WorldSettings } from './settings.js';

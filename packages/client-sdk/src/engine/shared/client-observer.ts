@@ -17,5 +17,5 @@ export interface ClientObserver {
    * A lock was acquired. Returns a callback for when it is released or lost, if that is of
    * interest.
    */
-  onLockHeld(path: string): ((isLost: boolean) => void) | undefined;
+  onLockHeld(path: string, token: bigint): ((isLost: boolean) => void) | undefined;
 }

@@ -63,13 +63,14 @@ class OpenTelemetry implements ClientObserver {
     return this.#begin(LOCK_WAIT, path, INTERNAL)?.until(acquired) ?? acquired;
   }
 
-  onLockHeld(path: string): ((isLost: boolean) => void) | undefined {
-    const observation = this.#begin(LOCK_HOLD, path, INTERNAL);
+  onLockHeld(path: string, token: bigint): ((isLost: boolean) => void) | undefined {
+    const observation = this.#begin(LOCK_HOLD, path, INTERNAL, token);
     return observation && ((isLost) => observation.end(isLost ? 'LOCK_LOST' : 'OK'));
   }
 
-  #begin(kind: string, path: string | undefined, options: typeof CLIENT): Observation | undefined {
+  #begin(kind: string, path: string | undefined, options: typeof CLIENT, token?: bigint): Observation | undefined {
     const span = this.#startSpan(kind, path, options);
+    if (token !== undefined) quietly(() => span?.setAttributes({ 'zkl.lock.token': String(token) }));
     if (span === undefined && this.#instruments === undefined) return undefined;
     return new Observation(kind, span, this.#instruments);
   }

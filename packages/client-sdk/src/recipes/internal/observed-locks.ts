@@ -14,7 +14,7 @@ export function observedWait<T>(session: Session, path: string, acquired: Promis
  */
 export function observedHolding(session: Session, path: string, holding: Holding): Holding {
   const { observer, diagnostics } = internalsOf(session);
-  const onEnd = observer?.onLockHeld(path);
+  const onEnd = observer?.onLockHeld(path, holding.token);
   if (onEnd === undefined && diagnostics?.hasLogger !== true) return holding;
   const { signal } = holding;
   onAbort(signal, () => {

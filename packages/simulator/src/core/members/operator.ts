@@ -1,5 +1,5 @@
 import { nextVoters, type ServerId } from '@zkl/consensus';
-import { UNITS_PER_TICK } from '../../shared/event-queue.js';
+import { UNITS_PER_TICK } from '../../shared/ticks.js';
 import type { CoreServer } from '../server.js';
 import { isServingLeader } from '../workload.js';
 import { Requests } from './requests.js';

@@ -1,5 +1,5 @@
 // over 400 lines: one table, a row for each anomaly.
-import type { Random } from '../../shared/random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { HistoryProperty } from '../../history/fault.js';
 import {
   isAnswered,

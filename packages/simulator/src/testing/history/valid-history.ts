@@ -1,4 +1,4 @@
-import { Random } from '../../shared/random.js';
+import { Random } from '@zkl/testing/virtual-time';
 import type { Compare, HistoryRecord, ReadItem, Step, WriteCall } from '../../history/record.js';
 import { isInScope } from '../../history/scope.js';
 import { ModelCluster } from './model-cluster.js';

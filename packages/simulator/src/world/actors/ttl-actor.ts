@@ -1,5 +1,5 @@
 import { isZklError } from '@zkl/client-sdk';
-import { UNITS_PER_MS } from '../../shared/event-queue.js';
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldClient } from '../client.js';
 
 const PARENT = '/ttl';

@@ -1,4 +1,4 @@
-import type { Random } from '../../shared/random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { Trace } from '../../shared/trace.js';
 import type { WorldClient } from '../client.js';
 import type { WorldServer } from '../server.js';

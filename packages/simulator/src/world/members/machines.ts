@@ -1,4 +1,4 @@
-import { UNITS_PER_MS } from '../../shared/event-queue.js';
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import { addressOf } from '../shared-options.js';
 import type { Placement } from './placement.js';

@@ -1,5 +1,5 @@
 import { nextVoters, type Member, type MemberList } from '@zkl/consensus';
-import { UNITS_PER_MS } from '../../shared/event-queue.js';
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import { addressOf } from '../shared-options.js';
 import { Machines } from './machines.js';

@@ -1,4 +1,4 @@
-import { UNITS_PER_MS } from '../../shared/event-queue.js';
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import type { WorldServer } from '../server.js';
 import type { MemberContext } from './context.js';
 import type { Machines } from './machines.js';

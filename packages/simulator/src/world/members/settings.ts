@@ -1,5 +1,5 @@
-import { UNITS_PER_MS, UNITS_PER_TICK } from '../../shared/event-queue.js';
-import { Random } from '../../shared/random.js';
+import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
+import { UNITS_PER_TICK } from '../../shared/ticks.js';
 import type { WorldBounds } from '../bounds.js';
 
 /** The simulated operator's actions. `scale` resizes a StatefulSet, and excludes most others. */

@@ -1,8 +1,8 @@
 import type { Block, LogWrite, MemberList } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
+import { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_OF_MEMBERS } from '@zkl/wire';
 import type { CommittedLog } from '../../shared/committed-log.js';
-import { Random } from '../../shared/random.js';
 import { restoredDisk, snapshotOf } from '../restored-disk.js';
 import type { WorldServer } from '../server.js';
 import type { WorldSettings } from '../settings.js';

@@ -1,22 +1,22 @@
+import { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CONNECTION_LOSS, ERROR } from '@zkl/zookeeper/testing';
-import { Random } from '../../shared/random.js';
 import { CLIENTS_FROM, type Party } from '../network.js';
 import type { NetworkNode } from '../server-network.js';
-import { VirtualProcess } from '../virtual-process.js';
 import { LOCK, lockActor } from './lock-actor.js';
 import { addWatch, create, drawOperation, drawRead, getData, GROUP, ROOT, SYNC, userOf } from './operations.js';
 import type { Operation } from './records.js';
 import { ZooKeeperSession } from './session.js';
 import type { ZooKeeperSettings } from './settings.js';
 import type { ClientProcess, ZooKeeperContext } from './context.js';
+import { SuspendableProcess } from '../suspendable-process.js';
 
 /** One process of a program that uses ZooKeeper's protocol, with one session at a time. */
 export class ZooKeeperClient implements ClientProcess {
   readonly name: string;
   readonly user: string;
   readonly party: Party;
-  readonly process: VirtualProcess;
+  readonly process: SuspendableProcess;
   readonly node: NetworkNode;
   readonly context: ZooKeeperContext;
   readonly settings: ZooKeeperSettings;
@@ -38,7 +38,7 @@ export class ZooKeeperClient implements ClientProcess {
     this.settings = settings.zookeeper!;
     this.random = new Random(settings.seed, 30_000 + 100 * incarnation + slot);
     const rate = 1 + settings.skew * (2 * this.random.fraction() - 1);
-    this.process = new VirtualProcess(`client ${this.name}`, machine, rate, settings.lateMax);
+    this.process = new SuspendableProcess(`client ${this.name}`, machine, rate, settings.lateMax);
     this.node = { id: this.party, process: this.process, network, bounds: settings.bounds };
   }
 

@@ -1,4 +1,4 @@
-import type { Random } from '../../shared/random.js';
+import type { Random } from '@zkl/testing/virtual-time';
 import type { WorldClientContext } from '../client.js';
 import type { RecordedClient } from '../records.js';
 import type { NetworkNode } from '../server-network.js';

@@ -1,3 +1,4 @@
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { ZXID_ZERO, type Zxid } from '@zkl/wire';
 import {
   CONNECTION_LOSS,
@@ -8,7 +9,6 @@ import {
   type RawResponse,
   type Received,
 } from '@zkl/zookeeper/testing';
-import { UNITS_PER_MS } from '../../shared/event-queue.js';
 import { keyOf } from '../../shared/zxid-key.js';
 import { showZxid } from '../checker.js';
 import type { CallRecord } from '../records.js';

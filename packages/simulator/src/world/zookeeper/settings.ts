@@ -1,6 +1,5 @@
+import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { DEFAULT_FRONT_END_LIMITS, type FrontEndLimits } from '@zkl/zookeeper';
-import { UNITS_PER_MS } from '../../shared/event-queue.js';
-import { Random } from '../../shared/random.js';
 import { SECOND_RELEASE } from '../releases.js';
 import type { WorldBounds } from '../bounds.js';
 

@@ -5,10 +5,10 @@ interface Event {
   readonly run: () => void;
 }
 
-/**
- * The simulator's virtual time: a priority queue of events. Time is counted in units, of which a
- * nominal tick has `UNITS_PER_TICK`.
- */
+/** Virtual time is counted in whole units. */
+export const UNITS_PER_MS = 4;
+
+/** Virtual time: a priority queue of events. */
 export class EventQueue {
   readonly #heap: Event[] = [];
   #now = 0;
@@ -74,13 +74,6 @@ export class EventQueue {
     heap[index] = event;
   }
 }
-
-/** A nominal tick of a server's clock, in units of virtual time. */
-export const UNITS_PER_TICK = 100;
-
-/** The duration of a nominal tick, in milliseconds. */
-export const TICK_MS = 25;
-export const UNITS_PER_MS = UNITS_PER_TICK / TICK_MS;
 
 function isBefore(a: Event, b: Event): boolean {
   return a.time < b.time || (a.time === b.time && a.order < b.order);

@@ -1,6 +1,5 @@
-import type { EventQueue } from '../shared/event-queue.js';
-import type { Random } from '../shared/random.js';
-import { UNITS_PER_MS } from '../shared/event-queue.js';
+import { UNITS_PER_MS, type EventQueue } from './event-queue.js';
+import type { Random } from './random.js';
 
 /**
  * Tracks which simulated process is running. The code of each event belongs to one process, and so
@@ -50,12 +49,6 @@ export class VirtualProcess {
   #isPaused = false;
   #held: { readonly kind: Kind; readonly callback: () => void }[] = [];
   #lastTurn = 0;
-  /** The total virtual time for which the machine was suspended. */
-  #slept = 0;
-  #asleepSince: number | undefined;
-  readonly #untilAwake: (() => void)[] = [];
-  /** Whether the uptime includes the time in suspend. Only a planted bug makes this false. */
-  countsSleep = true;
 
   constructor(name: string, machine: Machine, clockRate: number, lateMax: number) {
     this.name = name;
@@ -72,41 +65,30 @@ export class VirtualProcess {
     return this.#isPaused;
   }
 
-  /** The monotonic clock, which stops while the machine is suspended. */
   monotonicMs(): number {
-    return this.#msAt((this.#asleepSince ?? this.machine.queue.now) - this.#slept);
+    return this.msAt(this.machine.queue.now);
   }
 
-  /** The uptime, which keeps running while the machine is suspended. */
   sinceBootMs(): number {
-    return this.countsSleep ? this.#msAt(this.machine.queue.now) : this.monotonicMs();
+    return this.monotonicMs();
   }
 
   wallMs(): number {
-    return Math.floor(WALL_START_MS + this.#msAt(this.machine.queue.now) + this.wallOffsetMs);
+    return Math.floor(WALL_START_MS + this.msAt(this.machine.queue.now) + this.wallOffsetMs);
   }
 
-  #msAt(units: number): number {
+  protected msAt(units: number): number {
     return MONOTONIC_START_MS + (units / UNITS_PER_MS) * this.clockRate;
   }
 
   /** Sets a timer. It may fire late, but never early by the process's clock. */
   afterMs(ms: number, callback: () => void): void {
     const units = Math.max(1, Math.ceil((Math.max(1, ms) * UNITS_PER_MS) / this.clockRate));
-    this.#afterAwake(units + this.machine.random.below(this.lateMax), () => this.deliver('timer', callback));
+    this.schedule(units + this.machine.random.below(this.lateMax), () => this.deliver('timer', callback));
   }
 
-  /** Calls back after a delay that excludes the time in which the machine is suspended. */
-  #afterAwake(units: number, callback: () => void): void {
-    const { queue } = this.machine;
-    const before = this.#slept;
-    queue.after(units, () => {
-      const asleep = this.#asleepSince === undefined ? 0 : queue.now - this.#asleepSince;
-      const missing = this.#slept - before + asleep;
-      if (missing === 0) callback();
-      else if (this.#asleepSince === undefined) this.#afterAwake(missing, callback);
-      else this.#untilAwake.push(() => this.#afterAwake(missing, callback));
-    });
+  protected schedule(units: number, callback: () => void): void {
+    this.machine.queue.after(units, callback);
   }
 
   /** Calls back in a later event loop iteration. Callbacks keep their order. */
@@ -132,12 +114,6 @@ export class VirtualProcess {
     this.#isPaused = true;
   }
 
-  /** Suspends the machine until the process is resumed. */
-  sleep(): void {
-    this.pause();
-    this.#asleepSince = this.machine.queue.now;
-  }
-
   /**
    * Resumes a paused process. As in an event loop, due timers usually run first, then input, then
    * immediates. Sometimes input runs before the timers.
@@ -145,20 +121,12 @@ export class VirtualProcess {
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
-    this.#wake();
     const held = this.#held;
     const order: readonly Kind[] = this.machine.random.chance(0.7)
       ? ['timer', 'input', 'turn']
       : ['input', 'timer', 'turn'];
     this.#held = order.flatMap((wanted) => held.filter(({ kind }) => kind === wanted));
     this.#catchUp();
-  }
-
-  #wake(): void {
-    if (this.#asleepSince === undefined) return;
-    this.#slept += this.machine.queue.now - this.#asleepSince;
-    this.#asleepSince = undefined;
-    for (const resume of this.#untilAwake.splice(0)) resume();
   }
 
   /**

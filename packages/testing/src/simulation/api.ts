@@ -1,0 +1,80 @@
+import type { Client, NodeClientOptions } from '@zkl/client-sdk';
+import type { TestCluster, TestClusterOptions } from '../test-cluster.js';
+
+export const CALL_FAULTS = ['slowCall', 'lostRequest', 'lostResponse'] as const;
+export const FAULT_KINDS = [
+  'pause',
+  'kill',
+  'deploy',
+  'partition',
+  'clockJump',
+  'killLeader',
+  'outage',
+  ...CALL_FAULTS,
+] as const;
+
+/** The kinds of faults: see docs/testing-your-app.md. */
+export type FaultKind = (typeof FAULT_KINDS)[number];
+
+/** Options of {@link simulate}. `servers` defaults to 1, which is fastest. */
+export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 'server'> {
+  /** Runs the seeds from 1 to this number. Default: 20, or no limit with `budgetMs`. */
+  readonly seeds?: number | undefined;
+  /** Starts no further seed after this many milliseconds of real time. Default: no limit. */
+  readonly budgetMs?: number | undefined;
+  /** Runs only this seed, and prints its whole trace if it fails. Default: `ZKL_SEED`. */
+  readonly seed?: number | undefined;
+  /** After a failure, leaves out every fault that it does not need. Default: true. */
+  readonly minimise?: boolean | undefined;
+  /** The real time that one remote call, `outside` or file read may take. Default: 30,000. */
+  readonly ioTimeoutMs?: number | undefined;
+  /** Receives the lines of each seed's trace. */
+  readonly onTrace?: ((lines: readonly string[], seed: number) => void) | undefined;
+}
+
+/** What a scenario uses to start processes, inject faults and pass time. No fault hits it. */
+export interface Simulation {
+  readonly seed: number;
+  /** The virtual time since the start of the run, in milliseconds. */
+  readonly nowMs: number;
+  /** The simulated cluster. Its `client()` lets the scenario prepare and check znodes. */
+  readonly cluster: TestCluster;
+  /**
+   * Starts a process, which lives until a fault ends it. Then `main` is called again. An uncaught
+   * error or `process.exit()` fails the run, unless `restartOnCrash` is set.
+   */
+  process(name: string, main: (p: SimulatedProcess) => unknown, options?: { readonly restartOnCrash?: boolean }): void;
+  /** Injects random faults for this long. Resolves when the last one is over. */
+  faults(ms: number, kinds?: readonly FaultKind[]): Promise<void>;
+  sleep(ms: number): Promise<void>;
+  /** Runs real I/O, such as a query of a database, while virtual time stands still. */
+  outside<T>(call: () => T): Promise<Awaited<T>>;
+  /** Adds a line to the trace. */
+  log(text: string): void;
+}
+
+export type Scenario = (sim: Simulation) => Promise<void>;
+
+/** What one start of a process receives. */
+export interface SimulatedProcess {
+  readonly name: string;
+  /** Aborted by a deploy, like SIGTERM. The process ends when `main` does, or after 10 s. */
+  readonly signal: AbortSignal;
+  /** Creates a client of the simulated cluster. */
+  client(options?: Omit<NodeClientOptions, 'endpoints' | 'connect' | 'telemetry'>): Client;
+  /**
+   * Puts an object, such as a database or a fake of one, behind the simulated network. Each call
+   * is atomic, copies plain data, and may use real I/O. A failed assertion in it fails the run.
+   */
+  remote<T extends object>(target: T): Remote<T>;
+}
+
+/** An object whose methods all return promises. Async methods keep their overloads and generics. */
+export type Remote<T> = T extends (...values: infer Values) => infer Result
+  ? [Result] extends [Promise<unknown>]
+    ? T
+    : (...values: Values) => Promise<Awaited<Result>>
+  : T extends Members<T>
+    ? T
+    : Members<T>;
+type Members<T> = { [Key in keyof T]: Remote<T[Key]> };

@@ -1,0 +1,208 @@
+import type { Directions, Party } from '../memory-network.js';
+import type { TestCluster } from '../test-cluster.js';
+import { Random } from '../virtual-time/random.js';
+import { CALL_FAULTS, type FaultKind } from './api.js';
+import type { ScheduledProcess, Scheduler } from './scheduler.js';
+
+/** The faults of a run by number, each with the call that triggered it, such as `write#2`. */
+export type Injected = ReadonlyMap<number, string>;
+
+/** The instance of an application that a fault hits. */
+export interface Target {
+  readonly name: string;
+  readonly party: Party;
+  readonly process: ScheduledProcess;
+  /** Like `kill -9` and SIGTERM. They resolve when the next process has started. */
+  kill(downMs: number): Promise<void>;
+  deploy(): Promise<void>;
+}
+
+/** How a fault changes the remote call that triggered it. */
+export interface CallFault {
+  heldUntil?: Promise<void>;
+  isUnsent?: boolean;
+  loses?: 'request' | 'response';
+}
+
+const FAULT_EVERY_MS = 12_000;
+const isOfCalls = (kind: FaultKind): boolean => (CALL_FAULTS as readonly string[]).includes(kind);
+const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
+
+/** All settings are drawn in advance, so that leaving one fault out does not change the others. */
+function drawFault(plan: Random, number: number, kind: FaultKind) {
+  return {
+    number,
+    kind,
+    /** The process that makes a call is usually the one that holds a lock. */
+    aim: plan.pick(['remote', 'remote', 'remote', 'remote', 'write', isOfCalls(kind) ? 'remote' : 'time']),
+    /** Without skipping, a call that directly follows another one would never be hit. */
+    skips: plan.pick([0, 0, 0, 1, 1, 2, 3]),
+    target: plan.fraction(),
+    length: plan.fraction(),
+    /** A stale holder does most harm between the first calls of its successor. */
+    endsAfterCalls: plan.pick([1, 1, 1, 2, 3, Infinity, Infinity, Infinity]),
+    /** Whether it starts before the request is sent, or after. */
+    hitsRequest: plan.chance(0.6),
+    seen: [] as string[],
+  };
+}
+type Fault = ReturnType<typeof drawFault>;
+
+/** Plans the faults of one run, and starts each at its time or at a call after that time. */
+export class FaultInjector {
+  readonly injected: Map<number, string> = new Map();
+  hasRemotes = false;
+  calls = 0;
+  /** If this stays 0, the faults hit idle processes. */
+  callsSinceFault = 0;
+  readonly #scheduler: Scheduler;
+  readonly #plan: Random;
+  readonly #only: Injected | undefined;
+  readonly #armed = new Set<Fault>();
+  readonly #ends: Promise<void>[] = [];
+  readonly #onServed = new Set<(app: Target) => void>();
+  #cluster!: TestCluster;
+  #planned = 0;
+  /** Faults must be able to outlast every session. */
+  #lengthMaxMs = 30_000;
+
+  constructor(seed: number, scheduler: Scheduler, only: Injected | undefined) {
+    [this.#scheduler, this.#plan, this.#only] = [scheduler, new Random(seed, 1), only];
+  }
+
+  async inject(ms: number, kinds: readonly FaultKind[], cluster: TestCluster, apps: Target[]): Promise<void> {
+    const [plan, scheduler] = [this.#plan, this.#scheduler];
+    this.#cluster = cluster;
+    const draw = (from: readonly FaultKind[]): Fault => drawFault(plan, this.#planned++, plan.pick(from));
+    // Each seed uses a few kinds, because some hide the effects of others.
+    const chosen = plan.shuffled(kinds).slice(0, plan.between(2, 5));
+    const faults: Fault[] = [];
+    for (let leftMs = ms; leftMs > 0; leftMs -= FAULT_EVERY_MS) faults.push(draw(chosen));
+    // One fault needs no call, so that even a quiet application gets one.
+    const timed = kinds.filter((kind) => !isOfCalls(kind));
+    if (timed.length > 0) faults.push({ ...draw(timed), aim: 'time' });
+    // Two make a holder stale, which finds the most bugs.
+    for (const endsAfterCalls of kinds.includes('pause') ? [1, plan.between(1, 3)] : [])
+      faults.push({ ...draw(['pause']), aim: 'remote', hitsRequest: true, length: 1, endsAfterCalls });
+    for (const fault of faults) {
+      // Some wait for the very first calls, because a job may be done in its first second.
+      const atMs = Math.max(0, plan.fraction() * 1.08 - 0.08) * (ms - 5);
+      if (this.#only?.has(fault.number) === false) continue;
+      void scheduler.world.sleep(atMs).then(() => {
+        const healthy = apps.filter(({ process }) => process.isAlive && !process.isPaused);
+        if (fault.aim !== 'time') this.#armed.add(fault);
+        else if (healthy.length > 0) this.#start(fault, healthy[Math.floor(fault.target * healthy.length)]!, '');
+      });
+    }
+    await scheduler.world.sleep(ms);
+    for (const fault of faults) this.#armed.delete(fault);
+    await Promise.all(this.#ends);
+  }
+
+  onSession(timeoutMs: number): void {
+    this.#lengthMaxMs = Math.max(this.#lengthMaxMs, 3 * timeoutMs);
+  }
+
+  /** While other faults are left out, a fault waits for the call that it hit in the full run. */
+  onCall(app: Target, type: 'remote' | 'write' | 'read', method: string): CallFault {
+    const call: CallFault = {};
+    const isFree = type !== 'read' && app.process.isAlive && !app.process.isPaused;
+    const due = [...this.#armed].filter((fault) => {
+      if (!isFree || (this.hasRemotes ? fault.aim : 'write') !== type) return false;
+      fault.seen.push(method);
+      return this.#only ? this.#only.get(fault.number) === triggerOf(fault, method) : fault.seen.length > fault.skips;
+    });
+    if (due[0] !== undefined) this.#start(due[0], app, triggerOf(due[0], method), type === 'remote' ? call : undefined);
+    if (type === 'write' && !this.hasRemotes) this.onServed(app);
+    this.calls += 1;
+    if (this.injected.size > 0) this.callsSinceFault += 1;
+    return call;
+  }
+
+  onServed(app: Target): void {
+    for (const listener of this.#onServed) listener(app);
+  }
+
+  #start(fault: Fault, app: Target, trigger: string, call?: CallFault): void {
+    const scheduler = this.#scheduler;
+    const log = (text: string): void => {
+      this.injected.set(fault.number, trigger);
+      scheduler.record(() => text, { mark: '!' });
+    };
+    this.#armed.delete(fault);
+    // A slow or lost call to the cluster is a partition.
+    const kind = call === undefined && isOfCalls(fault.kind) ? 'partition' : fault.kind;
+    const end = scheduler.world.enter(() => this.#perform({ ...fault, kind }, app, call ?? {}, log));
+    this.#ends.push(end.catch((error: unknown) => scheduler.fail(error)));
+  }
+
+  async #perform(fault: Fault, app: Target, call: CallFault, log: (text: string) => void): Promise<void> {
+    const [cluster, scheduler] = [this.#cluster, this.#scheduler];
+    const { name, party, process } = app;
+    const ms = 100 + Math.floor(fault.length * this.#lengthMaxMs);
+    const block = (directions: Directions, end = scheduler.world.sleep(ms)) =>
+      end.then(cluster.network.block(directions));
+    switch (fault.kind) {
+      case 'pause': {
+        log(`${name} is paused`);
+        process.pause();
+        const ended = block((from, to) => from === party || to === party, this.#endOf(fault, app, ms));
+        if (fault.hitsRequest) call.heldUntil = ended;
+        await ended;
+        log(`${name} resumes`);
+        return process.resume();
+      }
+      case 'kill':
+        log(`${name} is killed`);
+        call.isUnsent = fault.hitsRequest;
+        return app.kill(ms);
+      case 'deploy':
+        log(`${name} is asked to shut down`);
+        return app.deploy();
+      case 'partition':
+        log(`${name} ${fault.hitsRequest ? 'cannot reach' : 'gets no responses from'} zkl`);
+        await block((from, to) => to === party || (fault.hitsRequest && from === party));
+        return log(`the partition of ${name} ends`);
+      case 'clockJump': {
+        const byMs = fault.hitsRequest ? ms : -ms;
+        log(`the wall clock of ${name} jumps by ${seconds(byMs)}`);
+        process.wallOffsetMs += byMs;
+        await scheduler.world.sleep(ms);
+        process.wallOffsetMs -= byMs;
+        return log(`the wall clock of ${name} is corrected`);
+      }
+      case 'slowCall':
+        log(`a call of ${name} is delayed`);
+        await (call.heldUntil = this.#endOf(fault, app, ms));
+        return log(`the delayed call of ${name} arrives`);
+      case 'lostRequest':
+      case 'lostResponse':
+        call.loses = fault.kind === 'lostRequest' ? 'request' : 'response';
+        return log(`${name} gets ECONNRESET, because the ${call.loses} of its call is lost`);
+      case 'killLeader': {
+        const leader = cluster.servers.find(({ isLeader }) => isLeader);
+        if (leader === undefined) return;
+        log(`the leader of zkl is killed, and restarts after ${seconds(ms)}`);
+        await Promise.all([leader.kill(), scheduler.world.sleep(ms)]);
+        return leader.start();
+      }
+      case 'outage':
+        log('zkl is unreachable');
+        await block(() => true);
+        return log('zkl is reachable again');
+    }
+  }
+
+  #endOf({ endsAfterCalls }: Fault, held: Target, ms: number): Promise<void> {
+    return new Promise((resolve) => {
+      let left = endsAfterCalls;
+      const end = (): void => (this.#onServed.delete(listener), resolve());
+      const listener = (app: Target): void => void (app !== held && (left -= 1) === 0 && end());
+      this.#onServed.add(listener);
+      void this.#scheduler.world.sleep(ms).then(end);
+    });
+  }
+}
+
+const triggerOf = ({ seen }: Fault, method: string): string =>
+  `${method}#${seen.filter((each) => each === method).length}`;

@@ -1,0 +1,105 @@
+import { TestClusterError } from '../errors.js';
+import type { Scenario, SimulateOptions } from './api.js';
+import type { Injected } from './faults.js';
+import { ioHook } from './guards.js';
+import { check, perform as performRun, type Run } from './run.js';
+import { running } from './scheduler.js';
+import { difference, excerpt, format } from './trace.js';
+
+type Perform = (seed: number, only?: Injected) => Promise<Run>;
+
+const OPTIONS = ['seeds', 'budgetMs', 'seed', 'minimise', 'ioTimeoutMs', 'onTrace', 'servers', 'server'];
+
+/**
+ * Runs a scenario once for each seed: the application's processes and a cluster, in virtual time.
+ * The scenario must create all its state itself, because it is also called to replay a seed.
+ *
+ * @throws An `Error` for the first seed that fails, with the faults that it needs and the original
+ *   error as its `cause`. A `TestClusterError` if the options are invalid, or if the scenario
+ *   proves nothing: no fault took effect, it escaped virtual time, or it is not repeatable.
+ */
+export async function simulate(scenario: Scenario, options: SimulateOptions = {}): Promise<void> {
+  check(typeof scenario === 'function', 'scenario', scenario, 'a function');
+  const {
+    seed: only = seedOfEnvironment(),
+    budgetMs = Infinity,
+    seeds = options.budgetMs ? Infinity : 20,
+  } = validate(options);
+  if (running() !== undefined) throw new TestClusterError('WRONG_STATE', 'simulations cannot be nested');
+  ioHook.enable();
+  const perform: Perform = (seed, faults) => performRun(scenario, options, seed, faults);
+  const [first, endMs] = [only ?? 1, performance.now() + budgetMs];
+  let callsSinceFault = 0;
+  for (let seed = first; seed === first || (only === undefined && seed <= seeds && performance.now() < endMs); seed++) {
+    const run = await perform(seed);
+    const { failure } = run.scheduler;
+    options.onTrace?.(run.scheduler.trace.map(format), seed);
+    if (failure instanceof TestClusterError && failure.code !== 'DEADLINE_EXCEEDED') throw failure;
+    if (failure instanceof TestClusterError) throw report(run, only !== undefined);
+    if (failure === undefined) rejectIdle(run);
+    if (failure !== undefined || seed === first) rejectDifference(run, await perform(seed));
+    if (failure !== undefined)
+      throw report(options.minimise === false ? run : await minimise(run, perform), only !== undefined);
+    callsSinceFault += run.injector.callsSinceFault;
+  }
+  if (callsSinceFault === 0)
+    throw provesNothing('the processes had finished before the first fault. Keep them working');
+}
+
+function validate(options: SimulateOptions): SimulateOptions {
+  check(Object(options) === options, 'options', options, 'an object');
+  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
+    check(OPTIONS.includes(name), 'an option', name, `one of ${OPTIONS.join(', ')}`);
+    const type = { minimise: 'boolean', onTrace: 'function', server: 'object' }[name];
+    const isValid = type === undefined ? Number.isSafeInteger(value) && Number(value) > 0 : typeof value === type;
+    check(value === undefined || isValid, name, value, type === undefined ? 'a positive integer' : `of type ${type}`);
+  }
+  return options;
+}
+
+function seedOfEnvironment(): number | undefined {
+  const text = process.env['ZKL_SEED'] ?? '';
+  check(/^([1-9]\d{0,14})?$/.test(text), 'ZKL_SEED', text, 'a positive integer');
+  return text === '' ? undefined : Number(text);
+}
+
+const provesNothing = (why: string): Error =>
+  new TestClusterError('WRONG_STATE', `the simulation proves nothing: ${why}`);
+
+function rejectIdle({ seed, injector }: Run): void {
+  if (injector.injected.size === 0)
+    throw provesNothing(`no fault took effect with seed ${seed}. Call sim.process(), and await sim.faults()`);
+  if (injector.calls === 0) throw provesNothing('no process made a call through p.client() or p.remote()');
+}
+
+function rejectDifference(run: Run, replay: Run): void {
+  const [first, second] = [run, replay].map(({ scheduler }) => scheduler.failure?.message ?? 'passes');
+  const found =
+    difference(run.scheduler.trace, replay.scheduler.trace) ??
+    (first === second ? undefined : `first:  ${first}\nsecond: ${second}`);
+  const advice = 'Create or reset all state inside the scenario: module variables and databases outlive a run.';
+  if (found === undefined) return;
+  const message = `two runs of seed ${run.seed} differ:\n${found}\n${advice}`;
+  throw new TestClusterError('WRONG_STATE', message, { cause: run.scheduler.failure });
+}
+
+/** Leaves out each fault without which the run fails with the same message, except numbers. */
+async function minimise(full: Run, perform: Perform): Promise<Run> {
+  const kindOf = ({ scheduler }: Run) => scheduler.failure?.message.split('\n')[0]!.replace(/^\S+ crashed|\d+/g, '');
+  let run = full;
+  for (const number of [...full.injector.injected.keys()].reverse()) {
+    const others = new Map(run.injector.injected);
+    const milder = others.delete(number) ? await perform(run.seed, others) : run;
+    if (kindOf(milder) === kindOf(full)) run = milder;
+  }
+  return run;
+}
+
+function report({ seed, injector, scheduler: { failure, trace } }: Run, isWhole: boolean): Error {
+  const count = injector.injected.size;
+  const head = `Seed ${seed} fails with ${count || 'no'} fault${count === 1 ? '' : 's'}: ${failure?.message}`;
+  const lines = isWhole
+    ? trace.map(format)
+    : [...excerpt(trace), `Replay it, with the whole trace, with ZKL_SEED=${seed}.`];
+  return new Error([head, ...lines].join('\n'), { cause: failure });
+}
