@@ -37,6 +37,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/deploy/pods.test.ts',
   'tests/fuzz/fuzz.test.ts',
   'tests/hostile/costly-input.test.ts',
+  'tests/hostile/large-reads.test.ts',
   'tests/lab/page.test.ts',
   'tests/lab/site.test.ts',
   'tests/members/changes.test.ts',

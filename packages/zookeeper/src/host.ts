@@ -1,6 +1,6 @@
 // Everything that this package needs from the server. The server implements these interfaces, so
 // the package holds neither the state machine nor the access policy.
-import type { ChangeHistory } from '@zkl/state-machine';
+import type { ChangeHistory, ChangeTail, ReadSteps } from '@zkl/state-machine';
 import type { Acl, AuthId, SessionId, SingleReply, Zxid } from '@zkl/wire';
 import type { Runtime } from './runtime.js';
 
@@ -87,11 +87,13 @@ export interface AttachedSession {
 
 /** A read of the znode tree. */
 export interface LinkQuery {
-  /** `QUERY_GET`, `QUERY_EXISTS`, `QUERY_CHILDREN` or `QUERY_COUNT`. */
+  /** `QUERY_GET`, `QUERY_EXISTS` or `QUERY_CHILDREN`. */
   readonly query: number;
   readonly path: string;
   /** For `QUERY_CHILDREN`, the last name of the previous page. Otherwise empty. */
   readonly startAfter: string;
+  /** For `QUERY_CHILDREN`. Default: a large page. */
+  readonly pageSize?: number | undefined;
 }
 
 /**
@@ -116,8 +118,18 @@ export interface Link {
    * not throw. Returns a function that removes the barrier.
    */
   beforeWrite(clientId: string, requestId: number, callback: () => void): () => void;
-  /** Checks the grant, and reads the current state. Pages of children should be large. */
+  /** Checks the grant, and reads the current state. */
   read(query: LinkQuery): SingleReply;
+  /** Checks the grant, and counts a znode's descendants. */
+  count(path: string): ReadSteps<SingleReply>;
+  /** The number of a znode's children, or 0 if it does not exist. Checks no grant. */
+  childCount(path: string): number;
+  followChanges(): ChangeTail;
+  /** True once the reads of all the server's connections have used up their time slice. */
+  readonly isSliceSpent: boolean;
+  chargeSlice(ms: number): void;
+  /** Calls back in a later slice. A read that has begun goes before its owner's other reads. */
+  awaitSlice(resume: () => void, hasBegun: boolean): void;
   /** The ACL of a znode, or undefined if it does not exist. Checks no grant. */
   aclOf(path: string): Acl | undefined;
   /** The paths of the session's ephemeral znodes. Checks no grant. */

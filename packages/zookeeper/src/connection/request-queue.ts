@@ -1,3 +1,4 @@
+import { finishRead } from '@zkl/state-machine';
 import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { JuteWriter } from '../jute.js';
 import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';
@@ -31,7 +32,8 @@ export interface QueueEvents {
  * 4. A read sees all earlier writes of the connection, and nothing ordered after its next write.
  *
  * A read runs when it reaches the head of the queue, or else at the ordering barrier of the next
- * write. In that case its response is held until its turn, and so are all events after it.
+ * write. In that case its response is held until its turn, and so are all events after it. A
+ * large read takes several turns of the event loop, so the next write waits for it instead.
  */
 export class RequestQueue {
   /** The memory that the queued requests hold. */
@@ -42,7 +44,8 @@ export class RequestQueue {
   readonly #events: QueueEvents;
   readonly #requests = new Fifo<Request>();
   readonly #waitingReads = new Fifo<Request>();
-  #waitingScans = 0;
+  readonly #waitingScans = new Set<Request>();
+  #lastWriteSequence = 0;
   /** The reads that ran at a barrier. Their frames are in `#held`, from `#heldStart` on. */
   readonly #heldReads = new Fifo<Request>();
   #lastHeldRead: Request | undefined;
@@ -80,7 +83,7 @@ export class RequestQueue {
   get hasRoom(): boolean {
     const { limits } = this.#shared;
     if (this.#isYielding || this.length >= limits.requestsMax || this.bytes >= limits.requestBytesMax) return false;
-    return this.#waitingScans < limits.scansMax && this.unsentBytes < limits.unsentBytesPause;
+    return this.#waitingScans.size < limits.scansMax && this.unsentBytes < limits.unsentBytesPause;
   }
 
   add(request: Request): void {
@@ -88,10 +91,21 @@ export class RequestQueue {
     this.bytes += request.bytes;
     this.#requests.push(request);
     request.lastReadSequence = this.#lastReadSequence;
+    if (request.write !== undefined) this.#findLargeRead(request);
     if (request.read === undefined) return;
     this.#lastReadSequence = request.sequence;
     this.#waitingReads.push(request);
-    if (request.read.isScan) this.#waitingScans += 1;
+    if (request.read.isScan) this.#waitingScans.add(request);
+  }
+
+  #findLargeRead(write: Request): void {
+    const after = this.#lastWriteSequence;
+    this.#lastWriteSequence = write.sequence;
+    if (this.#waitingScans.size === 0) return;
+    for (const scan of this.#waitingScans) {
+      if (scan.sequence > after && (scan.steps !== undefined || scan.read?.isLarge?.(this.#client) === true))
+        write.largeRead = scan;
+    }
   }
 
   /** Moves responses to the output, up to the first request that must wait. */
@@ -135,7 +149,7 @@ export class RequestQueue {
       if (this.#readMs >= limits.barrierMsMax) return this.#events.onBarrierTimeout();
       const request = this.#waitingReads.first!;
       const zxid = isSetWatches(request) ? this.#sentZxid : host.appliedZxid;
-      request.heldBytes = this.#runRead(request, this.#held, zxid);
+      request.heldBytes = this.#runRead(request, this.#held, () => zxid, true)!;
       request.readZxid = zxid;
       this.#heldReads.push(request);
       this.#lastHeldRead = request;
@@ -154,28 +168,41 @@ export class RequestQueue {
       frames.endFrame(start);
     } else if (request.readZxid !== undefined) this.#release(request, request.readZxid);
     else if (request.read !== undefined) {
-      if (this.#isYielding || this.unsentBytes >= this.#shared.limits.unsentBytesPause) return false;
+      const hasBegun = request.steps !== undefined;
+      if (this.#isYielding || (!hasBegun && this.unsentBytes >= this.#shared.limits.unsentBytesPause)) return false;
+      if (this.#client.link.isSliceSpent) this.#yield(hasBegun);
       // A client may restore its watches in several requests, which all refer to its last zxid.
-      this.#runRead(request, frames, isSetWatches(request) ? this.#sentZxid : this.#currentZxid());
+      const zxid = (): Zxid => (isSetWatches(request) ? this.#sentZxid : this.#currentZxid());
+      while (!this.#isYielding && !this.#client.isClosed) if (this.#runRead(request, frames, zxid)) return true;
+      return false;
     } else if (response === undefined) return false;
     else this.#writeFrame(frames, xid, op === OP.auth ? ZXID_ZERO : this.#currentZxid(), response);
     return true;
   }
 
-  /** Runs the first waiting read, and returns the size of its response. */
-  #runRead(request: Request, out: JuteWriter, zxid: Zxid): number {
+  /**
+   * Runs the first waiting read, or one step of it unless it is at a barrier. Returns the size of
+   * its response, or undefined if it needs more steps.
+   */
+  #runRead(request: Request, out: JuteWriter, zxid: () => Zxid, isAtBarrier = false): number | undefined {
     const read = request.read!;
     const startMs = this.#shared.host.runtime.nowMs();
+    let response = request.steps ?? read.run(this.#client);
+    if (typeof response === 'object') {
+      const step = isAtBarrier ? { done: true as const, value: finishRead(response) } : response.next();
+      request.steps = response;
+      if (step.done !== true) return void this.#yieldIfDue(startMs, true);
+      response = step.value;
+    }
     this.#waitingReads.shift();
-    request.read = undefined;
-    const response = read.run(this.#client);
+    request.read = request.steps = undefined;
     if (typeof response === 'number') request.response = response;
     const start = out.length;
-    this.#writeFrame(out, request.xid, zxid, response);
+    this.#writeFrame(out, request.xid, zxid(), response);
     const bytes = out.length - start;
     if (bytes - 4 > JAVA_FRAME_BYTES_MAX) this.#onOversized(read.path, bytes);
-    if (read.isScan) this.#waitingScans -= 1;
-    this.#yieldIfDue(startMs);
+    if (read.isScan) this.#waitingScans.delete(request);
+    this.#yieldIfDue(startMs, false);
     return bytes;
   }
 
@@ -221,17 +248,27 @@ export class RequestQueue {
     out.endFrame(start);
   }
 
-  #yieldIfDue(startMs: number): void {
+  #yieldIfDue(startMs: number, hasBegun: boolean): void {
     const { host, limits } = this.#shared;
+    const { link } = this.#client;
+    const elapsedMs = host.runtime.nowMs() - startMs;
+    link.chargeSlice(elapsedMs);
     // One pause of the process, such as a garbage collection, must not close the connection.
-    this.#readMs += Math.min(host.runtime.nowMs() - startMs, limits.barrierMsMax / 2);
-    if (this.#readMs < limits.readSliceMs || this.#isYielding) return;
+    this.#readMs += Math.min(elapsedMs, limits.barrierMsMax / 2);
+    if (this.#readMs >= limits.readSliceMs || (hasBegun && link.isSliceSpent)) this.#yield(hasBegun);
+  }
+
+  #yield(hasBegun: boolean): void {
+    if (this.#isYielding) return;
     this.#isYielding = true;
-    host.runtime.nextTurn(() => {
+    const { link } = this.#client;
+    const resume = (): void => {
       this.#isYielding = false;
       this.#readMs = 0;
       this.#events.onResume();
-    });
+    };
+    if (link.isSliceSpent) link.awaitSlice(resume, hasBegun);
+    else this.#shared.host.runtime.nextTurn(resume);
   }
 
   #onOversized(path: string | undefined, bytes: number): void {

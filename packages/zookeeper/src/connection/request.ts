@@ -1,3 +1,4 @@
+import type { ReadSteps } from '@zkl/state-machine';
 import type { Reply, Zxid } from '@zkl/wire';
 import { JuteError, type JuteReader } from '../jute.js';
 import type { ClientContext, Read, Response } from '../operations/client-context.js';
@@ -21,6 +22,10 @@ export class Request {
   sequence = 0;
   /** Set for a read that has not run yet. */
   read: Read | undefined;
+  /** Set for a large read that has begun. */
+  steps: ReadSteps<Response> | undefined;
+  /** For a write: the last large read before it, which cannot run at an ordering barrier. */
+  largeRead: Request | undefined;
   /** For a read that ran at a barrier: the size of its response and of the events after it. */
   heldBytes = 0;
   /** For such a read: the last zxid applied when it ran. */

@@ -112,7 +112,10 @@ export class WriteSequencer {
   }
 
   #maySubmit(): boolean {
-    return this.#waiting.length > 0 && !this.#hasGap && this.#inFlight.length < this.#window;
+    const next = this.#waiting.first;
+    return (
+      next !== undefined && next.largeRead?.read === undefined && !this.#hasGap && this.#inFlight.length < this.#window
+    );
   }
 
   #skipGap(): void {

@@ -1,3 +1,4 @@
+import type { ReadSteps } from '@zkl/state-machine';
 import type { Link } from '../host.js';
 import type { JuteWriter } from '../jute.js';
 import type { Watcher, WatchTable } from '../watches/watch-table.js';
@@ -18,6 +19,9 @@ export type Response = number | ((out: JuteWriter) => unknown);
 /** A successful response without a body. */
 export const EMPTY: Response = () => undefined;
 
+/** The paths or names that one step of a large read handles, in a few milliseconds at most. */
+export const STEP_ITEMS = 1_000;
+
 /** A decoded request that this server answers from its own state, when its turn has come. */
 export interface Read {
   readonly path: string | undefined;
@@ -25,6 +29,8 @@ export interface Read {
   readonly isScan: boolean;
   /** The number of operations or paths, if the request has several. */
   readonly parts?: number;
+  /** Whether `run` would take several steps now. Only scans have it. */
+  isLarge?(client: ClientContext): boolean;
   /** The response must be written before the state changes. */
-  run(client: ClientContext): Response;
+  run(client: ClientContext): Response | ReadSteps<Response>;
 }

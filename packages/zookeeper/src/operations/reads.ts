@@ -1,9 +1,9 @@
 // The requests that read znodes. Each needs the caller's grant, and then the znode's ACL.
+import type { ReadSteps } from '@zkl/state-machine';
 import {
   PERMISSION_ADMIN,
   PERMISSION_READ,
   QUERY_CHILDREN,
-  QUERY_COUNT,
   QUERY_EXISTS,
   QUERY_GET,
   utf8Length,
@@ -11,13 +11,14 @@ import {
   type SingleReply,
   type Stat,
 } from '@zkl/wire';
-import { JuteError, type JuteReader } from '../jute.js';
+import { JuteError, type JuteReader, type JuteWriter } from '../jute.js';
 import { ERROR, OP } from '../protocol.js';
 import { WATCH } from '../watches/watch-table.js';
 import { digestUser } from './auth-ids.js';
 import type { ClientContext, Read, Response } from './client-context.js';
 import { errorNumber } from './error-numbers.js';
 import { readMultiHeader, writeMultiEnd, writeMultiError, writeMultiHeader } from './multi-frames.js';
+import { isLarge, Preload, type ReadPart } from './preload.js';
 import { isSystemPath, SYSTEM_ACL, SYSTEM_NAME, SYSTEM_ZNODES, systemZnode, visibleStat } from '../system-znodes.js';
 import { decodeWatchRequest } from './watch-requests.js';
 
@@ -44,7 +45,9 @@ export function decodeRead(op: number, body: JuteReader): Read | undefined {
     case OP.getChildren2: {
       const path = readPath(body);
       const watch = body.bool();
-      return { path, isScan: true, run: (client) => getChildren(client, path, watch, op === OP.getChildren2) };
+      const respond = (client: ClientContext, preload?: Preload): Response =>
+        getChildren(client, path, watch, op === OP.getChildren2, preload);
+      return preloaded([{ op, path }], respond);
     }
     case OP.getAcl: {
       const path = readPath(body);
@@ -52,7 +55,7 @@ export function decodeRead(op: number, body: JuteReader): Read | undefined {
     }
     case OP.getAllChildrenNumber: {
       const path = readPath(body);
-      return { path, isScan: true, run: (client) => countDescendants(client, path) };
+      return { path, isScan: true, isLarge: () => true, run: (client) => countDescendants(client, path) };
     }
     case OP.getEphemerals: {
       const path = body.text();
@@ -67,12 +70,34 @@ export function decodeRead(op: number, body: JuteReader): Read | undefined {
   }
 }
 
+/** A read that loads its parts in steps before it responds, if they are large. */
+function preloaded(parts: readonly ReadPart[], respond: (client: ClientContext, preload?: Preload) => Response): Read {
+  function* inSteps(client: ClientContext): ReadSteps<Response> {
+    const preload = new Preload(client);
+    yield* preload.load(parts, parts.length > 1 ? (part) => readPart(client, part) : undefined);
+    return respond(client, preload);
+  }
+  return {
+    path: parts[0]?.path,
+    isScan: true,
+    parts: parts.length,
+    isLarge: (client) => isLarge(client, parts),
+    run: (client) => (isLarge(client, parts) ? inSteps(client) : respond(client)),
+  };
+}
+
 /** In ZooKeeper's tree, the empty path is a second name of the root. */
 function readPath(body: JuteReader): string {
   return body.text() || '/';
 }
 
-function find(client: ClientContext, query: number, path: string, permissions = PERMISSION_READ): Found | number {
+function find(
+  client: ClientContext,
+  query: number,
+  path: string,
+  permissions = PERMISSION_READ,
+  pageSize?: number,
+): Found | number {
   if (isSystemPath(path)) {
     const znode = systemZnode(path);
     return znode === undefined ? ERROR.noNode : { stat: znode.stat, acl: SYSTEM_ACL, reply: undefined };
@@ -81,7 +106,12 @@ function find(client: ClientContext, query: number, path: string, permissions = 
   const acl = link.aclOf(path);
   const isAllowed = acl !== undefined && client.auth.allows(acl, permissions);
   // A denied read is still checked against the grants and audited, but must not load anything.
-  const reply = link.read({ query: acl === undefined || isAllowed ? query : QUERY_EXISTS, path, startAfter: '' });
+  const reply = link.read({
+    query: acl === undefined || isAllowed ? query : QUERY_EXISTS,
+    path,
+    startAfter: '',
+    pageSize,
+  });
   // ZooKeeper does not validate the path of a read, and finds no znode at an invalid one.
   if (reply.kind === 'refused' && reply.code === 'BAD_ARGUMENTS') return ERROR.noNode;
   if (reply.kind === 'refused') return errorNumber(reply.code) ?? ERROR.systemError;
@@ -103,12 +133,26 @@ function getData(client: ClientContext, path: string, watch: boolean): Response 
   return (out) => out.buffer(found.reply?.kind === 'node' ? found.reply.data : NO_DATA).stat(found.stat);
 }
 
-function getChildren(client: ClientContext, path: string, watch: boolean, withStat: boolean): Response {
-  const found = find(client, QUERY_CHILDREN, path);
+function getChildren(
+  client: ClientContext,
+  path: string,
+  watch: boolean,
+  withStat: boolean,
+  preload?: Preload,
+): Response {
+  const listing = preload?.listingOf(path);
+  const found = find(client, QUERY_CHILDREN, path, PERMISSION_READ, listing && 1);
   if (typeof found === 'number') return found;
-  const names = found.reply === undefined ? systemZnode(path)?.children : allNames(client, path, found.reply);
-  if (names === undefined || (watch && !client.watches.add(client, path, WATCH.child))) return ERROR.systemError;
-  return (out) => (withStat ? out.texts(names).stat(found.stat) : out.texts(names));
+  let writeNames: ((out: JuteWriter) => JuteWriter) | undefined;
+  if (listing === undefined) {
+    const names = found.reply === undefined ? systemZnode(path)?.children : allNames(client, path, found.reply);
+    writeNames = names && ((out) => out.texts(names));
+  } else if (listing.bytes <= client.responseBytesMax) {
+    const lacksSystem = path === '/' && client.link.aclOf(`/${SYSTEM_NAME}`) === undefined;
+    writeNames = (out) => listing.write(out, lacksSystem ? [SYSTEM_NAME] : []);
+  }
+  if (writeNames === undefined || (watch && !client.watches.add(client, path, WATCH.child))) return ERROR.systemError;
+  return withStat ? (out) => writeNames(out).stat(found.stat) : writeNames;
 }
 
 /** Reads all pages from the same state. Returns undefined if the names exceed the size limit. */
@@ -141,11 +185,12 @@ function getAcl(client: ClientContext, path: string): Response {
   };
 }
 
-function countDescendants(client: ClientContext, path: string): Response {
+function* countDescendants(client: ClientContext, path: string): ReadSteps<Response> {
   const found = find(client, QUERY_EXISTS, path);
   if (typeof found === 'number') return found;
   if (found.reply === undefined) return (out) => out.int(found.stat.numChildren);
-  const reply = client.link.read({ query: QUERY_COUNT, path, startAfter: '' });
+  const reply = yield* client.link.count(path);
+  if (reply.kind === 'refused' && reply.code === 'NO_NODE') return ERROR.noNode;
   if (reply.kind === 'count') return (out) => out.int(reply.count + (path === '/' ? SYSTEM_ZNODES : 0));
   return reply.kind === 'refused' && reply.code === 'NO_AUTH' ? ERROR.noAuth : ERROR.systemError;
 }
@@ -165,25 +210,29 @@ function whoAmI({ auth }: ClientContext): Response {
 }
 
 function decodeMultiRead(body: JuteReader): Read {
-  const parts: { readonly op: number; readonly path: string }[] = [];
+  const parts: ReadPart[] = [];
   for (let op = readMultiHeader(body); op !== undefined; op = readMultiHeader(body)) {
     if (op !== OP.getData && op !== OP.getChildren) throw new JuteError(`a multiRead has the operation ${op}`);
     parts.push({ op, path: readPath(body) });
     // ZooKeeper ignores the watch flag here.
     body.bool();
   }
-  const run: Read['run'] = (client) => (out) => {
+  return preloaded(parts, (client, preload) => (out) => {
     const end = out.length + client.responseBytesMax;
     // A listing that is too large adds no bytes, so the size limit alone would not limit the work.
     let isFull = false;
-    for (const { op, path } of parts) {
-      const read = op === OP.getData ? getData : getChildren;
-      const response: Response = isFull ? ERROR.systemError : read(client, path, false, false);
+    for (const part of parts) {
+      const response: Response = isFull
+        ? ERROR.systemError
+        : (preload?.responseOf(part) ?? readPart(client, part, preload));
       if (typeof response === 'number') writeMultiError(response, out);
-      else response(writeMultiHeader(op, out));
+      else response(writeMultiHeader(part.op, out));
       isFull = response === ERROR.systemError || out.length > end;
     }
     writeMultiEnd(out);
-  };
-  return { path: parts[0]?.path, isScan: true, parts: parts.length, run };
+  });
+}
+
+function readPart(client: ClientContext, { op, path }: ReadPart, preload?: Preload): Response {
+  return op === OP.getData ? getData(client, path, false) : getChildren(client, path, false, false, preload);
 }

@@ -1,10 +1,11 @@
 // The requests that add, check, remove and restore watches. Setting a watch needs no permission,
 // because each event is authorized when it is sent.
+import type { ReadSteps } from '@zkl/state-machine';
 import { compareZxids, OPEN_ACL, QUERY_EXISTS, type Zxid } from '@zkl/wire';
-import { JuteError, type JuteReader } from '../jute.js';
+import { JuteError, JuteReader } from '../jute.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
 import { WATCH } from '../watches/watch-table.js';
-import { EMPTY, type ClientContext, type Read, type Response } from './client-context.js';
+import { EMPTY, STEP_ITEMS, type ClientContext, type Read, type Response } from './client-context.js';
 import { isSystemPath, systemZnode } from '../system-znodes.js';
 
 /** The kinds of watches by the mode of `addWatch`, and by the type of the other two requests. */
@@ -15,20 +16,19 @@ const TYPES = [undefined, WATCH.child, WATCH.data, WATCH.any, WATCH.persistent, 
 const LISTS = ['data', 'exists', 'child', 'persistent', 'recursive'] as const;
 type List = (typeof LISTS)[number];
 
-/** The watches of one request are restored in one step, which blocks the event loop. */
+/** A request is validated in one step, which blocks the event loop. */
 const RESTORED_WATCHES_MAX = 300_000;
 
 /** Decodes a watch request. Returns undefined for other operations. Throws `JuteError`. */
 export function decodeWatchRequest(op: number, body: JuteReader): Read | undefined {
   if (op === OP.setWatches || op === OP.setWatches2) {
     const lastSeen = body.zxid();
-    let parts = 0;
-    const readPath = (): string => {
-      if (++parts > RESTORED_WATCHES_MAX) throw new JuteError('the request has too many watches');
-      return body.text();
-    };
-    const lists = LISTS.slice(0, op === OP.setWatches ? 3 : 5).map(() => body.vector(readPath));
-    return { path: undefined, isScan: true, parts, run: (client) => setWatches(client, lastSeen, lists) };
+    const { bytes, at, end } = body;
+    const lists = LISTS.slice(0, op === OP.setWatches ? 3 : 5);
+    // The paths are decoded only when they are restored, which takes several steps.
+    const parts = lists.reduce((sum) => sum + skipPaths(body, RESTORED_WATCHES_MAX - sum), 0);
+    const run: Read['run'] = (client) => setWatches(client, lastSeen, lists, new JuteReader(bytes, at, end));
+    return { path: undefined, isScan: true, parts, isLarge: () => parts > STEP_ITEMS, run };
   }
   if (op !== OP.addWatch && op !== OP.checkWatches && op !== OP.removeWatches) return undefined;
   const path = body.text();
@@ -44,12 +44,36 @@ export function decodeWatchRequest(op: number, body: JuteReader): Read | undefin
   return { path, isScan: false, run };
 }
 
-/** Sends the events that the client missed since `lastSeen`, and sets the other watches again. */
-function setWatches(client: ClientContext, lastSeen: Zxid, lists: readonly (readonly string[])[]): Response {
+/** Validates a vector of at most `countMax` paths, and returns its length. */
+function skipPaths(body: JuteReader, countMax: number): number {
+  const count = body.int();
+  if (count < -1 || count > countMax) throw new JuteError(`a list of ${count} watches is not allowed`);
+  for (let index = 0; index < count; index++) {
+    const length = body.int();
+    if (length !== -1) body.skip(length);
+  }
+  return Math.max(0, count);
+}
+
+/**
+ * Sends the events that the client missed since `lastSeen`, and sets the other watches again. Each
+ * path is checked and watched in the same step, so no change between two steps is lost.
+ */
+function* setWatches(
+  client: ClientContext,
+  lastSeen: Zxid,
+  lists: readonly List[],
+  body: JuteReader,
+): ReadSteps<Response> {
   const { link, watches } = client;
-  for (const [index, paths] of lists.entries()) {
-    const list = LISTS[index]!;
-    for (const path of paths) {
+  let restored = 0;
+  for (const list of lists) {
+    for (let left = body.int(); left > 0; left--) {
+      if (restored++ === STEP_ITEMS) {
+        restored = 1;
+        yield;
+      }
+      const path = body.text();
       const type = missedEvent(client, list, path, lastSeen);
       // The ACL of a deleted znode is gone. Any read reveals that a znode does not exist.
       if (type !== undefined) client.onEvent(type, path, link.aclOf(path) ?? OPEN_ACL, watches.eventFrame(type, path));

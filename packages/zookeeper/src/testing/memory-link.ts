@@ -7,7 +7,6 @@ import {
   decodeCommand,
   encodeCommand,
   QUERY_CHILDREN,
-  QUERY_COUNT,
   QUERY_EXISTS,
   type Acl,
   type AuthId,
@@ -19,13 +18,15 @@ import {
   type SessionId,
   type SingleReply,
 } from '@zkl/wire';
-import type { OrderingBarriers, ZnodeStateMachine } from '@zkl/state-machine';
+import type { ChangeTail, OrderingBarriers, ReadSteps, ZnodeStateMachine } from '@zkl/state-machine';
 import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '../host.js';
+import type { Runtime } from '../runtime.js';
 
 /** What a link needs from its `MemoryHost`. */
 export interface LinkHost {
   readonly state: ZnodeStateMachine;
   readonly barriers: OrderingBarriers;
+  readonly runtime: Runtime;
   readonly confirmsHeartbeats: boolean;
   /** Queues a write for the next block. Without bytes, it only waits for that block. */
   propose(bytes: Uint8Array | undefined, done: (result: Result | undefined) => void): void;
@@ -38,6 +39,7 @@ export class MemoryLink implements Link {
   wantsMore = true;
   isSuper = false;
   isClosed = false;
+  isSliceSpent = false;
   /** Stands for the grants: false denies all access to a path. */
   isGranted: (path: string) => boolean = () => true;
   protects: (path: string) => boolean = () => true;
@@ -108,14 +110,37 @@ export class MemoryLink implements Link {
     return this.#host.barriers.add(clientId, requestId, callback);
   }
 
-  read({ query, path, startAfter }: LinkQuery): SingleReply {
+  read({ query, path, startAfter, pageSize = 1_000 }: LinkQuery): SingleReply {
     if (!this.isGranted(path)) return this.#refused('NO_AUTH');
     const { state } = this.#host;
     const answer =
       query === QUERY_CHILDREN
-        ? state.children(path, { startAfter })
-        : state[query === QUERY_COUNT ? 'count' : query === QUERY_EXISTS ? 'exists' : 'get'](path);
+        ? state.children(path, { startAfter, limit: pageSize })
+        : state[query === QUERY_EXISTS ? 'exists' : 'get'](path);
     return answer.kind === 'error' ? this.#refused(answer.code) : { ...answer, zxid: state.appliedZxid };
+  }
+
+  *count(path: string): ReadSteps<SingleReply> {
+    if (!this.isGranted(path)) return this.#refused('NO_AUTH');
+    const { state } = this.#host;
+    const answer = yield* state.countInSteps(path);
+    return answer.kind === 'error' ? this.#refused(answer.code) : { ...answer, zxid: state.appliedZxid };
+  }
+
+  childCount(path: string): number {
+    return this.#host.state.childCount(path);
+  }
+
+  followChanges(): ChangeTail {
+    return this.#host.state.followChanges();
+  }
+
+  chargeSlice(): void {
+    // The connection's own `readSliceMs` is the only limit here.
+  }
+
+  awaitSlice(resume: () => void): void {
+    this.#host.runtime.nextTurn(resume);
   }
 
   aclOf(path: string): Acl | undefined {

@@ -154,6 +154,7 @@ export class WatchTable {
   }
 }
 
-function parentOf(path: string): string {
+/** The path of a znode's parent. */
+export function parentOf(path: string): string {
   return path.slice(0, path.lastIndexOf('/')) || '/';
 }

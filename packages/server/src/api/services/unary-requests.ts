@@ -15,6 +15,7 @@ import {
   ERROR_CODES,
   type Command,
   type ErrorCode,
+  type ReadSteps,
   type Result,
   type ZnodeStateMachine,
 } from '@zkl/state-machine';
@@ -86,6 +87,10 @@ export class UnaryRequests {
 
   get state(): ZnodeStateMachine {
     return this.#dependencies.state;
+  }
+
+  get slices(): ReadPathDependencies['slices'] {
+    return this.#dependencies.slices;
   }
 
   get owners(): Owners {
@@ -277,14 +282,14 @@ export class UnaryRequests {
 
   /**
    * Serves a read once the requested consistency is reached. `respond` checks the permit and reads
-   * the state synchronously, so nothing can change in between.
+   * the state synchronously, so nothing can change in between, or else returns a read in steps.
    *
    * @param heldBytes - The memory that `respond` holds, if it can be more than that of one path.
    */
   read<T>(
     context: HandlerContext,
     options: ReadOptions | undefined,
-    respond: (header: ResponseHeader, permit: Permit | undefined) => T | Failure,
+    respond: (header: ResponseHeader, permit: Permit | undefined) => T | Failure | ReadSteps<T | Failure>,
     invalid?: Failure,
     heldBytes = 0,
   ): Promise<T> {
@@ -297,17 +302,16 @@ export class UnaryRequests {
         { permit, owner, bytes: READ_BYTES, heldBytes, awaits: atLeast },
         end,
         (settle) =>
-          awaitRead(
+          awaitRead<T | Failure>(
             this.#dependencies,
             {
+              read: () => respond(this.header(this.state.appliedZxid), permit),
+              owner,
               linearizable: options?.consistency !== Consistency.LOCAL,
               atLeast,
               deadlineMs: this.#deadline(context),
             },
-            (failure) => {
-              if (failure === undefined) settle(undefined, respond(this.header(this.state.appliedZxid), permit));
-              else settle(failure);
-            },
+            settle,
           ),
       );
     });

@@ -10,7 +10,6 @@ import {
 import { PAGE_CHILDREN_MAX } from '@zkl/state-machine';
 import {
   QUERY_CHILDREN,
-  QUERY_COUNT,
   QUERY_EXISTS,
   QUERY_GET,
   QUERY_QUOTA,
@@ -19,7 +18,14 @@ import {
   type SingleReply,
 } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
-import { answerEach, answerOne, MULTI_READS_MAX, type SingleQuery } from '../../coordination/request/answer-query.js';
+import {
+  answerCount,
+  answerEach,
+  answerOne,
+  MULTI_READS_MAX,
+  weigh,
+  type SingleQuery,
+} from '../../coordination/request/answer-query.js';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
 import {
@@ -32,17 +38,27 @@ import {
 } from './reply-messages.js';
 import { pathFailure } from './request-checks.js';
 
+/**
+ * A response is encoded after its read has ended, so the time for that is estimated from its size.
+ * Small responses cost no more than their request did.
+ */
+const ENCODED_BYTES_PER_MS = 16 * 1024;
+
 type Reads = 'get' | 'exists' | 'listChildren' | 'multiRead' | 'count' | 'getQuota';
 
 /**
  * Implements ZnodeService's reads: converts each request to a query, and its result to a response.
  */
 export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeService>, Reads> {
-  const { state } = unary;
+  const { state, slices } = unary;
+  const charged = (reply: SingleReply): SingleReply => {
+    slices.charge(Math.floor(weigh(reply) / ENCODED_BYTES_PER_MS));
+    return reply;
+  };
   const answer =
     <T>(query: SingleQuery, toMessage: (reply: SingleReply, header: ResponseHeader) => T | Failure) =>
     (header: ResponseHeader, permit: Permit | undefined): T | Failure =>
-      toMessage(answerOne(state, query, state.appliedZxid, unary.leaderId, permit), header);
+      toMessage(charged(answerOne(state, query, state.appliedZxid, unary.leaderId, permit)), header);
   return {
     get: ({ path, read }, context) =>
       unary.read(context, read, answer(queryOf(QUERY_GET, path), getMessage), pathFailure(path, false)),
@@ -53,7 +69,15 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
       return unary.read(context, request.read, answer(query, childrenMessage), pageFailure(request), memoryOf([query]));
     },
     count: ({ path, read }, context) =>
-      unary.read(context, read, answer(queryOf(QUERY_COUNT, path), countMessage), pathFailure(path, false)),
+      unary.read(
+        context,
+        read,
+        function* (_header, permit) {
+          const reply = yield* answerCount(state, path, unary.leaderId, permit);
+          return countMessage(reply, unary.header(reply.zxid));
+        },
+        pathFailure(path, false),
+      ),
     getQuota: ({ path, read }, context) =>
       unary.read(context, read, answer(queryOf(QUERY_QUOTA, path), quotaMessage), pathFailure(path, false)),
     multiRead: ({ reads, read }, context) => {
@@ -62,9 +86,12 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
       return unary.read(
         context,
         read,
-        (header, permit) => {
-          const answers = answerEach(state, queries, unary.leaderId, permit);
-          return create(MultiReadResponseSchema, { header, results: answers.map(resultMessage) });
+        function* (_header, permit) {
+          const { zxid, answers } = yield* answerEach(state, queries, unary.leaderId, permit);
+          return create(MultiReadResponseSchema, {
+            header: unary.header(zxid),
+            results: answers.map(charged).map(resultMessage),
+          });
         },
         isValid ? undefined : badArguments(`A multi-read may have at most ${MULTI_READS_MAX} reads.`),
         memoryOf(queries),

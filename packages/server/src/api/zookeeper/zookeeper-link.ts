@@ -1,9 +1,9 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
-import type { OrderingBarriers } from '@zkl/state-machine';
+import type { ChangeTail, OrderingBarriers, ReadSteps } from '@zkl/state-machine';
 import { encodeCommand, ERROR_CODES_EDITION, type Acl, type AuthId, type Result, type SingleReply } from '@zkl/wire';
 import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '@zkl/zookeeper';
 import { rejected, type Failure } from '../../base/failure.js';
-import { answerOne } from '../../coordination/request/answer-query.js';
+import { answerCount, answerOne } from '../../coordination/request/answer-query.js';
 import { submitWrite } from '../../coordination/request/write-path.js';
 import { grantedTimeoutMs } from '../../coordination/session/granted-timeout.js';
 import { secretHashOf, type AccessVerdict } from '../../coordination/session/session-access.js';
@@ -91,10 +91,34 @@ export class ZooKeeperLink implements Link {
     return this.#dependencies.barriers.add(clientId, requestId, callback);
   }
 
-  read({ query, path, startAfter }: LinkQuery): SingleReply {
+  read({ query, path, startAfter, pageSize = CHILDREN_PAGE }: LinkQuery): SingleReply {
     const { state } = this.#dependencies.streams;
-    const single = { query, path, startAfter, pageSize: CHILDREN_PAGE, flags: 0 };
+    const single = { query, path, startAfter, pageSize, flags: 0 };
     return answerOne(state, single, state.appliedZxid, 0, this.#permit);
+  }
+
+  count(path: string): ReadSteps<SingleReply> {
+    return answerCount(this.#dependencies.streams.state, path, 0, this.#permit);
+  }
+
+  childCount(path: string): number {
+    return this.#dependencies.streams.state.childCount(path);
+  }
+
+  followChanges(): ChangeTail {
+    return this.#dependencies.streams.state.followChanges();
+  }
+
+  get isSliceSpent(): boolean {
+    return this.#dependencies.streams.slices.isSpent;
+  }
+
+  chargeSlice(ms: number): void {
+    this.#dependencies.streams.slices.charge(ms);
+  }
+
+  awaitSlice(resume: () => void, hasBegun: boolean): void {
+    this.#dependencies.streams.slices.wait(this.#stream?.owner, resume, hasBegun);
   }
 
   aclOf(path: string): Acl | undefined {

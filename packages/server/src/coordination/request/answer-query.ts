@@ -1,5 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
-import { PAGE_BYTES_DEFAULT, type ReadError, type ZnodeStateMachine } from '@zkl/state-machine';
+import { PAGE_BYTES_DEFAULT, type ReadError, type ReadSteps, type ZnodeStateMachine } from '@zkl/state-machine';
 import {
   ERROR_CODES,
   QUERY_CHILDREN,
@@ -29,6 +29,8 @@ const MULTI_READ_BYTES_MAX = 4 * PAGE_BYTES_DEFAULT;
  * a multi-read then also limits how long it blocks the event loop.
  */
 const WALKED_NODE_BYTES = 4;
+/** One step of a multi-read ends once it has read this much. */
+const STEP_BYTES = 256 * 1024;
 
 /** One read of the znode tree. `query` is a wire constant such as `QUERY_GET`. */
 export interface SingleQuery {
@@ -51,51 +53,91 @@ export interface Queries extends SingleQuery {
 
 /**
  * Executes a read against this server's current state. Every client protocol calls this, and
- * converts the reply to its own format.
+ * converts the reply to its own format. A read that may be slow is returned as steps.
  */
 export function answerQuery(
   state: ZnodeStateMachine,
   reader: Queries,
   leaderId: number,
   permit: Permit | undefined,
-): Reply {
+): Reply | ReadSteps<Reply> {
   const zxid = state.appliedZxid;
+  if (reader.query === QUERY_COUNT) return answerCount(state, reader.path, leaderId, permit);
   if (reader.query !== QUERY_MULTI && reader.query !== QUERY_REGISTER)
     return answerOne(state, reader, zxid, leaderId, permit);
   const failure = permit?.check(QUERY_NEEDS.get(reader.query));
   if (failure !== undefined) return refusedReply(failure.code, zxid, leaderId, failure.path);
   if (reader.query === QUERY_REGISTER) return { kind: 'register', zxid, ...state.register() };
   if (reader.queriesLeft > MULTI_READS_MAX) return refusedReply('BAD_ARGUMENTS', zxid, leaderId);
-  return { kind: 'multi', zxid, answers: answerEach(state, eachOf(reader), leaderId, permit) };
+  const queries: SingleQuery[] = [];
+  while (reader.nextQuery()) {
+    const { query, path, pageSize, startAfter, flags } = reader;
+    queries.push({ query, path, pageSize, startAfter, flags });
+  }
+  return answerEach(state, queries, leaderId, permit);
+}
+
+/** Checks the client's grant, and counts the descendants of a znode. */
+export function* answerCount(
+  state: ZnodeStateMachine,
+  path: string,
+  leaderId: number,
+  permit: Permit | undefined,
+): ReadSteps<SingleReply> {
+  const failure = permit?.check(QUERY_NEEDS.get(QUERY_COUNT), path);
+  if (failure !== undefined) return refusedReply(failure.code, state.appliedZxid, leaderId, failure.path);
+  const answer = yield* state.countInSteps(path);
+  const zxid = state.appliedZxid;
+  return answer.kind === 'error' ? errorReply(answer, zxid, leaderId) : { ...answer, zxid };
 }
 
 /**
- * Executes the reads of a multi-read, all at the same zxid. Once the response has reached its size
- * limit, the remaining reads fail with MESSAGE_TOO_LARGE.
+ * Executes the reads of a multi-read. Those that a write affects between two steps are repeated, so
+ * all results are of the last step's zxid. Once the response has reached its size limit, the
+ * remaining reads fail with MESSAGE_TOO_LARGE.
  */
-export function answerEach(
+export function* answerEach(
   state: ZnodeStateMachine,
-  queries: Iterable<SingleQuery>,
+  queries: readonly SingleQuery[],
   leaderId: number,
   permit: Permit | undefined,
-): SingleReply[] {
-  const zxid = state.appliedZxid;
-  const walkedBefore = state.nodesWalked;
-  const answers: SingleReply[] = [];
-  let bytes = 0;
-  for (const query of queries) {
-    const isTooMuch = bytes + WALKED_NODE_BYTES * (state.nodesWalked - walkedBefore) > MULTI_READ_BYTES_MAX;
-    const answer = isTooMuch
-      ? refusedReply('MESSAGE_TOO_LARGE', zxid, leaderId)
-      : answerOne(state, query, zxid, leaderId, permit);
-    bytes += weigh(answer);
-    answers.push(answer);
+): ReadSteps<Extract<Reply, { kind: 'multi' }>> {
+  const known: ({ readonly answer: SingleReply; readonly bytes: number } | undefined)[] = [];
+  const read = (query: SingleQuery): { answer: SingleReply; bytes: number } => {
+    const walkedBefore = state.nodesWalked;
+    const answer = answerOne(state, query, state.appliedZxid, leaderId, permit);
+    return { answer, bytes: weigh(answer) + WALKED_NODE_BYTES * (state.nodesWalked - walkedBefore) };
+  };
+  // Each step goes through all reads, and pauses only after it has made progress beyond the last.
+  for (let reached = 0; ;) {
+    const answers: SingleReply[] = [];
+    let [total, progress] = [0, 0];
+    for (const [at, query] of queries.entries()) {
+      if (progress >= STEP_BYTES) break;
+      const part = total > MULTI_READ_BYTES_MAX ? undefined : (known[at] ??= read(query));
+      answers.push(part?.answer ?? refusedReply('MESSAGE_TOO_LARGE', state.appliedZxid, leaderId));
+      total += part?.bytes ?? 0;
+      if (at >= reached) progress += part?.bytes ?? 0;
+    }
+    if (answers.length === queries.length) return { kind: 'multi', zxid: state.appliedZxid, answers };
+    reached = answers.length;
+    const changes = state.followChanges();
+    yield;
+    const distances = changes.distances();
+    for (const [at, query] of queries.entries()) {
+      if (distances === undefined || (distances.get(query.path) ?? Infinity) < reachOf(query)) known[at] = undefined;
+    }
   }
-  return answers;
 }
 
-function* eachOf(reader: Queries): Generator<SingleQuery, void, undefined> {
-  while (reader.nextQuery()) yield reader;
+/** The result of a read depends on this many levels of the tree. A stat counts the children. */
+function reachOf({ query, flags }: SingleQuery): number {
+  if (query === QUERY_CHILDREN) return flags === 0 ? 2 : 3;
+  return query === QUERY_GET || query === QUERY_EXISTS ? 2 : Infinity;
+}
+
+function errorReply({ code, path }: ReadError, zxid: Zxid, leaderId: number): RefusedReply {
+  return refusedReply(code, zxid, leaderId, code === 'BAD_ARGUMENTS' ? shownPath(path) : path);
 }
 
 /** Checks the client's grant for a single read, and executes the read. */
@@ -109,10 +151,7 @@ export function answerOne(
   const { path } = reader;
   const failure = permit?.check(QUERY_NEEDS.get(reader.query), path);
   if (failure !== undefined) return refusedReply(failure.code, zxid, leaderId, failure.path);
-  const refuse = (error: ReadError): RefusedReply => {
-    const { code, path: at } = error;
-    return refusedReply(code, zxid, leaderId, code === 'BAD_ARGUMENTS' ? shownPath(at) : at);
-  };
+  const refuse = (error: ReadError): RefusedReply => errorReply(error, zxid, leaderId);
   switch (reader.query) {
     case QUERY_GET: {
       const answer = state.get(path);
@@ -168,7 +207,8 @@ export function refusedReply(
   };
 }
 
-function weigh(answer: SingleReply): number {
+/** The approximate size of a reply in bytes. */
+export function weigh(answer: SingleReply): number {
   if (answer.kind === 'node') return 128 + (answer.data?.byteLength ?? 0);
   if (answer.kind !== 'children') return 128;
   return answer.children.reduce(

@@ -1,9 +1,11 @@
 import type { RefusalReason, Zxid } from '@zkl/consensus';
+import type { ReadSteps } from '@zkl/state-machine';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { GiveUp } from './deadline.js';
 import { readTimedOut, rejected, type Failure } from '../../base/failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
+import type { ReadSlices } from './read-slices.js';
 
 /** The server components that a read needs in order to wait for sufficiently recent state. */
 export interface ReadPathDependencies {
@@ -13,10 +15,15 @@ export interface ReadPathDependencies {
   readonly rollbacks: Pick<RollbackDetector, 'isLost'>;
   readonly quorumReachable: QuorumCheck;
   readonly leaderGraceMs: number;
+  readonly slices: ReadSlices;
 }
 
-/** The consistency requirements of a read. */
-export interface ReadRequest {
+/** A read and its consistency requirements. */
+export interface ReadRequest<T> {
+  /** Reads the state. It is called once the state is recent enough and reads have time left. */
+  readonly read: () => T | ReadSteps<T>;
+  /** Owners take turns when reads have to wait for time. */
+  readonly owner: unknown;
   /**
    * If true, the read sees every write acknowledged before it started, which takes a quorum check.
    * If false, it sees whatever this server has applied.
@@ -28,33 +35,35 @@ export interface ReadRequest {
   readonly deadlineMs: number;
 }
 
+const TOO_MANY_READS = rejected('THROTTLED', {
+  message: "The read timed out behind this client's other large reads. Send fewer at a time, and retry.",
+});
+
+type Done<T> = (failure: Failure | undefined, result?: T) => void;
+
 /**
- * Waits until this server's state is recent enough for the read, then calls `done(undefined)`. The
- * caller must read the state synchronously in that callback. If the state is not ready by the
- * deadline, `done` gets a failure. It is called once, unless the returned function cancels the
- * wait.
+ * Waits until this server's state is recent enough, runs the read, and passes its result to `done`.
+ * If there is no result by the deadline, `done` gets a failure. It is called once, unless the
+ * returned function cancels the read.
  */
-export function awaitRead(
-  dependencies: ReadPathDependencies,
-  request: ReadRequest,
-  done: (failure: Failure | undefined) => void,
-): GiveUp {
+export function awaitRead<T>(dependencies: ReadPathDependencies, request: ReadRequest<T>, done: Done<T>): GiveUp {
   const read = new PendingRead(dependencies, request, done);
   read.start();
   return (why) => (why === 'deadline' ? read.expire() : read.finish());
 }
 
-class PendingRead {
+class PendingRead<T> {
   readonly #dependencies: ReadPathDependencies;
-  readonly #request: ReadRequest;
-  readonly #done: (failure: Failure | undefined) => void;
+  readonly #request: ReadRequest<T>;
+  readonly #done: Done<T>;
   readonly #leaderWait: LeaderWait;
   #deadline: NodeJS.Timeout | undefined;
-  #stopWaitingForApply: (() => void) | undefined;
+  #stopWaiting: (() => void) | undefined;
   #settled = false;
-  #phase: 'leader' | 'barrier' | 'apply' = 'leader';
+  #phase: 'leader' | 'barrier' | 'apply' | 'slice' = 'leader';
+  #steps: ReadSteps<T> | undefined;
 
-  constructor(dependencies: ReadPathDependencies, request: ReadRequest, done: (failure: Failure | undefined) => void) {
+  constructor(dependencies: ReadPathDependencies, request: ReadRequest<T>, done: Done<T>) {
     this.#dependencies = dependencies;
     this.#request = request;
     this.#done = done;
@@ -90,13 +99,30 @@ class PendingRead {
   #awaitApplied(): void {
     const { atLeast } = this.#request;
     // A lost zxid is logged, and the read sees the later state, as it does after a restore.
-    if (atLeast === undefined || this.#dependencies.rollbacks.isLost(atLeast)) return this.#settle(undefined);
+    if (atLeast === undefined || this.#dependencies.rollbacks.isLost(atLeast)) return this.#read();
     this.#phase = 'apply';
-    this.#stopWaitingForApply = this.#dependencies.whenApplied(atLeast, () => this.#settle(undefined));
+    const stop = this.#dependencies.whenApplied(atLeast, this.#read);
+    // After a synchronous callback, the read may already be waiting for a time slice.
+    this.#stopWaiting ??= stop;
     return undefined;
   }
 
+  readonly #read = (): void => {
+    const { slices } = this.#dependencies;
+    this.#phase = 'slice';
+    while (!slices.isSpent) {
+      const startMs = performance.now();
+      const result = this.#steps ?? this.#request.read();
+      const step = isSteps(result) ? (this.#steps = result).next() : { done: true as const, value: result };
+      slices.charge(performance.now() - startMs);
+      if (step.done === true) return this.#settle(undefined, step.value);
+    }
+    this.#stopWaiting = slices.wait(this.#request.owner, this.#read, this.#steps !== undefined);
+    return undefined;
+  };
+
   expire(): void {
+    if (this.#phase === 'slice') return this.#settle(TOO_MANY_READS);
     if (this.#phase === 'apply') {
       return this.#settle(
         rejected('NOT_SYNCED', {
@@ -115,16 +141,20 @@ class PendingRead {
     );
   }
 
-  #settle(failure: Failure | undefined): void {
+  #settle(failure: Failure | undefined, result?: T): void {
     if (this.#settled) return;
     this.finish();
-    this.#done(failure);
+    this.#done(failure, result);
   }
 
   finish(): void {
     this.#settled = true;
     clearTimeout(this.#deadline);
     this.#leaderWait.cancel();
-    this.#stopWaitingForApply?.();
+    this.#stopWaiting?.();
   }
+}
+
+function isSteps<T>(result: T | ReadSteps<T>): result is ReadSteps<T> {
+  return typeof result === 'object' && result !== null && Symbol.iterator in result && 'next' in result;
 }

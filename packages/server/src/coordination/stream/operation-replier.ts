@@ -1,4 +1,5 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
+import type { ReadSteps } from '@zkl/state-machine';
 import {
   appendEncodedResult,
   appendReply,
@@ -22,6 +23,7 @@ import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput } from './stream-output.js';
 import type { StreamWatches } from './stream-watches.js';
 import type { StreamWrite } from './stream-write.js';
+import type { Owner } from '../owners/owners.js';
 
 /** What an `OperationReplier` needs of the stream that owns it. */
 export interface ReplierStream {
@@ -49,6 +51,9 @@ export class OperationReplier {
   /** The result of the most recent reply, if that was a write's. An `awaitTurn` refers to it. */
   #lastResult: Result | Uint8Array | undefined;
   #stopWaiting: (() => void) | undefined;
+  /** The read at the head of the queue, if it has begun and needs another time slice. */
+  #steps: ReadSteps<Reply> | undefined;
+  #leaveSliceQueue: (() => void) | undefined;
 
   constructor(dependencies: SessionStreamDependencies, stream: ReplierStream) {
     this.#dependencies = dependencies;
@@ -60,8 +65,18 @@ export class OperationReplier {
     this.#lastResult = undefined;
   }
 
+  get awaitsSlice(): boolean {
+    return this.#leaveSliceQueue !== undefined;
+  }
+
+  /** Frees an unfinished read while the client does not take replies. It starts over later. */
+  onBlocked(): void {
+    this.#steps = undefined;
+  }
+
   end(): void {
     this.#stopWaiting?.();
+    this.#leaveSliceQueue?.();
   }
 
   /**
@@ -73,7 +88,7 @@ export class OperationReplier {
       this.#reply(refusedReply(operation.code, state.appliedZxid, view.leaderId, operation.path));
       return true;
     }
-    if (operation.kind === 'other') return this.#execute(operation.bytes, operation.barrier);
+    if (operation.kind === 'other') return this.#execute(operation.bytes, operation.barrier, operation.ticket.owner);
     if (operation.state !== 'done') return false;
     if (operation.hasLostWriteId) {
       // The retry was rejected because the write id belongs to a different caller name, but an
@@ -103,11 +118,12 @@ export class OperationReplier {
   }
 
   /**
-   * Runs an operation other than a write. Returns false if it must wait for a barrier or a zxid.
+   * Runs an operation other than a write. Returns false if it must wait for a barrier, a zxid or a
+   * time slice.
    */
-  #execute(bytes: Uint8Array, barrier: number): boolean {
-    if (!this.#stream.barriers.hasPassed(barrier)) return false;
-    const { state, view, rollbacks } = this.#dependencies;
+  #execute(bytes: Uint8Array, barrier: number, owner: Owner): boolean {
+    if (!this.#stream.barriers.hasPassed(barrier) || this.awaitsSlice) return false;
+    const { state, rollbacks } = this.#dependencies;
     const reader = operationReader;
     reader.reset(bytes);
     reader.next();
@@ -117,12 +133,10 @@ export class OperationReplier {
           const atLeast = { epoch: reader.atLeastEpoch, counter: reader.atLeastCounter };
           if (!rollbacks.isLost(atLeast) && !this.#hasApplied(atLeast)) return false;
         }
-        this.#reply(answerQuery(state, reader, view.leaderId, this.#stream.permit));
-        return true;
+        return this.#runInSlice(reader, owner);
       }
       case CLASS_WATCH:
-        this.#reply(this.#stream.watches.open(reader));
-        return true;
+        return this.#runInSlice(reader, owner);
       case CLASS_AWAIT_TURN:
         this.#reply(this.#stream.watches.awaitTurn(reader.watchId, this.#lastResult));
         return true;
@@ -137,7 +151,31 @@ export class OperationReplier {
     }
   }
 
+  #runInSlice(reader: OperationReader, owner: Owner): boolean {
+    const { state, view, slices } = this.#dependencies;
+    const { permit, watches, onReady } = this.#stream;
+    while (!slices.isSpent) {
+      const startMs = performance.now();
+      const answer =
+        this.#steps ??
+        (reader.operationClass === CLASS_WATCH
+          ? watches.open(reader)
+          : answerQuery(state, reader, view.leaderId, permit));
+      const reply = 'kind' in answer ? answer : (this.#steps = answer).next().value;
+      if (reply) this.#reply(reply);
+      slices.charge(performance.now() - startMs);
+      if (reply) return true;
+    }
+    const resume = (): void => {
+      this.#leaveSliceQueue = undefined;
+      onReady();
+    };
+    this.#leaveSliceQueue = slices.wait(owner, resume, this.#steps !== undefined);
+    return false;
+  }
+
   #reply(reply: Reply): void {
+    this.#steps = undefined;
     this.#lastResult = undefined;
     this.repliedCode = reply.kind === 'refused' ? reply.code : undefined;
     appendReply(reply, this.#stream.output.replies);

@@ -4,6 +4,7 @@ import type { SessionTouch } from '../../peer/touch-codec.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Owners } from '../owners/owners.js';
 import type { Admission } from '../request/admission.js';
+import type { ReadSlices } from '../request/read-slices.js';
 import type { SessionTimeouts } from '../session/granted-timeout.js';
 import type { LockTurns } from '../watch/lock-turns.js';
 import type { WatchHub } from '../watch/watch-hub.js';
@@ -22,6 +23,7 @@ export interface SessionStreamDependencies extends AttachmentDependencies, Write
   readonly attachments: Attachments;
   readonly admission: Admission;
   readonly owners: Owners;
+  readonly slices: ReadSlices;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
   readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;

@@ -1,0 +1,91 @@
+import { finishRead, type ReadSteps } from '@zkl/state-machine';
+import { QUERY_CHILDREN, QUERY_COUNT, QUERY_GET, QUERY_QUOTA, WITH_DATA, WITH_STAT, type Command } from '@zkl/wire';
+import { describe, expect, it } from 'vitest';
+import { TestTree } from '../watch/test-tree.js';
+import { answerCount, answerEach, answerOne, type SingleQuery } from './answer-query.js';
+
+const NO_DATA = new Uint8Array(0);
+// A space sorts before the slash in a path, but a subtree is visited before its siblings.
+const GROUPS = ['a', 'a b', 'b', '\uff5e', '\u4e00'].map((name) => `/top/${name}`);
+const GROUP_SIZE = 2_200;
+const create = (path: string): Command => ({ kind: 'create', path, data: NO_DATA, mode: 'persistent' });
+const remove = (path: string): Command => ({ kind: 'delete', path, expectedVersion: -1 });
+const query = (kind: number, path: string, flags = 0): SingleQuery => ({
+  ...{ query: kind, path, flags, pageSize: GROUP_SIZE, startAfter: '' },
+});
+
+function largeTree(changesMax = 1_000): TestTree {
+  const tree = new TestTree({ changesMax, bytesMax: 1 << 20 });
+  tree.apply(create('/top'), create('/top2'), ...GROUPS.map(create));
+  for (const group of GROUPS) tree.apply(...Array.from({ length: GROUP_SIZE }, (_, n) => create(`${group}/${n}`)));
+  return tree;
+}
+
+/** Calls `between` after each step, and expects that there are several. */
+function drive<T>(steps: ReadSteps<T>, between: (step: number) => unknown): T {
+  for (let count = 0; ; count++) {
+    const step = steps.next();
+    if (step.done !== true) between(count);
+    else if (count > 0) return step.value;
+    else throw new Error('the read took only one step');
+  }
+}
+
+/** Writes before, at and after any position that a read may have reached. */
+const churn = (step: number): Command[] => [
+  create(`/top2/${step}`),
+  ...GROUPS.flatMap((group) => [
+    ...[create(`${group}/${step}x`), create(`${group}/99${step}x`), create(`${group}/${step + 100}/below`)],
+    remove(`${group}/${step + 200}`),
+  ]),
+];
+
+describe('a count in steps', () => {
+  it.each<[string, (tree: TestTree, step: number) => unknown]>([
+    ['nothing changes', () => undefined],
+    ['znodes come and go everywhere', (tree, step) => tree.apply(...churn(step))],
+    [
+      'subtrees are deleted',
+      (tree, step) => tree.apply({ kind: 'deleteRecursive', path: GROUPS[step % 4]!, expectedVersion: -1 }),
+    ],
+    [
+      'its znode is deleted',
+      (tree, step) => step === 1 && tree.apply({ kind: 'deleteRecursive', path: '/top', expectedVersion: -1 }),
+    ],
+  ])('equals a count of the last state if %s', (_name, change) => {
+    const tree = largeTree(30_000);
+    const counted = drive(answerCount(tree.state, '/top', 1, undefined), (step) => change(tree, step));
+    expect(counted).toEqual(answerOne(tree.state, query(QUERY_COUNT, '/top'), tree.zxid, 1, undefined));
+  });
+
+  it('starts over if the history has lost a change', () => {
+    const tree = largeTree();
+    const flood = Array.from({ length: 2_000 }, (_, n) => create(`/top/0${n}`));
+    const counted = drive(answerCount(tree.state, '/top', 1, undefined), (step) => step === 1 && tree.apply(...flood));
+    expect(counted).toMatchObject({ count: GROUPS.length * (GROUP_SIZE + 1) + flood.length });
+  });
+});
+
+describe('a multi-read in steps', () => {
+  const queries = [
+    ...[query(QUERY_GET, '/top2'), query(QUERY_GET, '/top/a/7'), query(QUERY_GET, '/new'), query(QUERY_QUOTA, '/top')],
+    ...[query(QUERY_CHILDREN, '/top2'), query(QUERY_CHILDREN, '/top', WITH_STAT), query(QUERY_COUNT, '/top')],
+    ...GROUPS.slice(0, 3).map((group) => query(QUERY_CHILDREN, group, WITH_STAT | WITH_DATA)),
+  ];
+  /** The zxid of a part is not sent. */
+  const content = ({ zxid, answers }: { zxid: unknown; answers: readonly object[] }): string =>
+    JSON.stringify([zxid, answers.map((answer) => ({ ...answer, zxid: 0 }))]);
+
+  it.each<[string, (step: number) => Command[]]>([
+    ['znodes come and go everywhere', churn],
+    ['a value changes', () => [{ kind: 'set', path: '/top/a/7', data: Uint8Array.of(1), expectedVersion: -1 }]],
+    ['a missing znode is created', () => [create('/new')]],
+    ['a quota is set', () => [{ kind: 'setQuota', path: '/top', quota: { countSoft: 1 } }]],
+    ['the history loses a change', (step) => Array.from({ length: 1_100 }, (_, n) => create(`/top2/${step}-${n}`))],
+  ])('shows only the last state if %s', (_name, change) => {
+    const tree = largeTree();
+    const read = () => answerEach(tree.state, queries, 1, undefined);
+    const inSteps = content(drive(read(), (step) => tree.apply(...change(step))));
+    expect(inSteps === content(finishRead(read()))).toBe(true);
+  });
+});
