@@ -15,6 +15,7 @@ import type { DataInput } from '../base/api/call-options.js';
 import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 import type { StepResult, Transaction } from '../base/api/transaction.js';
 import type { GetResult } from '../base/api/results.js';
+import { badArguments, show } from '../base/options/validate.js';
 import { decodeText } from '../engine/codec/data.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
@@ -29,6 +30,16 @@ function staleError(token: bigint, highest: bigint, path?: string): ZklError {
 }
 
 /**
+ * Every comparison with a value that is not a number is false, so such a token would be accepted,
+ * and once stored would disable the check. A token that travelled as JSON arrives as digits.
+ */
+function requireToken(token: unknown): bigint {
+  const isInteger = typeof token === 'string' ? /^\d+$/.test(token) : Number.isInteger(token);
+  if (typeof token === 'bigint' || isInteger) return BigInt(token as bigint);
+  throw badArguments(`Invalid fencing token: ${show(token)}`, 'Pass the `token` of the lock or term');
+}
+
+/**
  * Tracks the highest fencing token that a resource has seen, in the memory of the single process
  * that guards the resource. For a database, see "Protect a resource" in docs/locks.md.
  */
@@ -40,7 +51,7 @@ export class TokenGuard {
    *   resource. Default: 0n.
    */
   constructor(highest = 0n) {
-    this.#highest = highest;
+    this.#highest = requireToken(highest);
   }
 
   get highest(): bigint {
@@ -54,8 +65,9 @@ export class TokenGuard {
    * @throws {@link ZklError} `BAD_VERSION` if the token is lower than the highest one seen.
    */
   admit(token: bigint): void {
-    if (token < this.#highest) throw staleError(token, this.#highest);
-    this.#highest = token;
+    const given = requireToken(token);
+    if (given < this.#highest) throw staleError(given, this.#highest);
+    this.#highest = given;
   }
 }
 
@@ -68,7 +80,7 @@ export class TokenGuard {
  * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
-  await withToken(calls, path, token, (transaction) => transaction.set(path, data));
+  await withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data));
 }
 
 /** The data and the stat of a znode. */
@@ -82,7 +94,7 @@ export type FencedValue = Pick<GetResult, 'data' | 'stat' | 'text'>;
  * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
  */
 export async function fencedGet(calls: Calls, path: string, token: bigint): Promise<FencedValue> {
-  const result = await withToken(calls, path, token, (transaction) => transaction.get(path));
+  const result = await withToken(calls, path, requireToken(token), (transaction) => transaction.get(path));
   if (result?.kind !== 'got') throw new Error(`The server did not return the data of ${path}`);
   const { data, stat } = result;
   return { data, stat, text: () => decodeText(data) };

@@ -10,12 +10,13 @@
  * to should check the fencing token: if a proxy cuts the connection of a session with
  * `endsWithConnection`, the next term can start before the old leader's `signal` is aborted.
  */
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import type { CallOptions } from '../base/api/call-options.js';
-import { onlyKnown } from '../base/options/validate.js';
+import { requirePath } from '../base/options/path.js';
+import { badArguments, onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { isPassing, openPatiently, retryPause } from './internal/lasting.js';
@@ -141,13 +142,24 @@ export class LeaderElection {
  * however long the cluster is unavailable. It finishes without an error when its signal is aborted
  * or the client is closed.
  */
-export async function* leaderTerms(
+export function leaderTerms(
   client: Pick<Client, 'session'>,
   path: string,
   options: LeaderTermsOptions = {},
 ): AsyncGenerator<Holding, void, undefined> {
+  // A generator would check nothing unless it is iterated.
+  checkClient('leaderTerms', client, 'session');
+  if (typeof options === 'function')
+    throw badArguments('leaderTerms takes no callback', 'Write: for await (const term of leaderTerms(client, path))');
   onlyKnown('leaderTerms', options, ['data', 'sessionTimeoutMs', 'signal']);
-  const { data, sessionTimeoutMs, signal } = options;
+  return terms(client, requirePath(path), options);
+}
+
+async function* terms(
+  client: Pick<Client, 'session'>,
+  path: string,
+  { data, sessionTimeoutMs, signal }: LeaderTermsOptions,
+): AsyncGenerator<Holding, void, undefined> {
   const pauseAfter = retryPause(client, signal);
   while (!isAborted(signal)) {
     let session: Session | undefined;

@@ -14,7 +14,7 @@ import { isZklError, type ZklError } from '../base/api/zkl-error.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { internalsOf, pause } from './internal/lasting.js';
@@ -71,6 +71,7 @@ export interface LiveValue<T> extends AsyncDisposable {
  *   refusals such as `NO_AUTH`.
  */
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
+  checkClient('liveValue', client, 'watch');
   const { signal, onError, waitMs } = resolveOptions(path, options);
   const codec = toCodec(options.schema);
   const node = client.node(path, codec);

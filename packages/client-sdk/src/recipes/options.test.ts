@@ -4,7 +4,9 @@ import type { Session } from '../client/api/session.js';
 import { StreamServer } from '../testing/stream-server.js';
 import { Barrier } from './barrier.js';
 import { DoubleBarrier } from './double-barrier.js';
+import { fencedGet, fencedSet, TokenGuard } from './fencing.js';
 import { LeaderElection, leaderTerms } from './leader-election.js';
+import { liveValue } from './live-value.js';
 import { Lock } from './lock.js';
 import { MultiLock } from './multi-lock.js';
 import { withPartitions } from './partitions.js';
@@ -49,5 +51,38 @@ describe('a recipe refuses options that it does not have', () => {
       code: 'BAD_ARGUMENTS',
       message: expect.stringMatching(new RegExp(`${call} has no option "wait".*Valid options: ${known}`)) as string,
     });
+  });
+});
+
+describe('a recipe names the argument that is wrong', () => {
+  const call = (recipe: (...args: never[]) => unknown, ...args: unknown[]) =>
+    (async () => recipe(...(args as never[])))();
+
+  it.each([withLock, leaderTerms, withPartitions, runOnce, liveValue])('$name without a client', async (recipe) => {
+    await expect(call(recipe, '/a', work)).rejects.toThrow(`Invalid client for ${recipe.name}: "/a"`);
+  });
+
+  it('a relative path of a lock or an election is quoted whole', async () => {
+    await expect(withLock(client, 'locks/a', work)).rejects.toThrow('The path "locks/a"');
+    await expect(call(leaderTerms, client, 'leaders/a')).rejects.toThrow('The path "leaders/a"');
+  });
+
+  it('leaderTerms refuses a callback, although nothing iterates over it', async () => {
+    await expect(call(leaderTerms, client, '/a', work)).rejects.toThrow('for await');
+  });
+
+  it.each([undefined, null, { token: 1n }, 'abc', '', 1.5, NaN])('the fencing token %o is refused', async (token) => {
+    const guard = new TokenGuard(5n);
+    const refusal = { code: 'BAD_ARGUMENTS', outcome: 'rejected' };
+    await expect(call(guard.admit.bind(guard), token)).rejects.toMatchObject(refusal);
+    await expect(call(fencedGet, client, '/a', token)).rejects.toMatchObject(refusal);
+    await expect(call(fencedSet, client, '/a', '', token)).rejects.toMatchObject(refusal);
+    expect(guard.highest).toBe(5n);
+  });
+
+  it('fencing tokens that arrive as text are compared as numbers', () => {
+    const guard = new TokenGuard();
+    for (const token of ['9', '10']) guard.admit(token as never);
+    expect(() => guard.admit('9' as never)).toThrow('out of date');
   });
 });

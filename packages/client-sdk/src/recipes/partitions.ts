@@ -25,7 +25,7 @@
 import type { Client } from '../client/api/client.js';
 import type { Session } from '../client/api/session.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { findPathProblem, requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
 import { openPatiently } from './internal/lasting.js';
@@ -120,6 +120,7 @@ export async function withPartitions<const L extends number | readonly string[]>
   handler: (owned: OwnedPartition<PartitionOf<L>>) => unknown,
   options: PartitionsOptions<PartitionOf<L>> = {},
 ): Promise<void> {
+  checkClient('withPartitions', client, 'session');
   const running = runningOf.get(client) ?? new Set();
   const settings = { ...settingsOf(path, partitions, handler, options), running };
   runningOf.set(client, running.add(settings));

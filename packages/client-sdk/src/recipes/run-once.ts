@@ -9,7 +9,7 @@
  * the work but before recording it, another process runs the job again. Derive an idempotency key
  * from the slot, or protect the job's resources with the fencing token (see `fencing.ts`).
  */
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
@@ -67,6 +67,7 @@ export async function runOnce<T>(
   fn: (holding: Pick<Holding, 'signal' | 'token'>) => T | Promise<T>,
   options: RunOnceOptions = {},
 ): Promise<RunOnceResult<T>> {
+  checkClient('runOnce', via);
   checkCallOptions('runOnce', options, ['path', 'keepMs']);
   const { path = '/run-once', keepMs = KEEP_MS, ...acquire } = options;
   checkName('key', key);

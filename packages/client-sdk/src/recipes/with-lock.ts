@@ -18,7 +18,8 @@ import { internalsOf } from './internal/lasting.js';
 import { limitOf } from './internal/until-aborted.js';
 import { SessionUse } from './internal/shared-session.js';
 import { TIMEOUT_MS_DEFAULT } from '../engine/shared/resolve-options.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -87,6 +88,8 @@ export async function withLock<T>(
   fn: (held: Held) => T | Promise<T>,
   options: Partial<TryLockOptions> = {},
 ): Promise<T | undefined> {
+  checkClient('withLock', client, 'session');
+  requirePath(path);
   checkCallOptions('withLock', options, ['endsWithConnection', 'ifAvailable']);
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);

@@ -15,3 +15,13 @@ export function checkCallOptions(call: string, options: unknown, names: readonly
     throw badArguments(`Invalid signal for ${call}: ${show(signal)}`, 'Pass an AbortSignal');
   }
 }
+
+/**
+ * Rejects a recipe's first argument unless it is an object, and has `method` if that is given.
+ *
+ * @throws {@link BadArgumentsError}
+ */
+export function checkClient(call: string, client: unknown, method?: string): void {
+  if (typeof client !== 'object' || client === null || (method !== undefined && !(method in client)))
+    throw badArguments(`Invalid client for ${call}: ${show(client)}`, 'Pass the client as the first argument');
+}
