@@ -15,7 +15,7 @@ type Options = { signal?: AbortSignal } | undefined;
 const sources: Sources = {
   process: countedRunning,
   wallClock: () => countedRunning() ?? context.getStore()?.serving?.world,
-  random: () => (running()?.scheduler ?? context.getStore()?.serving)?.values,
+  random: () => (context.getStore()?.isRemote ? context.getStore()?.serving : running()?.scheduler)?.values,
 };
 
 /** With `ms` of null, it waits for the next iteration of the event loop. */

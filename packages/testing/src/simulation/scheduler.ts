@@ -5,9 +5,12 @@ import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
 import { placeOf, type Site, type TraceEvent } from './trace.js';
 
-/** Whom the running code belongs to: a process, or a remote call that is being served. */
-export const context: AsyncLocalStorage<{ process?: ScheduledProcess; serving?: Scheduler | undefined } | undefined> =
-  new AsyncLocalStorage();
+/** Whom the running code belongs to: a process, or a real call that is being served. */
+export const context: AsyncLocalStorage<{
+  process?: ScheduledProcess;
+  serving?: Scheduler | undefined;
+  isRemote?: boolean;
+}> = new AsyncLocalStorage();
 export const running = (): ScheduledProcess | undefined => context.getStore()?.process;
 
 /** Real work for which virtual time stands still. */
@@ -19,8 +22,11 @@ interface Wait {
 
 /** Events per iteration of the real event loop. Node.js drains all microtasks after each. */
 const BATCH = 64;
-/** Shortly before a new minute, hour, day, month and year, so that most schedules fire. */
-const WALL_START_MS = Date.UTC(2029, 11, 31, 23, 59, 30);
+/**
+ * Shortly before a new hour, day, week, month and year, so that most schedules fire. It is in the
+ * past, or a real timer that a remote call has left behind might wait years for its deadline.
+ */
+const WALL_START_MS = Date.UTC(2023, 11, 31, 23, 59, 30);
 /** Vitest loads modules through messages to another process, which no async hook reports. */
 const vitest = Reflect.get(globalThis, '__vitest_worker__') as { resolvingModules?: Set<string> } | undefined;
 
@@ -70,7 +76,7 @@ export class Scheduler {
 
   /** Runs `call` with real timers and I/O. Virtual time stands still until it has settled. */
   async outside<T>(wait: Wait, call: () => T, isRemote = false): Promise<Awaited<T>> {
-    const store = { serving: isRemote ? this : undefined };
+    const store = { serving: this as Scheduler | undefined, isRemote };
     this.waits.set(store, wait);
     try {
       return await context.run(store, call);
