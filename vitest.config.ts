@@ -4,7 +4,7 @@ import { defineConfig } from 'vitest/config';
 import { plantedBugs } from './packages/consensus/src/testing/planted/vite-plugin.mjs';
 import { BUNDLED_FILES, bundledPackages } from './tools/test-bundle.js';
 import { QuietReporter, SummaryReporter } from './tools/test-reporter.js';
-import { findTestFiles, projectOf, tierOf, TIERS, type Project } from './tools/test-tiers.js';
+import { findTestFiles, PLATFORM_TAGS, projectOf, tierOf, TIERS, type Project } from './tools/test-tiers.js';
 
 /** Tests run on the sources: this condition comes first in the `exports` of every package. */
 const conditions = ['@zkl/source'];
@@ -49,7 +49,7 @@ export default defineConfig(({ mode }) => {
       globalSetup: name === 'unit' || name === 'sources' ? [] : ['tests/build/programs.ts'],
       server: { deps: { external: [BUNDLED_FILES] } },
       setupFiles: ['tools/test-clock.ts'],
-      tags: [{ name: 'stepped-clock' }, { name: 'optional' }, { name: 'variant', skip: isShortRun }],
+      tags: [{ name: 'stepped-clock' }, { name: 'optional' }, { name: 'variant', skip: isShortRun }, ...PLATFORM_TAGS],
       provide: { isShortRun },
       unstubEnvs: true,
       // These limits only catch tests that hang. A busy machine must not reach them.

@@ -4,10 +4,11 @@
  * a first commit, a shallow clone, or a base without these modules. If a commit announces the break
  * (`feat!: ...` or `BREAKING CHANGE:`), the findings are printed but do not fail the check.
  */
-import { execFileSync, spawnSync } from 'node:child_process';
+import { execFileSync } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { sync as spawnSync } from 'cross-spawn';
 
 const modules = ['buf.yaml', 'proto', 'proto-vendor'];
 
@@ -36,7 +37,7 @@ function compare(base: string): number {
   const folder = mkdtempSync(join(tmpdir(), 'zkl-breaking-'));
   try {
     const archive = execFileSync('git', ['archive', base, '--', ...modules]);
-    execFileSync('tar', ['-x', '-C', folder], { input: archive });
+    execFileSync('tar', ['-xf', '-'], { cwd: folder, input: archive });
     return spawnSync('buf', ['breaking', '--against', folder], { stdio: 'inherit' }).status ?? 1;
   } finally {
     rmSync(folder, { recursive: true, force: true });

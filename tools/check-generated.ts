@@ -2,10 +2,10 @@
  * Regenerates the protocol's code into a temporary folder and fails when it differs from what is
  * committed.
  */
-import { execFileSync } from 'node:child_process';
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { runProgramSync } from './run-program.js';
 
 const generated = 'packages/protocol/src/gen';
 
@@ -26,7 +26,7 @@ function differences(committed: Map<string, string>, fresh: Map<string, string>)
 
 const folder = mkdtempSync(join(tmpdir(), 'zkl-generated-'));
 try {
-  execFileSync('buf', ['generate', '--output', folder], { stdio: ['ignore', 'inherit', 'inherit'] });
+  runProgramSync('buf', ['generate', '--output', folder], { stdio: ['ignore', 'inherit', 'inherit'] });
   const changed = differences(readTree(generated), readTree(join(folder, generated)));
   if (changed.length > 0) {
     console.error(`The generated code is not what the proto files give: ${changed.join(', ')}. Run: npm run generate`);

@@ -2,15 +2,12 @@
  * Packs every public package as `npm publish` would, and checks the result with publint, "are the
  * types wrong", and an import and a require of every entry point. Needs a build, but no network.
  */
-import { execFile } from 'node:child_process';
 import { mkdirSync, readFileSync, rmSync } from 'node:fs';
 import { join, resolve } from 'node:path';
-import { promisify } from 'node:util';
 import { formatMessage } from 'publint/utils';
 import { publint } from 'publint';
 import { entriesOf, packAll, readManifest, unpack, type Manifest, type Packed } from './packages.js';
-
-const execute = promisify(execFile);
+import { runProgram } from './run-program.js';
 
 // Inside the repository, so that the packages find their dependencies in its node_modules.
 const folder = resolve('reports/pack');
@@ -30,11 +27,10 @@ async function lint(packed: Packed): Promise<string[]> {
 
 async function tryCommand(command: string, args: readonly string[], what: string): Promise<string[]> {
   try {
-    await execute(command, [...args], { cwd: folder });
+    await runProgram(command, args, { cwd: folder });
     return [];
   } catch (error) {
-    const { stdout = '', stderr = '' } = error as { stdout?: string; stderr?: string };
-    return [`${what}: ${(stdout + stderr).trim() || String(error)}`];
+    return [`${what}: ${(error as Error).message.trim()}`];
   }
 }
 

@@ -1,9 +1,6 @@
 /** The packages of this repository that are published, and how they are packed. */
-import { execFile, execFileSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync } from 'node:fs';
-import { promisify } from 'node:util';
-
-const execute = promisify(execFile);
+import { runProgram, runProgramSync } from './run-program.js';
 
 /** The fields of a package.json that the tools read. */
 export interface Manifest {
@@ -64,11 +61,11 @@ export async function packOne(into: string): Promise<Packed> {
 /** Extracts a package's tarball into a directory, which is created if it is missing. */
 export function unpack(tarball: string, into: string): void {
   mkdirSync(into, { recursive: true });
-  execFileSync('tar', ['-xzf', tarball, '-C', into, '--strip-components=1']);
+  // No paths in the arguments: GNU tar, which Git for Windows installs, takes `C:` for a host name.
+  runProgramSync('tar', ['-xzf', '-', '--strip-components=1'], { cwd: into, input: readFileSync(tarball) });
 }
 
 async function pack(into: string, options: readonly string[]): Promise<readonly Packed[]> {
   const args = ['pack', '--json', '--loglevel=error', '--pack-destination', into, ...options];
-  const { stdout } = await execute('npm', args, { maxBuffer: 64 * 1024 * 1024 });
-  return JSON.parse(stdout) as Packed[];
+  return JSON.parse(await runProgram('npm', args)) as Packed[];
 }

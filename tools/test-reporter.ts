@@ -1,5 +1,6 @@
 import { relative } from 'node:path';
 import { DefaultReporter, type Reporter, type TestCase, type TestModule } from 'vitest/node';
+import { PLATFORM_TAGS } from './test-tiers.js';
 
 const SLOWEST_FILES = 10;
 
@@ -19,6 +20,7 @@ export class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     if (modules.length > SLOWEST_FILES) printSlowest(modules);
     countVariants(modules);
+    countPlatformSkips(modules);
     if (process.env['FAIL_ON_SKIP'] === '1') failOnSkips(modules);
   }
 }
@@ -40,6 +42,13 @@ function countVariants(modules: readonly TestModule[]): void {
   const { length } = skippedIn(modules).filter(({ tags }) => tags.includes('variant'));
   if (length > 0)
     console.log(`${length} skipped tests are variants of others. ALL_VARIANTS=1 and .ci/run include them.`);
+}
+
+function countPlatformSkips(modules: readonly TestModule[]): void {
+  for (const { name, description, skip } of PLATFORM_TAGS) {
+    const { length } = skippedIn(modules).filter(({ tags }) => tags.includes(name));
+    if (skip && length > 0) console.log(`${length} test(s) were skipped, because ${description}.`);
+  }
 }
 
 const skippedIn = (modules: readonly TestModule[]): TestCase[] =>

@@ -13,6 +13,17 @@ export const TIERS = ['quick', 'ci', 'nightly'] as const;
 export type Tier = (typeof TIERS)[number];
 export type Project = 'unit' | 'integration' | 'isolated' | 'sources';
 
+const isWindows = process.platform === 'win32';
+
+/** Tags of tests that some systems skip. A run prints the description as the reason. */
+export const PLATFORM_TAGS = [
+  { name: 'signals', description: 'Windows has no signals', skip: isWindows },
+  { name: 'modes', description: 'Windows has no POSIX file modes', skip: isWindows },
+  { name: 'symlinks', description: 'symbolic links need a privilege on Windows', skip: isWindows },
+  { name: 'posix', description: 'Windows has neither sh nor ps', skip: isWindows },
+  { name: 'linux', description: 'only Linux has /proc and all of 127.0.0.0/8', skip: process.platform !== 'linux' },
+];
+
 /** Files that are too slow for every change. */
 export const NIGHTLY_FILES: readonly string[] = [
   'benchmarks/src/interrupted.test.ts',
@@ -34,6 +45,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/cli/testing-page.test.ts',
   'tests/cli/transfer-failover.test.ts',
   'tests/cli/zookeeper-page.test.ts',
+  'tests/deploy/compose.test.ts',
   'tests/deploy/pods.test.ts',
   'tests/fuzz/fuzz.test.ts',
   'tests/hostile/costly-input.test.ts',

@@ -64,42 +64,46 @@ describe('a lock that another process holds', () => {
     await held.release();
   });
 
-  it('a holder paused past its session timeout loses the lock: its signal is aborted, and its writes and token are refused', async () => {
-    await client.create('/guarded', 'of nobody');
-    await using holder = await startHolder('/stopped');
-    const oldToken = tokenOf(await holder.line('held'));
-    await fencedSet(client, '/guarded', 'of the first', oldToken);
-    const guard = new TokenGuard();
-    guard.admit(oldToken);
-    await using session = await client.session({ timeoutMs: PATIENCE_MS });
-    const next = new Lock(session, '/stopped').acquire();
-    await until(async () => (await client.exists('/stopped'))?.numChildren === 2);
-    holder.signal('SIGSTOP');
-    const held = await next;
-    guard.admit(held.token);
-    await fencedSet(client, '/guarded', 'of the next', held.token);
-    // This line waits in the socket, so it is the first input that the program sees when it
-    // resumes.
-    holder.say('go on');
-    holder.signal('SIGCONT');
-    expect(await holder.line('went on')).toEqual({
-      event: 'went on',
-      aborted: true,
-      fired: true,
-      state: 'expired',
-      written: 'SESSION_EXPIRED',
-      again: 'SESSION_EXPIRED',
-      fenced: 'BAD_VERSION',
-    });
-    expect(() => guard.admit(oldToken)).toThrow('out of date');
-    expect(held.signal.aborted).toBe(false);
-    guard.admit(held.token);
-    await fencedSet(client, '/guarded', 'of the next, again', held.token);
-    const { stat, ...read } = await client.get('/guarded');
-    expect(read.data && new TextDecoder().decode(read.data)).toBe('of the next, again');
-    expect(stat.version).toBe(3);
-    await held.release();
-  });
+  it(
+    'a holder paused past its session timeout loses the lock: its signal is aborted, and its writes and token are refused',
+    { tags: 'signals' },
+    async () => {
+      await client.create('/guarded', 'of nobody');
+      await using holder = await startHolder('/stopped');
+      const oldToken = tokenOf(await holder.line('held'));
+      await fencedSet(client, '/guarded', 'of the first', oldToken);
+      const guard = new TokenGuard();
+      guard.admit(oldToken);
+      await using session = await client.session({ timeoutMs: PATIENCE_MS });
+      const next = new Lock(session, '/stopped').acquire();
+      await until(async () => (await client.exists('/stopped'))?.numChildren === 2);
+      holder.signal('SIGSTOP');
+      const held = await next;
+      guard.admit(held.token);
+      await fencedSet(client, '/guarded', 'of the next', held.token);
+      // This line waits in the socket, so it is the first input that the program sees when it
+      // resumes.
+      holder.say('go on');
+      holder.signal('SIGCONT');
+      expect(await holder.line('went on')).toEqual({
+        event: 'went on',
+        aborted: true,
+        fired: true,
+        state: 'expired',
+        written: 'SESSION_EXPIRED',
+        again: 'SESSION_EXPIRED',
+        fenced: 'BAD_VERSION',
+      });
+      expect(() => guard.admit(oldToken)).toThrow('out of date');
+      expect(held.signal.aborted).toBe(false);
+      guard.admit(held.token);
+      await fencedSet(client, '/guarded', 'of the next, again', held.token);
+      const { stat, ...read } = await client.get('/guarded');
+      expect(read.data && new TextDecoder().decode(read.data)).toBe('of the next, again');
+      expect(stat.version).toBe(3);
+      await held.release();
+    },
+  );
 });
 
 it('a lock with 50 contenders never has two holders and is granted to all of them when the leader is killed', async () => {

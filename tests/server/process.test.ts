@@ -20,27 +20,31 @@ describe('zkl-server run', () => {
     expect(JSON.stringify(off)).not.toContain('console');
   });
 
-  it('zkl-server logs when it serves, stops cleanly on SIGTERM, and keeps its data across SIGTERM and SIGKILL', async () => {
-    await using cleanup = new Cleanup();
-    const args = ['--port', '0', '--data-folder', join(await temporaryDirectory(cleanup), 'data')];
-    const first = zklServer(cleanup, ...args);
-    await (await first.client()).write({ value: bytes('1') });
-    first.child.kill('SIGTERM');
-    expect(await endOf(first)).toMatchObject({ code: 0, stderr: '' });
-    expect(first.lines().map(({ event }) => event)).toEqual(
-      expect.arrayContaining(['listening', 'serving', 'signal', 'stopping', 'stopped']),
-    );
+  it(
+    'zkl-server logs when it serves, stops cleanly on SIGTERM, and keeps its data across SIGTERM and SIGKILL',
+    { tags: 'signals' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const args = ['--port', '0', '--data-folder', join(await temporaryDirectory(cleanup), 'data')];
+      const first = zklServer(cleanup, ...args);
+      await (await first.client()).write({ value: bytes('1') });
+      first.child.kill('SIGTERM');
+      expect(await endOf(first)).toMatchObject({ code: 0, stderr: '' });
+      expect(first.lines().map(({ event }) => event)).toEqual(
+        expect.arrayContaining(['listening', 'serving', 'signal', 'stopping', 'stopped']),
+      );
 
-    const second = zklServer(cleanup, ...args);
-    await (await second.client()).write({ value: bytes('2') });
-    second.child.kill('SIGKILL');
-    expect((await endOf(second)).code).toBeNull();
+      const second = zklServer(cleanup, ...args);
+      await (await second.client()).write({ value: bytes('2') });
+      second.child.kill('SIGKILL');
+      expect((await endOf(second)).code).toBeNull();
 
-    const third = zklServer(cleanup, ...args);
-    expect(await (await third.client()).read({})).toMatchObject({ version: 2, value: bytes('2') });
-  });
+      const third = zklServer(cleanup, ...args);
+      expect(await (await third.client()).read({})).toMatchObject({ version: 2, value: bytes('2') });
+    },
+  );
 
-  it('zkl-server exits immediately on a second signal', { tags: 'variant' }, async () => {
+  it('zkl-server exits immediately on a second signal', { tags: ['variant', 'signals'] }, async () => {
     await using cleanup = new Cleanup();
     const folder = await temporaryDirectory(cleanup);
     const server = zklServer(cleanup, '--port', '0', '--data-folder', folder, '--timing-shutdown-grace-ms', '600000');
@@ -90,7 +94,7 @@ describe('zkl-server run', () => {
 
   it(
     'zkl-server waits for a listen address that the machine does not have yet, logs it, and stops on SIGTERM',
-    { tags: 'variant' },
+    { tags: ['variant', 'signals'] },
     async () => {
       await using cleanup = new Cleanup();
       const folder = await temporaryDirectory(cleanup);

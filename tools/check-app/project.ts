@@ -1,9 +1,6 @@
-import { execFile } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { delimiter, join, resolve } from 'node:path';
-import { promisify } from 'node:util';
-
-const execute = promisify(execFile);
+import { runProgram } from '../run-program.js';
 
 /** The command of each package manager that adds dependencies. npm 12 needs permission for git. */
 export const ADD_COMMANDS = {
@@ -22,12 +19,14 @@ const TOOLS = {
   yarn: '1',
 };
 const TOOLS_DIRECTORY = resolve('node_modules/.cache/check-app');
+/** The registry's script. Run directly, it is a single process to kill, on Windows too. */
+export const VERDACCIO = join(TOOLS_DIRECTORY, 'node_modules/verdaccio/bin/verdaccio');
 
 /** Installs the registry and the other package managers, and puts them on the PATH. */
 export async function installTools(): Promise<void> {
   mkdirSync(TOOLS_DIRECTORY, { recursive: true });
   writeFileSync(join(TOOLS_DIRECTORY, 'package.json'), JSON.stringify({ private: true, dependencies: TOOLS }));
-  await execute('npm', ['install', '--ignore-scripts', '--no-audit'], { cwd: TOOLS_DIRECTORY });
+  await runProgram('npm', ['install', '--ignore-scripts', '--no-audit'], { cwd: TOOLS_DIRECTORY });
   // `npm run` adds the repository's own commands, which would hide a command that is not installed.
   const path = (process.env['PATH'] ?? '').split(delimiter).filter((entry) => !entry.endsWith('.bin'));
   process.env['PATH'] = [join(TOOLS_DIRECTORY, 'node_modules', '.bin'), ...path].join(delimiter);
@@ -61,10 +60,9 @@ export class Project {
   }
 
   /** Runs a command in the project, and resolves with its standard output. */
-  async run(program: string, ...args: readonly string[]): Promise<string> {
+  run(program: string, ...args: readonly string[]): Promise<string> {
     // Long enough for a git install on a busy machine.
-    const limits = { timeout: 900_000, maxBuffer: 64 * 1024 * 1024 };
-    return (await execute(program, args, { cwd: this.directory, env: this.env, ...limits })).stdout;
+    return runProgram(program, args, { cwd: this.directory, env: this.env, timeout: 900_000 });
   }
 
   add(...specifiers: readonly string[]): Promise<string> {

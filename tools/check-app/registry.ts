@@ -1,9 +1,11 @@
-import { execFileSync, spawn } from 'node:child_process';
+import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { freePort } from '../../tests/support/ports.js';
+import { runProgramSync } from '../run-program.js';
+import { VERDACCIO } from './project.js';
 
 const STARTS_WITHIN_MS = 120_000;
 
@@ -26,7 +28,7 @@ export async function startRegistry(directory: string): Promise<Registry> {
     listen: address,
     storage: join(directory, 'storage'),
     uplinks: {
-      npm: { url: execFileSync('npm', ['config', 'get', 'registry'], { encoding: 'utf8' }).trim(), maxage: '1h' },
+      npm: { url: runProgramSync('npm', ['config', 'get', 'registry']).trim(), maxage: '1h' },
     },
     packages: { '@zkl/*': ours, zkl: ours, 'zkl-server': ours, '**': { access: '$all', proxy: 'npm' } },
     web: { enable: false },
@@ -35,7 +37,7 @@ export async function startRegistry(directory: string): Promise<Registry> {
   mkdirSync(directory);
   const file = join(directory, 'config.yaml');
   writeFileSync(file, JSON.stringify(config));
-  const child = spawn('verdaccio', ['--config', file], { stdio: ['ignore', 'ignore', 'inherit'] });
+  const child = spawn(process.execPath, [VERDACCIO, '--config', file], { stdio: ['ignore', 'ignore', 'inherit'] });
   const exited = once(child, 'exit');
   const stop = async (): Promise<void> => {
     child.kill('SIGKILL');

@@ -1,11 +1,13 @@
-import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { setTimeout } from 'node:timers/promises';
+import { spawn } from 'cross-spawn';
+import { killProcessTree } from '../../packages/cli/src/child-process/kill-process-tree.js';
 import { freePort } from '../../tests/support/ports.js';
 import type { Project } from './project.js';
 
 const SERVES_WITHIN_MS = 120_000;
 const STOPS_WITHIN_MS = 15_000;
+const isWindows = process.platform === 'win32';
 
 /**
  * Starts a server with `npx zkl-server`, writes with the client, reads with `npx zkl`, requests the
@@ -16,7 +18,7 @@ export async function tryServer(project: Project): Promise<void> {
   const server = spawn('npx', ['zkl-server', '--port', String(port), '--data-folder', 'data'], {
     cwd: project.directory,
     env: project.env,
-    detached: true,
+    detached: !isWindows,
     stdio: ['ignore', 'pipe', 'pipe'],
   });
   let output = '';
@@ -36,15 +38,20 @@ export async function tryServer(project: Project): Promise<void> {
     if (!value.includes('from the client')) throw new Error(`npx zkl read ${value}`);
     const page = await (await fetch(`http://${endpoint}/`)).text();
     if (!page.includes('<title>zkl console</title>')) throw new Error(`the console is not served: ${page}`);
-    // Signal the process group, because npx does not forward every signal.
-    process.kill(-server.pid!, 'SIGTERM');
+    signalAll(server.pid!, 'SIGTERM');
     const late = setTimeout(STOPS_WITHIN_MS, undefined, { ref: false });
     const end = await Promise.race([ended, late]);
     if (end === undefined) throw new Error('the server did not stop');
-    if (!output.includes('"stopped"')) throw new Error('the server did not stop in good order');
+    if (!isWindows && !output.includes('"stopped"')) throw new Error('the server did not stop in good order');
   } catch (error) {
     throw new Error(`${String(error)}\nthe server said:\n${output}`, { cause: error });
   } finally {
-    if (server.exitCode === null && server.signalCode === null) process.kill(-server.pid!, 'SIGKILL');
+    if (server.exitCode === null && server.signalCode === null) signalAll(server.pid!, 'SIGKILL');
   }
+}
+
+/** npx does not forward every signal. Windows has no signals, so the processes are killed there. */
+function signalAll(pid: number, signal: NodeJS.Signals): void {
+  if (isWindows) killProcessTree(pid);
+  else process.kill(-pid, signal);
 }

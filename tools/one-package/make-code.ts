@@ -1,5 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, relative, sep } from 'node:path';
 import { build, transform, type BuildOptions, type Metafile } from 'esbuild';
 import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../console/prebuild.js';
 import type { Entry } from './entries.js';
@@ -40,8 +40,8 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
   await Promise.all(
     outputFiles.map(async ({ path, text }) => {
       write(path, text);
-      const name = relative('dist/esm', path);
-      if (!required.has(join('dist/esm', name))) return;
+      const name = relative('dist/esm', path).replaceAll(sep, '/');
+      if (!required.has(`dist/esm/${name}`)) return;
       const { code } = await transform(text, { ...common, format: 'cjs' });
       write(join('dist/cjs', name), code);
     }),
@@ -51,9 +51,12 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
   return new Set(outside.map(({ path }) => packageOf(path)));
 }
 
-/** The output files that some entry points import, directly or indirectly. */
+/**
+ * The output files that some entry points import, directly or indirectly. Their paths have forward
+ * slashes on every system, as in esbuild's metafile.
+ */
 function reachable({ outputs }: Metafile, entries: readonly Entry[]): ReadonlySet<string> {
-  const found = new Set(entries.map(({ name }) => join('dist/esm', `${name}.js`)));
+  const found = new Set(entries.map(({ name }) => `dist/esm/${name}.js`));
   for (const path of found) {
     for (const next of outputs[path]?.imports ?? []) if (next.external !== true) found.add(next.path);
   }

@@ -1,5 +1,5 @@
 import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, relative } from 'node:path';
+import { dirname, join, posix } from 'node:path';
 import { build } from 'tsup';
 import ts from 'typescript';
 import { nameInOne, userName, type Entry } from './entries.js';
@@ -56,13 +56,14 @@ function declare(entries: readonly Entry[], sources: ReadonlyMap<string, string>
   });
 }
 
+/** @param path - With forward slashes, which TypeScript uses on every system, as imports must. */
 function withPaths(text: string, path: string, sources: ReadonlyMap<string, string>): string {
   return text.replace(/^( *\*.*)?(.*)$/gm, (_, comment: string | undefined, code: string) =>
     comment === undefined
       ? code.replace(/(?<=(?:from|import) ?\(?)(['"])(@zkl\/[^'"]+)\1/g, (_all, quote: string, name: string) => {
           const source = sources.get(name);
           if (source === undefined) throw new Error(`${path} imports ${name}, which no package exports`);
-          const target = relative(dirname(path), declarationsOf(source)).replace(/\.d\.ts$/, '.js');
+          const target = posix.relative(posix.dirname(path), declarationsOf(source)).replace(/\.d\.ts$/, '.js');
           return `${quote}${target.replace(/^(?!\.)/, './')}${quote}`;
         })
       : // In this package, an example imports `@zkl/server` as `@zkl/client-sdk/server`.
@@ -71,5 +72,5 @@ function withPaths(text: string, path: string, sources: ReadonlyMap<string, stri
 }
 
 function declarationsOf(source: string): string {
-  return join(LOOSE, relative('packages', source)).replace(/\.ts$/, '.d.ts');
+  return posix.join(LOOSE, posix.relative('packages', source)).replace(/\.ts$/, '.d.ts');
 }

@@ -1,8 +1,9 @@
-import { execFileSync, type StdioOptions } from 'node:child_process';
+import type { StdioOptions } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { unpack } from '../packages.js';
+import { runProgramSync } from '../run-program.js';
 
 /**
  * Publishes the `@zkl/...` packages, and the two packages that `npx zkl` and `npx zkl-server`
@@ -17,9 +18,9 @@ export function publishAll(single: string, options: readonly string[], stdio: St
     unpack(single, unpacked);
     // The root's package.json must be private in the repository, or Yarn 1 rejects its workspaces.
     const repositoryOnly = ['private', 'workspaces', 'scripts', 'devDependencies', 'overrides', 'allowScripts'];
-    execFileSync('npm', ['pkg', 'delete', ...repositoryOnly], { cwd: unpacked, stdio });
+    runProgramSync('npm', ['pkg', 'delete', ...repositoryOnly], { cwd: unpacked, stdio });
     for (const target of ['--workspaces', './tools/release/zkl-server', unpacked])
-      execFileSync('npm', ['publish', target, ...options], { stdio });
+      runProgramSync('npm', ['publish', target, ...options], { stdio });
   } finally {
     rmSync(unpacked, { recursive: true, force: true });
   }

@@ -1,7 +1,7 @@
-import { execFileSync } from 'node:child_process';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { join } from 'node:path';
+import { runProgramSync } from '../run-program.js';
 
 /** The part of semver that this file uses. The package has no types. */
 interface Semver {
@@ -18,7 +18,7 @@ const { valid, lt } = createRequire(import.meta.url)('semver') as Semver;
  * @returns How many commits the changelog names.
  */
 export function release(root: string, version: string, date: Date): number {
-  const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' }).trim();
+  const git = (...args: readonly string[]): string => runProgramSync('git', args, { cwd: root }).trim();
   const { version: old } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
   const tag = `v${version}`;
   const tags = git('tag', '--list', 'v*', '--sort=-creatordate', '--merged').split('\n').filter(Boolean);
@@ -35,7 +35,7 @@ export function release(root: string, version: string, date: Date): number {
     writeFileSync(file, withVersion(readFileSync(file, 'utf8'), old, version));
   }
   const lock = ['install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
-  execFileSync('npm', lock, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'], shell: process.platform === 'win32' });
+  runProgramSync('npm', lock, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
 
   const range = tags[0] === undefined ? [] : [`${tags[0]}..HEAD`];
   // Before the first release there is nothing that users could compare with.

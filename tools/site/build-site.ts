@@ -1,7 +1,8 @@
 /** Prepares the pages, runs TypeDoc and VitePress on them, and checks the result. */
-import { spawnSync, type SpawnSyncOptions } from 'node:child_process';
+import type { SpawnSyncOptions } from 'node:child_process';
 import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
+import { sync as spawnSync } from 'cross-spawn';
 import { buildPage } from '../lab/build-page.js';
 import { ROOT } from '../lab/bundle.js';
 import { findDeadLinks } from './dead-links.js';
@@ -52,11 +53,11 @@ function installGenerator(): void {
   console.error('Installing VitePress and TypeDoc into tools/site/vitepress (needed once).');
   // `npm run` passes the repository's root as the prefix to child processes, so override it.
   const args = ['ci', '--prefix=.', '--include=dev', '--ignore-scripts', '--loglevel=error'];
-  run('npm ci', 'npm', args, { shell: process.platform === 'win32' });
+  run('npm ci', 'npm', args);
   cpSync(lock, installedLock);
 }
 
-function run(name: string, command: string, args: readonly string[], options: SpawnSyncOptions): void {
+function run(name: string, command: string, args: readonly string[], options: SpawnSyncOptions = {}): void {
   const { status, error } = spawnSync(command, args, { cwd: PROJECT, stdio: 'inherit', ...options });
   if (status !== 0) throw new Error(`${name} failed: ${error?.message ?? 'see its output above'}`);
 }

@@ -10,7 +10,7 @@ import { spawnSync } from 'node:child_process';
 import { delimiter, dirname } from 'node:path';
 import { nodeBinary } from './node-binary.js';
 
-const VERSIONS = ['20', '22', '24'];
+const VERSIONS = ['20', '22', '24', '26'];
 
 const args = process.argv.slice(2);
 const asked = args.filter((arg) => /^\d+$/.test(arg));

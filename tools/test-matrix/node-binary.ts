@@ -1,6 +1,6 @@
-import { execFileSync } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
+import { runProgramSync } from '../run-program.js';
 
 /**
  * The path of a Node.js binary of this major version: the running one if it matches, and otherwise
@@ -14,11 +14,7 @@ export function nodeBinary(major: string): string {
   // The package `node` would install this one with an install script, which many machines block.
   const name = packageName(process.platform, process.arch);
   const args = ['install', '--no-audit', '--no-fund', '--no-save', '--ignore-scripts', `${name}@${major}`];
-  execFileSync('npm', args, {
-    cwd: folder,
-    stdio: ['ignore', 'ignore', 'inherit'],
-    shell: process.platform === 'win32',
-  });
+  runProgramSync('npm', args, { cwd: folder });
   return join(folder, 'node_modules', name, 'bin', process.platform === 'win32' ? 'node.exe' : 'node');
 }
 

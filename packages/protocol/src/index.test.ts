@@ -1,3 +1,4 @@
+import { fileURLToPath } from 'node:url';
 import { readdirSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import * as entry from './index.js';
@@ -7,7 +8,10 @@ const files = readdirSync(folder).filter((name) => name.endsWith('_pb.ts'));
 
 describe('the entry', () => {
   it.each(files)('exports everything of %s', async (name) => {
-    const generated = (await import(/* @vite-ignore */ new URL(name, folder).pathname)) as Record<string, unknown>;
+    const generated = (await import(/* @vite-ignore */ fileURLToPath(new URL(name, folder)))) as Record<
+      string,
+      unknown
+    >;
     expect(Object.keys(generated)).not.toEqual([]);
     expect(entry).toMatchObject(generated);
   });

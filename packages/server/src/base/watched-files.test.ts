@@ -19,7 +19,7 @@ function watchNumber(everyMs?: number) {
   return { folder, file, files, watched, error, onChange };
 }
 
-it('notices by itself that a link has taken the place of a file', async () => {
+it('notices by itself that a link has taken the place of a file', { tags: 'symlinks' }, async () => {
   const { file, watched } = watchNumber(5);
   writeFileSync(`${file}.next`, '2');
   symlinkSync(`${file}.next`, `${file}.link`);

@@ -6,7 +6,7 @@ import { parseQuota, parseTtl } from './form-numbers.js';
 import { encodeText } from './value-text.js';
 
 describe('shellWord', () => {
-  it.skipIf(process.platform === 'win32')('passes any word through a shell, and shows only visible characters', () => {
+  it('passes any word through a shell, and shows only visible characters', { tags: 'posix' }, () => {
     const unit = fc.constantFrom(...'a1/ \'"\\$`*?~#%!&;|<>(){}[]=-é\t\u202e\u200b\u2028\ufeff');
     const words = fc.sample(fc.string({ unit }), 150);
     const line = words.map(shellWord).join(' ');
