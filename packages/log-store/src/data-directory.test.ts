@@ -96,7 +96,7 @@ describe('openDataFolder', () => {
     expect((await readdir(root)).filter((name) => name !== 'lock')).toEqual(['file']);
   });
 
-  it('rejects a directory without write permission', async () => {
+  it('rejects a directory without write permission', { tags: 'modes' }, async () => {
     await mkdir(directory, { recursive: true });
     await chmod(root, 0o755);
     await chmod(directory, 0o555);

@@ -4,6 +4,7 @@ export { type FileLogStoreOptions, SEGMENT_BYTES_MIN } from './options.js';
 export { LogStoreError, type LogStoreErrorCode, type LogStoreErrorKind } from './base/errors.js';
 export type { Disk, DiskFile, OpenMode } from './disk/disk.js';
 export { nodeDisk } from './disk/node-disk.js';
+export { renameFile } from './disk/rename-file.js';
 export type { DiskOperation, DiskOperationKind } from './disk/disk-operation.js';
 export { MemoryDisk, type MemoryDiskOptions } from './disk/memory-disk.js';
 export { openDataFolder, readServerId, refuseUnfinishedRestore, type DataFolderOptions } from './data-directory.js';

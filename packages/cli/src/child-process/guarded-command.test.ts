@@ -1,6 +1,9 @@
 import { once } from 'node:events';
+import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { afterEach, describe, expect, test } from 'vitest';
+import { afterEach, describe, expect, test, vi } from 'vitest';
 import { GuardedCommand } from './guarded-command.js';
 import { listFromPs, listProcesses } from './list-processes.js';
 
@@ -11,6 +14,7 @@ const isAlive = (pid: number): boolean => listProcesses().some((entry) => entry.
 
 const started: { readonly job: GuardedCommand; readonly pid: number }[] = [];
 afterEach(() => {
+  vi.restoreAllMocks();
   for (const { job, pid } of started.splice(0)) {
     job.end();
     if (isAlive(pid)) process.kill(pid, 'SIGKILL');
@@ -30,10 +34,10 @@ async function start(script: string, detached: boolean) {
   return { job, pid, exited, ended, lingering };
 }
 
-describe.runIf(process.platform === 'linux').each([
+describe.each([
   ['in its own session', true],
   ['in the session of zkl, as on a terminal', false],
-])('a job %s', (_, detached) => {
+])('a job %s', { tags: 'linux' }, (_, detached) => {
   test('lasts until a worker has exited that survives the signal and its parent', async () => {
     const { job, pid, ended, lingering } = await start(`(trap '' TERM; exec ${WORKER}); :`, detached);
     job.kill('SIGTERM');
@@ -67,7 +71,7 @@ describe.runIf(process.platform === 'linux').each([
   });
 });
 
-test.runIf(process.platform === 'linux')('ps reports the same about a process as /proc', async () => {
+test('ps reports the same about a process as /proc', { tags: 'linux' }, async () => {
   const job = new GuardedCommand('sleep', ['600'], { detached: true, env: { ...process.env, WANTED: '1' } });
   const ended = job.wait(() => undefined);
   const { pid } = job.child;
@@ -80,4 +84,45 @@ test.runIf(process.platform === 'linux')('ps reports the same about a process as
   await ended;
   for (const entry of found)
     expect(entry).toMatchObject({ parent: process.pid, group: pid, session: pid, has: [true, false] });
+});
+
+describe('a job on Windows, which other systems simulate,', () => {
+  const isWindows = process.platform === 'win32';
+  const IDLE = 'console.log(process.pid); setInterval(() => {}, 1000)';
+
+  async function startOnWindows(name: string, ...args: string[]) {
+    vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
+    const job = new GuardedCommand(name, args, { env: process.env });
+    const ended = job.wait(() => undefined);
+    await once(createInterface({ input: job.child.stdout! }), 'line');
+    return { job, ended };
+  }
+
+  test('is left alone after Ctrl-C, which the console delivers, and is killed at the end', async () => {
+    const { job, ended } = await startOnWindows(process.execPath, '-e', IDLE);
+    job.kill('SIGINT', true);
+    expect(job.end()).toEqual([]);
+    expect(await ended).toEqual({ code: 137, by: 'SIGKILL' });
+  });
+
+  test('is killed by taskkill together with the program that its script runs', async ({ onTestFinished }) => {
+    const directory = await mkdtemp(join(tmpdir(), 'zkl-job-'));
+    onTestFinished(() => rm(directory, { recursive: true, force: true, maxRetries: 10 }));
+    const run = `"${process.execPath}" -e "${IDLE}"`;
+    await writeFile(join(directory, 'job.cmd'), `@${run}\r\n`);
+    if (!isWindows) {
+      // The simulated taskkill has backslashes in its name, and so is looked up on the PATH.
+      const taskkill = '#!/bin/sh\n[ "$1 $2 $3" = "/f /t /pid" ] && kill -9 $(pgrep -P "$4") "$4"';
+      await writeFile(join(directory, 'root\\System32\\taskkill.exe'), taskkill, { mode: 0o755 });
+      vi.stubEnv('SystemRoot', 'root');
+      vi.stubEnv('PATH', `${directory}:${process.env['PATH']}`);
+    }
+    const { job } = await (isWindows
+      ? startOnWindows(join(directory, 'job'))
+      : startOnWindows('sh', '-c', `${run}; :`));
+    // The output stays open for as long as any process of the job runs.
+    const closed = once(job.child, 'close');
+    expect(job.end()).toEqual([]);
+    await closed;
+  });
 });

@@ -1,8 +1,10 @@
-import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import type { ChildProcess, SpawnOptions } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
+import { spawn } from 'cross-spawn';
+import { killProcessTree } from './kill-process-tree.js';
 import { listProcesses, type ProcessEntry } from './list-processes.js';
 
 /**
@@ -52,6 +54,9 @@ export interface CommandEnd {
  * The job never outlives `zkl`, even if `zkl` is killed with SIGKILL, which it cannot handle. A
  * small guard process in its own session reads from a pipe that `zkl` holds open, and kills the job
  * if that pipe closes.
+ *
+ * On Windows the job lasts as long as the command's own process, and every signal kills that
+ * process with its descendants. A `.cmd` program, such as `npm`, runs through cmd.exe.
  */
 export class GuardedCommand {
   readonly child: ChildProcess;
@@ -65,6 +70,8 @@ export class GuardedCommand {
   #signalled: ReadonlySet<string> = new Set();
   /** The last signal that was sent after the command itself had exited. */
   #lateSignal: NodeJS.Signals | undefined;
+  /** The signal in whose place the job was killed on Windows, where it only gets an exit code. */
+  #emulatedSignal: NodeJS.Signals | undefined;
   #isKilled = false;
   #isOver = false;
 
@@ -110,7 +117,7 @@ export class GuardedCommand {
     this.#isOver = true;
     process.off('exit', this.end);
     this.#guard?.stdin?.end('done\n');
-    const by = signal ?? (code === 0 ? this.#lateSignal : undefined);
+    const by = signal ?? (code === 0 ? this.#lateSignal : this.#emulatedSignal);
     return { code: by ? 128 + constants.signals[by] : (code ?? 0), by };
   }
 
@@ -122,6 +129,7 @@ export class GuardedCommand {
   kill(name: NodeJS.Signals, isFromTerminal = false): void {
     const { pid } = this.child;
     if (pid === undefined || this.#isOver) return;
+    if (process.platform === 'win32') return void (isFromTerminal || this.#killOnWindows(pid, name));
     const members = this.#prepare(name);
     // Signalling a whole group also reaches a process that was forked after the listing.
     if (this.#isDetached) send(-pid, name);
@@ -137,6 +145,7 @@ export class GuardedCommand {
    */
   readonly end = (): number[] => {
     if (this.child.pid === undefined || this.#isOver) return [];
+    if (process.platform === 'win32') return this.#killOnWindows(this.child.pid, 'SIGKILL');
     this.#isKilled = true;
     // Stop all processes first, so that none reacts to the death of another, or forks.
     const stopped = new Map<number, boolean>();
@@ -148,6 +157,13 @@ export class GuardedCommand {
     this.kill('SIGKILL');
     return [...stopped].flatMap(([pid, isPermitted]) => (isPermitted ? [] : pid));
   };
+
+  #killOnWindows(pid: number, name: NodeJS.Signals): number[] {
+    // The id of a process that has exited may already belong to another one.
+    if (this.#hasExited) return [];
+    this.#emulatedSignal ??= name;
+    return killProcessTree(pid) ? [] : [pid];
+  }
 
   get #session(): number | undefined {
     return this.#isDetached ? this.child.pid : this.#shared?.session;

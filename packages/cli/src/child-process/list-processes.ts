@@ -45,7 +45,7 @@ export function listFromPs(): ProcessEntry[] {
   // The option `e` appends the environment to the command.
   const { stdout } = spawnSync('ps', ['axeww', '-o', 'pid=,ppid=,pgid=,stat=,lstart=,command='], {
     encoding: 'latin1',
-    env: { ...process.env, LC_ALL: 'C' },
+    env: { ...process.env, LC_ALL: 'C', TZ: 'UTC0' },
     maxBuffer: Infinity,
   }) as { readonly stdout: string | null };
   const lines = (stdout ?? '').matchAll(/^ *(\d+) +(\d+) +(\d+) +[^Z ]\S* +((?:\S+ +){5})(.*)$/gm);

@@ -38,7 +38,8 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   const { output, interruptions, signal, isInShell } = options;
   // A separate process session identifies the command's descendants most reliably. But it has no
   // controlling terminal, so a command that inherits the terminal stays in our session and group.
-  const hasGroup = isInShell || !process.stdin.isTTY;
+  // On Windows, a detached command would lose the console, and would outlive a killed `zkl`.
+  const hasGroup = process.platform !== 'win32' && (isInShell || !process.stdin.isTTY);
   // A closed standard output makes `zkl` exit early with this code, which cuts the job short. The
   // result of `main` replaces it.
   process.exitCode = EXIT_FAILED;

@@ -1,9 +1,10 @@
-import { open, readFile, rename, rm, stat } from 'node:fs/promises';
+import { open, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
 import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
 import { folderIdentitySchema } from './folder-identity.js';
+import { renameFile } from '../base/rename-file.js';
 
 /** The default directory of a local cluster, and the name of the file that describes it. */
 export const CLUSTER_FOLDER = '.zkl';
@@ -114,7 +115,7 @@ export async function writeClusterFile(folder: string, cluster: ClusterFile): Pr
     } finally {
       await file.close();
     }
-    await rename(temporary, path);
+    await renameFile(temporary, path);
   } catch (error) {
     await rm(temporary, { force: true });
     throw error;

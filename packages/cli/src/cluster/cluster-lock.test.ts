@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { withClusterLock } from './cluster-lock.js';
-import { identifyProcess } from './process-identity.js';
+import { identifySelf } from './process-identity.js';
 
 let folder: string;
 beforeEach(async () => {
@@ -41,12 +41,12 @@ test('is taken over from a process that died with it', async () => {
 });
 
 test('is not taken over from a process that lives', async () => {
-  const holder = await identifyProcess(process.ppid);
+  const holder = await identifySelf();
   await writeFile(join(folder, 'cluster.lock'), JSON.stringify(holder));
   let entered = false;
   const waiting = withClusterLock(folder, () => Promise.resolve((entered = true)));
   // Many looks at the lock happen in this time; each of them must leave it alone.
-  for (let look = 0; look < 50; look += 1) await identifyProcess(process.pid);
+  for (let look = 0; look < 200; look += 1) await readdir(folder);
   expect(entered).toBe(false);
   await rm(join(folder, 'cluster.lock'));
   expect(await waiting).toBe(true);

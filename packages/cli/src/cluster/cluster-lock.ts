@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { link, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError } from './errors.js';
-import { identifyProcess, isRunning, type ProcessIdentity } from './process-identity.js';
+import { identifySelf, isRunning, type ProcessIdentity } from './process-identity.js';
 import { waitUntil } from './wait-until.js';
 
 const LOCK_FILE = 'cluster.lock';
@@ -18,9 +18,7 @@ const WAIT_MS = 10_000;
  */
 export async function withClusterLock<T>(folder: string, work: () => Promise<T>, name = LOCK_FILE): Promise<T> {
   const path = join(folder, name);
-  const self = await identifyProcess(process.pid);
-  if (!self) throw new Error('cannot determine the start time of this process');
-  const release = await acquire(path, self);
+  const release = await acquire(path, await identifySelf());
   try {
     return await work();
   } finally {
@@ -55,7 +53,9 @@ async function tryAcquire(path: string, self: ProcessIdentity): Promise<(() => P
     await link(written, path);
     return () => rm(path, { force: true });
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'EEXIST') throw error;
+    const { code } = error as NodeJS.ErrnoException;
+    // Windows reports EPERM for a file that was deleted while another process is reading it.
+    if (code !== 'EEXIST' && !(code === 'EPERM' && process.platform === 'win32')) throw error;
     await removeIfAbandoned(path);
     return undefined;
   } finally {

@@ -5,7 +5,7 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { CLUSTER_FILE, type ClusterFile } from './cluster-file.js';
 import { ClusterState, runningMembers } from './cluster-state.js';
 import { newMembers } from './members.js';
-import { identifyProcess } from './process-identity.js';
+import { identifySelf } from './process-identity.js';
 
 let parent: string;
 let original: string;
@@ -20,7 +20,7 @@ beforeEach(async () => {
     clusterId: 'local-1',
     createdAt: '2026-01-02T03:04:05.678Z',
     configFile: null,
-    members: [{ ...first!, process: (await identifyProcess(process.pid))! }, ...others],
+    members: [{ ...first!, process: await identifySelf() }, ...others],
   };
   await ClusterState.create(original, () => Promise.resolve(running));
 });
@@ -32,7 +32,7 @@ const runningIn = async (folder: string): Promise<number[]> =>
 describe('whose servers a folder commands', () => {
   test('the folder in which they were started, also by another way to it, and after it was moved', async () => {
     const link = join(parent, 'link');
-    await symlink(original, link);
+    await symlink(original, link, 'junction');
     expect([await runningIn(original), await runningIn(link)]).toEqual([[1], [1]]);
     const moved = join(parent, 'moved');
     await rename(original, moved);

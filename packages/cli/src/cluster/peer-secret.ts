@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { readFile, rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { decodeText } from '../base/decode-text.js';
 import type { ClusterFile } from './cluster-file.js';
+import { renameFile } from '../base/rename-file.js';
 
 /** Relative to the cluster directory: for a cluster without TLS, and for one with it. */
 export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;
@@ -32,7 +33,7 @@ export async function ensurePeerSecret(folder: string, cluster: ClusterFile, isR
   if (await isSecretConfigured(cluster)) return rm(file, { force: true });
   if (existsSync(file) && !isRenewed) return;
   await writeFile(`${file}.tmp`, `${randomBytes(32).toString('hex')}\n`, { mode: 0o600, flush: true });
-  await rename(`${file}.tmp`, file);
+  await renameFile(`${file}.tmp`, file);
 }
 
 /**

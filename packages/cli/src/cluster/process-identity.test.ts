@@ -1,43 +1,60 @@
-import { type ChildProcess, spawn } from 'node:child_process';
+import { execFileSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { afterEach, expect, test } from 'vitest';
-import { identifyProcess, isRunning, parseLinuxStat, signalProcess } from './process-identity.js';
-import { waitUntil } from './wait-until.js';
+import { afterEach, describe, expect, test, vi } from 'vitest';
+import { identifySelf, isRunning, parseLinuxStat, signalProcess, spawnIdentified } from './process-identity.js';
 
 const children: ChildProcess[] = [];
 afterEach(() => {
+  vi.restoreAllMocks();
   for (const child of children.splice(0)) child.kill('SIGKILL');
 });
 
-async function sleeper(): Promise<ChildProcess> {
-  const child = spawn(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], { stdio: 'ignore' });
+async function sleeper() {
+  const { child, identity } = spawnIdentified(process.execPath, ['-e', 'setInterval(() => {}, 1000)'], 'ignore');
   children.push(child);
-  await once(child, 'spawn');
-  return child;
+  return { child, identity: (await identity)! };
 }
 
-test('tells a process by id and start time, the same whenever it is asked', async () => {
-  const self = await identifyProcess(process.pid);
-  expect(self?.pid).toBe(process.pid);
-  expect(await identifyProcess(process.pid)).toEqual(self);
-  expect(await isRunning(self!)).toBe(true);
+test('identifies the current process, the same whenever it is asked', async () => {
+  const self = await identifySelf();
+  expect(self.pid).toBe(process.pid);
+  expect(await identifySelf()).toEqual(self);
+  expect(await isRunning(self)).toBe(true);
 });
 
 test('an id that another process has by now is not the process that was remembered, and gets no signal', async () => {
-  const child = await sleeper();
-  const recycled = { pid: child.pid!, startTime: 'the start of a process that had this id before' };
+  const { identity } = await sleeper();
+  const recycled = { pid: identity.pid, startTime: `1${identity.startTime}` };
   expect(await isRunning(recycled)).toBe(false);
   expect(await signalProcess(recycled, 'SIGKILL')).toBe(false);
-  expect(await identifyProcess(child.pid!)).toBeDefined();
+  expect(await isRunning(identity)).toBe(true);
 });
 
 test('a killed process is gone', async () => {
-  const child = await sleeper();
-  const identity = (await identifyProcess(child.pid!))!;
+  const { child, identity } = await sleeper();
+  const exited = once(child, 'exit');
   expect(await signalProcess(identity, 'SIGKILL')).toBe(true);
-  await waitUntil(async () => ((await isRunning(identity)) ? undefined : true), { what: 'its end', timeoutMs: 5_000 });
-  expect(await identifyProcess(identity.pid)).toBeUndefined();
+  await exited;
+  expect(await isRunning(identity)).toBe(false);
   expect(await signalProcess(identity, 'SIGTERM')).toBe(false);
+});
+
+describe('on macOS', { tags: 'posix' }, () => {
+  test('a process is recognised after the time zone has changed', async () => {
+    vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
+    vi.stubEnv('TZ', 'JST-9');
+    const self = await identifySelf();
+    vi.stubEnv('TZ', 'EST5');
+    expect(await isRunning(self)).toBe(true);
+  });
+
+  test('a process that release 0.3 recorded in local time is recognised', async () => {
+    vi.spyOn(process, 'platform', 'get').mockReturnValue('darwin');
+    vi.stubEnv('TZ', 'JST-9');
+    vi.stubEnv('LC_ALL', 'C');
+    const printed = execFileSync('ps', ['-o', 'lstart=', '-p', String(process.pid)], { encoding: 'utf8' });
+    expect(await isRunning({ pid: process.pid, startTime: printed.trim().replace(/ +/g, ' ') })).toBe(true);
+  });
 });
 
 test('reads the start out of /proc, whatever the program calls itself', () => {

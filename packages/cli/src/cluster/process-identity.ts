@@ -1,6 +1,9 @@
-import { execFile } from 'node:child_process';
+import { execFile, spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
+import { once } from 'node:events';
+import { closeSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { promisify } from 'node:util';
+import { holdsMarker, isMarkerPath, openMarker, type Marker } from './process-marker.js';
 
 const run = promisify(execFile);
 
@@ -10,21 +13,59 @@ const run = promisify(execFile);
  */
 export interface ProcessIdentity {
   readonly pid: number;
-  /** The start time in a platform-specific format. It is only compared for equality. */
+  /** The start time in a platform-specific format, or on Windows the path of a marker. */
   readonly startTime: string;
 }
 
-/** Identifies the process that currently has this id; undefined if there is none, or a zombie. */
-export async function identifyProcess(pid: number): Promise<ProcessIdentity | undefined> {
-  const startTime = await startTimeReader()(pid);
-  return startTime === undefined ? undefined : { pid, startTime };
+/** The prefix of a start time from `ps`. Release 0.3 recorded local time, without a prefix. */
+const UTC = 'UTC ';
+
+/** Stays open for as long as this process runs. */
+let ownMarker: Marker | undefined;
+
+/** Identifies the current process. */
+export async function identifySelf(): Promise<ProcessIdentity> {
+  const { pid } = process;
+  const startTime = process.platform === 'win32' ? (ownMarker ??= openMarker()).path : await readStartTime(pid);
+  if (startTime === undefined) throw new Error('cannot determine the start time of this process');
+  return { pid, startTime };
+}
+
+/** A process that was just started. */
+export interface IdentifiedChild {
+  readonly child: ChildProcess;
+  /** Resolves with undefined if the process has already exited. Rejects if it did not start. */
+  readonly identity: Promise<ProcessIdentity | undefined>;
+}
+
+/** Starts a process with an empty standard input, and with both output streams in `output`. */
+export function spawnIdentified(
+  command: string,
+  args: readonly string[],
+  output: number | 'ignore',
+  options: SpawnOptions = {},
+): IdentifiedChild {
+  const marker = process.platform === 'win32' ? openMarker() : undefined;
+  try {
+    const child = spawn(command, args, { ...options, stdio: [marker?.fd ?? 'ignore', output, output] });
+    const identity = once(child, 'spawn').then(async () => {
+      const pid = child.pid as number;
+      const startTime = marker?.path ?? (await readStartTime(pid));
+      return startTime === undefined ? undefined : { pid, startTime };
+    });
+    return { child, identity };
+  } finally {
+    if (marker) closeSync(marker.fd);
+  }
 }
 
 /**
  * Whether this exact process is still running. Another process that reuses its id does not count.
  */
-export async function isRunning(process: ProcessIdentity): Promise<boolean> {
-  return (await identifyProcess(process.pid))?.startTime === process.startTime;
+export async function isRunning({ pid, startTime }: ProcessIdentity): Promise<boolean> {
+  if (process.platform !== 'win32') return (await readStartTime(pid, startTime.startsWith(UTC))) === startTime;
+  if (isMarkerPath(startTime)) return holdsMarker(pid, startTime);
+  return /^\d+$/.test(startTime) && (await windowsStartTime(pid)) === startTime;
 }
 
 /**
@@ -42,11 +83,9 @@ export async function signalProcess(target: ProcessIdentity, signal: NodeJS.Sign
   }
 }
 
-type StartTimeReader = (pid: number) => Promise<string | undefined>;
-
-function startTimeReader(): StartTimeReader {
-  if (process.platform === 'linux') return linuxStartTime;
-  return process.platform === 'win32' ? windowsStartTime : posixStartTime;
+/** Undefined if there is no such process, or a zombie. */
+function readStartTime(pid: number, inUtc = true): Promise<string | undefined> {
+  return process.platform === 'linux' ? linuxStartTime(pid) : posixStartTime(pid, inUtc);
 }
 
 /**
@@ -79,18 +118,20 @@ export function parseLinuxStat(stat: string, bootId: string): string | undefined
   return `${bootId}/${startTicks}`;
 }
 
-async function posixStartTime(pid: number): Promise<string | undefined> {
+async function posixStartTime(pid: number, inUtc: boolean): Promise<string | undefined> {
   try {
-    const env = { ...process.env, LC_ALL: 'C' };
+    // Local time would change with the time zone, and the process would seem to be another one.
+    const env = { ...process.env, LC_ALL: 'C', ...(inUtc && { TZ: 'UTC0' }) };
     const { stdout } = await run('ps', ['-o', 'stat=,lstart=', '-p', String(pid)], { env });
     const [state = '', ...start] = stdout.trim().split(/\s+/);
-    return state === '' || state.startsWith('Z') ? undefined : start.join(' ');
+    return state === '' || state.startsWith('Z') ? undefined : (inUtc ? UTC : '') + start.join(' ');
   } catch {
     // ps exits with 1 if there is no such process.
     return undefined;
   }
 }
 
+/** Only for servers that release 0.3 started, which hold no marker. */
 async function windowsStartTime(pid: number): Promise<string | undefined> {
   try {
     const script = `(Get-Process -Id ${pid}).StartTime.ToFileTimeUtc()`;

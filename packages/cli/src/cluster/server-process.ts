@@ -1,12 +1,12 @@
-import { spawn } from 'node:child_process';
-import { open, rename } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { ClusterError } from './errors.js';
 import { sizeOf } from './exit-meaning.js';
 import type { ProcessEnd } from './process-end.js';
-import { identifyProcess, isRunning, signalProcess, type ProcessIdentity } from './process-identity.js';
+import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process-identity.js';
 import { findServerProgram, type ServerProgram } from './server-program.js';
 import { waitUntil } from './wait-until.js';
+import { renameFile } from '../base/rename-file.js';
 
 /** A log file larger than this is renamed to `<name>.1` the next time its server starts. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024;
@@ -45,21 +45,21 @@ export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer>
   const log = await open(options.logFile, 'a');
   try {
     const program = options.program === undefined ? findServerProgram() : ownProgram(options.program);
-    const child = spawn(program.command, [...program.args, ...options.args], {
-      detached: true,
-      windowsHide: true,
-      stdio: ['ignore', log.fd, log.fd],
-      env: options.environment,
-    });
+    const { child, identity: identified } = spawnIdentified(
+      program.command,
+      [...program.args, ...options.args],
+      log.fd,
+      {
+        detached: true,
+        windowsHide: true,
+        env: options.environment,
+      },
+    );
     const ended = new Promise<ProcessEnd>((resolve) => {
       child.once('exit', (code, signal) => resolve({ code, signal }));
     });
-    await new Promise<void>((resolve, reject) => {
-      child.once('spawn', resolve);
-      child.once('error', reject);
-    });
+    const identity = await identified;
     child.unref();
-    const identity = await identifyProcess(child.pid as number);
     if (!identity)
       throw new ClusterError('SERVER_EXITED', 'the server exited immediately', `Its output is in ${options.logFile}.`);
     return { identity, ended };
@@ -124,5 +124,5 @@ export async function nextLogStart(path: string): Promise<number> {
 }
 
 async function setLargeLogAside(path: string): Promise<void> {
-  if ((await sizeOf(path)) > LOG_BYTES_MAX) await rename(path, `${path}.1`);
+  if ((await sizeOf(path)) > LOG_BYTES_MAX) await renameFile(path, `${path}.1`);
 }

@@ -164,8 +164,13 @@ failed. An interactive shell exits with 0.
   it is the reverse. If the reader of that JSON closes the pipe, the next event makes \`zkl\` kill the
   job and exit with 1.
 
-On Windows, only the command's own process is tracked. On a terminal, a process whose parent has
-exited is recognised by the variable \`_ZKL_JOB_<id>\`, so it must keep its environment.
+On a terminal, a process whose parent has exited is recognised by the variable \`_ZKL_JOB_<id>\`, so
+it must keep its environment.
+
+On Windows, the job ends with the command's own process, and a \`.cmd\` program such as \`npm\` runs
+through cmd.exe. Ctrl-C reaches the job through the console. A lost lock, a second Ctrl-C and
+\`watch --restart\` kill the command with its descendants. If \`zkl\` itself is killed, only the
+command's own process is certain to die with it, so kill \`zkl\` with \`taskkill /f /t\`.
 
 A waiting \`lock\` or \`elect\` survives outages of any length: if its session expires, it opens a new
 one and joins the end of the queue. \`lock\` gives up only after \`--wait\`, or if it cannot reach the

@@ -43,7 +43,7 @@ it.each([[[]], [['db1:7001']], [['db1,db2']], [['*.zkl..svc']]])('writes nothing
 
 it.each(['secrets', 'secrets/ca', 'link/ca'])('refuses to keep the authority in %s', async (path) => {
   mkdirSync(options.folder);
-  symlinkSync(options.folder, join(home, 'link'));
+  symlinkSync(options.folder, join(home, 'link'), 'junction');
   await expect(writeClusterSecrets({ ...options, authorityFolder: join(home, path) })).rejects.toThrow(
     'which is copied to the servers',
   );

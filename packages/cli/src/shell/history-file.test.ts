@@ -21,12 +21,17 @@ test('ZKL_HISTORY names the file, else it is in the home folder', () => {
   expect(historyPath({})).toMatch(/\.zkl_history$/);
 });
 
-test('keeps lines across runs, readable by the owner alone', async () => {
+test('keeps lines across runs', async () => {
   const path = join(folder, 'history');
   expect(await loadHistory(path)).toEqual([]);
   expect(await appendHistory(path, ['write 1', 'read'])).toBe(true);
   expect(await appendHistory(path, ['guess 1'])).toBe(true);
   expect(await loadHistory(path)).toEqual(['write 1', 'read', 'guess 1']);
+});
+
+test('is readable by the owner alone', { tags: 'modes' }, async () => {
+  const path = join(folder, 'history');
+  await appendHistory(path, ['read']);
   expect((await stat(path)).mode & 0o077).toBe(0);
 });
 

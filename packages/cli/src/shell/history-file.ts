@@ -1,8 +1,9 @@
-import { chmod, readFile, rename, rm, writeFile } from 'node:fs/promises';
+import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
 import { decodeText } from '../base/decode-text.js';
+import { renameFile } from '../base/rename-file.js';
 
 /** The number of lines that the history file keeps, and the maximum length of a line. */
 export const HISTORY_LINES_MAX = 1_000;
@@ -48,7 +49,7 @@ export async function appendHistory(path: string, lines: readonly string[]): Pro
     const all = [...(await loadHistory(path)), ...added].slice(-HISTORY_LINES_MAX);
     await writeFile(temporary, `${all.join('\n')}\n`, { mode: 0o600 });
     await chmod(temporary, 0o600);
-    await rename(temporary, path);
+    await renameFile(temporary, path);
     return true;
   } catch {
     await rm(temporary, { force: true }).catch(() => undefined);

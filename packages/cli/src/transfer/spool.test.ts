@@ -22,7 +22,7 @@ test('a spool sorts stably whatever the size of its buffer, and can be read twic
 });
 
 test('a temporary directory that cannot be written is named', () => {
-  vi.stubEnv('TMPDIR', '/no/such/directory');
+  for (const name of ['TMPDIR', 'TEMP']) vi.stubEnv(name, '/no/such/directory');
   using spool = new Spool(1);
   expect(() => spool.add({ path: '' })).toThrow('cannot write a temporary file in /no/such/directory');
 });

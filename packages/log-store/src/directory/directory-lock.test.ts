@@ -69,7 +69,7 @@ describe('the lock socket in a data directory', () => {
     await acquired[0]?.release();
   });
 
-  it.skipIf(process.platform === 'win32')('of a process stopped with SIGSTOP still holds the lock', async () => {
+  it('of a process stopped with SIGSTOP still holds the lock', { tags: 'signals' }, async () => {
     const child = await holder('acquireLockSocket');
     child.kill('SIGSTOP');
     expect(await acquireLockSocket(directory)).toBeUndefined();

@@ -1,6 +1,7 @@
 import * as fs from 'node:fs';
 import * as fsp from 'node:fs/promises';
 import type { Disk, DiskFile, OpenMode } from './disk.js';
+import { renameFile } from './rename-file.js';
 
 /**
  * Returns a `Disk` for real files. It uses the thread pool and never blocks the event loop.
@@ -14,7 +15,7 @@ export function nodeDisk(): Disk {
     open,
     list: (directory) => fsp.readdir(directory),
     makeFolder,
-    rename: (from, to) => fsp.rename(from, to),
+    rename: renameFile,
     remove: (path) => fsp.unlink(path),
     syncFolder,
   };

@@ -1,6 +1,6 @@
-import { mkdir, readdir, rename, rm } from 'node:fs/promises';
+import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
+import { renameFile, lockFolder, LogStoreError, nodeDisk, type FolderLock } from '@zkl/log-store';
 import { BackupError, unusable } from './backup-error.js';
 import { readBackupHead } from './backup-file.js';
 import { prunable, followPath, isFollowFolder, listFollowFiles } from './follow-files.js';
@@ -99,7 +99,7 @@ export class FollowFolder implements AsyncDisposable {
     if (head.history !== before?.history) await this.endLog();
     if (this.#log === undefined) this.#chain += 1;
     const path = followPath(this.#folder, this.#chain, head.zxid, 'zklb');
-    await rename(this.incoming, path);
+    await renameFile(this.incoming, path);
     await nodeDisk().syncFolder(this.#folder);
     this.#newest = head;
     if (this.#log === undefined) await this.beginLog();

@@ -1,8 +1,8 @@
 // Reads and writes the log files of `zkl backup follow`.
-import { open, rename, writeFile, type FileHandle } from 'node:fs/promises';
+import { open, writeFile, type FileHandle } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { endOf, formatZxid, sameZxid, type Block, type Zxid } from '@zkl/consensus';
-import { nodeDisk } from '@zkl/log-store';
+import { renameFile, nodeDisk } from '@zkl/log-store';
 import { BackupError } from './backup-error.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
 import { beginLog, encodeHead, type LogHead } from './heads.js';
@@ -76,7 +76,7 @@ export class LogAppender {
   static async create(path: string, head: LogHead): Promise<LogAppender> {
     const bytes = Buffer.concat([openingOf('log'), ...new FrameWriter().frame(FRAME.head, encodeHead(head))]);
     await writeFile(`${path}.part`, bytes, { mode: 0o600, flush: true });
-    await rename(`${path}.part`, path);
+    await renameFile(`${path}.part`, path);
     await nodeDisk().syncFolder(dirname(path));
     return LogAppender.open(path, head);
   }

@@ -9,21 +9,25 @@ afterEach(() => {
   process.exitCode = undefined;
 });
 
-test('a lost lock is reported at once if the command cannot be killed, and fails the run', async () => {
-  const error = new PassThrough();
-  const output = new Output({ json: false, colors: false, streams: { out: new PassThrough(), error } });
-  const context = { output, connection: new Connection({ timeoutMs: 1 }), signal: new AbortController().signal };
-  const lost = new AbortController();
-  const release = () => Promise.reject(new Error('the release was refused'));
-  const running = runHeld(context, ['sleep', '600'], { token: 1n, signal: lost.signal, release });
-  const kill = vi.spyOn(process, 'kill').mockImplementation(() => {
-    throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' });
-  });
-  lost.abort();
-  const pid = Math.abs(kill.mock.calls[0]![0]);
-  const report = String(error.read());
-  kill.mockRestore();
-  process.kill(pid, 'SIGTERM');
-  await expect(running).rejects.toMatchObject({ code: 'HOLD_LOST' });
-  expect(report).toMatch(new RegExp(`^HOLD_LOST .*no permission to kill.*: ${pid}\n`));
-});
+test(
+  'a lost lock is reported at once if the command cannot be killed, and fails the run',
+  { tags: 'signals' },
+  async () => {
+    const error = new PassThrough();
+    const output = new Output({ json: false, colors: false, streams: { out: new PassThrough(), error } });
+    const context = { output, connection: new Connection({ timeoutMs: 1 }), signal: new AbortController().signal };
+    const lost = new AbortController();
+    const release = () => Promise.reject(new Error('the release was refused'));
+    const running = runHeld(context, ['sleep', '600'], { token: 1n, signal: lost.signal, release });
+    const kill = vi.spyOn(process, 'kill').mockImplementation(() => {
+      throw Object.assign(new Error('kill EPERM'), { code: 'EPERM' });
+    });
+    lost.abort();
+    const pid = Math.abs(kill.mock.calls[0]![0]);
+    const report = String(error.read());
+    kill.mockRestore();
+    process.kill(pid, 'SIGTERM');
+    await expect(running).rejects.toMatchObject({ code: 'HOLD_LOST' });
+    expect(report).toMatch(new RegExp(`^HOLD_LOST .*no permission to kill.*: ${pid}\n`));
+  },
+);

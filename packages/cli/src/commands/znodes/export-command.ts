@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { open, realpath, rename, rm, stat, writeFile } from 'node:fs/promises';
+import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import type { CommandSpec } from '../../framework/command.js';
 import { answer, type Context } from '../../framework/context.js';
 import { zxid } from '../../framework/option-parsers.js';
@@ -12,6 +12,7 @@ import { isZxidLike, parseMoment, readBackupSubtree } from '../../transfer/read-
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
+import { renameFile } from '../../base/rename-file.js';
 
 /** `export`: a subtree as JSON. */
 export const exportCommand: CommandSpec = {
@@ -115,7 +116,7 @@ async function replaceFile(file: string, chunks: Iterable<string>, signal: Abort
     } finally {
       await handle.close();
     }
-    await rename(temporary, target);
+    await renameFile(temporary, target);
   } catch (error) {
     await rm(temporary, { force: true }).catch(() => undefined);
     if (signal.aborted) throw error;

@@ -1,6 +1,6 @@
 import { createPrivateKey, randomBytes, type X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { mkdir, rename, rm, writeFile } from 'node:fs/promises';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { dirname, resolve } from 'node:path';
 import { pemText, readPrivateKey } from '@zkl/wire';
 import { readTextFile } from '../../base/read-text-file.js';
@@ -8,6 +8,7 @@ import { altNameOf } from './alt-names.js';
 import { CertificateError } from './certificate-error.js';
 import { certificatesIn, factsOf } from './certificate-facts.js';
 import { signCertificate, type Pems } from './sign-certificate.js';
+import { renameFile } from '@zkl/log-store';
 
 const DAY_MS = 86_400_000;
 const AUTHORITY_DAYS = 3_650;
@@ -169,7 +170,7 @@ async function replaceFile(file: string, text: string, mode: number): Promise<vo
   const temporary = `${file}.${randomBytes(4).toString('hex')}.tmp`;
   try {
     await writeFile(temporary, text, { mode, flag: 'wx', flush: true });
-    await rename(temporary, file);
+    await renameFile(temporary, file);
   } finally {
     await rm(temporary, { force: true });
   }

@@ -1,0 +1,29 @@
+import { rename } from 'node:fs/promises';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { renameFile } from './rename-file.js';
+
+vi.mock('node:fs/promises');
+vi.mock('node:timers/promises');
+
+const inUse = Object.assign(new Error('in use'), { code: 'EPERM' });
+const runOn = (platform: NodeJS.Platform) => vi.spyOn(process, 'platform', 'get').mockReturnValue(platform);
+
+beforeEach(() => void vi.mocked(rename).mockReset());
+afterEach(() => void vi.restoreAllMocks());
+
+it('repeats a rename on Windows until the file is no longer in use', async () => {
+  runOn('win32');
+  vi.mocked(rename).mockRejectedValueOnce(inUse).mockRejectedValueOnce(inUse).mockResolvedValue();
+  await renameFile('a', 'b');
+  expect(rename).toHaveBeenCalledTimes(3);
+});
+
+it.each([
+  ['win32', 11],
+  ['linux', 1],
+] as const)('on %s, gives up after %i attempts', async (platform, attempts) => {
+  runOn(platform);
+  vi.mocked(rename).mockRejectedValue(inUse);
+  await expect(renameFile('a', 'b')).rejects.toBe(inUse);
+  expect(rename).toHaveBeenCalledTimes(attempts);
+});
