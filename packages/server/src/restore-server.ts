@@ -24,6 +24,7 @@ import { restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
+import { requireNode } from './base/require-node.js';
 
 /** What to restore, and the options that the server will start with. */
 export interface RestoreServerOptions extends CreateServerOptions, RestoreRequest {}
@@ -63,6 +64,7 @@ export async function restore(
   request: RestoreRequest,
   find = findSource,
 ): Promise<RestoreReport> {
+  requireNode({ disk: true, network: true });
   let found: FoundSource | undefined;
   let target: RestoreTarget | undefined;
   let outcome = `Nothing was ${find === findSource ? 'restored' : 'imported'}, and no data was changed`;

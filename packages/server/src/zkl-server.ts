@@ -9,6 +9,7 @@ import { ResyncQueue, type ResyncOptions } from './replica/resync.js';
 import { deferred } from './base/deferred.js';
 import { Owners, sharedLimits } from './coordination/owners/owners.js';
 import { DirectPort } from './api/direct/direct-port.js';
+import { requireNode } from './base/require-node.js';
 import { ServerError } from './base/server-error.js';
 import { toServerError } from './base/to-server-error.js';
 import { WatchedFiles } from './base/watched-files.js';
@@ -96,6 +97,7 @@ export class ZklServer implements AsyncDisposable {
    * @internal
    */
   static async start(given: ServerOptions, logger: Logger, dependencies: ServerDependencies = {}): Promise<ZklServer> {
+    requireNode({ disk: dependencies.openStore === undefined, network: dependencies.connect === undefined });
     const options = given.isInitial ? given : withServerId(given, await obtainServerId(given, logger, dependencies));
     const bound = logger.child({ serverId: options.serverId, clusterId: options.clusterId });
     for (const { key, warning } of optionWarnings(options)) {

@@ -1,3 +1,5 @@
+import { ifPermitted } from '../../base/if-permitted.js';
+
 /** The part of `node:os` that this file needs. */
 interface System {
   /** Seconds since boot, including time in system sleep. */
@@ -9,11 +11,14 @@ interface Runtime {
 }
 
 /** Looked up at run time instead of imported, because browsers run this code too. */
-const system = (globalThis as Runtime).process?.getBuiltinModule?.('node:os');
+const system = ifPermitted(() => {
+  const os = (globalThis as Runtime).process?.getBuiltinModule?.('node:os');
+  return os?.uptime() ? os : undefined;
+});
 
 /**
- * Browsers have no uptime, so they use the wall clock. Setting it forward by more than the session
- * timeout then expires the session, which is less harmful than trusting an expired one.
+ * Browsers and sandboxes have no uptime, and use the wall clock. Setting it forward by more than
+ * the session timeout then expires the session, which is less harmful than trusting an expired one.
  */
 const sinceBootMs = (): number => (system === undefined ? Date.now() : system.uptime() * 1_000);
 

@@ -3,6 +3,7 @@
  * lock can fail instead of waiting for its own caller. Browsers have no async context, so nothing
  * is tracked there.
  */
+import { ifPermitted } from '../../base/if-permitted.js';
 import type { Holding } from './holding.js';
 
 interface EnclosingLock {
@@ -12,7 +13,7 @@ interface EnclosingLock {
 }
 
 // Recipes also run in browsers, whose bundlers reject an import of a Node.js module.
-const hooks = globalThis.process?.getBuiltinModule?.('node:async_hooks');
+const hooks = ifPermitted(() => globalThis.process?.getBuiltinModule?.('node:async_hooks'));
 const storage = hooks && new hooks.AsyncLocalStorage<readonly EnclosingLock[]>();
 let running = 0;
 

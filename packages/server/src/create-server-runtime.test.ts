@@ -1,0 +1,24 @@
+import { existsSync } from 'node:fs';
+import { randomUUID } from 'node:crypto';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { afterEach, expect, it, vi } from 'vitest';
+import { requireNode } from './base/require-node.js';
+import { createServer } from './create-server.js';
+import { restoreServer } from './restore-server.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+it.each([
+  ['bun', 'Bun'],
+  ['deno', 'Deno'],
+])('refuses to start or restore under %s before it touches the disk, but allows test clusters', async (key, name) => {
+  const versions = { ...process.versions, [key]: '1.2.3' };
+  vi.spyOn(process, 'versions', 'get').mockReturnValue(versions);
+  const options = { dataDir: join(tmpdir(), randomUUID()), port: 0, logger: false } as const;
+  const refusal = { code: 'CONFIGURATION', message: expect.stringContaining(`this is ${name} 1.2.3`) as string };
+  await expect(createServer(options)).rejects.toMatchObject(refusal);
+  await expect(restoreServer({ ...options, from: 'any.zklb' })).rejects.toMatchObject(refusal);
+  expect(existsSync(options.dataDir)).toBe(false);
+  expect(() => requireNode({ disk: false, network: false })).not.toThrow();
+});
