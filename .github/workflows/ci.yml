@@ -20,10 +20,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: 22
           cache: npm
@@ -38,24 +38,45 @@ jobs:
       - run: npm run buf:breaking
       - run: npm run build -- --skip-nx-cache
       - run: npm run check:pack
+      - run: docker compose --file deploy/compose/compose.yaml config --quiet
+        env:
+          ZKL_PEER_SECRET: only-for-the-validation
 
-  test:
-    runs-on: ubuntu-latest
-    timeout-minutes: 20
+  linux:
     strategy:
       fail-fast: false
       matrix:
-        node: [20, 22, 24]
-        script: [test, 'test:ci']
+        node: ['20', '22', '24', '26']
+        command:
+          - .ci/install-programs && npm test
+          - .ci/install-programs && npm run test:ci
+          - npm run check:app -- --git npm
+    uses: ./.github/workflows/debian.yml
+    with:
+      node: ${{ matrix.node }}
+      command: ${{ matrix.command }}
+
+  other-systems:
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+        node: [20, 22, 24, 26]
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    defaults:
+      run:
+        # PowerShell would remove the `--` from the arguments of npm.
+        shell: bash
     steps:
-      # The upgrade tests build the last release from the git history.
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v6
         with:
           fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@v6
         with:
           node-version: ${{ matrix.node }}
           cache: npm
       - run: npm ci
-      - run: .ci/install-programs
-      - run: .ci/as-root npm run ${{ matrix.script }}
+      - run: npm test
+      - run: npm run check:app -- --git npm
+        if: ${{ !cancelled() }}

@@ -1,4 +1,4 @@
-# Publishes all packages when a version tag is pushed (`npm run release -- 0.3.0` makes it).
+# Publishes all packages and the image when a version tag is pushed (`npm run release -- 0.3.0` makes it).
 # Publishing is by npm's trusted publishers: each package names this workflow, and no token is kept anywhere.
 name: release
 
@@ -10,27 +10,56 @@ permissions:
   contents: read
 
 jobs:
+  test:
+    uses: ./.github/workflows/debian.yml
+    with:
+      node: '24'
+      command: .ci/run && .ci/run nightly
+
+  # A job of its own, so that nothing that the tests leave behind is published or in the way.
   publish:
+    needs: test
     runs-on: ubuntu-latest
-    timeout-minutes: 45
+    timeout-minutes: 20
     environment: npm
     permissions:
       contents: read
       # Signs the statement of where and from what the packages were built.
       id-token: write
     steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
         with:
           node-version: 24
-      - name: All tiers of tests
-        run: .ci/as-root .ci/run && .ci/as-root .ci/run nightly
       - name: The tag is the version
         run: test "v$(node -p "require('./packages/protocol/package.json').version")" = "$GITHUB_REF_NAME"
+      - run: npm ci
+      - run: npm run build
       - name: Name the repository, which provenance is checked against
         run: node tools/set-repository.mjs "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
       # npm refuses a prerelease, such as 0.3.0-rc.1, without a dist-tag. Other versions get no
       # --tag, so that npm still refuses to make an older version the latest.
       - run: npm run publish:all -- --access public --provenance $([[ $GITHUB_REF_NAME != *-* ]] || echo --tag next)
+
+  image:
+    needs: publish
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    permissions:
+      contents: read
+      packages: write
+    steps:
+      - uses: actions/checkout@v6
+      - uses: actions/setup-node@v6
+        with:
+          node-version: 24
+      - run: deploy/pack.sh
+      - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
+        env:
+          TOKEN: ${{ github.token }}
+      # The Dockerfile has no RUN step, so the other architecture needs no emulator.
+      - run: |
+          docker buildx create --use
+          docker buildx build --push --platform linux/amd64,linux/arm64 \
+            --label "org.opencontainers.image.source=$GITHUB_SERVER_URL/$GITHUB_REPOSITORY" \
+            --tag "ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}" deploy/image

@@ -1,0 +1,47 @@
+# Runs tests as root in Debian 12, for which .ci/install-programs is written. A skipped test fails.
+name: debian
+
+on:
+  workflow_call:
+    inputs:
+      node:
+        description: The version of Node.js
+        type: string
+        required: true
+      command:
+        description: The command that runs the tests
+        type: string
+        required: true
+
+permissions:
+  contents: read
+
+jobs:
+  test:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: buildpack-deps:bookworm
+      # Tests create namespaces, and need a process 1 that reaps orphans.
+      options: --privileged --init --shm-size=1g
+    env:
+      NX_DAEMON: 'false'
+      FAIL_ON_SKIP: '1'
+      ALL_VARIANTS: '1'
+    steps:
+      # The upgrade tests build the last release from the git history.
+      - uses: actions/checkout@v6
+        with:
+          fetch-depth: 0
+          persist-credentials: false
+      - uses: actions/setup-node@v6
+        with:
+          node-version: ${{ inputs.node }}
+      - name: Own the files, as git and user namespaces require
+        run: chown -R root:root . "$HOME"
+      - name: Install kubectl, which is too old in Debian 12
+        run: |
+          curl -fsSL -o /usr/local/bin/kubectl https://dl.k8s.io/release/v1.34.1/bin/linux/amd64/kubectl
+          chmod +x /usr/local/bin/kubectl
+      - run: npm ci
+      - run: ${{ inputs.command }}
