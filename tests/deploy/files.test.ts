@@ -81,14 +81,17 @@ it('a second cluster in a namespace has another id, and the first keeps the id o
   expect(ids).toEqual(['$(NAMESPACE)', '$(NAMESPACE).coord']);
 });
 
-it.each([...MANIFESTS, 'deploy/image/Dockerfile', 'deploy/systemd/backup.env', 'docs/operating/deploy.md'])(
-  'each ZKL_ variable in %s is known',
-  (path) => {
-    const names = [...readSource(path).match(/ZKL_\w+/g)!, 'ZKL_MISSPELT'];
-    const environment = Object.fromEntries(names.map((name) => [name, '']));
-    expect(loadOptions({ flags: new Map(), environment, file: undefined }).unknownVariables).toEqual(['ZKL_MISSPELT']);
-  },
-);
+it.each([
+  ...MANIFESTS,
+  'deploy/image/Dockerfile',
+  'deploy/compose/compose.yaml',
+  'deploy/systemd/backup.env',
+  'docs/operating/deploy.md',
+])('each ZKL_ variable in %s is known', (path) => {
+  const names = [...readSource(path).match(/ZKL_\w+/g)!, 'ZKL_MISSPELT'];
+  const environment = Object.fromEntries(names.map((name) => [name, '']));
+  expect(loadOptions({ flags: new Map(), environment, file: undefined }).unknownVariables).toEqual(['ZKL_MISSPELT']);
+});
 
 it('the systemd options are valid, and list the same machines as the backup and the certificate', () => {
   const file = 'deploy/systemd/zkl.yaml';

@@ -127,7 +127,14 @@ describe.skipIf(!succeeds('command -v kubectl') || !canRunPods())('pods (need ku
     const path = join(folder, 'api.socket');
     api = await startApiStandIn(cleanup, { namespace: namespace.name, objects, path });
     const network = await createNetwork(cleanup);
-    pods = new Pods({ cleanup, folder, namespace, programs, network, api: { standIn: api, path } });
+    pods = new Pods({
+      cleanup,
+      folder,
+      namespace,
+      programs,
+      network,
+      api: { path, credentialsOf: (account) => api.credentialsOf(account) },
+    });
   });
   beforeEach(({ onTestFailed }) => onTestFailed(() => report(servers.map(({ log }) => log()).join('\n'))));
   afterAll(() => cleanup[Symbol.asyncDispose]());

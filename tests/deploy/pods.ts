@@ -8,7 +8,6 @@ import { join } from 'node:path';
 import type { IContainer, IPodSpec, IVolume } from 'kubernetes-models/v1';
 import type { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
-import type { ApiStandIn } from './api-stand-in.js';
 import { UNSHARE, type Network } from './network.js';
 import { childOf, imageSettings, kill, outputOf, ROOT, start, succeeds, type Started } from './support.js';
 
@@ -29,6 +28,7 @@ export interface Namespace {
 }
 
 export interface Pod extends Started {
+  readonly address: string;
   exec(...words: string[]): Promise<string>;
   /** Runs a probe, and returns its HTTP status, or 0 if there is no response. */
   probe(kind: 'readinessProbe' | 'livenessProbe'): Promise<number>;
@@ -47,8 +47,18 @@ export interface PodsOptions {
   readonly namespace: Namespace;
   /** The directory to mount at /opt/zkl. */
   readonly programs: string;
-  /** The fake API server and its Unix socket. Without it, pods get no API server address. */
-  readonly api?: { readonly standIn: ApiStandIn; readonly path: string };
+  /** Without an API server, pods get neither its address nor a service account. */
+  readonly api?: PodApi;
+  /** A plain host name resolves, as that of a service does in Compose. */
+  readonly resolvesHostNames?: boolean;
+}
+
+/** An API server as pods reach it. */
+export interface PodApi {
+  /** Its Unix socket, which every network namespace can reach. */
+  readonly path: string;
+  /** Returns the directory that Kubernetes mounts for a service account. */
+  credentialsOf(account: string): string | Promise<string>;
 }
 
 /**
@@ -57,7 +67,7 @@ export interface PodsOptions {
 const SHORT_SESSIONS = { ZKL_TIMING_MAX_SESSION_TIMEOUT_MS: '1000' };
 
 const API_VARIABLES = { KUBERNETES_SERVICE_HOST: '127.0.0.1', KUBERNETES_SERVICE_PORT: '6443' };
-/** Makes the fake API server's Unix socket a port on the loopback interface of a pod. */
+/** Makes the API server's Unix socket a port on the loopback interface of a pod. */
 const FORWARDER = `net.createServer((socket) => stream.pipeline(socket, net.connect(process.argv[1]), socket, () => {}))
   .listen(6443, '127.0.0.1', () => console.log('ready'))`;
 
@@ -96,12 +106,13 @@ export class Pods {
       ...enter,
       ...this.#sandbox(spec, name),
       ...mount(),
-      ...this.#serviceAccount(spec),
+      ...(await this.#serviceAccount(spec)),
       '--remount-ro',
       '/',
     ];
     if (spec.subdomain !== undefined)
       this.#names.set(address, `${spec.hostname}.${spec.subdomain}.${namespace.name}.svc`);
+    else if (this.#options.resolvesHostNames) this.#names.set(address, name);
     this.#writeNames();
 
     const main = start([...within, ...(container.command ?? imageSettings().entrypoint), ...(container.args ?? [])]);
@@ -112,6 +123,7 @@ export class Pods {
     cleanup.add(() => kill({ ...main, ended }));
     return {
       ...main,
+      address,
       ended,
       refresh: mount,
       exec: (...words) => outputOf(start([...within, ...words])),
@@ -138,8 +150,8 @@ export class Pods {
     };
   }
 
-  #serviceAccount({ serviceAccountName = 'default', automountServiceAccountToken = true }: IPodSpec): string[] {
-    const directory = automountServiceAccountToken && this.#options.api?.standIn.credentialsOf(serviceAccountName);
+  async #serviceAccount({ serviceAccountName = 'default', automountServiceAccountToken = true }: IPodSpec) {
+    const directory = automountServiceAccountToken && (await this.#options.api?.credentialsOf(serviceAccountName));
     return directory ? ['--ro-bind', directory, '/var/run/secrets/kubernetes.io/serviceaccount'] : [];
   }
 

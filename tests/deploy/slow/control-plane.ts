@@ -1,9 +1,10 @@
 import { generateKeyPairSync, randomUUID } from 'node:crypto';
-import { writeFileSync } from 'node:fs';
+import { copyFileSync, mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { vi } from 'vitest';
 import type { Cleanup } from '../../support/cleanup.js';
 import type { Network } from '../network.js';
+import type { PodApi } from '../pods.js';
 import { kill, PATIENTLY, run, start } from '../support.js';
 import { need, PATH } from './prepare.js';
 
@@ -29,7 +30,28 @@ clusters: [{ name: test, cluster: { server: 'https://127.0.0.1:6443', certificat
 users: [{ name: test, user: { token: ${token} } }]
 `;
 
-/** Starts etcd, an API server and its controllers, on the loopback of `network`. */
+/** Makes the API server's port a Unix socket. */
+const FORWARDER = `net.createServer((socket) => stream.pipeline(socket, net.connect(6443, '127.0.0.1'), socket, () => {}))
+  .listen(process.argv[1])`;
+
+/** The API server of {@link startControlPlane} for the pods of a namespace, with real tokens. */
+export function podApi(cleanup: Cleanup, folder: string, network: Network, shell: Shell, namespace: string): PodApi {
+  const path = join(folder, 'api.socket');
+  const forwarder = start([...network.enter, process.execPath, '--eval', FORWARDER, path]);
+  cleanup.add(() => kill(forwarder));
+  return {
+    path,
+    async credentialsOf(account) {
+      const directory = mkdtempSync(join(folder, 'account-'));
+      writeFileSync(join(directory, 'token'), await shell(`kubectl create token ${account} --namespace ${namespace}`));
+      writeFileSync(join(directory, 'namespace'), namespace);
+      copyFileSync(join(folder, 'tls/apiserver.crt'), join(directory, 'ca.crt'));
+      return directory;
+    },
+  };
+}
+
+/** Starts etcd, an API server with RBAC, and its controllers, on the loopback of `network`. */
 export async function startControlPlane(cleanup: Cleanup, folder: string, network: Network): Promise<Shell> {
   need('etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl');
   const token = randomUUID();
@@ -51,7 +73,7 @@ export async function startControlPlane(cleanup: Cleanup, folder: string, networ
   const api = serve(`kube-apiserver --etcd-servers=http://127.0.0.1:2379 --bind-address=127.0.0.1 --cert-dir=tls
     --advertise-address=10.77.0.1 --service-cluster-ip-range=10.78.0.0/24 --token-auth-file=tokens.csv
     --service-account-key-file=accounts.key --service-account-signing-key-file=accounts.key
-    --service-account-issuer=test --admission-control-config-file=admission.yaml`);
+    --authorization-mode=RBAC --service-account-issuer=test --admission-control-config-file=admission.yaml`);
   const health = () =>
     shell('kubectl get --raw /readyz').catch(() => Promise.reject(new Error(api.log().slice(-2000))));
   await vi.waitFor(health, { ...PATIENTLY, interval: 1000 });

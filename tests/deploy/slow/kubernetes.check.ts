@@ -5,7 +5,7 @@ import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../../support/cleanup.js';
 import { createNetwork } from '../network.js';
 import { blocksOf, PATIENTLY, report, ROOT } from '../support.js';
-import { startControlPlane, type Shell } from './control-plane.js';
+import { podApi, startControlPlane, type Shell } from './control-plane.js';
 import { PodRunner } from './pod-runner.js';
 import { need, PACKED } from './prepare.js';
 
@@ -33,6 +33,13 @@ async function type(...blocks: string[]): Promise<string> {
 
 const inPod = (ordinal: number, command: string) => type(`kubectl exec zkl-${ordinal} -- ${command}`);
 
+const STAYS = 'this server stays a member';
+
+async function voters(): Promise<string[]> {
+  const { members } = JSON.parse(await inPod(0, 'zkl members --json')) as { members: Record<string, string>[] };
+  return members.flatMap(({ role, address = '' }) => (role === 'voter' ? address.split('.', 1) : [])).sort();
+}
+
 async function allHaveReloaded(what: string): Promise<void> {
   for (const ordinal of [0, 1, 2])
     await expect.poll(runner.running.get(`zkl-${ordinal}`)!.log, PATIENTLY).toMatch(new RegExp(`"reloaded".*${what}`));
@@ -44,7 +51,8 @@ beforeAll(async () => {
   cpSync(join(ROOT, 'deploy/kubernetes'), join(folder, 'deploy/kubernetes'), { recursive: true });
   const network = await createNetwork(cleanup);
   shell = await startControlPlane(cleanup, folder, network);
-  runner = new PodRunner(shell, 'coordination', { cleanup, folder, network, programs: PACKED });
+  const api = podApi(cleanup, folder, network, shell, 'coordination');
+  runner = new PodRunner(shell, 'coordination', { cleanup, folder, network, programs: PACKED, api });
   stopRunner = runner.run();
 });
 beforeEach(({ onTestFailed }) =>
@@ -92,6 +100,26 @@ it('a renewed certificate is reloaded, and a rolling restart stops each pod clea
   await type('kubectl rollout restart statefulset/zkl', 'kubectl rollout status statefulset/zkl');
   expect(before.map(({ child }) => child.exitCode)).toEqual([0, 0, 0]);
   expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
+  expect([...runner.hooks.values()]).toEqual([STAYS, STAYS, STAYS]);
+});
+
+it("the servers' service account may read its StatefulSet, and nothing else", async () => {
+  const asServer = (words: string) => shell(`kubectl ${words} --as system:serviceaccount:coordination:zkl`);
+  await asServer('get statefulset/zkl');
+  for (const words of ['get statefulsets', 'get secret/zkl', 'scale statefulset/zkl --replicas=3'])
+    await expect(asServer(words)).rejects.toThrow('forbidden');
+});
+
+it("the manual's commands scale to five, and the hook removes two servers in a scale-down", async () => {
+  const [scaleUp = ''] = blocksOf('deploy', 'Scale');
+  await type(scaleUp);
+  await expect.poll(voters, PATIENTLY).toEqual(['zkl-0', 'zkl-1', 'zkl-2', 'zkl-3', 'zkl-4']);
+  await type(scaleUp.replace('--replicas=5', '--replicas=3'));
+  await expect.poll(() => runner.running.size, PATIENTLY).toBe(3);
+  for (const name of ['zkl-3', 'zkl-4']) expect(runner.hooks.get(name)).not.toMatch(/stays a member|Error/);
+  expect(await voters()).toEqual(['zkl-0', 'zkl-1', 'zkl-2']);
+  expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
+  await shell('kubectl delete pvc data-zkl-3 data-zkl-4');
 });
 
 it('an invalid option stops only one pod, and can be reverted', async () => {

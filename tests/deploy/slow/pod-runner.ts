@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises';
-import type { IPod } from 'kubernetes-models/v1';
+import type { IPod, IPodSpec } from 'kubernetes-models/v1';
 import { find, type Manifest } from '../manifests.js';
 import { Pods, type Pod, type PodsOptions } from '../pods.js';
 import { report } from '../support.js';
@@ -7,11 +7,16 @@ import type { Shell } from './control-plane.js';
 
 /**
  * A substitute for the scheduler and the kubelet. It runs the pods that the controllers create in
- * one namespace, and reports their probes and exits. It never restarts a container.
+ * one namespace, reports their probes and exits, and runs their hooks. It never restarts a
+ * container.
  */
 export class PodRunner {
   /** The running pods, by name. */
   readonly running = new Map<string, Pod>();
+  /** The output of each pod's last preStop hook, or its error. */
+  readonly hooks = new Map<string, string>();
+  /** The terminations, by the pod's uid. They overlap, as they do in a scale-down. */
+  readonly #terminations = new Map<string | undefined, Promise<unknown>>();
   readonly #pods: Pods;
   readonly #kubectl: Shell;
   #objects: readonly Manifest[] = [];
@@ -55,13 +60,21 @@ export class PodRunner {
     return find(this.#objects, 'PersistentVolumeClaim', name)?.metadata;
   }
 
+  async #terminate(name: string, { containers }: IPodSpec): Promise<unknown> {
+    const pod = this.running.get(name);
+    if (pod?.child.exitCode === null && containers[0]?.lifecycle?.preStop !== undefined)
+      this.hooks.set(name, await pod.preStop().catch(String));
+    await pod?.stop();
+    this.running.delete(name);
+    return this.#kubectl(`delete pod ${name} --force --wait=false --ignore-not-found`);
+  }
+
   async #tend({ metadata, spec, status }: IPod): Promise<unknown> {
     const { name = '', uid } = metadata!;
     const pod = this.running.get(name);
     if (metadata?.deletionTimestamp !== undefined) {
-      await pod?.stop();
-      this.running.delete(name);
-      return this.#kubectl(`delete pod ${name} --force --wait=false --ignore-not-found`);
+      if (!this.#terminations.has(uid)) this.#terminations.set(uid, this.#terminate(name, spec!).catch(warnUnlessGone));
+      return;
     }
     if (spec?.nodeName === undefined) {
       const claims = spec!.volumes!.flatMap((volume) => volume.persistentVolumeClaim?.claimName ?? []);
