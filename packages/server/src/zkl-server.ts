@@ -286,6 +286,7 @@ export class ZklServer implements AsyncDisposable {
       host,
       port,
       limits: { connectionsMax, connectionsPerAddressMax, http2StreamsMax },
+      owners: this.#context.owners,
       listen: this.#context.dependencies.listen,
       onHttp: (request, response) => parts().api.handleHttp(request, response),
       onHttp2Stream: (stream, headers) => parts().api.handleStream(stream, headers),

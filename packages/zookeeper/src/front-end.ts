@@ -19,9 +19,8 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
   readonly #host: Host<Socket>;
   readonly #shared: SharedState;
   readonly #connections = new Map<ClientSocket, Connection>();
-  /** Closed sockets that may still be sending: when to destroy each, and what it has buffered. */
-  readonly #lingering = new Map<ClientSocket, { readonly untilMs: number; readonly bytes: number }>();
-  #bufferedBytes = 0;
+  /** Closed sockets that may still be sending: when to destroy each. */
+  readonly #lingering = new Map<ClientSocket, number>();
   #stopTimer: (() => void) | undefined;
   #isStopped = false;
 
@@ -35,7 +34,6 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
       log: new ThrottledLog(host.logger, host.runtime),
       watches: new WatchTable(host.changes, limits, () => this.#onHistoryGap()),
       operations: new ByteWriter(65_536),
-      onBuffered: (bytes) => this.#onBuffered(bytes),
       onClosed: (socket) => {
         this.#connections.delete(socket);
         this.#linger(socket);
@@ -54,7 +52,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
   accept(socket: Socket, head: Buffer): void {
     // The event 'close' follows every error, and is handled instead.
     socket.on('error', () => undefined);
-    socket.on('close', () => this.#forget(socket));
+    socket.on('close', () => this.#lingering.delete(socket));
     if (this.#isStopped) return void socket.destroy();
     this.#stopTimer ??= this.#host.runtime.every(this.#shared.limits.tickMs, () => this.#onTick());
     try {
@@ -107,19 +105,12 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
   #linger(socket: ClientSocket): void {
     socket.end();
     socket.resume();
-    const bytes = socket.writableLength;
-    this.#lingering.set(socket, { untilMs: this.#host.runtime.nowMs() + this.#shared.limits.lingerMs, bytes });
-    this.#bufferedBytes += bytes;
-    if (bytes >= this.#shared.limits.unsentBytesPause) this.#destroy(socket);
-  }
-
-  #forget(socket: ClientSocket): void {
-    this.#bufferedBytes -= this.#lingering.get(socket)?.bytes ?? 0;
-    this.#lingering.delete(socket);
+    this.#lingering.set(socket, this.#host.runtime.nowMs() + this.#shared.limits.lingerMs);
+    if (socket.writableLength >= this.#shared.limits.unsentBytesPause) this.#destroy(socket);
   }
 
   #destroy(socket: ClientSocket): void {
-    this.#forget(socket);
+    this.#lingering.delete(socket);
     socket.destroy();
   }
 
@@ -130,7 +121,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
       if (isServing) connection.onTick(nowMs);
       else connection.close('this server has no quorum');
     }
-    for (const [socket, { untilMs }] of this.#lingering) if (nowMs >= untilMs) this.#destroy(socket);
+    for (const [socket, untilMs] of this.#lingering) if (nowMs >= untilMs) this.#destroy(socket);
     if (this.#connections.size + this.#lingering.size > 0) return;
     this.#stopTimer?.();
     this.#stopTimer = undefined;
@@ -138,19 +129,5 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
 
   #onHistoryGap(): void {
     for (const connection of this.#connections.values()) connection.onHistoryGap();
-  }
-
-  #onBuffered(bytes: number): void {
-    this.#bufferedBytes += bytes;
-    if (bytes <= 0) return;
-    while (this.#bufferedBytes > this.#shared.limits.bufferedBytesMax) {
-      for (const socket of this.#lingering.keys()) if (socket.writableLength > 0) this.#destroy(socket);
-      let largest: Connection | undefined;
-      for (const connection of this.#connections.values()) {
-        if (connection.bufferedBytes > (largest?.bufferedBytes ?? 0)) largest = connection;
-      }
-      if (largest === undefined || this.#bufferedBytes <= this.#shared.limits.bufferedBytesMax) return;
-      largest.drop('the server has no memory left for ZooKeeper connections, and this one used the most');
-    }
   }
 }

@@ -147,6 +147,11 @@ export interface Link {
   readonly isSuper: boolean;
   /** False if anyone could bypass an ACL at this path through zkl's own protocols. Logs why. */
   protects(path: string): boolean;
+  /** Charges one watch to the server's memory budget. Returns false if it does not fit. */
+  takeWatch(bytes: number): boolean;
+  releaseWatch(bytes: number): void;
+  /** Reports the size of the connection's buffers. May lead to `onEvicted` of any connection. */
+  setBuffered(bytes: number): void;
   /** Called once, possibly from within one of the `LinkEvents`. The session stays open. */
   close(): void;
 }
@@ -159,6 +164,8 @@ export interface LinkEvents {
   /** The leader has confirmed all heartbeats up to this number. */
   onPong(number: number): void;
   onWantsMore(): void;
+  /** The server has no memory left for this connection's buffers. */
+  onEvicted(): void;
   /**
    * Closes the connection.
    *

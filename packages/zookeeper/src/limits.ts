@@ -29,13 +29,12 @@ export interface FrontEndLimits {
   readonly unsentBytesPause: number;
   /** A connection is closed above this many unsent bytes. */
   readonly unsentBytesMax: number;
-  /** Above this many buffered bytes in all connections, the one with the most is closed. */
+  /** The same for its unsent bytes and waiting requests together. */
   readonly bufferedBytesMax: number;
   /** The size limit of a list of names, and of a multiRead response. */
   readonly responseBytesMax: number;
-  /** The number and total length of the paths that all connections watch. One may use half. */
+  /** The number of paths that a connection may watch. The server's memory budget limits all. */
   readonly watchesMax: number;
-  readonly watchBytesMax: number;
   /**
    * The size limit of a request that restores watches. Some clients send all their watches in one
    * request after a reconnect, and would reconnect forever if it were refused.
@@ -62,8 +61,7 @@ export const DEFAULT_FRONT_END_LIMITS: FrontEndLimits = {
   unsentBytesMax: 64 * MIB,
   bufferedBytesMax: 256 * MIB,
   responseBytesMax: 16 * MIB,
-  watchesMax: 2_000_000,
-  watchBytesMax: 256 * MIB,
+  watchesMax: 1_000_000,
   setWatchesBytesMax: 16 * MIB,
   authIdsMax: 16,
   tickMs: 50,

@@ -8,6 +8,7 @@ export function plantInEndpoint(bugs: ReadonlySet<string>, rpcCalls: RpcCalls): 
   if (!bugs.has('full-queue-wakes-nobody')) return rpcCalls;
   return {
     call: (path, message, timeoutMs, done) => rpcCalls.call(path, message, timeoutMs, done),
+    isStream: (path) => rpcCalls.isStream(path),
     stream: (path, stream) => rpcCalls.stream(path, new ForgetfulStream(stream)),
   };
 }

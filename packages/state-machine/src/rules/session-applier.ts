@@ -1,9 +1,19 @@
-import { Cursor, MODE_CONTAINER, MODE_TTL, SESSION_TIMEOUT_MS_MAX, type CommandReader, type Result } from '@zkl/wire';
+import {
+  Cursor,
+  LEVEL_OF_SESSION_RESERVE,
+  MAY_USE_RESERVE,
+  reserveOf,
+  MODE_CONTAINER,
+  MODE_TTL,
+  SESSION_TIMEOUT_MS_MAX,
+  type CommandReader,
+  type Result,
+} from '@zkl/wire';
 import type { ColumnStore } from '../store/column-store.js';
-import type { StateLimits } from '../limits.js';
 import { joinWords } from '../store/node-fields.js';
 import { secretWord } from '../store/session-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
+import type { Rules } from './rules.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';
 
@@ -13,21 +23,25 @@ import type { Moment } from '../store/znode-store.js';
  */
 export class SessionApplier {
   readonly #store: ColumnStore;
-  readonly #limits: StateLimits;
+  readonly #rules: Rules;
   readonly #writer: TreeWriter;
   readonly #cursor = new Cursor();
 
-  constructor(store: ColumnStore, limits: StateLimits, writer: TreeWriter) {
+  constructor(store: ColumnStore, rules: Rules, writer: TreeWriter) {
     this.#store = store;
-    this.#limits = limits;
+    this.#rules = rules;
     this.#writer = writer;
   }
 
   open(reader: CommandReader, moment: Moment): Result {
-    const { bytes, timeoutMs, hashStart } = reader;
+    const { bytes, hashStart } = reader;
+    const { sessionsMax } = this.#rules.limits;
+    const mayUseReserve = reader.timeoutMs > MAY_USE_RESERVE && this.#rules.current.level >= LEVEL_OF_SESSION_RESERVE;
+    const timeoutMs = reader.timeoutMs - (mayUseReserve ? MAY_USE_RESERVE : 0);
     const { sessions } = this.#store.extras;
     if (timeoutMs < 1 || timeoutMs > SESSION_TIMEOUT_MS_MAX) return errorAt(moment, 'BAD_ARGUMENTS');
-    if (sessions.count >= this.#limits.sessionsMax) return errorAt(moment, 'TOO_MANY_SESSIONS');
+    const max = sessionsMax + (mayUseReserve ? reserveOf(sessionsMax) : 0);
+    if (sessions.count >= max) return errorAt(moment, 'TOO_MANY_SESSIONS');
     const { epoch, counter } = moment;
     sessions.add(epoch, counter, (i) => (i === 0 ? timeoutMs : secretWord(bytes, hashStart, i - 1)));
     const zxid = zxidOf(moment);

@@ -1,3 +1,4 @@
+import { MAY_USE_RESERVE } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
@@ -81,6 +82,21 @@ describe('Sessions', () => {
     expect(feeder.send({ kind: 'sessionOpen', timeoutMs: 5, secretHash })).toMatchObject({ code: 'TOO_MANY_SESSIONS' });
     feeder.send({ kind: 'sessionClose' }, { session: first });
     expect(feeder.send({ kind: 'sessionOpen', timeoutMs: 5, secretHash }).kind).toBe('sessionOpened');
+  });
+
+  it.each([
+    [4, ['BAD_ARGUMENTS', 'BAD_ARGUMENTS']],
+    [5, [4_321, 'TOO_MANY_SESSIONS']],
+  ])('a flagged open at the limit and feature level %i gives %j', (level, expected) => {
+    const feeder = new Feeder();
+    const limits = { valueBytesMax: 100, sessionsMax: 1 };
+    feeder.apply({ kind: 'raiseLevel', level, limits, history: { id: new Uint8Array(16).fill(1) } });
+    feeder.open();
+    const open = { kind: 'sessionOpen', timeoutMs: 4_321 + MAY_USE_RESERVE, secretHash: new Uint8Array(32) } as const;
+    const results = [feeder.send(open), feeder.send(open)];
+    expect(results.map((result) => (result.kind === 'sessionOpened' ? result.timeoutMs : codeOf(result)))).toEqual(
+      expected,
+    );
   });
 
   it('sessions keep the hash of their secret across a snapshot', async () => {

@@ -67,7 +67,7 @@ export class WriteApplier {
     this.#rules = rules;
     this.#recorder = history === undefined ? undefined : new ChangeRecorder(history, store);
     this.#tree = new TreeWriter(store, rules, seed, this.#recorder);
-    this.#sessions = new SessionApplier(store, limits, this.#tree);
+    this.#sessions = new SessionApplier(store, rules, this.#tree);
     this.#transactions = new TransactionApplier(store, limits, this.#tree, history);
   }
 

@@ -186,17 +186,16 @@ describe('flow control', () => {
     expect([host.lines, other.isClosed]).toMatchObject([[DROPPED], false]);
   });
 
-  it('closes the largest connection when all together buffer too much', async () => {
-    const host = new MemoryHost({ bufferedBytesMax: 10_000 });
-    const connections = [await host.connect(), await host.connect(), await host.connect()];
-    await connections[0]!.client.call(r.setData('/', Buffer.alloc(1_000)));
-    for (const [index, count] of [3, 5, 3].entries()) {
-      const { client, socket } = connections[index]!;
-      socket.stopReading();
-      for (let read = 0; read < count; read++) void client.send(r.getData('/'));
-      await host.settle();
-    }
-    expect(connections.map(({ socket }) => socket.isDestroyed)).toEqual([false, true, false]);
+  it('reports its buffers to the server, and closes when that evicts it', async () => {
+    const host = new MemoryHost();
+    const { client, socket, link } = await host.connect();
+    await client.call(r.setData('/', Buffer.alloc(1_000)));
+    socket.stopReading();
+    for (let read = 0; read < 5; read++) void client.send(r.getData('/'));
+    await host.settle();
+    expect([link.bufferedBytes > 5_000, socket.isDestroyed]).toEqual([true, false]);
+    link.events.onEvicted();
+    expect(socket.isDestroyed).toBe(true);
   });
 });
 

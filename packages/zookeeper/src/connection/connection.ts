@@ -19,8 +19,6 @@ import type { SharedState } from './shared-state.js';
 export class Connection implements SessionConnection {
   readonly link: Link;
   readonly output: FrameOutput;
-  /** The bytes of requests, responses and events in memory, as last reported to the front end. */
-  bufferedBytes = 0;
   readonly #shared: SharedState;
   readonly #socket: ClientSocket;
   readonly #input = new FrameInput();
@@ -43,6 +41,7 @@ export class Connection implements SessionConnection {
       onReplies: (replies) => this.#handle(() => this.#session?.onReplies(replies, this.#nowMs())),
       onPong: (number) => this.#handle(() => this.#session?.heartbeats.onConfirmed(number)),
       onWantsMore: () => this.wake(),
+      onEvicted: () => this.drop("the server has no memory left for buffers, and this client's use the most"),
       onEnd: (isExpired, reason) => this.#handle(() => this.#onLinkEnd(isExpired, reason)),
     });
   }
@@ -124,8 +123,6 @@ export class Connection implements SessionConnection {
     this.#session = undefined;
     this.#input.clear();
     this.output.frames.take();
-    shared.onBuffered(-this.bufferedBytes);
-    this.bufferedBytes = 0;
     shared.onClosed(this.#socket);
     try {
       this.link.close();
@@ -266,11 +263,11 @@ export class Connection implements SessionConnection {
     if (this.#isClosed) return;
     const queue = this.#session?.queue;
     const unsentBytes = queue?.unsentBytes ?? 0;
-    const { unsentBytesMax } = this.#shared.limits;
+    const { unsentBytesMax, bufferedBytesMax } = this.#shared.limits;
     if (unsentBytes > unsentBytesMax) return this.drop(`the client left more than ${unsentBytesMax} bytes unread`);
-    const before = this.bufferedBytes;
-    this.bufferedBytes = this.#input.bufferedBytes + (queue?.bytes ?? 0) + unsentBytes;
-    this.#shared.onBuffered(this.bufferedBytes - before);
+    const bytes = this.#input.bufferedBytes + (queue?.bytes ?? 0) + unsentBytes;
+    if (bytes > bufferedBytesMax) return this.drop(`its requests and responses take over ${bufferedBytesMax} bytes`);
+    return this.link.setBuffered(bytes);
   }
 
   #onConnectRequest(): void {

@@ -14,8 +14,6 @@ export interface SharedState {
   readonly watches: WatchTable;
   /** Scratch space for encoding writes. Each use ends within one synchronous call. */
   readonly operations: ByteWriter;
-  /** A connection's buffers grew or shrank by `bytes`. May close any connection. */
-  onBuffered(bytes: number): void;
   /** The connection of this socket has closed, and leaves the socket to the front end. */
   onClosed(socket: ClientSocket): void;
 }

@@ -51,6 +51,9 @@ export class MemoryLink implements Link {
   heartbeats = 0;
   /** The number of writes submitted, including repeated ones. */
   submitted = 0;
+  /** What is left of the server's memory budget for watches, and the size of the buffers. */
+  freeBytes = Infinity;
+  bufferedBytes = 0;
   readonly #host: LinkHost;
   #session: SessionId | undefined;
 
@@ -58,6 +61,20 @@ export class MemoryLink implements Link {
     this.#host = host;
     this.events = events;
     this.socketAuthIds = [{ scheme: 'ip', id: address }];
+  }
+
+  takeWatch(bytes: number): boolean {
+    if (bytes > this.freeBytes) return false;
+    this.freeBytes -= bytes;
+    return true;
+  }
+
+  releaseWatch(bytes: number): void {
+    this.freeBytes += bytes;
+  }
+
+  setBuffered(bytes: number): void {
+    this.bufferedBytes = bytes;
   }
 
   attach({ session, secret, timeoutMs }: ConnectRequest): void {

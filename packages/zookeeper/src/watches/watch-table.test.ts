@@ -125,31 +125,27 @@ describe('setWatches', () => {
 });
 
 describe('the table', () => {
-  it.each([{ watchesMax: 4 }, { watchBytesMax: 8 }])('is limited by %o, and a connection gets half', async (limits) => {
-    const { host, writer, client, socket } = await start(limits);
-    const third = (await host.connect()).client;
-    for (const one of [client, writer]) {
-      for (const path of ['/1', '/2', '/2']) await one.call(r.addWatch(path));
-      expect((await one.send(r.getData('/a', true))).error).toBe(ERROR.systemError);
-    }
-    expect((await third.send(r.addWatch('/3'))).error).toBe(ERROR.systemError);
-    socket.destroy();
-    await host.settle();
-    await third.call(r.addWatch('/3'));
+  it('limits the paths of a connection', async () => {
+    const { host, writer, client } = await start({ watchesMax: 2 });
+    for (const path of ['/1', '/2', '/2']) await client.call(r.addWatch(path));
+    expect((await client.send(r.getData('/a', true))).error).toBe(ERROR.systemError);
+    await writer.call(r.addWatch('/3'));
     expect(host.frontEnd.stats.watches).toBe(3);
   });
 
-  it.each([
-    ['/1', '/234567'],
-    ['/234567', '/1'],
-  ])('accepts no set of watches that it could not restore in another order: %s, %s', async (first, second) => {
-    const { client } = await start({ watchBytesMax: 16 });
-    await client.call(r.addWatch(first));
-    expect((await client.send(r.addWatch(second))).error).toBe(ERROR.systemError);
+  it("charges each watch to the server's memory budget until it is gone", async () => {
+    const host = new MemoryHost();
+    const { client, socket, link } = await host.connect();
+    link.freeBytes = 200;
+    await client.call(r.addWatch('/1'));
+    expect((await client.send(r.addWatch('/2'))).error).toBe(ERROR.systemError);
+    socket.destroy();
+    await host.settle();
+    expect([link.freeBytes, host.frontEnd.stats.watches]).toEqual([200, 0]);
   });
 
   it('closes a connection whose watches it cannot restore', async () => {
-    const { client } = await start({ watchesMax: 2 });
+    const { client } = await start({ watchesMax: 1 });
     const { error } = await client.send(r.setWatches(client.lastZxid, { exists: ['/1', '/2'] }));
     expect([error, client.isClosed]).toEqual([ERROR.systemError, true]);
   });

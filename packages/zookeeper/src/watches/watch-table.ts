@@ -1,6 +1,6 @@
 import { ChangeView } from '@zkl/state-machine';
 import { PATH_BYTES_MAX, type Acl } from '@zkl/wire';
-import type { Host } from '../host.js';
+import type { Host, Link } from '../host.js';
 import { JuteWriter } from '../jute.js';
 import type { FrontEndLimits } from '../limits.js';
 import { isSystemPath } from '../system-znodes.js';
@@ -13,8 +13,7 @@ export const WATCH = { child: 1, data: 2, persistent: 4, recursive: 8, any: 15 }
 export interface Watcher {
   /** Its kinds of watches, by path. Only the table changes this. */
   readonly watchedPaths: Map<string, number>;
-  /** The total length of those paths. */
-  watchedBytes: number;
+  readonly link: Pick<Link, 'takeWatch' | 'releaseWatch'>;
   /** A connection can close in the middle of a request that sets watches. */
   readonly isClosed: boolean;
   /**
@@ -26,7 +25,12 @@ export interface Watcher {
   onEvent(type: number, path: string, acl: Acl, frame: JuteWriter): void;
 }
 
-type WatchLimits = Pick<FrontEndLimits, 'watchesMax' | 'watchBytesMax'>;
+type WatchLimits = Pick<FrontEndLimits, 'watchesMax'>;
+
+/** The heap that a watch takes, as measured, with a margin. */
+function bytesOf(path: string): number {
+  return 140 + 2 * path.length;
+}
 
 /** The watches of all ZooKeeper clients of a server. It follows the server's change history. */
 export class WatchTable {
@@ -39,7 +43,6 @@ export class WatchTable {
   readonly #byPath = new Map<string, Watcher | Set<Watcher>>();
   readonly #view = new ChangeView();
   readonly #frame = new JuteWriter();
-  #pathBytes = 0;
   #recursiveCount = 0;
   #position: number;
 
@@ -51,21 +54,14 @@ export class WatchTable {
     this.#position = changes.end;
   }
 
-  /** Adds a watch. Returns false if the table is full. */
+  /** Adds a watch. Returns false if a limit refuses it. */
   add(watcher: Watcher, path: string, kind: number): boolean {
     // No znode has such a long path, so the watch would never fire.
     if (path.length > PATH_BYTES_MAX || watcher.isClosed) return true;
     const before = watcher.watchedPaths.get(path) ?? 0;
     if (before === 0) {
-      const { watchesMax, watchBytesMax } = this.#limits;
-      if (this.size >= watchesMax || this.#pathBytes + path.length > watchBytesMax) return false;
-      // One connection gets half at most, so that it cannot make the watches of all others fail.
-      // The order of the paths must not matter, because `setWatches` restores them in any order.
-      if (2 * watcher.watchedPaths.size >= watchesMax) return false;
-      if (2 * (watcher.watchedBytes + path.length) > watchBytesMax) return false;
-      watcher.watchedBytes += path.length;
+      if (watcher.watchedPaths.size >= this.#limits.watchesMax || !watcher.link.takeWatch(bytesOf(path))) return false;
       this.size += 1;
-      this.#pathBytes += path.length;
       const others = this.#byPath.get(path);
       if (others instanceof Set) others.add(watcher);
       else this.#byPath.set(path, others === undefined ? watcher : new Set([others, watcher]));
@@ -81,9 +77,8 @@ export class WatchTable {
     if ((before & kinds & WATCH.recursive) !== 0) this.#recursiveCount -= 1;
     if ((before & ~kinds) !== 0) return void watcher.watchedPaths.set(path, before & ~kinds);
     watcher.watchedPaths.delete(path);
-    watcher.watchedBytes -= path.length;
+    watcher.link.releaseWatch(bytesOf(path));
     this.size -= 1;
-    this.#pathBytes -= path.length;
     const all = this.#byPath.get(path);
     if (all instanceof Set && all.size > 1) all.delete(watcher);
     else this.#byPath.delete(path);

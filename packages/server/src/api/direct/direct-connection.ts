@@ -22,31 +22,25 @@ import {
   type CallRefusal,
   type CallStart,
 } from '@zkl/wire';
+import { HOLDING, type HeldSocket, type Holding } from '../../coordination/owners/holding.js';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
+import { STREAM_BYTES } from '../rpc/call-charges.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { STRANGER_BYTES_MAX, tooLarge } from '../rpc/request-limits.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import { frameOf } from '../grpc/grpc-body.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { ControlWindow, ResetBucket } from '../port/flood-limits.js';
-import { rejected } from '../../base/failure.js';
+import { rejected, type Failure } from '../../base/failure.js';
 import { DRAINING, refusalIn, UNIMPLEMENTED } from './call-refusal.js';
 import { onClientGone } from './client-gone.js';
-import { DirectStream, type StreamCarrier } from './direct-stream.js';
+import { BUFFERED_BYTES_MAX, CLOGGED_BYTES, DirectStream, type StreamCarrier } from './direct-stream.js';
 import { UnaryCall, type RunningCall } from './unary-call.js';
 
 const AUTHENTICATE = `/${AuthService.typeName}/Authenticate`;
-
-/** Unsent bytes in the socket at which the connection's streams stop being writable. */
-const BUFFERED_BYTES_MAX = 256 * 1024;
-/**
- * Unsent bytes in the socket at which the server stops reading requests, so that a client that does
- * not read its responses cannot make them pile up.
- */
-const CLOGGED_BYTES = 4 * 1024 * 1024;
 
 /** Dependencies shared by all direct connections of a port. */
 export interface DirectOptions {
@@ -67,6 +61,7 @@ export class DirectConnection implements StreamCarrier {
   readonly #options: DirectOptions;
   readonly #limits: ResolvedPortLimits;
   readonly #permit: Permit | undefined;
+  readonly #holding: Holding;
   readonly #stopListening: (() => void) | undefined;
   readonly #cutter: FrameCutter;
   readonly #calls = new Map<number, RunningCall>();
@@ -102,10 +97,12 @@ export class DirectConnection implements StreamCarrier {
   isPingPending = false;
 
   /** `socket` is paused, and `head` holds the bytes already read from it, including the magic. */
-  constructor(socket: Socket, head: Buffer, options: DirectOptions, limits: ResolvedPortLimits) {
+  constructor(socket: Socket & HeldSocket, head: Buffer, options: DirectOptions, limits: ResolvedPortLimits) {
     this.#socket = socket;
     this.#options = options;
     this.#limits = limits;
+    this.#holding = socket[HOLDING]!;
+    this.#holding.close = () => this.destroy();
     this.#cutter = new FrameCutter(options.readMaxBytes);
     this.#permit = options.accessControl.ofConnection(socket);
     this.#stopListening = this.#permit?.onChange(() => {
@@ -279,28 +276,33 @@ export class DirectConnection implements StreamCarrier {
     if (start === undefined || this.#calls.has(start.id)) return false;
     const { id } = start;
     this.#incoming = id;
-    const { services } = this.#options;
-    if (this.#isDraining) this.#end(id, refusalIn(refusalOf(toConnectError(DRAINING, 0))));
-    else if (this.#calls.size >= this.#limits.http2StreamsMax)
-      this.#end(id, refusalIn(refusalOf(toConnectError(rejected('THROTTLED'), 0))));
-    else this.#serve(services, start);
+    const unidentified = this.#holding.identify(this.#permit);
+    const isFull = this.#calls.size >= this.#limits.http2StreamsMax;
+    const failure = unidentified ?? (this.#isDraining ? DRAINING : isFull ? rejected('THROTTLED') : this.#serve(start));
+    if (failure !== undefined) this.#end(id, refusalIn(refusalOf(toConnectError(failure, 0))));
+    if (unidentified !== undefined) this.goAway();
     return true;
   }
 
-  #serve(services: RpcCalls, start: CallStart): void {
-    const { id, path, timeoutMs } = start;
-    const stream = new DirectStream(this, id, this.#socket.remoteAddress);
-    this.#calls.set(id, stream);
-    // Streaming methods ignore `timeoutMs`: they stay open for as long as the client wants.
-    if (services.stream(path, stream, this.#permit)) return;
+  #serve({ id, path, timeoutMs }: CallStart): Failure | undefined {
+    const { services } = this.#options;
+    const { remoteAddress } = this.#socket;
+    if (services.isStream(path)) {
+      const failure = this.#holding.take(STREAM_BYTES, this.#permit);
+      if (failure !== undefined) return failure;
+      const stream = new DirectStream(this, id, remoteAddress);
+      this.#calls.set(id, stream);
+      // Streaming methods ignore `timeoutMs`: they stay open for as long as the client wants.
+      return void services.stream(path, stream, this.#permit);
+    }
     const onAnswer = (answer: CallAnswer): void => this.#onAnswer(id, answer);
     const begin = (message: Uint8Array): (() => void) => {
       // Stop reading until the token is verified, so that the calls behind it run with the new
       // identity.
       if (path === AUTHENTICATE) this.pause(id);
-      return services.call(path, message, timeoutMs, onAnswer, this.#permit, stream.remoteAddress);
+      return services.call(path, message, timeoutMs, onAnswer, this.#permit, remoteAddress);
     };
-    this.#calls.set(id, new UnaryCall(begin, onAnswer));
+    return void this.#calls.set(id, new UnaryCall(begin, onAnswer));
   }
 
   #onCloseFrame(close: { readonly id: number; readonly gaveUp: boolean } | undefined): boolean {
@@ -333,6 +335,7 @@ export class DirectConnection implements StreamCarrier {
   }
 
   #forget(id: number): void {
+    if (this.#calls.get(id) instanceof DirectStream) this.#holding.add('memoryBytes', -STREAM_BYTES);
     this.#calls.delete(id);
     if (this.#calls.size === 0) this.idleSinceMs = performance.now();
     if (this.#paused.delete(id)) this.#read();
@@ -349,6 +352,7 @@ export class DirectConnection implements StreamCarrier {
   #write(bytes: Uint8Array): void {
     if (this.#isOver || this.#socket.writableEnded) return;
     this.#socket.write(bytes);
+    this.#holding.onWritten(this.#socket, bytes);
     if (this.#holds(CLOGGED_BYTES)) this.#isClogged = true;
   }
 
@@ -363,6 +367,7 @@ export class DirectConnection implements StreamCarrier {
   #onDrain(): void {
     const wasClogged = this.#isClogged;
     this.#isClogged = false;
+    this.#holding.setBuffered(0);
     for (const call of [...this.#calls.values()]) if (call instanceof DirectStream) call.onWritable();
     if (wasClogged) this.#read();
   }

@@ -1,6 +1,14 @@
 import type { ConnectError } from '@connectrpc/connect';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 
+/** Unsent bytes in the socket at which the connection's streams stop being writable. */
+export const BUFFERED_BYTES_MAX = 256 * 1024;
+/**
+ * Unsent bytes in the socket at which the server stops reading requests, so that a client that does
+ * not read its responses cannot make them pile up.
+ */
+export const CLOGGED_BYTES = 4 * 1024 * 1024;
+
 /** The operations that a `DirectStream` needs from its connection. */
 export interface StreamCarrier {
   /** False while the socket's send buffer is full or the connection is closed. */

@@ -4,6 +4,7 @@ import { FrameCutter } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/failure.js';
+import type { Holding } from '../../coordination/owners/holding.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { trailersOf } from './trailers.js';
@@ -18,6 +19,7 @@ export class GrpcStream implements RpcStream {
    */
   readonly detectsClientGone = false;
   readonly #stream: ServerHttp2Stream;
+  readonly #holding: Holding;
   readonly #readMaxBytes: number;
   readonly #partialRequests: PartialRequests;
   #partialRequest: PartialRequest | undefined;
@@ -28,7 +30,9 @@ export class GrpcStream implements RpcStream {
   constructor(
     stream: ServerHttp2Stream,
     options: { readonly readMaxBytes: number; readonly partialRequests: PartialRequests },
+    holding: Holding,
   ) {
+    this.#holding = holding;
     this.#stream = stream;
     this.#readMaxBytes = options.readMaxBytes;
     this.#cutter = new FrameCutter(options.readMaxBytes);
@@ -46,7 +50,10 @@ export class GrpcStream implements RpcStream {
       if (this.#cutter.held === 0) events.onEnd();
       else this.end(new ConnectError('protocol error: the message is truncated', Code.InvalidArgument));
     });
-    stream.on('drain', () => this.#events?.onWritable());
+    stream.on('drain', () => {
+      this.#holding.setBuffered(0);
+      this.#events?.onWritable();
+    });
     stream.once('close', () => {
       this.#ended = true;
       this.#events = undefined;
@@ -66,7 +73,9 @@ export class GrpcStream implements RpcStream {
   }
 
   send(frame: Uint8Array): void {
-    if (!this.#ended && !this.#stream.destroyed) this.#stream.write(frame);
+    if (this.#ended || this.#stream.destroyed) return;
+    this.#stream.write(frame);
+    this.#holding.onWritten(this.#stream, frame);
   }
 
   /** Stops reading, so that HTTP/2 flow control holds the client back. */

@@ -4,10 +4,12 @@ import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@conn
 import { parseTimeout } from '@connectrpc/connect/protocol-grpc';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import type { Permit } from '../../security/auth/permit.js';
+import { chargeCall, STREAM_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
 import type { StrangerCalls } from '../rpc/stranger-calls.js';
-import { rejected } from '../../base/failure.js';
+import type { Holding } from '../../coordination/owners/holding.js';
+import { rejected, type Failure } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import { frameOf, readMessage } from './grpc-body.js';
 import { decodeRequest, requestBytesMax, STRANGER_BYTES_MAX } from '../rpc/request-limits.js';
@@ -87,10 +89,12 @@ export class PlainGrpc implements RpcCalls {
   addStream(path: string, open: OpenStream): void {
     this.#streams.set(path, (stream, permit) => {
       const failure = permit?.checkMethod(path);
-      if (failure === undefined) return open(stream, permit);
-      stream.open({ onMessage: ignore, onEnd: ignore, onWritable: ignore, onClose: ignore });
-      stream.end(toConnectError(failure, 0));
+      return failure === undefined ? open(stream, permit) : refuse(stream, failure);
     });
+  }
+
+  isStream(path: string): boolean {
+    return this.#streams.has(path);
   }
 
   /**
@@ -136,7 +140,7 @@ export class PlainGrpc implements RpcCalls {
    * stream untouched for Connect.
    */
   take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders): boolean {
-    if (!isPlain(headers)) return false;
+    if (!isPlain(headers) || stream.session === undefined) return false;
     const { accessControl } = this.#options;
     const permit = accessControl.isActive
       ? accessControl.ofRequest(stream.session?.socket, headers.authorization)
@@ -151,8 +155,12 @@ export class PlainGrpc implements RpcCalls {
   #take(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, permit: Permit | undefined): boolean {
     const path = headers[':path'] ?? '';
     const open = this.#streams.get(path);
+    const { socket } = stream.session!;
     if (open !== undefined && headers['grpc-timeout'] === undefined) {
-      open(new GrpcStream(stream, this.#options), permit);
+      const { holding, failure } = chargeCall(stream, socket, permit, { bytes: STREAM_BYTES, isStream: true });
+      const rpc = new GrpcStream(stream, this.#options, holding);
+      if (failure === undefined) open(rpc, permit);
+      else refuse(rpc, failure);
       return true;
     }
     const method = this.#methods.get(path);
@@ -162,11 +170,12 @@ export class PlainGrpc implements RpcCalls {
     // A stream error only means that the client is gone. The `close` listener cancels the call.
     stream.on('error', ignore);
     const call = new RpcCall(method.desc, timeout.timeoutMs, permit, headers);
-    call.address = stream.session?.socket.remoteAddress;
+    call.address = socket.remoteAddress;
+    const charged = chargeCall(stream, socket, permit, { bytes: STREAM_BYTES, isStream: false });
     // Cancel on `close`, not on `aborted`, which Node.js omits once the request was sent in full.
     // After a normal response the abort is harmless, because the signal has no listeners left.
     const onClose = (): void => call.signal.abort();
-    const failure = permit?.checkBeforeBody(path);
+    const failure = permit?.checkBeforeBody(path) ?? charged.failure;
     const refusal = failure && toConnectError(failure, 0);
     if (refusal !== undefined) reportRefusal(this.#options.spans, call, refusal);
     // A short body is awaited even if the call is refused, which saves resetting the stream.
@@ -175,14 +184,22 @@ export class PlainGrpc implements RpcCalls {
       if (refusal !== undefined) fail(stream, refusal);
       else if (message === undefined)
         fail(stream, error ?? new ConnectError('the call has no request message', Code.InvalidArgument));
-      else void this.#serve(stream, method, message, call);
+      else void this.#serve(stream, method, message, call, charged.holding);
     });
     return true;
   }
 
-  async #serve(stream: ServerHttp2Stream, method: UnaryMethod, message: Uint8Array, context: RpcCall): Promise<void> {
+  async #serve(
+    stream: ServerHttp2Stream,
+    method: UnaryMethod,
+    message: Uint8Array,
+    context: RpcCall,
+    holding: Holding,
+  ): Promise<void> {
     try {
-      succeed(stream, await this.#answer(method, message, context));
+      const reply = await this.#answer(method, message, context);
+      holding.add('bufferedBytes', reply.byteLength);
+      succeed(stream, reply);
     } catch (error) {
       fail(stream, error as ConnectError);
     }
@@ -206,6 +223,11 @@ export class PlainGrpc implements RpcCalls {
       throw new ConnectError('internal error', Code.Internal);
     }
   }
+}
+
+function refuse(stream: RpcStream, failure: Failure): void {
+  stream.open({ onMessage: ignore, onEnd: ignore, onWritable: ignore, onClose: ignore });
+  stream.end(toConnectError(failure, 0));
 }
 
 function ignore(): void {

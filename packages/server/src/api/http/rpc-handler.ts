@@ -12,8 +12,10 @@ import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protoco
 import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
 import { TIMER_MS_MAX } from '@zkl/wire';
 import type { Permit } from '../../security/auth/permit.js';
+import type { Holding } from '../../coordination/owners/holding.js';
+import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
+import { CALL_HOLDING, PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
@@ -84,19 +86,21 @@ export function createRpcHandler({
     serve: (path, request, response, permit) => {
       const handler = handlers.get(path);
       if (handler === undefined) return;
+      const load = { bytes: CONNECT_CALL_BYTES, isStream: handler.method.methodKind !== 'unary' };
+      const charged = chargeCall(response, request.socket, permit, load);
       const rules: BodyRules = {
         schema: handler.method.input,
         bytesMax: requestBytesMax(path, options.readMaxBytes),
         decompressor: decompressorOf(permit?.identity.caller ?? WITHOUT_POLICY),
         authorize: () => {
-          const failure = permit?.checkBeforeBody(path);
+          const failure = permit?.checkBeforeBody(path) ?? charged.failure;
           if (failure === undefined) return;
           const refusal = toConnectError(failure, 0);
           reportRefusal(spans, new RpcCall(handler.method, undefined, permit, request.headers), refusal);
           throw refusal;
         },
       };
-      serve(handler, request, response, partialRequests, permit, rules).catch((error: unknown) =>
+      serve(handler, request, response, partialRequests, permit, rules, charged.holding).catch((error: unknown) =>
         onFailed(logger, handler, error, response),
       );
     },
@@ -110,11 +114,13 @@ async function serve(
   partialRequests: PartialRequests,
   permit: Permit | undefined,
   rules: BodyRules,
+  holding: Holding,
 ): Promise<void> {
   // HTTP/1.0 allows a request without `Host`, but Connect needs one to build a URL. No service uses
   // it.
   request.headers.host ??= 'localhost';
   const values = createContextValues().set(PERMIT, permit).set(REMOTE_ADDRESS, request.socket.remoteAddress);
+  values.set(CALL_HOLDING, holding);
   const universal = universalRequestFromNodeRequest(request, response, undefined, values);
   dropOversizedTimeout(universal.header);
   const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
@@ -126,7 +132,17 @@ async function serve(
   checkBody(universal, rules);
   const answer = await withTypedError(await handler(universal));
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
-  await universalResponseToNodeResponse(toText?.(answer) ?? answer, response);
+  const { body, ...head } = toText?.(answer) ?? answer;
+  await universalResponseToNodeResponse(body ? { ...head, body: whileUnsent(body, holding) } : head, response);
+}
+
+/** Charges each chunk until the connection takes the next, twice: Connect keeps its source too. */
+async function* whileUnsent(body: AsyncIterable<Uint8Array>, holding: Holding): AsyncGenerator<Uint8Array> {
+  for await (const chunk of body) {
+    holding.add('bufferedBytes', 2 * chunk.byteLength);
+    yield chunk;
+    holding.add('bufferedBytes', -2 * chunk.byteLength);
+  }
 }
 
 function onFailed(logger: Logger, handler: UniversalHandler, error: unknown, response: HttpResponse): void {

@@ -1,4 +1,7 @@
 import type { Socket } from 'node:net';
+import { reserveOf } from '@zkl/wire';
+import { Holding, HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
+import type { Owners } from '../../coordination/owners/owners.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /**
@@ -8,10 +11,12 @@ import type { ResolvedPortLimits } from '../../options/port-limits.js';
  */
 export class ConnectionCaps {
   readonly #limits: ResolvedPortLimits;
+  readonly #owners: Owners;
   readonly #open = new Set<Socket>();
   readonly #byAddress = new Map<string, number>();
 
-  constructor(limits: ResolvedPortLimits) {
+  constructor(limits: ResolvedPortLimits, owners: Owners) {
+    this.#owners = owners;
     this.#limits = limits;
   }
 
@@ -33,8 +38,10 @@ export class ConnectionCaps {
     const { connectionsMax, connectionsPerAddressMax, connectionsReserved } = this.#limits;
     const address = socket.remoteAddress ?? '';
     const count = this.#byAddress.get(address) ?? 0;
-    if (this.#open.size >= connectionsMax + connectionsReserved) return 'too-many-connections';
-    if (count >= connectionsPerAddressMax + connectionsReserved) return 'too-many-from-address';
+    const extra = connectionsReserved + reserveOf(connectionsMax);
+    if (this.#open.size >= connectionsMax + extra) return 'too-many-connections';
+    const over = count - connectionsPerAddressMax;
+    if (over >= extra || (over >= connectionsReserved && !this.#mayUseReserve(socket))) return 'too-many-from-address';
     this.#open.add(socket);
     this.#byAddress.set(address, count + 1);
     socket.once('close', () => this.#leave(socket, address));
@@ -42,13 +49,27 @@ export class ConnectionCaps {
   }
 
   /**
-   * Returns the limit that an already counted connection exceeds, once it has turned out to be a
-   * client and so may not use a reserved slot.
+   * Charges a counted connection to its address, once it has turned out to be a client and so may
+   * not use a slot of the peers. Returns the limit that it exceeds instead.
    */
-  overClientCaps(socket: Socket): 'too-many-connections' | 'too-many-from-address' | undefined {
-    if (this.#open.size > this.#limits.connectionsMax) return 'too-many-connections';
-    const count = this.#byAddress.get(socket.remoteAddress ?? '') ?? 0;
-    return count > this.#limits.connectionsPerAddressMax ? 'too-many-from-address' : undefined;
+  admitClient(socket: Socket & HeldSocket): 'too-many-connections' | 'too-many-from-address' | undefined {
+    const { connectionsMax, connectionsPerAddressMax } = this.#limits;
+    const overAll = this.#open.size - connectionsMax;
+    const over = Math.max(overAll, (this.#byAddress.get(socket.remoteAddress ?? '') ?? 0) - connectionsPerAddressMax);
+    const owner = this.#owners.of(undefined, socket.remoteAddress);
+    if (over > (this.#mayUseReserve(socket) ? reserveOf(connectionsMax) : 0)) {
+      owner.refuse('connections', undefined);
+      return overAll > 0 ? 'too-many-connections' : 'too-many-from-address';
+    }
+    const holding = (socket[HOLDING] = new Holding(owner, () => socket.destroy()));
+    holding.isInReserve = over > 0;
+    holding.add('connections', 1);
+    return void socket.once('close', () => holding.end());
+  }
+
+  #mayUseReserve({ remoteAddress }: Socket): boolean {
+    const owner = this.#owners.of(undefined, remoteAddress);
+    return owner.mayUseReserve('connections', 1) && owner.held.connections < this.#limits.connectionsPerAddressMax;
   }
 
   #leave(socket: Socket, address: string): void {

@@ -1,9 +1,11 @@
 import type { IncomingHttpHeaders } from 'node:http2';
 import { createContextKey, type HandlerContext } from '@connectrpc/connect';
+import type { Holding } from '../../coordination/owners/holding.js';
 import type { Permit } from '../../security/auth/permit.js';
 
 /** The key under which Connect's handler context stores the caller's permit. */
 export const PERMIT = createContextKey<Permit | undefined>(undefined);
+export const CALL_HOLDING = createContextKey<Holding | undefined>(undefined);
 export const REMOTE_ADDRESS = createContextKey<string | undefined>(undefined);
 
 /**

@@ -40,6 +40,7 @@ export interface RpcCalls {
     permit?: Permit,
     address?: string,
   ): () => void;
+  isStream(path: string): boolean;
   /** Serves a streaming call. Returns false if `path` is no streaming method. */
   stream(path: string, stream: RpcStream, permit?: Permit): boolean;
 }

@@ -1,13 +1,8 @@
 import type { Permit } from '../../security/auth/permit.js';
+import type { HttpCall } from './call-charges.js';
 
 /** A streaming call takes about 40 KiB of heap. */
 const CALLS_MAX = 1_024;
-
-/** An HTTP response or an HTTP/2 stream. */
-interface HttpCall {
-  on(event: 'close', listener: () => void): unknown;
-  destroy(): unknown;
-}
 
 /**
  * Limits the running HTTP calls of all clients that have no grant. They can keep a call open by

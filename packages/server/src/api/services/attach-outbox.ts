@@ -1,6 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
 import type { AttachResponse } from '@zkl/protocol';
 import type { Failure } from '../../base/failure.js';
+import type { Holding } from '../../coordination/owners/holding.js';
 import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../rpc/attach-messages.js';
 import type { StreamPort, StreamStep, StreamWelcome } from '../../coordination/stream/stream-output.js';
 
@@ -27,13 +28,15 @@ export class AttachOutbox implements StreamPort {
   readonly detectsClientGone = false;
   readonly remoteAddress: string | undefined;
   readonly #context: OutboxContext;
+  readonly #holding: Holding | undefined;
   #messages: WaitingMessage[] = [];
   #bytes = 0;
   #ended = false;
   #wake: () => void = () => undefined;
   #onEnded: () => void = () => undefined;
 
-  constructor(context: OutboxContext, remoteAddress?: string) {
+  constructor(context: OutboxContext, remoteAddress?: string, holding?: Holding) {
+    this.#holding = holding;
     this.remoteAddress = remoteAddress;
     this.#context = context;
   }
@@ -95,6 +98,7 @@ export class AttachOutbox implements StreamPort {
   #push(message: AttachResponse, bytes: number): void {
     this.#messages.push({ message, bytes });
     this.#bytes += bytes;
+    this.#holding?.add('bufferedBytes', message.replies.byteLength);
     this.#wake();
   }
 }

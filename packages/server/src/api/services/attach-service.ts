@@ -7,7 +7,7 @@ import {
   type ExchangeRequest,
   type SessionService,
 } from '@zkl/protocol';
-import { permitOf, REMOTE_ADDRESS } from '../rpc/rpc-call.js';
+import { CALL_HOLDING, permitOf, REMOTE_ADDRESS } from '../rpc/rpc-call.js';
 import { rejected } from '../../base/failure.js';
 import { eventLoopBudget } from './event-loop-budget.js';
 import { AttachOutbox } from './attach-outbox.js';
@@ -52,6 +52,7 @@ async function* serve(
   feed: (stream: SessionStream) => unknown,
   coalesceMs = 0,
 ): AsyncGenerator<AttachResponse> {
+  const holding = context.values.get(CALL_HOLDING);
   const outbox = new AttachOutbox(
     {
       header: (zxid) => unary.header(zxid),
@@ -60,6 +61,7 @@ async function* serve(
       writeBytesMax: unary.writeBytesMax,
     },
     context.values.get(REMOTE_ADDRESS),
+    holding,
   );
   const stream = new SessionStream(dependencies, outbox, permitOf(context));
   const onAbort = (): void => stream.end();
@@ -71,6 +73,7 @@ async function* serve(
       for (const { message, bytes } of outbox.take()) {
         await eventLoopBudget.take(bytes);
         yield message;
+        holding?.add('bufferedBytes', -message.replies.byteLength);
       }
       stream.onWritable();
       await outbox.whenFilled();

@@ -23,8 +23,9 @@ import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { Client, Owners } from '../../coordination/owners/owners.js';
+import type { ReplicatedLimits } from '../../coordination/owners/replicated-limits.js';
 import type { Admission } from '../../coordination/request/admission.js';
-import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
+import { admitWrite, type PrepareWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import { resultOfParents } from '../../coordination/request/parents.js';
@@ -56,6 +57,7 @@ export interface UnaryRequestsDependencies extends WriteRules, WritePathDependen
   readonly levelGate: Pick<LevelGate, 'refusal' | 'refusalOfParentsField'>;
   readonly admission: Admission;
   readonly owners: Owners;
+  readonly replicatedLimits: ReplicatedLimits;
   readonly access: SessionAccess;
   readonly requestTimeoutMs: number;
   /**
@@ -151,9 +153,14 @@ export class UnaryRequests {
       if (writeId !== undefined && 'code' in writeId) return end(writeId);
       const credentials = session === undefined ? undefined : credentialsOf(session, id?.history);
       if (credentials !== undefined && !isSession(credentials.session)) return end(NO_SESSION);
-      const { permit, owner } = this.clientOf(context);
-      const encoded = encodeCommand(command, { writeId, session: credentials?.session });
-      const operation = admitWrite(this.#dependencies, encoded, permit);
+      const client = this.clientOf(context);
+      const { permit, owner } = client;
+      const { replicatedLimits } = this.#dependencies;
+      const isOpen = command.kind === 'sessionOpen';
+      const flagged = isOpen ? { ...command, timeoutMs: replicatedLimits.opening(owner, command.timeoutMs) } : command;
+      const encoded = encodeCommand(flagged, { writeId, session: credentials?.session });
+      const prepare: PrepareWrite = (reader, bytes) => replicatedLimits.clientIdFailure(reader, client) ?? bytes;
+      const operation = admitWrite(this.#dependencies, encoded, permit, undefined, prepare);
       if ('code' in operation) return end(operation);
       const mayBeRetriedAsCreate = command.kind === 'createWithParents' && writeId !== undefined;
       const refusal = mayBeRetriedAsCreate ? this.#dependencies.levelGate.refusalOfParentsField() : undefined;
@@ -173,7 +180,8 @@ export class UnaryRequests {
             }
             const result = hasParents ? resultOfParents(encoded, reply.result) : reply.result;
             permit?.auditWrite(audited, result);
-            if (result.kind === 'error') return settle(failureOfResult(result));
+            const limited = isOpen ? replicatedLimits.onOpenResult(client, result) : undefined;
+            if (result.kind === 'error') return settle(limited ?? failureOfResult(result));
             return settle(undefined, respond(result, this.header(result.zxid)) ?? reusedWriteId(result.zxid));
           };
           const giveUp =

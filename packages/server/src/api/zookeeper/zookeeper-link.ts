@@ -1,8 +1,19 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import type { ChangeTail, OrderingBarriers, ReadSteps } from '@zkl/state-machine';
-import { encodeCommand, ERROR_CODES_EDITION, type Acl, type AuthId, type Result, type SingleReply } from '@zkl/wire';
+import {
+  encodeCommand,
+  ERROR_CODES_EDITION,
+  KIND_MASK,
+  KIND_SESSION_OPEN,
+  type Acl,
+  type AuthId,
+  type Result,
+  type SingleReply,
+} from '@zkl/wire';
 import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '@zkl/zookeeper';
 import { rejected, type Failure } from '../../base/failure.js';
+import type { Holding } from '../../coordination/owners/holding.js';
+import type { Owner } from '../../coordination/owners/owners.js';
 import { answerCount, answerOne } from '../../coordination/request/answer-query.js';
 import { submitWrite } from '../../coordination/request/write-path.js';
 import { grantedTimeoutMs } from '../../coordination/session/granted-timeout.js';
@@ -42,25 +53,61 @@ export class ZooKeeperLink implements Link {
   #session: Zxid | undefined;
   #isAuthenticating = false;
   #isClosed = false;
+  #watches = 0;
+  /** True if this connection opened its session beyond `limits.sessionsMax`. */
+  #isInReserve = false;
 
   readonly socketAuthIds: readonly AuthId[];
   readonly protects: Link['protects'];
   readonly #dependencies: LinkDependencies;
   readonly #permit: Permit | undefined;
   readonly #events: LinkEvents;
+  readonly #holding: Holding;
 
-  constructor(dependencies: LinkDependencies, permit: Permit | undefined, authIds: AuthId[], events: LinkEvents) {
+  constructor(
+    dependencies: LinkDependencies,
+    permit: Permit | undefined,
+    authIds: AuthId[],
+    events: LinkEvents,
+    holding: Holding,
+  ) {
     this.socketAuthIds = authIds;
     this.protects = dependencies.protects;
     this.#dependencies = dependencies;
     this.#permit = permit;
     this.#events = events;
+    this.#holding = holding;
+    const destroy = holding.close;
+    holding.close = () => {
+      // A closed connection has left only its socket, which may still hold unsent bytes.
+      queueMicrotask(this.#isClosed ? destroy : () => events.onEvicted());
+    };
+  }
+
+  get owner(): Owner {
+    return this.#holding.owner;
+  }
+
+  takeWatch(bytes: number): boolean {
+    const isTaken = this.#holding.take(bytes, this.#permit) === undefined;
+    if (isTaken) this.#countWatches(1);
+    return isTaken;
+  }
+
+  releaseWatch(bytes: number): void {
+    this.#holding.add('memoryBytes', -bytes);
+    this.#countWatches(-1);
+  }
+
+  setBuffered(bytes: number): void {
+    this.#holding.setBuffered(bytes);
   }
 
   attach(request: ConnectRequest): void {
     const { state, readBarrier } = this.#dependencies.streams;
     const { session, lastSeen } = request;
-    const refusal = this.#permit?.check({ method: session ? 'Attach' : 'Open', need: 'write somewhere' });
+    const refusal =
+      this.#permit?.check({ method: session ? 'Attach' : 'Open', need: 'write somewhere' }) ?? this.#identify();
     if (refusal !== undefined) return this.#fail(refusal);
     const isAhead = (): boolean => compareZxid(lastSeen, state.appliedZxid) > 0;
     const proceed = (): void =>
@@ -147,6 +194,8 @@ export class ZooKeeperLink implements Link {
     this.#isAuthenticating = failure !== undefined;
     if (failure === undefined && this.#stream?.ended === true) this.#fail(rejected('CONNECTION_LOSS'));
     if (failure === undefined) this.#dependencies.tokens.set(this.#session!, hash);
+    const limited = failure === undefined ? this.#identify() : undefined;
+    if (limited !== undefined) this.#fail(limited);
     const { clients } = this.#dependencies.streams.attachments;
     const listed = this.#session && clients.get(this.#session);
     if (listed !== undefined) clients.set(this.#session!, { ...listed, caller: this.#permit.callerName });
@@ -159,8 +208,27 @@ export class ZooKeeperLink implements Link {
     queueMicrotask(() => this.#stream?.end());
   }
 
+  #identify(): Failure | undefined {
+    const watches = this.#watches;
+    this.#countWatches(-watches);
+    const failure = this.#holding.identify(this.#permit);
+    this.#countWatches(watches);
+    if (failure !== undefined || this.#session === undefined) return failure;
+    const client = { owner: this.owner, permit: this.#permit };
+    const refusal = this.#dependencies.streams.replicatedLimits.identify(this.#session, client, this.#isInReserve);
+    if (refusal !== undefined) this.#dependencies.endSession(this.#session);
+    return refusal;
+  }
+
+  #countWatches(change: number): void {
+    this.#watches += change;
+    this.owner.zookeeperWatches += change;
+  }
+
   #open({ secret, timeoutMs: askedMs }: ConnectRequest): void {
-    const timeoutMs = grantedTimeoutMs(askedMs, this.#dependencies.streams.limits, this.#permit);
+    const { limits, replicatedLimits, state } = this.#dependencies.streams;
+    this.#isInReserve = state.sessionCount >= state.rules.limits.sessionsMax;
+    const timeoutMs = replicatedLimits.opening(this.owner, grantedTimeoutMs(askedMs, limits, this.#permit));
     this.#write(encodeCommand({ kind: 'sessionOpen', timeoutMs, secretHash: secretHashOf(secret, true) }), (result) => {
       if (result.kind === 'sessionOpened') this.#begin(result.session, secret, 0, result.zxid);
     });
@@ -191,9 +259,13 @@ export class ZooKeeperLink implements Link {
     const request = { operation, hasWriteId: false, deadlineMs: performance.now() + CONNECT_MS };
     submitWrite(this.#dependencies.streams, request, (reply) => {
       this.#permit?.auditWrite(operation, reply.kind === 'result' ? reply.result : reply.failure.code);
-      if (reply.kind === 'failure') this.#fail(reply.failure);
-      else if (reply.result.kind === 'error') this.#fail(rejected(reply.result.code));
-      else if (!this.#isClosed) done(reply.result);
+      if (reply.kind === 'failure') return this.#fail(reply.failure);
+      const { result } = reply;
+      const isOpen = (operation[0]! & KIND_MASK) === KIND_SESSION_OPEN;
+      const client = { owner: this.owner, permit: this.#permit };
+      const limited = isOpen ? this.#dependencies.streams.replicatedLimits.onOpenResult(client, result) : undefined;
+      if (result.kind === 'error') return this.#fail(limited ?? rejected(result.code));
+      return this.#isClosed ? undefined : done(result);
     });
   }
 

@@ -9,6 +9,7 @@ import type * as ZooKeeper from '@zkl/zookeeper';
 import { rejected, shownPath, type Failure } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import type { Coordination } from '../../coordination/coordination.js';
+import { HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { LogThrottle } from '../../replica/identity/log-throttle.js';
 import type { Replica } from '../../replica/replica.js';
@@ -105,7 +106,13 @@ export class ZooKeeperPort {
       status: (socket) => this.#status(socket),
       link: (socket, events) => {
         const authIds = socketAuthIds(socket.remoteAddress, securityOf(socket).der);
-        return new ZooKeeperLink(shared, accessControl.ofConnection(socket, true), authIds, events);
+        return new ZooKeeperLink(
+          shared,
+          accessControl.ofConnection(socket, true),
+          authIds,
+          events,
+          (socket as HeldSocket)[HOLDING]!,
+        );
       },
     };
   }

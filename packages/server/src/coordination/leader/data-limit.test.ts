@@ -93,6 +93,30 @@ describe('the bound of all data', () => {
     expect(refuses(create('/a', MIB))).toBe(true);
   });
 
+  it('counts a pending write by its growth until it has an outcome', () => {
+    const { dataLimit, refuses } = setUp(MIB);
+    const put = { kind: 'put', path: '/a'.repeat(2_000), data: null } as const;
+    const pending: ReturnType<typeof dataLimit.whilePending>[] = [];
+    while (pending.length < 100 && !refuses(put)) pending.push(dataLimit.whilePending(() => undefined));
+    expect(pending).toHaveLength(3);
+    pending[0]!({ kind: 'unknown' });
+    expect(refuses(put)).toBe(false);
+  });
+
+  it('keeps a tenth more for the small znodes of locks, and half of that for containers', () => {
+    const { room, refuses } = setUp();
+    const create = (mode: 'persistent' | 'container' | 'ephemeralSequential', length = 10) =>
+      refuses({ kind: 'create', path: '/n', data: new Uint8Array(length), mode });
+    const refusedAt = (fraction: number): boolean[] => {
+      room.pending = fraction * room.max;
+      return [create('persistent'), create('container'), create('ephemeralSequential')];
+    };
+    expect(refusedAt(1)).toEqual([true, false, false]);
+    expect(create('ephemeralSequential', 10_000)).toBe(true);
+    expect(refusedAt(1.05)).toEqual([true, true, false]);
+    expect(refusedAt(1.1)).toEqual([true, true, true]);
+  });
+
   it('lets a write pass that was applied before: it has an answer', () => {
     const { tree, room, refuses, create } = setUp();
     const command = create('/a', MIB);

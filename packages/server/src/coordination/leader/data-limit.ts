@@ -1,12 +1,13 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import { decodeCommand } from '@zkl/wire';
+import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire';
 import type { Logger } from '../../base/logger.js';
-import { growthOf, type GrowthState } from './write-growth.js';
+import type { Propose } from '../session/session-endings.js';
+import { growthOf, lockZnodesOf, type GrowthState } from './write-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {
-  readonly state: GrowthState & Pick<ZnodeStateMachine, 'dataBytes' | 'isAnswered'>;
+  readonly state: GrowthState & Pick<ZnodeStateMachine, 'dataBytes' | 'isAnswered' | 'session'>;
   /** Total size of the writes that have been proposed but not yet applied. */
   readonly pendingBytes: () => number;
   /** This server's own limit on the data size, in bytes. */
@@ -15,13 +16,12 @@ export interface DataLimitDependencies {
   readonly logger: Logger;
 }
 
-/**
- * Safety margin, which also covers the parents that one write may create. A write that leaves this
- * much free space is accepted without being decoded.
- */
-const SLACK_BYTES = 1 << 20;
-/** A write adds at most this many times its size, as a transaction of creates with ACLs can. */
-const GROWTH_FACTOR_MAX = 64;
+/** A write adds at most this many times its size, as a path of missing one-letter parents can. */
+const GROWTH_FACTOR_MAX = 84;
+/** Writes count by that bound, without being decoded, while it takes this part of the free space. */
+const UNDECODED_FRACTION = 1 / 16;
+/** The most that a write may add if it is to use the reserve. */
+const LOCK_BYTES_MAX = 4_096;
 /**
  * The end of a `memory_full` condition is logged only when this fraction of the limit is free
  * again, so that the log does not flap with every write.
@@ -37,6 +37,10 @@ export class DataLimit {
   readonly #dependencies: DataLimitDependencies;
   readonly #peerLimits = new Map<ServerId, number>();
   #smallestPeerLimit = Infinity;
+  /** What the pending writes may add to the data beyond their own size. */
+  #pendingGrowth = 0;
+  /** The same for the write that `refuses` has checked last. */
+  #lastGrowth = 0;
   #refusing = false;
   #isAboveOwn = false;
 
@@ -72,17 +76,38 @@ export class DataLimit {
   refuses(operation: Uint8Array): boolean {
     const { state, pendingBytes } = this.#dependencies;
     const { max } = this;
-    const heldBytes = state.dataBytes + pendingBytes();
-    if (heldBytes + GROWTH_FACTOR_MAX * operation.length + SLACK_BYTES <= max) return false;
+    const { length } = operation;
+    const heldBytes = state.dataBytes + pendingBytes() + this.#pendingGrowth;
+    const bound = (tagOf(operation) & KIND_MASK) === KIND_SET ? 0 : GROWTH_FACTOR_MAX * length;
+    this.#lastGrowth = bound;
+    if (length + bound + this.#pendingGrowth <= UNDECODED_FRACTION * (max - heldBytes)) return false;
     const decoded = decodeCommand(operation);
     if (decoded === undefined) return false;
-    const { command, writeId } = decoded;
+    const { command, writeId, session } = decoded;
     const growth = growthOf(command, state);
+    this.#lastGrowth = Math.max(0, growth - length);
     if (growth <= 0 || heldBytes + growth <= max) return false;
+    // Znodes have no owner, so the reserve is for locks, and their session stands in for the owner.
+    // Containers can outlive it, so they alone get only half of the reserve.
+    const znodes = growth <= LOCK_BYTES_MAX ? lockZnodesOf(command, state) : undefined;
+    const holdsLittle = ((session && state.session(session)?.ephemerals) ?? 0) * growth <= max / 100;
+    const reserve = znodes === undefined || !holdsLittle ? 0 : reserveOf(max) / (znodes === 'ephemeral' ? 1 : 2);
+    if (heldBytes + growth <= max + reserve) return false;
     // A retry of a write that was already applied adds no data, and must get its original result.
     if (writeId !== undefined && state.isAnswered(writeId)) return false;
     this.#logTransition(true, heldBytes, max);
     return true;
+  }
+
+  /** Counts the growth of the write that `refuses` has just let pass, until it has its outcome. */
+  whilePending(done: Parameters<Propose>[1]): Parameters<Propose>[1] {
+    const growth = this.#lastGrowth;
+    if (growth === 0) return done;
+    this.#pendingGrowth += growth;
+    return (reply) => {
+      this.#pendingGrowth -= growth;
+      done(reply);
+    };
   }
 
   /**
@@ -95,7 +120,7 @@ export class DataLimit {
     if (this.#refusing && dataBytes < (1 - RECOVERY_FRACTION) * this.max)
       this.#logTransition(false, dataBytes, this.max);
     const max = ownMax();
-    if (dataBytes > max === this.#isAboveOwn) return;
+    if (dataBytes > max + reserveOf(max) === this.#isAboveOwn) return;
     this.#isAboveOwn = !this.#isAboveOwn;
     if (!this.#isAboveOwn) return;
     logger.warn(

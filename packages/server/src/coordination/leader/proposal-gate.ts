@@ -8,7 +8,7 @@ export interface ProposalGateDependencies {
   /** Proposes a write to the log. The proposal is rejected unless this server is the leader. */
   readonly propose: Propose;
   readonly endings: Pick<SessionEndings, 'size' | 'hold' | 'take'>;
-  readonly dataLimit: Pick<DataLimit, 'refuses'>;
+  readonly dataLimit: Pick<DataLimit, 'refuses' | 'whilePending'>;
   readonly isLeading: () => boolean;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
   /** Whether this server is the leader and has applied everything committed by earlier leaders. */
@@ -44,8 +44,9 @@ export class ProposalGate {
       return;
     }
     if (this.#isHeld(operation, done)) return;
-    if (isLeading() && dataLimit.refuses(operation)) this.#refuseLater(operation, done);
-    else propose(operation, done);
+    if (!isLeading()) propose(operation, done);
+    else if (dataLimit.refuses(operation)) this.#refuseLater(operation, done);
+    else propose(operation, dataLimit.whilePending(done));
   };
 
   /**
@@ -65,7 +66,7 @@ export class ProposalGate {
       for (const { operation, done } of refused) {
         if (reply.kind !== 'applied') done(reply);
         else if (dataLimit.refuses(operation)) done({ kind: 'refused', reason: 'memoryFull' });
-        else propose(operation, done);
+        else propose(operation, dataLimit.whilePending(done));
       }
     });
   }

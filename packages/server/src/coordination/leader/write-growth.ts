@@ -4,8 +4,8 @@ import { isValidPath, type Command, type TransactionOperation } from '@zkl/wire'
 /** The state machine reads needed to estimate how much data a write adds. */
 export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'register'>;
 
-/** Approximate memory overhead of a znode, excluding its name and data. */
-const ZNODE_BYTES = 150;
+/** What a znode takes beside its name and data: 150 bytes, and its record's header and padding. */
+const ZNODE_BYTES = 164;
 
 /** Estimates how many bytes a write would add to the data. Negative if it would free memory. */
 export function growthOf(command: Command, state: GrowthState): number {
@@ -15,6 +15,19 @@ export function growthOf(command: Command, state: GrowthState): number {
     steps.reduce((sum, step) => sum + growthOfStep(step, state), 0),
   );
   return Math.max(...branches);
+}
+
+/** What a write adds if that is only ephemeral znodes and containers, as for a lock. */
+export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' | 'container' | undefined {
+  const modes = (command.kind === 'transaction' ? [...command.then, ...command.else] : [command])
+    .filter((step) => growthOfStep(step, state) > 0)
+    .map((step) => {
+      const isOne = step.kind === 'create' || (step.kind === 'createWithParents' && !growthOfParents(step.path, state));
+      return isOne ? step.mode : '';
+    });
+  const others = modes.filter((mode) => mode !== 'container');
+  if (modes.length === 0 || others.some((mode) => !mode.startsWith('ephemeral'))) return undefined;
+  return others.length > 0 ? 'ephemeral' : 'container';
 }
 
 function growthOfStep(

@@ -42,7 +42,7 @@ export interface Client {
   readonly owner: Owner;
 }
 
-/** Beyond this many owners, those that hold nothing are forgotten, the oldest first. */
+/** Beyond this many owners, addresses that hold nothing are forgotten, the oldest first. */
 const OWNERS_KEPT = 1_024;
 /** An owner's refusal is logged if it had none for this long. */
 const QUIET_MS = 600_000;
@@ -51,8 +51,8 @@ const QUIET_MS = 600_000;
  * Keeps one client from using up what all clients share. Whatever a client holds on this server is
  * charged to an owner: its caller, or its IP address for `anyone` and without a policy.
  *
- * One rule applies to every limit. Any owner may fill it. A tenth more is a reserve, which only
- * owners may use that stay within a hundredth of the limit.
+ * One rule applies to every limit. Any owner may fill it. A tenth more is a reserve for the owners
+ * that stay within a hundredth of the limit. Those within a quarter may use the first half of it.
  */
 export class Owners {
   /** The size of each limit, without its reserve. */
@@ -93,8 +93,9 @@ export class Owners {
   }
 
   #prune(): void {
-    for (const [key, { held }] of this.#owners) {
-      if (this.#owners.size > OWNERS_KEPT / 2 && !Object.values(held).some(Boolean)) this.#owners.delete(key);
+    for (const [key, { caller, held }] of this.#owners) {
+      const isIdle = caller === '' && !Object.values(held).some(Boolean);
+      if (isIdle && this.#owners.size > OWNERS_KEPT / 2) this.#owners.delete(key);
     }
     this.#pruneAt = Math.max(OWNERS_KEPT, 2 * this.#owners.size);
   }
@@ -107,6 +108,10 @@ export class Owner {
   readonly caller: string;
   readonly address: string;
   readonly held = noAmounts();
+  /** Its connections and calls that have buffers, starting with the one stalled the longest. */
+  readonly buffering = new Set<{ evict(): void }>();
+  /** ZooKeeper's watches count only as memory, and not towards `limits.watchesMax`. */
+  zookeeperWatches = 0;
   /** How often a shared limit has refused this owner. */
   refusals = 0;
   #refusedAtMs = -Infinity;
@@ -121,7 +126,7 @@ export class Owner {
     return this.caller === '' ? `address ${this.address}` : `caller ${this.caller}`;
   }
 
-  /** Whether the owner would hold so little with `amount` more that it may use the reserve. */
+  /** Whether the owner would hold so little with `amount` more that it may use all of the reserve. */
   mayUseReserve(limit: SharedLimit, amount: number): boolean {
     return this.held[limit] + amount <= Math.ceil(this.table.max[limit] / 100);
   }
@@ -129,7 +134,9 @@ export class Owner {
   fits(limit: SharedLimit, amount: number): boolean {
     const max = this.table.max[limit];
     const total = this.table.total[limit] + amount;
-    return total <= max || (total <= max + reserveOf(max) && this.mayUseReserve(limit, amount));
+    if (total <= max) return true;
+    if (this.mayUseReserve(limit, amount)) return total <= max + reserveOf(max);
+    return total <= max + reserveOf(max) / 2 && this.held[limit] + amount <= max / 4;
   }
 
   /** Charges `amount` even beyond the limit, or releases it if it is negative. */

@@ -33,7 +33,7 @@ class Leaders {
     return new ProposalGate({
       propose: (operation, done) => this.#propose(operation, done),
       endings: this.endings,
-      dataLimit: { refuses: () => false },
+      dataLimit: { refuses: () => false, whilePending: (done) => done },
       isLeading: () => true,
       levelGate: { refusal: () => undefined },
       isCaughtUp: () => true,

@@ -6,15 +6,17 @@ import {
   HAS_WRITE_ID,
   IS_ORDERED,
   KIND_MASK,
+  KIND_SESSION_OPEN,
   OperationReader,
 } from '@zkl/wire';
 import { rejected } from '../../base/failure.js';
 import { CallerStamper } from '../../security/auth/caller-stamper.js';
 import { CLASS_NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
-import type { Owner } from '../owners/owners.js';
+import type { Client } from '../owners/owners.js';
 import { admitWrite, type PrepareWrite, type WriteRules } from '../request/admit-write.js';
-import { commandFailure, withGrantedTimeout } from './check-write.js';
+import { grantedTimeoutMs } from '../session/granted-timeout.js';
+import { commandFailure, withTimeout } from './check-write.js';
 import { countedKind } from './operation-counts.js';
 import type { OperationQueue } from './operation-queue.js';
 import type { StreamAttachment } from './stream-attachment.js';
@@ -32,6 +34,7 @@ export interface ParserStream {
   readonly queue: OperationQueue;
   readonly pipeline: WritePipeline;
   readonly barriers: StreamBarriers;
+  readonly client: Client;
 }
 
 /** Shared by all streams: each use of the reader finishes within one synchronous call. */
@@ -63,10 +66,10 @@ export class OperationParser {
   }
 
   /** Queues the operations of an admitted message. Returns false if a part of it is malformed. */
-  enqueue(bytes: Uint8Array, owner: Owner): boolean {
-    const { queue, barriers } = this.#stream;
+  enqueue(bytes: Uint8Array): boolean {
+    const { queue, barriers, client } = this.#stream;
     const reader = operationReader;
-    const ticket = queue.beginMessage(bytes.byteLength, owner);
+    const ticket = queue.beginMessage(bytes.byteLength, client.owner);
     let requested = 0;
     reader.reset(bytes);
     for (let start = 0; reader.next(); start = reader.bodyEnd) {
@@ -108,6 +111,8 @@ export class OperationParser {
       write.parentsRequest = command;
       if (admitted !== command) ticket.queuedBytes += admitted.length;
     }
+    if ((tag & KIND_MASK) === KIND_SESSION_OPEN)
+      write.onResult = (result) => this.#dependencies.replicatedLimits.onOpenResult(this.#stream.client, result);
     if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
     this.#stream.pipeline.submit(write);
     return write;
@@ -119,8 +124,11 @@ export class OperationParser {
    */
   readonly #prepareWrite: PrepareWrite = (reader, command) => {
     const code = commandFailure(reader, this.#stream.attachment.session, this.#stream.port.acceptsGuardedWrites);
-    return code === undefined
-      ? withGrantedTimeout(reader, command, this.#dependencies.limits, this.#permit)
-      : rejected(code);
+    const { replicatedLimits, limits } = this.#dependencies;
+    const { client } = this.#stream;
+    const failure = code === undefined ? replicatedLimits.clientIdFailure(reader, client) : rejected(code);
+    if (failure !== undefined || reader.kind !== KIND_SESSION_OPEN) return failure ?? command;
+    const grantedMs = grantedTimeoutMs(reader.timeoutMs, limits, this.#permit);
+    return withTimeout(command, replicatedLimits.opening(client.owner, grantedMs));
   };
 }

@@ -3,6 +3,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { SessionTouch } from '../../peer/touch-codec.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Owners } from '../owners/owners.js';
+import type { ReplicatedLimits } from '../owners/replicated-limits.js';
 import type { Admission } from '../request/admission.js';
 import type { ReadSlices } from '../request/read-slices.js';
 import type { SessionTimeouts } from '../session/granted-timeout.js';
@@ -24,6 +25,7 @@ export interface SessionStreamDependencies extends AttachmentDependencies, Write
   readonly admission: Admission;
   readonly owners: Owners;
   readonly slices: ReadSlices;
+  readonly replicatedLimits: ReplicatedLimits;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
   readonly readBarrier: (done: (refusal: RefusalReason | undefined) => void) => void;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;

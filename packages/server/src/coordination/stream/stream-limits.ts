@@ -22,6 +22,18 @@ export interface StreamLimits {
  */
 const MESSAGE_OPERATIONS_MAX = 65_536;
 
+/**
+ * A client whose session ends with its connection assumes that the session is alive for this many
+ * election timeouts after a disconnect. Most leader changes take less.
+ */
+export const ELECTIONS_SURVIVED = 4;
+/** A new stream is closed if the client does not send its hello within this time. */
+export const HELLO_WAIT_MS = 10_000;
+/** Delay before a message is retried that did not fit the server's limit on requests in flight. */
+export const ADMISSION_RETRY_MS = 5;
+/** What a client can still send to a stream that has stopped reading: HTTP/2's window. */
+export const UNREAD_INPUT_BYTES = 1024 * 1024;
+
 const reader = new OperationReader();
 
 /** Rejects a message with too many operations, which are counted without allocating anything. */

@@ -1,10 +1,12 @@
-import { CLASS_PROGRESS, type OperationReader, type Reply, type Result } from '@zkl/wire';
+import { CLASS_PROGRESS, CLASS_WATCH, type OperationReader, type Reply, type Result } from '@zkl/wire';
 import { rejected } from '../../base/failure.js';
 import type { Client } from '../owners/owners.js';
 import { refusedReply } from '../request/answer-query.js';
 import { openWatch } from '../watch/open-watch.js';
 import type { Watcher } from '../watch/watcher.js';
+import type { OperationQueue } from './operation-queue.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
+import type { StreamOperation } from './stream-operation.js';
 import type { StreamOutput } from './stream-output.js';
 import { StreamTurns } from './stream-turns.js';
 import { watchStartOf } from './watch-operation.js';
@@ -89,6 +91,15 @@ export class StreamWatches {
     if (watcher.state !== 'synced') this.#behind.add(watcher);
     this.#watchesCaughtUp = false;
     return reply;
+  }
+
+  /**
+   * A server without a leader closes the stream instead of starting a watch. But a client registers
+   * its watches first on each stream, so local reads that wait behind them are answered before.
+   */
+  refuses(operation: StreamOperation, queue: OperationQueue): boolean {
+    if (operation.kind !== 'other' || operation.operationClass !== CLASS_WATCH) return false;
+    return !this.#dependencies.view.isCurrent && !this.hasUnconfirmed && !queue.isLocalReadNext;
   }
 
   /** Runs a cancel or progress operation. */

@@ -45,6 +45,7 @@ export class StreamWrite {
    * The permit of the client that sent the write. Set only until the audit log entry is written.
    */
   auditedFor: Permit | undefined;
+  onResult: ((result: Result) => void) | undefined;
 
   constructor(operation: Uint8Array, hasWriteId: boolean, ordered: boolean, ticket: OperationsTicket) {
     this.operation = operation;
@@ -67,6 +68,7 @@ export class StreamWrite {
     const own = this.parentsRequest === undefined ? result : resultOfParents(this.parentsRequest, result);
     this.result = own === result ? (encoded ?? result) : own;
     if (own.kind === 'error') this.resultCode = own.code;
+    this.onResult?.(own);
   }
 
   /** Returns the result to send. That of a new session has the timeout that clients receive. */

@@ -1,0 +1,107 @@
+import { PassThrough } from 'node:stream';
+import { CommandReader, encodeCommand } from '@zkl/wire';
+import { describe, expect, it } from 'vitest';
+import { clientMemory } from '../../options/memory.js';
+import { permitFor } from '../request/test-permit.js';
+import { TestTree } from '../watch/test-tree.js';
+import { Holding } from './holding.js';
+import type { Owner } from './owners.js';
+import { ReplicatedLimits } from './replicated-limits.js';
+import { testOwners } from './test-owners.js';
+
+function fill(owner: Owner): number {
+  while (owner.fits('watches', 1)) owner.add('watches', 1);
+  return owner.held.watches;
+}
+
+describe('the rule', () => {
+  it('gives a lone owner the limit, and the reserve to owners that hold little', () => {
+    const { ownerAt } = testOwners({ watches: 1_000 });
+    const held = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h'].map((name) => fill(ownerAt(name)));
+    expect(held).toEqual([1_000, 50, 10, 10, 10, 10, 10, 0]);
+  });
+
+  it('logs the first refusal, and names the largest owner only to a caller with observe', () => {
+    const { ownerAt, warnings } = testOwners({ watches: 10 });
+    fill(ownerAt('::ffff:10.0.0.1'));
+    const owner = ownerAt('10.0.0.2');
+    expect(owner.refuse('watches', undefined).message).toContain('watchesMax, and address 10.0.0.1 holds the most');
+    expect(owner.refuse('watches', permitFor('/').permit).message).not.toContain('10.0.0.1');
+    expect(warnings).toMatchObject([{ owner: 'address 10.0.0.2', largest: 'address 10.0.0.1' }]);
+  });
+
+  it('forgets addresses that hold nothing', () => {
+    const { table, ownerAt } = testOwners({});
+    ownerAt('kept').add('connections', 1);
+    for (let at = 0; at < 5_000; at++) ownerAt(`${at}`);
+    expect([...table.values()].length).toBeLessThanOrEqual(1_024);
+    expect(ownerAt('kept').held.connections).toBe(1);
+  });
+});
+
+describe('the memory budget', () => {
+  it('is 60 % of the heap', () => {
+    expect(clientMemory(1e9)).toEqual({ memoryBytes: 4e8, bufferedBytes: 6e8 });
+  });
+
+  it('closes the longest stalled buffer of the owner with the most, not the one that overflows', () => {
+    const { table, ownerAt } = testOwners({ memoryBytes: 60, bufferedBytes: 100 });
+    const closed: string[] = [];
+    const buffer = (name: string, bytes: number): Holding => {
+      const holding = new Holding(ownerAt(name.charAt(0)), () => void closed.push(name));
+      holding.setBuffered(bytes);
+      return holding;
+    };
+    const [, reading, stalled] = [buffer('b1', 10), buffer('a1', 30), buffer('a2', 20)];
+    reading.setBuffered(25);
+    expect([reading.take(40, undefined), closed]).toEqual([undefined, []]);
+    buffer('b2', 10);
+    stalled.setBuffered(50);
+    expect([closed, table.total.bufferedBytes]).toEqual([['a2'], 45]);
+    reading.end();
+    expect(ownerAt('a').held).toMatchObject({ memoryBytes: 0, bufferedBytes: 0 });
+  });
+
+  it('charges a frame that many streams share once', () => {
+    const { table, ownerAt } = testOwners({ bufferedBytes: 1e9 });
+    const frame = Buffer.alloc(100_000);
+    for (const output of [new PassThrough(), new PassThrough()]) {
+      output.write(frame);
+      new Holding(ownerAt('a'), () => undefined).onWritten(output, frame);
+    }
+    expect(table.total.bufferedBytes).toBe(100_000);
+  });
+});
+
+describe('replicated limits', () => {
+  it('share the last client ids among the owners, and never refuse a known id', () => {
+    const tree = new TestTree();
+    const limits = new ReplicatedLimits(tree.state, 220);
+    const { ownerAt } = testOwners({});
+    const reader = new CommandReader();
+    const write = (name: string, clientId: string): string | undefined => {
+      const writeId = { clientId, requestId: 1, answeredThrough: 0 };
+      const bytes = encodeCommand({ kind: 'delete', path: '/none', expectedVersion: -1 }, { writeId });
+      reader.read(bytes, 0, bytes.length);
+      const failure = limits.clientIdFailure(reader, { owner: ownerAt(name), permit: undefined });
+      if (failure === undefined) tree.applyBytes(1_000, bytes);
+      return failure?.code;
+    };
+    const codes = Array.from({ length: 300 }, (_, at) => write('a', `id-${at}`));
+    expect([codes.at(-1), tree.state.clientCount < 210]).toEqual(['TOO_MANY_CLIENTS', true]);
+    expect([write('a', 'id-0'), write('b', 'new')]).toEqual([undefined, undefined]);
+  });
+
+  it('charge a session once, and until it ends', () => {
+    const tree = new TestTree();
+    const limits = new ReplicatedLimits(tree.state);
+    const client = { owner: testOwners({}).ownerAt('a'), permit: undefined };
+    const open = { kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) } as const;
+    const results = tree.apply(open, open);
+    for (const result of [...results, ...results]) limits.onOpenResult(client, result);
+    tree.apply({ kind: 'sessionsExpire', sessions: [results[0]!.zxid] });
+    expect([limits.sessions().length, client.owner.held.sessions]).toEqual([1, 1]);
+    limits.stop();
+    expect(client.owner.held.sessions).toBe(0);
+  });
+});
