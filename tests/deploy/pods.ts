@@ -100,6 +100,8 @@ export class Pods {
     const mount = (): string[] =>
       (container.volumeMounts ?? []).flatMap(({ name, mountPath, readOnly }) => {
         const volume = spec.volumes?.find((one) => one.name === name) ?? missing(`the volume ${name}`);
+        // A real API server adds the volume of the service account, which is mounted separately.
+        if (volume.projected !== undefined) return [];
         return [readOnly === true ? '--ro-bind' : '--bind', this.#fill(volume, address), mountPath];
       });
     const within = [

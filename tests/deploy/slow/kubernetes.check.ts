@@ -34,6 +34,7 @@ async function type(...blocks: string[]): Promise<string> {
 const inPod = (ordinal: number, command: string) => type(`kubectl exec zkl-${ordinal} -- ${command}`);
 
 const STAYS = 'this server stays a member';
+const ALL_SERVE = /3 of 3 (?:servers|voters) are serving/;
 
 async function voters(): Promise<string[]> {
   const { members } = JSON.parse(await inPod(0, 'zkl members --json')) as { members: Record<string, string>[] };
@@ -64,7 +65,7 @@ afterAll(async () => {
 });
 
 it("the manual's commands start a cluster of three on Kubernetes", async () => {
-  expect(await type(...blocksOf('deploy', 'Start the cluster'))).toContain('3 of 3 serve');
+  expect(await type(...blocksOf('deploy', 'Start the cluster'))).toMatch(ALL_SERVE);
   await shell(`kubectl wait pdb/zkl --for=jsonpath='{.status.disruptionsAllowed}'=1`);
 });
 
@@ -99,7 +100,7 @@ it('a renewed certificate is reloaded, and a rolling restart stops each pod clea
   const before = [...runner.running.values()];
   await type('kubectl rollout restart statefulset/zkl', 'kubectl rollout status statefulset/zkl');
   expect(before.map(({ child }) => child.exitCode)).toEqual([0, 0, 0]);
-  expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
+  expect(await inPod(0, 'zkl status')).toMatch(ALL_SERVE);
   expect([...runner.hooks.values()]).toEqual([STAYS, STAYS, STAYS]);
 });
 
@@ -118,7 +119,7 @@ it("the manual's commands scale to five, and the hook removes two servers in a s
   await expect.poll(() => runner.running.size, PATIENTLY).toBe(3);
   for (const name of ['zkl-3', 'zkl-4']) expect(runner.hooks.get(name)).not.toMatch(/stays a member|Error/);
   expect(await voters()).toEqual(['zkl-0', 'zkl-1', 'zkl-2']);
-  expect(await inPod(0, 'zkl status')).toContain('3 of 3 serve');
+  expect(await inPod(0, 'zkl status')).toMatch(ALL_SERVE);
   await shell('kubectl delete pvc data-zkl-3 data-zkl-4');
 });
 
@@ -128,7 +129,7 @@ it('an invalid option stops only one pod, and can be reverted', async () => {
   expect(await inPod(0, 'zkl ls /billing')).toBe('invoice');
   await type('kubectl apply -k deploy/kubernetes/cluster', 'kubectl delete pod zkl-2 --ignore-not-found');
   await shell('kubectl rollout status statefulset/zkl');
-  expect(await inPod(2, 'zkl status')).toContain('3 of 3 serve');
+  expect(await inPod(2, 'zkl status')).toMatch(ALL_SERVE);
 });
 
 it("the manual's commands replace a lost volume, and the server gets its data back", async () => {
