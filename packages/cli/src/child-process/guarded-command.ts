@@ -1,11 +1,11 @@
-import type { ChildProcess, SpawnOptions } from 'node:child_process';
+import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
 import { constants } from 'node:os';
 import { setTimeout as delay } from 'node:timers/promises';
-import { spawn } from 'cross-spawn';
 import { killProcessTree } from './kill-process-tree.js';
 import { listProcesses, type ProcessEntry } from './list-processes.js';
+import { spawnProgram } from './spawn-program.js';
 
 /**
  * The guard's shell script. Its arguments are the command's process id, the job's session and the
@@ -79,7 +79,7 @@ export class GuardedCommand {
   constructor(name: string, args: readonly string[], options: SpawnOptions) {
     this.#isDetached = options.detached === true;
     this.#shared = this.#isDetached ? undefined : listProcesses().find(({ pid }) => pid === process.pid);
-    this.child = spawn(name, args, { ...options, env: { ...options.env, [this.#marker]: '1' } });
+    this.child = spawnProgram(name, args, { ...options, env: { ...options.env, [this.#marker]: '1' } });
     if (this.child.pid === undefined) return;
     process.once('exit', this.end);
     if (process.platform === 'win32') return;
