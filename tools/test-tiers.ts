@@ -31,6 +31,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'packages/simulator/src/world/stale-watch.test.ts',
   'packages/simulator/src/world/zookeeper/client.test.ts',
   'tests/auth/bodies.test.ts',
+  'tests/cli/clients.test.ts',
   'tests/cli/cluster-copy.test.ts',
   'tests/cli/cluster-zookeeper.test.ts',
   'tests/cli/completion.test.ts',

@@ -59,6 +59,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   TransferLeadership: [{ serverId: 1 }, 'ops'],
   Overview: [{}, 'ops monitor'],
   ListSessions: [{}, 'ops monitor'],
+  ListClients: [{}, 'ops monitor'],
   ListLocks: [at, READERS],
   DescribeZnode: [at, READERS],
   ListAttributes: [at, READERS],

@@ -53,7 +53,7 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     await page.reload();
     await page.getByLabel('Remember').check();
     await signIn(page, tokenOf('monitor'));
-    await expect.poll(pagesOf(page)).toEqual(['Cluster', 'Sessions']);
+    await expect.poll(pagesOf(page)).toEqual(['Cluster', 'Sessions', 'Clients']);
     await page.reload();
     await page.getByRole('link', { name: 'Sessions' }).click();
     await page.getByRole('link', { name: 'hidden-host' }).waitFor();

@@ -159,6 +159,12 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
       await page.getByRole('searchbox').fill(name === 'Locks' ? 'jobs/42' : 'WORKER-42');
       await expect.poll(() => rows.allInnerTexts()).toEqual([expect.stringContaining('worker-42')]);
     }
+    await page.getByRole('link', { name: 'Clients' }).click();
+    await expect
+      .poll(() => page.locator('tbody tr').allInnerTexts())
+      .toEqual([expect.stringMatching(/^127\.0\.0\.1\s+\d+\s+60\s/)]);
+    await screenshot(page, 'clients');
+    await expectAccessible(page);
     await page.goto(`${baseUrl}/console/#/sessions/0x1`);
     await page.getByText('This session does not exist').waitFor();
   });

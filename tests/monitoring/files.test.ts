@@ -29,7 +29,7 @@ function promtool(args: string[], input = ''): { status: number | null; said: st
 const cleanup = new Cleanup();
 let output = '';
 beforeAll(async () => {
-  const { baseUrl } = await startServer(cleanup);
+  const { baseUrl } = await startServer(cleanup, { zookeeper: { enabled: true } });
   await using client = createClient({ endpoints: [baseUrl] });
   await client.create('/a');
   output = await scrape(baseUrl);

@@ -6,7 +6,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { MixedCluster } from './mixed-cluster.js';
 import { BuiltRelease, thisRelease } from './programs.js';
-import { isInHistory, RELEASE_0_2 } from './release-source.js';
+import { isInHistory, RELEASE_0_2, RELEASE_0_3 } from './release-source.js';
 
 it.skipIf(!isInHistory(RELEASE_0_2.commit))(
   'the inspector works on a cluster whose other servers run release 0.2',
@@ -44,6 +44,31 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
       outcome: 'rejected',
     });
     await expect(new Inspector(old).overview()).rejects.toMatchObject({ code: 'UNIMPLEMENTED' });
+  },
+  240_000,
+);
+
+it.skipIf(!isInHistory(RELEASE_0_3.commit))(
+  'the list of clients names the servers that run release 0.3, and their sessions can be ended',
+  async () => {
+    await using cleanup = new Cleanup();
+    const release = await BuiltRelease.build(RELEASE_0_3);
+    cleanup.add(() => release.remove());
+    const cluster = cleanup.use(await MixedCluster.start(release.server));
+    const leader = await cluster.leader();
+    const upgraded = (leader % 3) + 1;
+    await cluster.stop(upgraded);
+    await cluster.spawn(upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
+    await cluster.counts(upgraded);
+    const clientOf = (id: number) =>
+      cleanup.use(createClient({ endpoints: [cluster.endpoints[id - 1]!], discover: false, timeoutMs: PATIENCE_MS }));
+    const [old, inspector] = [clientOf(leader), new Inspector(clientOf(upgraded))];
+
+    const missing = [1, 2, 3].filter((id) => id !== upgraded).map((serverId) => ({ serverId, why: 'earlierRelease' }));
+    await expect.poll(async () => (await inspector.listClients()).missing, { timeout: PATIENCE_MS }).toEqual(missing);
+    await expect(new Inspector(old).listClients()).rejects.toMatchObject({ code: 'UNIMPLEMENTED' });
+    const sessions = await Promise.all([1, 2].map(() => old.session({ timeoutMs: 10_000 })));
+    expect(await inspector.endSessions(sessions.map(({ id }) => id))).toBe(2);
   },
   240_000,
 );

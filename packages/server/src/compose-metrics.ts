@@ -29,6 +29,7 @@ export function composeMetrics(
     zookeeper,
     auth: context.accessControl,
     coordination: () => coordination.counts,
+    owners: () => coordination.inspection.usage(),
     members: () => countMembers(replica),
     level: () => replica.state.rules.level,
     disk: () => diskSpaceOf(options.dataFolder),

@@ -125,6 +125,8 @@ export interface Link {
   /** The number of a znode's children, or 0 if it does not exist. Checks no grant. */
   childCount(path: string): number;
   followChanges(): ChangeTail;
+  /** Counts a request that was not submitted, for the statistics of the client's owner. */
+  countRequest(isFailure: boolean, nowMs: number): void;
   /** True once the reads of all the server's connections have used up their time slice. */
   readonly isSliceSpent: boolean;
   chargeSlice(ms: number): void;

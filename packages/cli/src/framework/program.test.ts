@@ -103,7 +103,7 @@ describe('a command line', () => {
 
   test('names the subcommands when an unknown one is taken for an argument', () => {
     expect(() => parse('sessions kill 0x1')).toThrow(
-      expect.objectContaining({ hint: 'Did you mean `sessions end <id>`? See `zkl help`.' }),
+      expect.objectContaining({ hint: 'Did you mean `sessions end [id]`? See `zkl help`.' }),
     );
     expect(() => parse('get /a /b')).toThrow(expect.objectContaining({ hint: 'See `zkl help`.' }));
   });

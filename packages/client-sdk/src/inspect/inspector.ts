@@ -17,6 +17,7 @@ import { requireHeader } from '../engine/cluster/question.js';
 import { fieldsOf } from '../engine/codec/cluster-codec.js';
 import { badArguments, flag, show, wholeNumber, zxid } from '../base/options/validate.js';
 import { onAbort } from '../base/signals/on-abort.js';
+import { toClientList, type ClientList } from './clients.js';
 import type { AttributesPage, ListAttributesOptions, Overview, ZnodeDescription } from './overview-types.js';
 import { toOverview } from './overview.js';
 import type {
@@ -30,11 +31,14 @@ import type {
   SessionPage,
 } from './session-types.js';
 
-const { overview, listSessions, listLocks, describeZnode, listAttributes, endSession } = InspectService.method;
+const { overview, listClients, listSessions, listLocks, describeZnode, listAttributes, endSession } =
+  InspectService.method;
 
 /** How often `endSession` repeats its request, because a new leader does not know of it. */
 const REPEAT_MS = 500;
 const REPEAT_MS_MIN = 50;
+/** A server has at most 16 queries pending at the leader. */
+const ENDS_AT_ONCE = 8;
 
 const MODES = new Map<ProtoMode, LockMode>([
   [ProtoMode.READ, 'read'],
@@ -75,6 +79,15 @@ export class Inspector {
   async overview(options: CallOptions = {}): Promise<Overview> {
     checkCallOptions('overview', options, []);
     return this.#access.read({ method: overview, isNew: true, result: toOverview }, options);
+  }
+
+  /**
+   * Returns what each caller or address holds and sends, added up over the servers that respond.
+   * Needs the right `observe`, and a server of release 0.4 or later.
+   */
+  async listClients(options: CallOptions = {}): Promise<ClientList> {
+    checkCallOptions('listClients', options, []);
+    return this.#access.read({ method: listClients, isNew: true, result: toClientList }, options);
   }
 
   /**
@@ -191,32 +204,44 @@ export class Inspector {
    */
   async endSession(sessionId: bigint, options: EndSessionOptions = {}): Promise<boolean> {
     checkCallOptions('endSession', options, ['onProgress']);
-    const request = { sessionId: requireSessionId(sessionId), history: this.#access.histories.id };
-    for (let existed = false; ; existed = true) {
-      const response = this.#access.read(
-        {
-          method: endSession,
-          isNew: true,
-          write: 'idempotent',
-          request: () => request,
-          result: (reply) => reply,
-        },
+    return (await this.endSessions([sessionId], options)) > 0;
+  }
+
+  /**
+   * Like {@link endSession}, for any number of sessions at once. `onProgress` gets the time until
+   * the last one expires.
+   *
+   * @returns How many of them existed.
+   */
+  async endSessions(sessionIds: readonly bigint[], options: EndSessionOptions = {}): Promise<number> {
+    checkCallOptions('endSessions', options, ['onProgress']);
+    if (!Array.isArray(sessionIds)) throw badArguments(`Invalid sessionIds: ${show(sessionIds)}`, 'Pass an array');
+    const left = new Set(Array.from(sessionIds, requireSessionId));
+    const existed = new Set<bigint>();
+    let history = this.#access.histories.id;
+    /** Returns the time until the session expires, or 0 if it is gone. */
+    const endOne = async (sessionId: bigint): Promise<number> => {
+      const request = { sessionId, history };
+      const { expiresInMs, header } = await this.#access.read(
+        { method: endSession, isNew: true, write: 'idempotent', request: () => request, result: (reply) => reply },
         options,
       );
-      const { expiresInMs, header } = await response.catch((error: unknown) => {
-        // An earlier request has taken effect, whatever became of this one.
-        if (!existed || !isZklError(error)) throw error;
-        throw makeError({
-          code: error.code,
-          message: `${error.message.replace(/\.?$/, '.')} The session may or may not end`,
-          outcome: 'unknown',
-          retryable: error.retryable,
-          cause: error,
-        });
-      });
-      if (expiresInMs === undefined) return existed;
+      if (expiresInMs === undefined) left.delete(sessionId);
+      else existed.add(sessionId);
       // If the cluster is replaced meanwhile, the same id belongs to another client's session.
-      request.history = requireHeader(header).history;
+      history = requireHeader(header).history;
+      return expiresInMs ?? 0;
+    };
+    for (;;) {
+      let expiresInMs = 0;
+      for (const waiting = [...left]; waiting.length > 0;) {
+        const results = await Promise.allSettled(waiting.splice(-ENDS_AT_ONCE).map(endOne));
+        for (const result of results) {
+          if (result.status === 'rejected') throw existed.size > 0 ? asUnknown(result.reason) : result.reason;
+          expiresInMs = Math.max(expiresInMs, result.value);
+        }
+      }
+      if (left.size === 0) return existed.size;
       options.onProgress?.(expiresInMs);
       await sleep(Math.min(REPEAT_MS, expiresInMs + REPEAT_MS_MIN), options.signal);
     }
@@ -261,6 +286,18 @@ export class Inspector {
     const { chroot } = this.#access.options;
     return `${path}/`.startsWith(`${chroot}/`) ? path.slice(chroot.length) || '/' : undefined;
   }
+}
+
+/** An earlier request has taken effect, whatever became of the one that failed. */
+function asUnknown(error: unknown): unknown {
+  if (!isZklError(error)) return error;
+  return makeError({
+    code: error.code,
+    message: `${error.message.replace(/\.?$/, '.')} The session may or may not end`,
+    outcome: 'unknown',
+    retryable: error.retryable,
+    cause: error,
+  });
 }
 
 function requireSessionId(id: unknown): bigint {

@@ -22,7 +22,7 @@ export interface SessionInfo {
   readonly ephemeralCount: number;
   /** The paths of some of its ephemeral znodes, without those that the caller may not read. */
   readonly ephemerals: readonly string[];
-  /** Undefined if no responding server has had a stream of this session since it started. */
+  /** Undefined if no responding server has opened or attached this session since it started. */
   readonly client: SessionClient | undefined;
   /** When the session expires without another heartbeat. Undefined if no leader responded. */
   readonly expiresInMs: number | undefined;

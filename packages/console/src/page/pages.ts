@@ -1,4 +1,4 @@
-import { Activity, FolderTree, Lock, Network, Users, type IconNode } from 'lucide';
+import { Activity, FolderTree, Gauge, Lock, Network, Users, type IconNode } from 'lucide';
 import type { ComponentType } from 'preact';
 import { ClusterPage } from './cluster/cluster-page.js';
 import { lazy } from './ui/lazy.js';
@@ -38,6 +38,13 @@ export const PAGES: readonly Page[] = [
     name: 'Sessions',
     icon: Users,
     View: lazy(async () => (await import('./sessions/sessions-page.js')).SessionsPage),
+    isAllowed: mayObserve,
+  },
+  {
+    id: 'clients',
+    name: 'Clients',
+    icon: Gauge,
+    View: lazy(async () => (await import('./clients/clients-page.js')).ClientsPage),
     isAllowed: mayObserve,
   },
   {

@@ -8,13 +8,15 @@ export const LevelPlan = { UNSPECIFIED: 0, WAIT: 1, NOW: 2, HOLD: 3 } as const;
 export type LevelPlan = full.LevelPlan;
 export const MemberRole = { UNSPECIFIED: 0, VOTER: 1, OBSERVER: 2 } as const;
 export type MemberRole = full.MemberRole;
+export const ClientsState = { UNSPECIFIED: 0, COMPLETE: 1, PARTIAL: 2, NO_RESPONSE: 3, EARLIER_RELEASE: 4 } as const;
+export type ClientsState = full.ClientsState;
 export const Role = { UNSPECIFIED: 0, LOOKING: 1, FOLLOWING: 2, LEADING: 3 } as const;
 export type Role = full.Role;
 export const LockMode = { UNSPECIFIED: 0, EXCLUSIVE: 1, READ: 2, WRITE: 3, PERMIT: 4 } as const;
 export type LockMode = full.LockMode;
 
 const registry = /*@__PURE__*/ describeOutline({
-  enums: { LevelPlan, MemberRole, Role, LockMode },
+  enums: { LevelPlan, MemberRole, ClientsState, Role, LockMode },
   messages: {
     OverviewRequest: {
     },
@@ -40,6 +42,12 @@ const registry = /*@__PURE__*/ describeOutline({
       sessions: [2,"SessionInfo","repeated"],
       nextCursor: 13,
       total: 13,
+    },
+    ListClientsRequest: {
+    },
+    ListClientsResponse: {
+      header: "ResponseHeader",
+      servers: [2,"ServerClients","repeated"],
     },
     ListLocksRequest: {
       path: 9,
@@ -140,6 +148,11 @@ const registry = /*@__PURE__*/ describeOutline({
       expiresInMs: [6,13,"optional"],
       ending: 8,
     },
+    ServerClients: {
+      serverId: 13,
+      state: "ClientsState",
+      clients: [3,"ClientUsage","repeated"],
+    },
     LockInfo: {
       path: 9,
       holders: [2,"LockEntry","repeated"],
@@ -217,6 +230,20 @@ const registry = /*@__PURE__*/ describeOutline({
       connected: 8,
       attachment: 4,
     },
+    ClientUsage: {
+      caller: 9,
+      address: 9,
+      connections: 13,
+      sessions: 13,
+      watches: 13,
+      memoryBytes: 1,
+      requestsPerSecond: 1,
+      failuresPerSecond: 1,
+      requests: 1,
+      failures: 1,
+      refusals: 1,
+      attachedSessions: 13,
+    },
     LockEntry: {
       path: 9,
       mode: "LockMode",
@@ -257,6 +284,7 @@ const registry = /*@__PURE__*/ describeOutline({
     InspectService: {
       Overview: ["OverviewRequest","OverviewResponse",false,false],
       ListSessions: ["ListSessionsRequest","ListSessionsResponse",false,false],
+      ListClients: ["ListClientsRequest","ListClientsResponse",false,false],
       ListLocks: ["ListLocksRequest","ListLocksResponse",false,false],
       DescribeZnode: ["DescribeZnodeRequest","DescribeZnodeResponse",false,false],
       ListAttributes: ["ListAttributesRequest","ListAttributesResponse",false,false],
@@ -273,6 +301,10 @@ export type ListSessionsRequest = full.ListSessionsRequest;
 export const ListSessionsRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListSessionsRequest") as typeof full.ListSessionsRequestSchema;
 export type ListSessionsResponse = full.ListSessionsResponse;
 export const ListSessionsResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListSessionsResponse") as typeof full.ListSessionsResponseSchema;
+export type ListClientsRequest = full.ListClientsRequest;
+export const ListClientsRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListClientsRequest") as typeof full.ListClientsRequestSchema;
+export type ListClientsResponse = full.ListClientsResponse;
+export const ListClientsResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListClientsResponse") as typeof full.ListClientsResponseSchema;
 export type ListLocksRequest = full.ListLocksRequest;
 export const ListLocksRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListLocksRequest") as typeof full.ListLocksRequestSchema;
 export type ListLocksResponse = full.ListLocksResponse;
@@ -303,6 +335,8 @@ export type MemberChange = full.MemberChange;
 export const MemberChangeSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.MemberChange") as typeof full.MemberChangeSchema;
 export type SessionInfo = full.SessionInfo;
 export const SessionInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SessionInfo") as typeof full.SessionInfoSchema;
+export type ServerClients = full.ServerClients;
+export const ServerClientsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ServerClients") as typeof full.ServerClientsSchema;
 export type LockInfo = full.LockInfo;
 export const LockInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockInfo") as typeof full.LockInfoSchema;
 export type ZnodeAttributes = full.ZnodeAttributes;
@@ -317,6 +351,8 @@ export type LevelMember = full.LevelMember;
 export const LevelMemberSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LevelMember") as typeof full.LevelMemberSchema;
 export type SessionClient = full.SessionClient;
 export const SessionClientSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SessionClient") as typeof full.SessionClientSchema;
+export type ClientUsage = full.ClientUsage;
+export const ClientUsageSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ClientUsage") as typeof full.ClientUsageSchema;
 export type LockEntry = full.LockEntry;
 export const LockEntrySchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockEntry") as typeof full.LockEntrySchema;
 export type MemberHealth = full.MemberHealth;

@@ -29,6 +29,12 @@ export const idleMetrics: MetricsSource = {
     watchResets: 0,
     watchesFellBehind: 0,
   }),
+  owners: () => [
+    {
+      ...{ caller: 'app', address: '', connections: 0, sessions: 0, attachedSessions: 0, watches: 0, memoryBytes: 0 },
+      ...{ requestsPerSecond: 0, failuresPerSecond: 0, requests: 0, failures: 0, refusals: 0 },
+    },
+  ],
   members: () => ({ voters: 2, votersCounting: 2, observers: 0, observersCounting: 0 }),
   level: () => 1,
   disk: async () => ({ freeBytes: 1, sizeBytes: 2 }),

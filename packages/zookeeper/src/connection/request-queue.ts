@@ -117,6 +117,7 @@ export class RequestQueue {
       this.#requests.shift();
       this.bytes -= request.bytes;
       counters.onResponse(nowMs - request.arrivedAtMs);
+      if ((request.write ?? request.syncPath) === undefined) this.#client.link.countRequest(isFailure(request), nowMs);
       if (isLast(request)) this.#events.onLastResponse(request);
     }
   }
@@ -278,6 +279,11 @@ export class RequestQueue {
       "a response exceeds 1 MiB, so ZooKeeper's Java client drops its connection unless jute.maxbuffer is raised",
     );
   }
+}
+
+/** For `exists`, a missing znode is a result, as in zkl's own protocols. */
+function isFailure({ op, response }: Request): boolean {
+  return typeof response === 'number' && (op !== OP.exists || response !== ERROR.noNode);
 }
 
 function isSetWatches({ op }: Request): boolean {

@@ -152,6 +152,10 @@ export class MemoryLink implements Link {
     return this.#host.state.followChanges();
   }
 
+  countRequest(): void {
+    // Only a server has owners.
+  }
+
   chargeSlice(): void {
     // The connection's own `readSliceMs` is the only limit here.
   }

@@ -7,6 +7,7 @@ import { hexZxid } from '../../base/zxid.js';
 import type { CommandSpec, OptionSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { integerIn, zxid } from '../../framework/option-parsers.js';
+import { clientsCommand, endSessionsOf, ipAddress, type ClientFilter } from './client-commands.js';
 
 type Options = Readonly<Record<string, unknown>>;
 
@@ -60,8 +61,8 @@ export const inspectCommands: readonly CommandSpec[] = [
   },
   {
     name: 'sessions end',
-    args: '<id>',
-    summary: "end another client's session, which releases its locks",
+    args: '[id]',
+    summary: "end another client's session, or all of a caller, which releases their locks",
     teaches:
       "The leader rejects the session's heartbeats, and the session expires when its timeout has " +
       'passed. The command waits for that. The session does not end at once, because a client that ' +
@@ -69,10 +70,19 @@ export const inspectCommands: readonly CommandSpec[] = [
       "lock's signal before the next waiter gets the lock. Ending a session does not stop the " +
       'process: a holder that ignores its signal keeps working. Stop the process, or check fencing ' +
       'tokens wherever it writes. A running client can open a new session and queue again.',
+    options: [
+      { flags: '--caller <name>', summary: 'instead of an id: all current sessions of this caller' },
+      {
+        flags: '--address <ip>',
+        summary: 'all current sessions from this address, of any caller unless --caller is given',
+        parse: ipAddress,
+      },
+    ],
     isWrite: true,
     unknownHint: 'The session may live on. Run the command again, and let it finish.',
     run: endSession,
   },
+  clientsCommand,
 ];
 
 async function locks(context: Context, [path = '/']: readonly string[], options: Options): Promise<void> {
@@ -138,8 +148,14 @@ async function oneSession(context: Context, id: bigint): Promise<void> {
   });
 }
 
-async function endSession(context: Context, [text = '']: readonly string[]): Promise<void> {
+async function endSession(context: Context, [text]: readonly string[], options: Options): Promise<void> {
   const { output } = context;
+  const { caller, address } = options as ClientFilter;
+  if ((text === undefined) === ((caller ?? address) === undefined) || caller === '') {
+    const hint = 'Give an id that `sessions` prints, or a caller or address that `clients` prints.';
+    throw new UsageError('`sessions end` needs either a session id, or --caller NAME or --address IP', hint);
+  }
+  if (text === undefined) return endSessionsOf(context, { caller, address });
   const id = sessionId(text);
   const inspector = await inspectorOf(context);
   let isAnnounced = false;

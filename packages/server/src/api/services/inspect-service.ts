@@ -5,6 +5,7 @@ import * as p from '@zkl/protocol';
 import { isElection, LockIndex, type LockEntry, type SessionAnswer } from '@zkl/state-machine';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
+import { ownerUsage } from '../../coordination/inspect/owner-usage.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
@@ -37,8 +38,14 @@ const TOO_MANY_LOCKS = rejected('TOO_MANY_NODES', {
 /** Implements InspectService. */
 export function inspectService(dependencies: Dependencies): ServiceImpl<typeof p.InspectService> {
   const inspector = new Inspector(dependencies);
+  const { inspection, streams } = dependencies.coordination;
+  inspection.usage = () => ownerUsage(streams);
   return {
     overview: overviewCall(dependencies),
+    listClients: async (_request, context) => ({
+      header: await dependencies.unary.read(context, LOCAL, (header) => header),
+      servers: await inspection.listClients(),
+    }),
     listSessions: (request, context) => inspector.listSessions(request, context),
     listLocks: (request, context) => inspector.listLocks(request, context),
     describeZnode: (request, context) => inspector.describeZnode(request, context),

@@ -370,6 +370,7 @@ export class UnaryRequests {
         ended = true;
         context.signal.removeEventListener('abort', onAbort);
         const failed = failure ?? (isFailure(reply) ? reply : undefined);
+        this.clientOf(context).owner.counts.add(failed !== undefined, startedMs);
         onRequestEnd(context.method.name, failed?.code ?? 'OK', performance.now() - startedMs);
         if (failed !== undefined) reject(toConnectError(failed, view.leaderId));
         else resolve(reply as T);

@@ -156,6 +156,10 @@ export class ZooKeeperLink implements Link {
     return this.#dependencies.streams.state.followChanges();
   }
 
+  countRequest(isFailure: boolean, nowMs: number): void {
+    this.owner.counts.add(isFailure, nowMs);
+  }
+
   get isSliceSpent(): boolean {
     return this.#dependencies.streams.slices.isSpent;
   }
@@ -165,7 +169,7 @@ export class ZooKeeperLink implements Link {
   }
 
   awaitSlice(resume: () => void, hasBegun: boolean): void {
-    this.#dependencies.streams.slices.wait(this.#stream?.owner, resume, hasBegun);
+    this.#dependencies.streams.slices.wait(this.owner, resume, hasBegun);
   }
 
   aclOf(path: string): Acl | undefined {

@@ -1,6 +1,13 @@
 import { create } from '@bufbuild/protobuf';
 import { formatZxid, type ServerId, type Zxid } from '@zkl/consensus';
-import { SessionInfoSchema, type MemberReport, type SessionInfo } from '@zkl/protocol';
+import {
+  ClientsState,
+  ServerClientsSchema,
+  SessionInfoSchema,
+  type MemberReport,
+  type ServerClients,
+  type SessionInfo,
+} from '@zkl/protocol';
 import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
@@ -8,12 +15,15 @@ import { PeerQueries, QUERY_TIMEOUT_MS, type PeerQuery, type PeerResponse } from
 import type { Replica } from '../../replica/replica.js';
 import type { SessionExpirer } from '../session/session-expirer.js';
 import type { Attachments } from '../stream/attachments.js';
+import type { OwnerUsage } from './owner-usage.js';
 import { RecentActivity } from './recent-activity.js';
 
 /** How long a report waits for a member that is paused or overloaded. */
 const REPORT_WAIT_MS = 300;
 /** Releases that do not support this feature level ignore queries. */
 const LEVEL_OF_QUERIES = 3;
+/** The owners that one server reports. */
+const OWNERS_MAX = 200;
 const NO_RESPONSE = outcomeUnknown(
   'OUTCOME_UNKNOWN',
   true,
@@ -25,6 +35,8 @@ export class Inspection {
   readonly activity: RecentActivity;
   /** Set by the API layer, which knows the server's whole status. */
   report: (() => MemberReport) | undefined;
+  /** Set by the API layer too. The busiest owners come first. */
+  usage: () => readonly OwnerUsage[] = () => [];
   readonly #replica: Replica;
   readonly #expirer: SessionExpirer;
   readonly #attachments: Attachments;
@@ -51,6 +63,26 @@ export class Inspection {
     return [this.#respond(query), ...responses.flatMap((response) => response ?? [])];
   }
 
+  /** Returns the owners of each member, or why they are missing. */
+  listClients(): Promise<ServerClients[]> {
+    const { levels, membership } = this.#replica;
+    const ask = async ({ id, connected, levelMax }: (typeof levels.members)[number]): Promise<ServerClients> => {
+      if (id === membership.selfId) return this.#ownClients();
+      const isOld = connected && levelMax < LEVEL_OF_QUERIES;
+      const response = connected && !isOld && (await this.#queries.send(id, { clients: true }, QUERY_TIMEOUT_MS / 2));
+      const state = isOld || response ? ClientsState.EARLIER_RELEASE : ClientsState.NO_RESPONSE;
+      return (response ? response.clients : undefined) ?? create(ServerClientsSchema, { serverId: id, state });
+    };
+    return Promise.all(levels.allMembers.map(ask));
+  }
+
+  #ownClients(): ServerClients {
+    const all = this.usage();
+    const state = all.length > OWNERS_MAX ? ClientsState.PARTIAL : ClientsState.COMPLETE;
+    const serverId = this.#replica.membership.selfId;
+    return create(ServerClientsSchema, { serverId, state, clients: all.slice(0, OWNERS_MAX) });
+  }
+
   /**
    * Makes the leader reject the session's heartbeats, so that it expires after its timeout. A new
    * leader does not know of this: repeat the call until a linearizable read finds no session.
@@ -71,7 +103,7 @@ export class Inspection {
     return response.sessions.find(({ expiresInMs }) => expiresInMs !== undefined) ?? rejected('NO_LEADER');
   }
 
-  #respond({ report, sessionIds = [], end }: PeerQuery): PeerResponse {
+  #respond({ report, sessionIds = [], end, clients }: PeerQuery): PeerResponse {
     const serverId = this.#replica.membership.selfId;
     const sessions = sessionIds.flatMap((sessionId) => {
       const session = zxidFromBigint(sessionId);
@@ -87,6 +119,7 @@ export class Inspection {
         ? [create(SessionInfoSchema, { sessionId, ...deadline, ...(client && { client }) })]
         : [];
     });
+    if (clients === true) return { sessions, clients: this.#ownClients() };
     return { sessions, ...(report === true && this.report && { report: this.report() }) };
   }
 }

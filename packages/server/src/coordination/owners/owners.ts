@@ -5,6 +5,7 @@ import { clientMemory } from '../../options/memory.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { ANYONE } from '../../security/auth/caller.js';
 import type { Permit } from '../../security/auth/permit.js';
+import { RequestCounts } from './request-counts.js';
 
 /** The limits that all clients share: the name that messages give to each, and its error code. */
 const LIMITS = {
@@ -112,6 +113,7 @@ export class Owner {
   readonly buffering = new Set<{ evict(): void }>();
   /** ZooKeeper's watches count only as memory, and not towards `limits.watchesMax`. */
   zookeeperWatches = 0;
+  readonly counts = new RequestCounts();
   /** How often a shared limit has refused this owner. */
   refusals = 0;
   #refusedAtMs = -Infinity;

@@ -14,6 +14,8 @@ const APPLY_MS = 10_000;
  * are not, so each server charges the ones that it admits.
  */
 export class ReplicatedLimits {
+  /** Called for each session that this server has admitted. */
+  onOpened: ((session: Zxid, client: Client) => void) | undefined;
   readonly #state: ZnodeStateMachine;
   readonly #clientIdsMax: number;
   readonly #sessions: Charges<Zxid>;
@@ -51,7 +53,10 @@ export class ReplicatedLimits {
   /** Takes the result of a `sessionOpen`. Returns the failure if the limit has refused it. */
   onOpenResult({ owner, permit }: Client, result: Result): Failure | undefined {
     this.#opening.get(owner)?.shift();
-    if (result.kind === 'sessionOpened') this.#sessions.add(formatZxid(result.session), result.session, owner);
+    if (result.kind === 'sessionOpened') {
+      this.#sessions.add(formatZxid(result.session), result.session, owner);
+      this.onOpened?.(result.session, { owner, permit });
+    }
     if (result.kind !== 'error' || result.code !== 'TOO_MANY_SESSIONS') return undefined;
     return { ...owner.refuse('sessions', permit), zxid: result.zxid };
   }

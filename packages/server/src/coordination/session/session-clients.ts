@@ -1,4 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
+import type { Client } from '../owners/owners.js';
 import { SessionMap } from './session-map.js';
 
 /** The client of a session's stream: `SessionClient` in the proto. */
@@ -27,6 +28,13 @@ export class SessionClients {
 
   get(session: Zxid): SessionClient | undefined {
     return this.#entries.get(session);
+  }
+
+  /** Records who opened a session, because it may never have a stream. */
+  onOpened(session: Zxid, { owner, permit }: Client): void {
+    const [caller, address] = [permit?.callerName ?? '', permit?.origin.address ?? owner.address];
+    const protocol = permit?.origin.isZooKeeper === true ? 'zookeeper' : 'zkl';
+    if (this.get(session) === undefined) this.set(session, { name: '', caller, address, protocol, attachment: 0 });
   }
 
   set(session: Zxid, client: SessionClient): void {

@@ -81,6 +81,7 @@ export class OperationQueue {
     const { counted, ticket } = this.#operations[this.#head]!;
     this.#operations[this.#head++] = undefined;
     this.#dependencies.counts.ended?.onEnd(counted, code, ticket.arrivedAtMs);
+    ticket.owner.counts.add(code !== undefined, ticket.arrivedAtMs);
     this.#releaseTicket(ticket);
   }
 

@@ -43,7 +43,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits', 'RemoveMembers', 'TransferLeadership'),
   ...methods('zkl.v1.InspectService', 'any grant', 'ListLocks', 'DescribeZnode', 'ListAttributes'),
-  ...methods('zkl.v1.InspectService', 'observe', 'Overview', 'ListSessions'),
+  ...methods('zkl.v1.InspectService', 'observe', 'Overview', 'ListSessions', 'ListClients'),
   ...methods('zkl.v1.InspectService', 'operate', 'EndSession'),
   ...methods('zkl.v1.BackupService', 'operate', 'Backup', 'ReadLog'),
   ...methods('zkl.v1.AuthService', 'nothing', 'Authenticate', 'WhoAmI'),

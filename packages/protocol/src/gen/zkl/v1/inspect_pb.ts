@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCLcAQoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLHAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQifQoQTGlzdExvY2tzUmVxdWVzdBIMCgRwYXRoGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoDRIOCgZjdXJzb3IYAyABKAkSEQoJY29udGVuZGVkGAQgASgIEhAKCGNvbnRhaW5zGAUgASgJEhMKC2VudHJpZXNfbWF4GAYgASgNIpgBChFMaXN0TG9ja3NSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoFbG9ja3MYAiADKAsyEC56a2wudjEuTG9ja0luZm8SEwoLbmV4dF9jdXJzb3IYAyABKAkSJQoIc2Vzc2lvbnMYBCADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8ioQEKCExvY2tJbmZvEgwKBHBhdGgYASABKAkSIgoHaG9sZGVycxgCIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSIgoHd2FpdGVycxgDIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSFAoMaG9sZGVyX2NvdW50GAQgASgNEhQKDHdhaXRlcl9jb3VudBgFIAEoDRITCgtpc19lbGVjdGlvbhgGIAEoCCKPAQoJTG9ja0VudHJ5EgwKBHBhdGgYASABKAkSHgoEbW9kZRgCIAEoDjIQLnprbC52MS5Mb2NrTW9kZRISCgpzZXNzaW9uX2lkGAMgASgEEg0KBWN6eGlkGAQgASgEEhUKDWNyZWF0ZWRfYXRfbXMYBSABKAESEQoEZGF0YRgGIAEoDEgAiAEBQgcKBV9kYXRhIiQKFERlc2NyaWJlWm5vZGVSZXF1ZXN0EgwKBHBhdGgYASABKAkifAoVRGVzY3JpYmVabm9kZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhgKEGNoYW5nZXNfc2luY2VfbXMYBCABKAEiTAoVTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0EgwKBHBhdGgYASABKAkSDgoGY3Vyc29yGAIgASgJEhUKDWF0X2xlYXN0X3p4aWQYAyABKAQilQEKFkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEicKBnpub2RlcxgCIAMoCzIXLnprbC52MS5abm9kZUF0dHJpYnV0ZXMSEwoLbmV4dF9jdXJzb3IYAyABKAkSFQoNZmVhdHVyZV9sZXZlbBgEIAEoDSJ1Cg9abm9kZUF0dHJpYnV0ZXMSDAoEcGF0aBgBIAEoCRINCgVjenhpZBgCIAEoBBIRCgljb250YWluZXIYAyABKAgSDgoGdHRsX21zGAQgASgEEhEKCWhhc19xdW90YRgFIAEoCBIPCgdoYXNfYWNsGAYgASgIIjgKEUVuZFNlc3Npb25SZXF1ZXN0EhIKCnNlc3Npb25faWQYASABKAQSDwoHaGlzdG9yeRgCIAEoDCJqChJFbmRTZXNzaW9uUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhoKDWV4cGlyZXNfaW5fbXMYAiABKA1IAIgBAUIQCg5fZXhwaXJlc19pbl9tcyp9CghMb2NrTW9kZRIZChVMT0NLX01PREVfVU5TUEVDSUZJRUQQABIXChNMT0NLX01PREVfRVhDTFVTSVZFEAESEgoOTE9DS19NT0RFX1JFQUQQAhITCg9MT0NLX01PREVfV1JJVEUQAxIUChBMT0NLX01PREVfUEVSTUlUEAQy3gMKDkluc3BlY3RTZXJ2aWNlEkIKCE92ZXJ2aWV3EhcuemtsLnYxLk92ZXJ2aWV3UmVxdWVzdBoYLnprbC52MS5PdmVydmlld1Jlc3BvbnNlIgOQAgESTgoMTGlzdFNlc3Npb25zEhsuemtsLnYxLkxpc3RTZXNzaW9uc1JlcXVlc3QaHC56a2wudjEuTGlzdFNlc3Npb25zUmVzcG9uc2UiA5ACARJFCglMaXN0TG9ja3MSGC56a2wudjEuTGlzdExvY2tzUmVxdWVzdBoZLnprbC52MS5MaXN0TG9ja3NSZXNwb25zZSIDkAIBElEKDURlc2NyaWJlWm5vZGUSHC56a2wudjEuRGVzY3JpYmVabm9kZVJlcXVlc3QaHS56a2wudjEuRGVzY3JpYmVabm9kZVJlc3BvbnNlIgOQAgESVAoOTGlzdEF0dHJpYnV0ZXMSHS56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0Gh4uemtsLnYxLkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2UiA5ACARJICgpFbmRTZXNzaW9uEhkuemtsLnYxLkVuZFNlc3Npb25SZXF1ZXN0GhouemtsLnYxLkVuZFNlc3Npb25SZXNwb25zZSIDkAICQg5aDHprbC92MTt6a2x2MWIGcHJvdG8z", [file_zkl_v1_cluster, file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCLcAQoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLHAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQiFAoSTGlzdENsaWVudHNSZXF1ZXN0ImUKE0xpc3RDbGllbnRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiYKB3NlcnZlcnMYAiADKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyJtCg1TZXJ2ZXJDbGllbnRzEhEKCXNlcnZlcl9pZBgBIAEoDRIjCgVzdGF0ZRgCIAEoDjIULnprbC52MS5DbGllbnRzU3RhdGUSJAoHY2xpZW50cxgDIAMoCzITLnprbC52MS5DbGllbnRVc2FnZSKHAgoLQ2xpZW50VXNhZ2USDgoGY2FsbGVyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSEwoLY29ubmVjdGlvbnMYAyABKA0SEAoIc2Vzc2lvbnMYBCABKA0SDwoHd2F0Y2hlcxgFIAEoDRIUCgxtZW1vcnlfYnl0ZXMYBiABKAESGwoTcmVxdWVzdHNfcGVyX3NlY29uZBgHIAEoARIbChNmYWlsdXJlc19wZXJfc2Vjb25kGAggASgBEhAKCHJlcXVlc3RzGAkgASgBEhAKCGZhaWx1cmVzGAogASgBEhAKCHJlZnVzYWxzGAsgASgBEhkKEWF0dGFjaGVkX3Nlc3Npb25zGAwgASgNIn0KEExpc3RMb2Nrc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIRCglwYWdlX3NpemUYAiABKA0SDgoGY3Vyc29yGAMgASgJEhEKCWNvbnRlbmRlZBgEIAEoCBIQCghjb250YWlucxgFIAEoCRITCgtlbnRyaWVzX21heBgGIAEoDSKYAQoRTGlzdExvY2tzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEh8KBWxvY2tzGAIgAygLMhAuemtsLnYxLkxvY2tJbmZvEhMKC25leHRfY3Vyc29yGAMgASgJEiUKCHNlc3Npb25zGAQgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvIqEBCghMb2NrSW5mbxIMCgRwYXRoGAEgASgJEiIKB2hvbGRlcnMYAiADKAsyES56a2wudjEuTG9ja0VudHJ5EiIKB3dhaXRlcnMYAyADKAsyES56a2wudjEuTG9ja0VudHJ5EhQKDGhvbGRlcl9jb3VudBgEIAEoDRIUCgx3YWl0ZXJfY291bnQYBSABKA0SEwoLaXNfZWxlY3Rpb24YBiABKAgijwEKCUxvY2tFbnRyeRIMCgRwYXRoGAEgASgJEh4KBG1vZGUYAiABKA4yEC56a2wudjEuTG9ja01vZGUSEgoKc2Vzc2lvbl9pZBgDIAEoBBINCgVjenhpZBgEIAEoBBIVCg1jcmVhdGVkX2F0X21zGAUgASgBEhEKBGRhdGEYBiABKAxIAIgBAUIHCgVfZGF0YSIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDKrBAoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJRCg1EZXNjcmliZVpub2RlEhwuemtsLnYxLkRlc2NyaWJlWm5vZGVSZXF1ZXN0Gh0uemtsLnYxLkRlc2NyaWJlWm5vZGVSZXNwb25zZSIDkAIBElQKDkxpc3RBdHRyaWJ1dGVzEh0uemtsLnYxLkxpc3RBdHRyaWJ1dGVzUmVxdWVzdBoeLnprbC52MS5MaXN0QXR0cmlidXRlc1Jlc3BvbnNlIgOQAgESSAoKRW5kU2Vzc2lvbhIZLnprbC52MS5FbmRTZXNzaW9uUmVxdWVzdBoaLnprbC52MS5FbmRTZXNzaW9uUmVzcG9uc2UiA5ACAkIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_cluster, file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -381,7 +381,8 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
   ephemerals: string[];
 
   /**
-   * Absent if none of the responding servers has had a stream of this session since it started.
+   * Absent if none of the responding servers has opened this session, or had a stream of it, since
+   * it started.
    *
    * @generated from field: zkl.v1.SessionClient client = 5;
    */
@@ -471,6 +472,163 @@ export const SessionClientSchema: GenMessage<SessionClient> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 9);
 
 /**
+ * @generated from message zkl.v1.ListClientsRequest
+ */
+export type ListClientsRequest = Message<"zkl.v1.ListClientsRequest"> & {
+};
+
+/**
+ * Describes the message zkl.v1.ListClientsRequest.
+ * Use `create(ListClientsRequestSchema)` to create a new message.
+ */
+export const ListClientsRequestSchema: GenMessage<ListClientsRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 10);
+
+/**
+ * @generated from message zkl.v1.ListClientsResponse
+ */
+export type ListClientsResponse = Message<"zkl.v1.ListClientsResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * One for each member, in ascending order of id.
+   *
+   * @generated from field: repeated zkl.v1.ServerClients servers = 2;
+   */
+  servers: ServerClients[];
+};
+
+/**
+ * Describes the message zkl.v1.ListClientsResponse.
+ * Use `create(ListClientsResponseSchema)` to create a new message.
+ */
+export const ListClientsResponseSchema: GenMessage<ListClientsResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 11);
+
+/**
+ * @generated from message zkl.v1.ServerClients
+ */
+export type ServerClients = Message<"zkl.v1.ServerClients"> & {
+  /**
+   * @generated from field: uint32 server_id = 1;
+   */
+  serverId: number;
+
+  /**
+   * @generated from field: zkl.v1.ClientsState state = 2;
+   */
+  state: ClientsState;
+
+  /**
+   * The busiest first, by an owner's largest share of any figure that is not a total.
+   *
+   * @generated from field: repeated zkl.v1.ClientUsage clients = 3;
+   */
+  clients: ClientUsage[];
+};
+
+/**
+ * Describes the message zkl.v1.ServerClients.
+ * Use `create(ServerClientsSchema)` to create a new message.
+ */
+export const ServerClientsSchema: GenMessage<ServerClients> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 12);
+
+/**
+ * ClientUsage is what one owner holds and sends on one server, by any protocol. An owner is a caller
+ * of the access policy, or an IP address for `anyone` and without a policy.
+ *
+ * @generated from message zkl.v1.ClientUsage
+ */
+export type ClientUsage = Message<"zkl.v1.ClientUsage"> & {
+  /**
+   * At most one of these is set. Neither is for the clients inside the server's process.
+   *
+   * @generated from field: string caller = 1;
+   */
+  caller: string;
+
+  /**
+   * @generated from field: string address = 2;
+   */
+  address: string;
+
+  /**
+   * @generated from field: uint32 connections = 3;
+   */
+  connections: number;
+
+  /**
+   * The open sessions that were opened through this server since it started.
+   *
+   * @generated from field: uint32 sessions = 4;
+   */
+  sessions: number;
+
+  /**
+   * Including lock waiters, and the watches of ZooKeeper clients.
+   *
+   * @generated from field: uint32 watches = 5;
+   */
+  watches: number;
+
+  /**
+   * The server's estimate for streams, watches and buffers.
+   *
+   * @generated from field: double memory_bytes = 6;
+   */
+  memoryBytes: number;
+
+  /**
+   * Averages of the last 5 to 10 seconds. Any error counts as a failure.
+   *
+   * @generated from field: double requests_per_second = 7;
+   */
+  requestsPerSecond: number;
+
+  /**
+   * @generated from field: double failures_per_second = 8;
+   */
+  failuresPerSecond: number;
+
+  /**
+   * Totals since the server started, or since it last forgot an idle owner.
+   *
+   * @generated from field: double requests = 9;
+   */
+  requests: number;
+
+  /**
+   * @generated from field: double failures = 10;
+   */
+  failures: number;
+
+  /**
+   * How often a shared limit has refused the owner.
+   *
+   * @generated from field: double refusals = 11;
+   */
+  refusals: number;
+
+  /**
+   * The sessions that have a stream to this server now, wherever they were opened.
+   *
+   * @generated from field: uint32 attached_sessions = 12;
+   */
+  attachedSessions: number;
+};
+
+/**
+ * Describes the message zkl.v1.ClientUsage.
+ * Use `create(ClientUsageSchema)` to create a new message.
+ */
+export const ClientUsageSchema: GenMessage<ClientUsage> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 13);
+
+/**
  * @generated from message zkl.v1.ListLocksRequest
  */
 export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
@@ -523,7 +681,7 @@ export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
  * Use `create(ListLocksRequestSchema)` to create a new message.
  */
 export const ListLocksRequestSchema: GenMessage<ListLocksRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 10);
+  messageDesc(file_zkl_v1_inspect, 14);
 
 /**
  * @generated from message zkl.v1.ListLocksResponse
@@ -561,7 +719,7 @@ export type ListLocksResponse = Message<"zkl.v1.ListLocksResponse"> & {
  * Use `create(ListLocksResponseSchema)` to create a new message.
  */
 export const ListLocksResponseSchema: GenMessage<ListLocksResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 11);
+  messageDesc(file_zkl_v1_inspect, 15);
 
 /**
  * LockInfo describes a lock, a read-write lock, a semaphore or a leader election. The server
@@ -611,7 +769,7 @@ export type LockInfo = Message<"zkl.v1.LockInfo"> & {
  * Use `create(LockInfoSchema)` to create a new message.
  */
 export const LockInfoSchema: GenMessage<LockInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 12);
+  messageDesc(file_zkl_v1_inspect, 16);
 
 /**
  * LockEntry is the ephemeral znode of one holder or waiter.
@@ -661,7 +819,7 @@ export type LockEntry = Message<"zkl.v1.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 13);
+  messageDesc(file_zkl_v1_inspect, 17);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeRequest
@@ -678,7 +836,7 @@ export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
  * Use `create(DescribeZnodeRequestSchema)` to create a new message.
  */
 export const DescribeZnodeRequestSchema: GenMessage<DescribeZnodeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 14);
+  messageDesc(file_zkl_v1_inspect, 18);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeResponse
@@ -714,7 +872,7 @@ export type DescribeZnodeResponse = Message<"zkl.v1.DescribeZnodeResponse"> & {
  * Use `create(DescribeZnodeResponseSchema)` to create a new message.
  */
 export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 15);
+  messageDesc(file_zkl_v1_inspect, 19);
 
 /**
  * @generated from message zkl.v1.ListAttributesRequest
@@ -747,7 +905,7 @@ export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
  * Use `create(ListAttributesRequestSchema)` to create a new message.
  */
 export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 16);
+  messageDesc(file_zkl_v1_inspect, 20);
 
 /**
  * @generated from message zkl.v1.ListAttributesResponse
@@ -786,7 +944,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
  * Use `create(ListAttributesResponseSchema)` to create a new message.
  */
 export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 17);
+  messageDesc(file_zkl_v1_inspect, 21);
 
 /**
  * ZnodeAttributes holds what the stat of a znode does not show.
@@ -836,7 +994,7 @@ export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
  * Use `create(ZnodeAttributesSchema)` to create a new message.
  */
 export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 18);
+  messageDesc(file_zkl_v1_inspect, 22);
 
 /**
  * @generated from message zkl.v1.EndSessionRequest
@@ -862,7 +1020,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 19);
+  messageDesc(file_zkl_v1_inspect, 23);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -887,7 +1045,54 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 20);
+  messageDesc(file_zkl_v1_inspect, 24);
+
+/**
+ * @generated from enum zkl.v1.ClientsState
+ */
+export const ClientsState = {
+  /**
+   * @generated from enum value: CLIENTS_STATE_UNSPECIFIED = 0;
+   */
+  UNSPECIFIED: 0,
+
+  /**
+   * @generated from enum value: CLIENTS_STATE_COMPLETE = 1;
+   */
+  COMPLETE: 1,
+
+  /**
+   * The server has more than 200 owners, and lists the busiest.
+   *
+   * @generated from enum value: CLIENTS_STATE_PARTIAL = 2;
+   */
+  PARTIAL: 2,
+
+  /**
+   * The server is down, or did not respond in time.
+   *
+   * @generated from enum value: CLIENTS_STATE_NO_RESPONSE = 3;
+   */
+  NO_RESPONSE: 3,
+
+  /**
+   * The server runs release 0.3 or earlier.
+   *
+   * @generated from enum value: CLIENTS_STATE_EARLIER_RELEASE = 4;
+   */
+  EARLIER_RELEASE: 4,
+} as const;
+
+/**
+ * @generated from enum zkl.v1.ClientsState
+ */
+export type ClientsState = (typeof ClientsState)[keyof typeof ClientsState] | UnknownEnum;
+
+/**
+ * Describes the enum zkl.v1.ClientsState.
+ */
+export const ClientsStateSchema: GenEnum<ClientsState> = /*@__PURE__*/
+  enumDesc(file_zkl_v1_inspect, 0);
 
 /**
  * @generated from enum zkl.v1.LockMode
@@ -930,7 +1135,7 @@ export type LockMode = (typeof LockMode)[keyof typeof LockMode] | UnknownEnum;
  * Describes the enum zkl.v1.LockMode.
  */
 export const LockModeSchema: GenEnum<LockMode> = /*@__PURE__*/
-  enumDesc(file_zkl_v1_inspect, 0);
+  enumDesc(file_zkl_v1_inspect, 1);
 
 /**
  * InspectService reports on the whole cluster through one server, which queries the others over
@@ -959,6 +1164,16 @@ export const InspectService: GenService<{
     methodKind: "unary";
     input: typeof ListSessionsRequestSchema;
     output: typeof ListSessionsResponseSchema;
+  },
+  /**
+   * Returns what the busiest callers and addresses hold and send on each member.
+   *
+   * @generated from rpc zkl.v1.InspectService.ListClients
+   */
+  listClients: {
+    methodKind: "unary";
+    input: typeof ListClientsRequestSchema;
+    output: typeof ListClientsResponseSchema;
   },
   /**
    * Returns one page of the locks at or below a path, with their holders and waiters.

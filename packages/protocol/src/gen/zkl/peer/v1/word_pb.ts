@@ -8,7 +8,7 @@ import type { GenFile, GenMessage } from "@bufbuild/protobuf/codegenv2";
 import { fileDesc, messageDesc } from "@bufbuild/protobuf/codegenv2";
 import type { StateDigest } from "./about_pb.js";
 import { file_zkl_peer_v1_about } from "./about_pb.js";
-import type { MemberReport, SessionInfo } from "../../v1/inspect_pb.js";
+import type { MemberReport, ServerClients, SessionInfo } from "../../v1/inspect_pb.js";
 import { file_zkl_v1_inspect } from "../../v1/inspect_pb.js";
 import type { Message } from "@bufbuild/protobuf";
 
@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKpBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAQgYKBHdoYXQiSAoMRGlnZXN0UmVwb3J0EicKBXN0YXRlGAEgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QSDwoHd2l0bmVzcxgCIAEoCCI6Cg1GaXRuZXNzUmVwb3J0EhEKCWNvbm5lY3RlZBgBIAMoDRIWCg5kYXRhX2J5dGVzX21heBgCIAEoBCJVCg9Db25uZWN0aW9uRW5kZWQSFQoNc2Vzc2lvbl9lcG9jaBgBIAEoDRIXCg9zZXNzaW9uX2NvdW50ZXIYAiABKA0SEgoKYXR0YWNobWVudBgDIAEoBCJFCgVRdWVyeRIKCgJpZBgBIAEoDRIOCgZyZXBvcnQYAiABKAgSEwoLc2Vzc2lvbl9pZHMYAyADKAQSCwoDZW5kGAQgASgIImgKDVF1ZXJ5UmVzcG9uc2USCgoCaWQYASABKA0SJAoGcmVwb3J0GAIgASgLMhQuemtsLnYxLk1lbWJlclJlcG9ydBIlCghzZXNzaW9ucxgDIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbyI7Cg1TZXNzaW9uVG9rZW5zEioKB2VudHJpZXMYASADKAsyGS56a2wucGVlci52MS5TZXNzaW9uVG9rZW4iPgoMU2Vzc2lvblRva2VuEhIKCnNlc3Npb25faWQYASABKAQSDAoEaGFzaBgCIAEoCRIMCgR6eGlkGAMgASgEYgZwcm90bzM", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKpBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAQgYKBHdoYXQiSAoMRGlnZXN0UmVwb3J0EicKBXN0YXRlGAEgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QSDwoHd2l0bmVzcxgCIAEoCCI6Cg1GaXRuZXNzUmVwb3J0EhEKCWNvbm5lY3RlZBgBIAMoDRIWCg5kYXRhX2J5dGVzX21heBgCIAEoBCJVCg9Db25uZWN0aW9uRW5kZWQSFQoNc2Vzc2lvbl9lcG9jaBgBIAEoDRIXCg9zZXNzaW9uX2NvdW50ZXIYAiABKA0SEgoKYXR0YWNobWVudBgDIAEoBCJWCgVRdWVyeRIKCgJpZBgBIAEoDRIOCgZyZXBvcnQYAiABKAgSEwoLc2Vzc2lvbl9pZHMYAyADKAQSCwoDZW5kGAQgASgIEg8KB2NsaWVudHMYBSABKAgikAEKDVF1ZXJ5UmVzcG9uc2USCgoCaWQYASABKA0SJAoGcmVwb3J0GAIgASgLMhQuemtsLnYxLk1lbWJlclJlcG9ydBIlCghzZXNzaW9ucxgDIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxImCgdjbGllbnRzGAQgASgLMhUuemtsLnYxLlNlcnZlckNsaWVudHMiOwoNU2Vzc2lvblRva2VucxIqCgdlbnRyaWVzGAEgAygLMhkuemtsLnBlZXIudjEuU2Vzc2lvblRva2VuIj4KDFNlc3Npb25Ub2tlbhISCgpzZXNzaW9uX2lkGAEgASgEEgwKBGhhc2gYAiABKAkSDAoEenhpZBgDIAEoBGIGcHJvdG8z", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -261,6 +261,13 @@ export type Query = Message<"zkl.peer.v1.Query"> & {
    * @generated from field: bool end = 4;
    */
   end: boolean;
+
+  /**
+   * Asks for the receiver's owners.
+   *
+   * @generated from field: bool clients = 5;
+   */
+  clients: boolean;
 };
 
 /**
@@ -290,6 +297,13 @@ export type QueryResponse = Message<"zkl.peer.v1.QueryResponse"> & {
    * @generated from field: repeated zkl.v1.SessionInfo sessions = 3;
    */
   sessions: SessionInfo[];
+
+  /**
+   * Absent from release 0.3, which ignores that part of the query.
+   *
+   * @generated from field: zkl.v1.ServerClients clients = 4;
+   */
+  clients?: ServerClients | undefined;
 };
 
 /**
