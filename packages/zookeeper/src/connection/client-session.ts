@@ -164,7 +164,7 @@ export class ClientSession implements ClientContext {
     this.isClosed = true;
     this.#writes.close();
     while (this.#pings.length > 0) this.#pings.shift();
-    this.watches.removeAll(this);
+    this.watches.removeAll(this, this.#shared.host.runtime);
   }
 
   #decodeAuth(request: Request, frame: JuteReader): void {

@@ -112,3 +112,15 @@ it('a large setWatches reports each change once, whether it happens before or af
   expect(host.frontEnd.stats.watches).toBe(CHILDREN - changed.length);
   expect(client.received.at(-1)).toMatchObject({ zxid: ZXID_ZERO });
 });
+
+it('the many watches of a closed connection are removed over several turns', async () => {
+  const { host, client, link } = await start();
+  const exists = Array.from({ length: 10_000 }, (_, index) => `/missing-${index}`);
+  await client.call(r.setWatches(host.appliedZxid, { exists }));
+  link.events.onEnd(false, 'the test closed it');
+  expect(host.frontEnd.stats.watches).toBeGreaterThan(0);
+  host.apply(create(exists.at(-1)!));
+  await host.settle();
+  await host.settle();
+  expect([host.frontEnd.stats.watches, client.events]).toEqual([0, []]);
+});

@@ -3,11 +3,15 @@ import { PATH_BYTES_MAX, type Acl } from '@zkl/wire';
 import type { Host, Link } from '../host.js';
 import { JuteWriter } from '../jute.js';
 import type { FrontEndLimits } from '../limits.js';
+import type { Runtime } from '../runtime.js';
 import { isSystemPath } from '../system-znodes.js';
 import { ERROR, EVENT, STATE_CONNECTED, XID } from '../protocol.js';
 
 /** The kinds of watches, one bit each. Child and data watches fire once. */
 export const WATCH = { child: 1, data: 2, persistent: 4, recursive: 8, any: 15 } as const;
+
+/** This many take a few milliseconds. */
+const REMOVED_PER_TURN = 4_096;
 
 /** A connection that has watches. */
 export interface Watcher {
@@ -84,8 +88,18 @@ export class WatchTable {
     else this.#byPath.delete(path);
   }
 
-  removeAll(watcher: Watcher): void {
-    for (const path of watcher.watchedPaths.keys()) this.remove(watcher, path, WATCH.any);
+  /** Removes the watches of a closed connection. If there are many, that takes several turns. */
+  removeAll(watcher: Watcher, runtime: Pick<Runtime, 'nextTurn'>): void {
+    const paths = watcher.watchedPaths.keys();
+    const step = (): void => {
+      for (let removed = 0; removed < REMOVED_PER_TURN; removed++) {
+        const next = paths.next();
+        if (next.done === true) return;
+        this.remove(watcher, next.value, WATCH.any);
+      }
+      runtime.nextTurn(step);
+    };
+    step();
   }
 
   /** Sends the events of all changes applied so far. Must precede every response and new watch. */
@@ -134,7 +148,7 @@ export class WatchTable {
     const frame = this.eventFrame(type, path);
     for (const watcher of watchers) {
       this.remove(watcher, path, oneShotKinds);
-      watcher.onEvent(type, path, acl, frame);
+      if (!watcher.isClosed) watcher.onEvent(type, path, acl, frame);
     }
   }
 
