@@ -5,7 +5,7 @@ import { fieldsOf } from '../engine/codec/cluster-codec.js';
 export interface ClientUsage {
   /** The name in the access policy. `''` for `anyone` and without a policy. */
   readonly caller: string;
-  /** The IP address if `caller` is `''`. Both are `''` for the clients inside a server's process. */
+  /** The IP address if `caller` is `''`. Both are `''` for the clients of an embedded server. */
   readonly address: string;
   readonly connections: number;
   /** After a server's restart, this leaves out its sessions that have no stream. */

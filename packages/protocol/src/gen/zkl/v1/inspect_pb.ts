@@ -538,8 +538,8 @@ export const ServerClientsSchema: GenMessage<ServerClients> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 12);
 
 /**
- * ClientUsage is what one owner holds and sends on one server, by any protocol. An owner is a caller
- * of the access policy, or an IP address for `anyone` and without a policy.
+ * ClientUsage is what one owner holds and sends on one server, by any protocol. An owner is a
+ * caller of the access policy, or an IP address for `anyone` and without a policy.
  *
  * @generated from message zkl.v1.ClientUsage
  */
