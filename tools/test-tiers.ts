@@ -92,12 +92,15 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/zookeeper/leader-kills.test.ts',
 ];
 
-/** Slow files that test the project's own tools, run the compiler, or vary what others prove. */
+/** Slow files that test tools and adapters, run the compiler, or vary what others prove. */
 const CI_PATHS = [
   /^tools\/(?:course|release|site)\//,
   /^benchmarks\/src\/counted\//,
-  /^packages\/lab\//,
-  /^tests\/(?:server\/plain-grpc|sdk\/large-writes)\.test\.ts$/,
+  /^packages\/(?:lab|nestjs|node-cron|redlock)\//,
+  /^packages\/(?:server\/src\/reference|simulator\/src\/history|zookeeper\/src\/import)\//,
+  /^packages\/(?:log-store\/src\/crash-every-byte|testing\/src\/(?:resync|state-diverged))\.test\.ts$/,
+  /^tests\/server\/(?:lost-list|plain-grpc)\.test\.ts$/,
+  /^tests\/sdk\/(?:client-state|inspect|large-writes|levels|lock-queue|parents|process-end|watch-listeners)\.test\.ts$/,
   /^packages\/simulator\/.*\/(?:planted-bugs|minimi[sz]e|run-events)\.test\.ts$/,
   /\/(?:plant|examples)\.test\.ts$/,
 ];

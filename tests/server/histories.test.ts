@@ -138,26 +138,30 @@ describe.concurrent('servers with data from different clusters', () => {
 });
 
 describe.concurrent('new servers', () => {
-  it('new servers with different member lists form no cluster, even across restarts, until the lists match', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 5, quickExit());
-    const members = Object.fromEntries([1, 2, 3].map((id) => [id, cluster.members[id]!]));
-    await Promise.all([1, 2].map((id) => cluster.start(id, { members })));
-    await cluster.stop([2]);
-    await cluster.start(3);
-    await cluster.log.untilLoggedBy('begins_nothing', 1);
-    await cluster.stop([3]);
-    await cluster.start(2, { members });
-    await cluster.log.untilLoggedBy('peer_refused', 1);
-    await cluster.stop([1]);
-    // The server remembers the conflicting member list after a restart.
-    cluster.log.clear();
-    await cluster.start(1, { members });
-    await cluster.log.untilLoggedBy('peer_refused', 1);
-    expect(cluster.log.events('serving')).toEqual([]);
-    await cluster.start(3, { members });
-    await cluster.log.untilLoggedBy('serving', 1, 2, 3);
-  });
+  it(
+    'new servers with different member lists form no cluster, even across restarts, until the lists match',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 5, quickExit());
+      const members = Object.fromEntries([1, 2, 3].map((id) => [id, cluster.members[id]!]));
+      await Promise.all([1, 2].map((id) => cluster.start(id, { members })));
+      await cluster.stop([2]);
+      await cluster.start(3);
+      await cluster.log.untilLoggedBy('begins_nothing', 1);
+      await cluster.stop([3]);
+      await cluster.start(2, { members });
+      await cluster.log.untilLoggedBy('peer_refused', 1);
+      await cluster.stop([1]);
+      // The server remembers the conflicting member list after a restart.
+      cluster.log.clear();
+      await cluster.start(1, { members });
+      await cluster.log.untilLoggedBy('peer_refused', 1);
+      expect(cluster.log.events('serving')).toEqual([]);
+      await cluster.start(3, { members });
+      await cluster.log.untilLoggedBy('serving', 1, 2, 3);
+    },
+  );
 
   it(
     'a new standalone server serves nothing and exits if a running cluster lists it as a member',

@@ -65,32 +65,36 @@ describe('zkl-server run', () => {
     expect((await endOf(server)).code).toBe(1);
   });
 
-  it('zkl-server exits with 2 if its configuration cannot work, and prints the reason to stderr', async () => {
-    await using cleanup = new Cleanup();
-    const { server, baseUrl } = await startServer(cleanup);
-    const folder = await temporaryDirectory(cleanup);
-    const held = join(folder, 'held');
-    await startServer(cleanup, { dataFolder: held });
-    // Other configuration errors are covered by unit tests: options/*.test.ts and
-    // create-server.test.ts.
-    const cases: Record<string, [string[], RegExp]> = {
-      option: [['--port', 'http'], /CONFIGURATION: port = "http" \(from --port\)/],
-      port: [['--port', new URL(baseUrl).port, '--data-folder', join(folder, 'a')], /PORT_IN_USE: .*in use/],
-      heldFolder: [['--port', '0', '--data-folder', held], /DATA_FOLDER_IN_USE: /],
-    };
-    const ends = await Promise.all(
-      Object.entries(cases).map(async ([name, [args, expected]]) => ({
-        name,
-        expected,
-        ...(await endOf(zklServer(cleanup, ...args))),
-      })),
-    );
-    for (const { name, code, stderr, expected } of ends) {
-      expect(stderr, name).toMatch(expected);
-      expect(code, name).toBe(2);
-    }
-    expect(server.status().serving).toBe(true);
-  });
+  it(
+    'zkl-server exits with 2 if its configuration cannot work, and prints the reason to stderr',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const { server, baseUrl } = await startServer(cleanup);
+      const folder = await temporaryDirectory(cleanup);
+      const held = join(folder, 'held');
+      await startServer(cleanup, { dataFolder: held });
+      // Other configuration errors are covered by unit tests: options/*.test.ts and
+      // create-server.test.ts.
+      const cases: Record<string, [string[], RegExp]> = {
+        option: [['--port', 'http'], /CONFIGURATION: port = "http" \(from --port\)/],
+        port: [['--port', new URL(baseUrl).port, '--data-folder', join(folder, 'a')], /PORT_IN_USE: .*in use/],
+        heldFolder: [['--port', '0', '--data-folder', held], /DATA_FOLDER_IN_USE: /],
+      };
+      const ends = await Promise.all(
+        Object.entries(cases).map(async ([name, [args, expected]]) => ({
+          name,
+          expected,
+          ...(await endOf(zklServer(cleanup, ...args))),
+        })),
+      );
+      for (const { name, code, stderr, expected } of ends) {
+        expect(stderr, name).toMatch(expected);
+        expect(code, name).toBe(2);
+      }
+      expect(server.status().serving).toBe(true);
+    },
+  );
 
   it(
     'zkl-server waits for a listen address that the machine does not have yet, logs it, and stops on SIGTERM',
@@ -109,54 +113,60 @@ describe('zkl-server run', () => {
     },
   );
 
-  it('zkl-server exits with 4 if possibly acknowledged writes are unreadable, and `inspect` locates the damage', async () => {
-    await using cleanup = new Cleanup();
-    const folder = join(await temporaryDirectory(cleanup), 'data');
-    const args = ['--port', '0', '--data-folder', folder];
-    const server = zklServer(cleanup, ...args);
-    const client = await server.client();
-    for (let index = 0; index < 20; index += 1) await client.write({ value: bytes(`MARK-${index}-`) });
-    server.child.kill('SIGTERM');
-    await server.ended;
+  it(
+    'zkl-server exits with 4 if possibly acknowledged writes are unreadable, and `inspect` locates the damage',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const folder = join(await temporaryDirectory(cleanup), 'data');
+      const args = ['--port', '0', '--data-folder', folder];
+      const server = zklServer(cleanup, ...args);
+      const client = await server.client();
+      for (let index = 0; index < 20; index += 1) await client.write({ value: bytes(`MARK-${index}-`) });
+      server.child.kill('SIGTERM');
+      await server.ended;
 
-    const whole = await endOf(zklServer(cleanup, 'inspect', folder, '--json'));
-    expect(whole.code).toBe(0);
-    expect(JSON.parse(whole.stdout)).toMatchObject({
-      damaged: false,
-      faults: [],
-      identity: { serverId: 1, clusterId: 'zkl' },
-      hardState: { currentEpoch: 1 },
-    });
+      const whole = await endOf(zklServer(cleanup, 'inspect', folder, '--json'));
+      expect(whole.code).toBe(0);
+      expect(JSON.parse(whole.stdout)).toMatchObject({
+        damaged: false,
+        faults: [],
+        identity: { serverId: 1, clusterId: 'zkl' },
+        hardState: { currentEpoch: 1 },
+      });
 
-    const listed = await endOf(zklServer(cleanup, 'inspect', folder, '--json', '--records'));
-    const lines = listed.stdout
-      .trim()
-      .split('\n')
-      .map((line) => JSON.parse(line) as Record<string, unknown>);
-    const writes = lines.filter(({ kind }) => kind === 'registerWrite');
-    expect(writes.map(({ dataBytes }) => dataBytes)).toEqual(
-      Array.from({ length: 20 }, (_, index) => `MARK-${index}-`.length),
-    );
-    expect(lines.map(({ kind }) => kind)).toContain('nameHistory');
-    expect(writes[0]).toMatchObject({ leader: 1 });
-    // The zxids are consecutive, starting at 1:1.
-    const zxids = lines.flatMap(({ zxid }) => (zxid === undefined ? [] : [BigInt(zxid as string)]));
-    expect(zxids).toEqual(zxids.map((_, index) => 0x100000001n + BigInt(index)));
-    expect(lines.at(-1)).toMatchObject({ damaged: false });
+      const listed = await endOf(zklServer(cleanup, 'inspect', folder, '--json', '--records'));
+      const lines = listed.stdout
+        .trim()
+        .split('\n')
+        .map((line) => JSON.parse(line) as Record<string, unknown>);
+      const writes = lines.filter(({ kind }) => kind === 'registerWrite');
+      expect(writes.map(({ dataBytes }) => dataBytes)).toEqual(
+        Array.from({ length: 20 }, (_, index) => `MARK-${index}-`.length),
+      );
+      expect(lines.map(({ kind }) => kind)).toContain('nameHistory');
+      expect(writes[0]).toMatchObject({ leader: 1 });
+      // The zxids are consecutive, starting at 1:1.
+      const zxids = lines.flatMap(({ zxid }) => (zxid === undefined ? [] : [BigInt(zxid as string)]));
+      expect(zxids).toEqual(zxids.map((_, index) => 0x100000001n + BigInt(index)));
+      expect(lines.at(-1)).toMatchObject({ damaged: false });
 
-    await flipABit(folder, 'MARK-10-');
-    const before = await digestsOf(folder);
-    const damaged = await endOf(zklServer(cleanup, 'inspect', folder));
-    expect(damaged.code).toBe(4);
-    expect(damaged.stdout).toMatch(/^damage:\n +\S/m);
-    expect(await digestsOf(folder)).toEqual(before);
-    const started = await endOf(zklServer(cleanup, ...args));
-    expect(started.code).toBe(4);
-    expect(started.stderr).toMatch(/^zkl-server: DAMAGE: part of the log is unreadable, and there is no other server/m);
-    // The damage is remembered: a second start does not mistake the truncated log for a complete
-    // one.
-    expect((await endOf(zklServer(cleanup, ...args))).code).toBe(4);
-  });
+      await flipABit(folder, 'MARK-10-');
+      const before = await digestsOf(folder);
+      const damaged = await endOf(zklServer(cleanup, 'inspect', folder));
+      expect(damaged.code).toBe(4);
+      expect(damaged.stdout).toMatch(/^damage:\n +\S/m);
+      expect(await digestsOf(folder)).toEqual(before);
+      const started = await endOf(zklServer(cleanup, ...args));
+      expect(started.code).toBe(4);
+      expect(started.stderr).toMatch(
+        /^zkl-server: DAMAGE: part of the log is unreadable, and there is no other server/m,
+      );
+      // The damage is remembered: a second start does not mistake the truncated log for a complete
+      // one.
+      expect((await endOf(zklServer(cleanup, ...args))).code).toBe(4);
+    },
+  );
 });
 
 /** Flips one bit in the first occurrence of `mark` in the files of the data directory. */
@@ -225,7 +235,7 @@ describe('zkl-server config', () => {
     }
   });
 
-  it('`config check` exits with 0 for valid options and with 2 for invalid ones', async () => {
+  it('`config check` exits with 0 for valid options and with 2 for invalid ones', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     expect((await endOf(zklServer(cleanup, 'config', 'check'))).code).toBe(0);
     expect(await endOf(zklServer(cleanup, 'config', 'check', '--log-level', 'loud'))).toMatchObject({

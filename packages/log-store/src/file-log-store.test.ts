@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { logStoreSuite } from '@zkl/consensus/testing';
+import { describe } from 'vitest';
 import { FileLogStore } from './file-log-store.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 
@@ -16,18 +17,20 @@ logStoreSuite('FileLogStore on real files', async () => {
   };
 });
 
-logStoreSuite('FileLogStore in memory', () => {
-  const device = new MemoryDisk();
-  return Promise.resolve({
-    create: () => new FileLogStore({ folder: '/data', disk: device.attach(), ...tiny }),
-    dispose: () => Promise.resolve(),
+describe('on a simulated disk', { tags: 'variant' }, () => {
+  logStoreSuite('FileLogStore in memory', () => {
+    const device = new MemoryDisk();
+    return Promise.resolve({
+      create: () => new FileLogStore({ folder: '/data', disk: device.attach(), ...tiny }),
+      dispose: () => Promise.resolve(),
+    });
   });
-});
 
-logStoreSuite('FileLogStore with nothing in memory but the defaults', () => {
-  const device = new MemoryDisk();
-  return Promise.resolve({
-    create: () => new FileLogStore({ folder: '/data', disk: device.attach(), segmentBytes: 65_536, cacheBytes: 0 }),
-    dispose: () => Promise.resolve(),
+  logStoreSuite('FileLogStore with nothing in memory but the defaults', () => {
+    const device = new MemoryDisk();
+    return Promise.resolve({
+      create: () => new FileLogStore({ folder: '/data', disk: device.attach(), segmentBytes: 65_536, cacheBytes: 0 }),
+      dispose: () => Promise.resolve(),
+    });
   });
 });

@@ -94,7 +94,7 @@ describe('a loss', () => {
     expect(cluster.get(1).transport.isConnected(2)).toBe(false);
   });
 
-  it('is noticed when a host falls silent without ending its connections', async () => {
+  it('is noticed when a host falls silent without ending its connections', { tags: 'variant' }, async () => {
     const cluster = await open([1, 2], { pingIntervalMs: 20, silentIntervalsMax: 3 });
     const proxies = await withProxies(cluster);
     const events = await cluster.start();

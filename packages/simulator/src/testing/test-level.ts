@@ -8,7 +8,7 @@ import { runSeed } from '../shared/run-seed.js';
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How long `.ci/run` simulates random seeds. Every test run simulates at least `seedsMin`. */
+  /** How long `.ci/run` simulates random seeds. It simulates at least `seedsMin`. */
   readonly budgetMs: number;
   readonly seedsMin: number;
   /** The kinds of events that must occur, so that the simulations are known to have tested them. */
@@ -20,31 +20,38 @@ export interface LevelTest {
 /** The tests of every simulation level: runs are deterministic, and all properties hold. */
 export function testLevel<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
-  { twice, budgetMs, seedsMin, reached, committedMin, operationsMin }: LevelTest,
+  { twice, budgetMs, seedsMin: seeds, reached, committedMin, operationsMin }: LevelTest,
 ): void {
   const isShortRun = inject('isShortRun');
+  const seedsMin = isShortRun ? Math.ceil(seeds / 3) : seeds;
   describe(`the simulation at the ${level.name} level`, () => {
-    it('the simulator gives the same trace for the same seed, and a different trace for another seed', async () => {
-      for (const seed of isShortRun ? twice.slice(0, 1) : twice) {
-        const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
-        expect(second.traceHash).toBe(first.traceHash);
-        expect(second.events).toBe(first.events);
-        expect(second.history).toEqual(first.history);
-        expect((await runSeed(level, seed + 1)).traceHash).not.toBe(first.traceHash);
-      }
-    });
+    it(
+      'the simulator gives the same trace for the same seed, and a different trace for another seed',
+      { tags: 'variant' },
+      async () => {
+        for (const seed of twice) {
+          const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
+          expect(second.traceHash).toBe(first.traceHash);
+          expect(second.events).toBe(first.events);
+          expect(second.history).toEqual(first.history);
+          expect((await runSeed(level, seed + 1)).traceHash).not.toBe(first.traceHash);
+        }
+      },
+    );
 
     it('simulated clusters keep every safety property on seeds derived from the git commit', async () => {
       const until = performance.now() + (isShortRun ? 0 : budgetMs);
       const missing = new Set(reached);
-      let done = 0;
+      let [done, blocksLeft, operationsLeft] = [0, committedMin * seedsMin, operationsMin * seedsMin];
       const totals = await runMany(level, {
         from: seedBase(),
         seeds: 1_000_000,
-        after: ({ failure, counts }) => {
+        after: ({ failure, counts, committed, operations }) => {
+          blocksLeft -= committed;
+          operationsLeft -= operations;
           for (const [kind, count] of counts) if (count > 0) missing.delete(kind);
           // A slow machine has time for few seeds, and those may all lack one kind of workload.
-          const needed = missing.size > 0 ? 20 * seedsMin : seedsMin;
+          const needed = missing.size > 0 || blocksLeft >= 0 || operationsLeft >= 0 ? 20 * seeds : seedsMin;
           return failure === undefined && (++done < needed || performance.now() < until);
         },
       });
