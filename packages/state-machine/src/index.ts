@@ -19,7 +19,7 @@ export {
   REGISTER_PATH,
   type StateLimits,
 } from './limits.js';
-export { finishRead, type ChangeTail, type ReadSteps } from './reads/change-tail.js';
+export { ChangeTail, finishRead, type ReadSteps } from './reads/change-tail.js';
 export { OrderingBarriers } from './ordering-barriers.js';
 export type {
   ChildEntry,

@@ -31,6 +31,8 @@ export interface PeerHandlerArguments extends ControlArguments {
    * knows the peer secret, but its handshake info has not been checked.
    */
   memberRequest: [from: RemoteIdentity, request: MemberRequest, reply: (reply: MemberReply) => void];
+  /** The connection to a peer is up. Messages on an earlier one may have been lost. */
+  peerUp: [peer: ServerId];
   /** The peers are about to be pinged. A message sent now shares the ping's socket write. */
   ping: [];
 }

@@ -59,7 +59,7 @@ export class ChangeTail {
     return this.takeAttributeChange() || !isComplete ? undefined : distances;
   }
 
-  /** Whether an ACL or a quota was set since the last call. The history does not record these. */
+  /** Whether an ACL, a quota or a sequence was set since the last call. The history lacks these. */
   takeAttributeChange(): boolean {
     const before = this.#attributeChanges;
     this.#attributeChanges = this.#countAttributeChanges();

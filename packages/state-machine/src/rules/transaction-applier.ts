@@ -170,6 +170,7 @@ export class TransactionApplier {
     if (node === NO_SLOT) return this.#writer.refuse('NO_NODE', operation, moment);
     const skipped = operation.nextSequence - this.#store.creates(node);
     if (skipped > 0) {
+      this.#store.table.unrecordedChanges += 1;
       const family = this.#undo.onFamily(node);
       // Each skipped number counts as a create and a delete, so that clients can still compute the
       // counter from the stat.

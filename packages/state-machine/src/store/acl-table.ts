@@ -57,8 +57,6 @@ export class StoredAcl {
  * ACLs needs no memory for them. `undefined` stands for the open ACL, which is not in the digest.
  */
 export class AclTable {
-  /** How often the ACL of an existing znode was replaced. */
-  changes = 0;
   /** The number of distinct ACLs, and their approximate memory. */
   count = 0;
   chargedBytes = 0;
@@ -123,7 +121,7 @@ export class AclTable {
 
   /** Replaces a znode's ACL, and increments its ACL version (`aversion`). */
   replace(node: number, acl: StoredAcl | undefined): void {
-    this.changes += 1;
+    this.#nodes.unrecordedChanges += 1;
     const nodes = this.#nodes;
     nodes.digestBirth(node, -1);
     nodes.rows.set(node, f.AVERSION, nextVersion(nodes.rows.get(node, f.AVERSION)));

@@ -38,6 +38,8 @@ function padded(length: number): number {
  * `ColumnStore` maintains the tree structure on top of it.
  */
 export class NodeTable {
+  /** Counts the changes that the change history does not record: ACLs, quotas and sequences. */
+  unrecordedChanges = 0;
   readonly rows = new Rows(NODE_STRIDE);
   readonly arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
   /**

@@ -21,8 +21,6 @@ export class QuotaTable {
   /** The sum of the hashes of all quotas, which is their part of the state's hash (its digest). */
   digestA = 0;
   digestB = 0;
-  /** How often a quota was set or removed. */
-  changes = 0;
   readonly #nodes: NodeTable;
   readonly #entries = new Map<number, Entry>();
   readonly #words = new Int32Array(12);
@@ -45,7 +43,7 @@ export class QuotaTable {
    */
   set(node: number, quota: Quota | undefined): void {
     const old = this.#entries.get(node);
-    if ((old ?? quota) !== undefined) this.changes += 1;
+    if ((old ?? quota) !== undefined) this.#nodes.unrecordedChanges += 1;
     if (old !== undefined) this.#digest(node, old.quota, -1);
     if (quota === undefined) {
       this.#entries.delete(node);

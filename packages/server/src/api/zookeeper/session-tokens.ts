@@ -10,18 +10,20 @@ const PER_MESSAGE_MAX = 500;
 /**
  * The token with which each ZooKeeper session last authenticated. A client sends its token only
  * after it has resumed its session, so a revoked one could otherwise come back as `anyone` and keep
- * its locks. It may resume on any server, so each one is told, and told again after a restart.
+ * its locks. It may resume on any server, so each one is told, and again on each connection.
  */
 export class SessionTokens {
   readonly #replica: Replica;
   readonly #entries = new Map<bigint, peerV1.SessionToken>();
-  /** The process of each peer that has been sent all entries. */
-  readonly #informed = new Map<ServerId, unknown>();
   #timer: NodeJS.Timeout | undefined;
 
   constructor(replica: Replica) {
     this.#replica = replica;
     replica.transport.on('sessionTokens', (_from, { entries }) => entries.forEach((entry) => this.#add(entry)));
+    replica.transport.on('peerUp', (peer) => {
+      const all = [...this.#entries.values()];
+      while (all.length > 0) this.#send(peer, all.splice(-PER_MESSAGE_MAX));
+    });
   }
 
   hashOf(session: Zxid): string | undefined {
@@ -32,8 +34,7 @@ export class SessionTokens {
     const zxid = zxidToBigint(this.#replica.state.appliedZxid);
     const entry = create(peerV1.SessionTokenSchema, { sessionId: zxidToBigint(session), hash, zxid });
     this.#add(entry);
-    for (const id of this.#informed.keys()) this.#send(id, [entry]);
-    this.#informNewPeers();
+    for (const id of this.#replica.membership.peers) this.#send(id, [entry]);
   }
 
   /** Each resumption is a write, so the entry with the higher zxid is from the later connection. */
@@ -46,7 +47,6 @@ export class SessionTokens {
     const { state, view } = this.#replica;
     this.#timer = undefined;
     if (view.ending) return;
-    this.#informNewPeers();
     // Entries move to the end when they are checked, so that each sweep continues the last one.
     let left = Math.min(this.#entries.size, PER_MESSAGE_MAX);
     for (const [id, entry] of this.#entries) {
@@ -56,18 +56,6 @@ export class SessionTokens {
       if (isAhead || state.session(zxidFromBigint(id)) !== undefined) this.#add(entry);
     }
     if (this.#entries.size > 0) this.#timer ??= setTimeout(() => this.#sweep(), SWEEP_MS).unref();
-  }
-
-  #informNewPeers(): void {
-    const { transport, membership } = this.#replica;
-    for (const id of membership.ids) {
-      const incarnation = transport.isConnected(id) ? transport.incarnationOf(id) : undefined;
-      if (incarnation === undefined) this.#informed.delete(id);
-      if (incarnation === this.#informed.get(id)) continue;
-      this.#informed.set(id, incarnation);
-      const all = [...this.#entries.values()];
-      while (all.length > 0) this.#send(id, all.splice(-PER_MESSAGE_MAX));
-    }
   }
 
   #send(to: ServerId, entries: peerV1.SessionToken[]): void {

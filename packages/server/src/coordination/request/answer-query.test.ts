@@ -1,5 +1,14 @@
 import { finishRead, type ReadSteps } from '@zkl/state-machine';
-import { QUERY_CHILDREN, QUERY_COUNT, QUERY_GET, QUERY_QUOTA, WITH_DATA, WITH_STAT, type Command } from '@zkl/wire';
+import {
+  LEVEL_MAX,
+  QUERY_CHILDREN,
+  QUERY_COUNT,
+  QUERY_GET,
+  QUERY_QUOTA,
+  WITH_DATA,
+  WITH_STAT,
+  type Command,
+} from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { TestTree } from '../watch/test-tree.js';
 import { answerCount, answerEach, answerOne, type SingleQuery } from './answer-query.js';
@@ -81,9 +90,23 @@ describe('a multi-read in steps', () => {
     ['a value changes', () => [{ kind: 'set', path: '/top/a/7', data: Uint8Array.of(1), expectedVersion: -1 }]],
     ['a missing znode is created', () => [create('/new')]],
     ['a quota is set', () => [{ kind: 'setQuota', path: '/top', quota: { countSoft: 1 } }]],
+    [
+      'a sequence advances',
+      (step) => [
+        {
+          kind: 'transaction',
+          compares: [],
+          then: [{ kind: 'advanceSequence', path: '/top2', next: 10 + step }],
+          else: [],
+        },
+      ],
+    ],
     ['the history loses a change', (step) => Array.from({ length: 1_100 }, (_, n) => create(`/top2/${step}-${n}`))],
   ])('shows only the last state if %s', (_name, change) => {
     const tree = largeTree();
+    const history = { id: new Uint8Array(16).fill(1), parent: undefined };
+    const limits = { valueBytesMax: 1_024, sessionsMax: 1 };
+    expect(tree.apply({ kind: 'raiseLevel', level: LEVEL_MAX, limits, history })[0]?.kind).not.toBe('error');
     const read = () => answerEach(tree.state, queries, 1, undefined);
     const inSteps = content(drive(read(), (step) => tree.apply(...change(step))));
     expect(inSteps === content(finishRead(read()))).toBe(true);
