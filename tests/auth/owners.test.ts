@@ -55,10 +55,8 @@ it('a ZooKeeper session moves from its address to its caller, who cannot take th
   await using cleanup = new Cleanup();
   const { server, events } = await start(cleanup, { sessionsMax: 2 });
   const connectAs = async (name: string) => {
-    const { client } = await openSession(cleanup, `127.0.0.1:${server.address.port}`, { timeoutMs: 3_000 });
+    const { client } = await openSession(cleanup, `127.0.0.1:${server.address.port}`, { timeoutMs: 120_000 });
     await client.send(r.auth('digest', `${name}:${tokenOf(name)}`));
-    const pings = setInterval(() => void (client.isClosed || client.send(r.ping())), 200);
-    cleanup.add(() => clearInterval(pings));
     return client;
   };
   await connectAs('app');

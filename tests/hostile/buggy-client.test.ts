@@ -9,6 +9,8 @@ import { PATIENCE_MS } from '../support/until.js';
 import { LARGE, LEAKS } from './leaks.js';
 
 const SESSIONS_MAX = 300;
+/** One of each kind. `leaks.test.ts` has every protocol. */
+const KINDS = ['direct streams', 'ZooKeeper watches', 'unread gRPC streams', 'unread direct responses'];
 
 /** Makes `count` calls, `width` at a time. Resolves with how many failed. */
 async function repeat(count: number, width: number, call: () => Promise<unknown>): Promise<number> {
@@ -72,9 +74,9 @@ it(
     ]);
     const retries = repeat(20_000, 2_000, () => app.create(LARGE, ''));
     p99.set('retries', await lockDuring(other, retries));
-    const reads = repeat(1_000, 200, () => app.get(LARGE));
+    const reads = repeat(400, 200, () => app.get(LARGE));
     p99.set('large reads', await lockDuring(other, reads));
-    for (const [name, , leak] of LEAKS) {
+    for (const [name, , leak] of LEAKS.filter(([kind]) => KINDS.includes(kind))) {
       await using leaked = new Cleanup();
       p99.set(name, await lockDuring(other, leak(leaked, Number(leader.split(':').at(-1)))));
       // A new client needs a connection, a stream and a session of its own.

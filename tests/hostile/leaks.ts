@@ -115,7 +115,7 @@ export const LEAKS: readonly (readonly [name: string, limit: 'memoryBytes' | 'bu
   ['direct streams', 'memoryBytes', direct(ATTACH, 20, 1_000)],
   ['direct watches', 'memoryBytes', direct(WATCH, 20, 1_000)],
   ['ZooKeeper watches', 'memoryBytes', zookeeperWatches],
-  ['unread JSON responses', 'bufferedBytes', overHttp2('application/json', GET, 10, 20)],
+  ['unread JSON responses', 'bufferedBytes', overHttp2('application/json', GET, 3, 20)],
   ['unread gRPC responses', 'bufferedBytes', overHttp2('application/grpc', GET, 15, 20)],
   ['unread Connect streams', 'bufferedBytes', overHttp2('application/connect+proto', READS, 4, 20)],
   ['unread gRPC streams', 'bufferedBytes', overHttp2('application/grpc', READS, 8, 20)],

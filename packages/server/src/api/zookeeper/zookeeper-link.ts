@@ -220,7 +220,8 @@ export class ZooKeeperLink implements Link {
     if (failure !== undefined || this.#session === undefined) return failure;
     const client = { owner: this.owner, permit: this.#permit };
     const refusal = this.#dependencies.streams.replicatedLimits.identify(this.#session, client, this.#isInReserve);
-    if (refusal !== undefined) this.#dependencies.endSession(this.#session);
+    // Left to expire, the session would use up the share of the other callers at this address.
+    if (refusal) this.#write(encodeCommand({ kind: 'sessionClose' }, { session: this.#session }), () => undefined);
     return refusal;
   }
 

@@ -18,7 +18,7 @@ export interface DataLimitDependencies {
 
 /** A write adds at most this many times its size, as a path of missing one-letter parents can. */
 const GROWTH_FACTOR_MAX = 84;
-/** Writes count by that bound, without being decoded, while it takes this part of the free space. */
+/** Writes count by that bound, undecoded, while it takes this part of the free space. */
 const UNDECODED_FRACTION = 1 / 16;
 /** The most that a write may add if it is to use the reserve. */
 const LOCK_BYTES_MAX = 4_096;

@@ -58,7 +58,8 @@ export class Holding {
   /** Charges the memory of a stream or watch, unless it does not fit. */
   take(bytes: number, permit: Permit | undefined): Failure | undefined {
     if (!this.owner.fits('memoryBytes', bytes)) return this.owner.refuse('memoryBytes', permit);
-    return void this.add('memoryBytes', bytes);
+    this.add('memoryBytes', bytes);
+    return undefined;
   }
 
   setBuffered(bytes: number): void {
@@ -89,7 +90,8 @@ export class Holding {
     this.owner = next;
     this.add('connections', connections);
     this.add('memoryBytes', memoryBytes);
-    return void this.add('bufferedBytes', bufferedBytes);
+    this.add('bufferedBytes', bufferedBytes);
+    return undefined;
   }
 
   evict(): void {

@@ -128,7 +128,7 @@ export class Owner {
     return this.caller === '' ? `address ${this.address}` : `caller ${this.caller}`;
   }
 
-  /** Whether the owner would hold so little with `amount` more that it may use all of the reserve. */
+  /** Whether the owner, with `amount` more, holds so little that it may use the whole reserve. */
   mayUseReserve(limit: SharedLimit, amount: number): boolean {
     return this.held[limit] + amount <= Math.ceil(this.table.max[limit] / 100);
   }

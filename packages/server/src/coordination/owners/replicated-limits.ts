@@ -72,7 +72,8 @@ export class ReplicatedLimits {
     if (isInReserve && !owner.mayUseReserve('sessions', 1)) return owner.refuse('sessions', permit);
     this.#sessions.entries.delete(key);
     before.add('sessions', -1);
-    return void this.#sessions.add(key, session, owner);
+    this.#sessions.add(key, session, owner);
+    return undefined;
   }
 
   /** The open sessions that this server has admitted. Also brings `held.sessions` up to date. */
@@ -84,13 +85,15 @@ export class ReplicatedLimits {
   /** Checks the write in `reader`. To keep that cheap, only the ids in the reserve are charged. */
   clientIdFailure(reader: CommandReader, { owner, permit }: Client): Failure | undefined {
     if (!reader.hasWriteId || reader.answeredThrough > 0) return undefined;
-    if (this.#state.clientCount < this.#clientIdsMax) return void this.#clientIds.sweep(2);
+    this.#clientIds.sweep(2);
+    if (this.#state.clientCount < this.#clientIdsMax) return undefined;
     const clientId = readUtf8(reader.bytes, reader.clientStart, reader.clientEnd);
     if (this.#clientIds.entries.has(clientId) || this.#has(clientId)) return undefined;
     this.#clientIds.sweep(CHECKS_NEAR_LIMIT);
     owner.table.max.clientIds = this.#clientIdsMax;
     if (!owner.mayUseReserve('clientIds', 1)) return owner.refuse('clientIds', permit);
-    return void this.#clientIds.add(clientId, { clientId, atMs: performance.now() }, owner);
+    this.#clientIds.add(clientId, { clientId, atMs: performance.now() }, owner);
+    return undefined;
   }
 
   /** Releases all charges, because the owners outlive this state. */
@@ -103,7 +106,7 @@ export class ReplicatedLimits {
   }
 }
 
-/** Entries of the replicated state and their owners. Nothing reports an entry's end: see `sweep`. */
+/** Entries of the replicated state and their owners. Only `sweep` notices an entry's end. */
 class Charges<T> {
   readonly entries = new Map<string, { readonly value: T; readonly owner: Owner }>();
   readonly #limit: 'sessions' | 'clientIds';
