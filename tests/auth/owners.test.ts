@@ -2,7 +2,7 @@
 import { createClient } from '@connectrpc/connect';
 import { createClient as createZklClient, withLock } from '@zkl/client-sdk';
 import { ClusterService, SessionService, WatchScope, WatchService, ZnodeService } from '@zkl/protocol';
-import { LEVEL_OF_SESSION_RESERVE } from '@zkl/wire';
+import { LEVEL_OF_RESERVES } from '@zkl/wire';
 import { requests as r } from '@zkl/zookeeper/testing';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -18,7 +18,7 @@ async function start(cleanup: Cleanup, limits: TestServerOptions['limits']): Pro
   const policy = `${POLICY}  - { to: anyone, path: /zookeeper, allow: [zookeeper] }\n`;
   const guarded = await startGuarded(cleanup, { ...(limits && { limits }), zookeeper: { enabled: true } }, policy);
   const cluster = createClient(ClusterService, guarded.as('ops'));
-  await until('the level', async () => (await cluster.getLevel({})).level!.level >= LEVEL_OF_SESSION_RESERVE);
+  await until('the level', async () => (await cluster.getLevel({})).level!.level >= LEVEL_OF_RESERVES);
   return guarded;
 }
 

@@ -86,7 +86,9 @@ it(
     const sessions = repeat(5 * SESSIONS_MAX, 50, () => app.session({ timeoutMs: 120_000 }));
     p99.set('sessions', await lockDuring(other, sessions));
     await withLock(clientOf('other'), '/top/apple/lock', () => undefined);
-    console.log(`p99 of a lock and its release: ${[...p99].map(([name, ms]) => `${name} ${ms} ms`).join(', ')}`);
+    process.stdout.write(
+      `p99 of a lock and its release: ${[...p99].map(([name, ms]) => `${name} ${ms} ms`).join(', ')}\n`,
+    );
 
     expect([await retries, await reads]).toEqual([20_000, 0]);
     expect(await sessions).toBeGreaterThan(3 * SESSIONS_MAX);

@@ -19,7 +19,10 @@ export interface StateLimits {
    * The maximum number of stored replies that one client has not acknowledged yet. Default 4,096.
    */
   readonly repliesPerClientMax: number;
-  /** The maximum number of clients in the exactly-once table. Default 250,000. */
+  /**
+   * The maximum number of clients in the exactly-once table. Default 250,000. From feature level 5
+   * on, a reserve of a tenth comes on top.
+   */
   readonly clientsMax: number;
   /**
    * The maximum total size of stored replies. Above it, only clients without a stored reply may

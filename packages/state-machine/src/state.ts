@@ -26,7 +26,7 @@ export class State {
     this.rules = new Rules(limits);
     this.store = store;
     this.register = new Register(store, seed);
-    this.exactlyOnce = new ExactlyOnce(this.rules.limits, seed);
+    this.exactlyOnce = new ExactlyOnce(this.rules.limits, seed, () => this.rules.current.level);
   }
 
   /**

@@ -176,7 +176,7 @@ export {
   LEVEL_RELEASES,
   LEVEL_OF_LONG_PATHS,
   LEVEL_OF_SEQUENCES,
-  LEVEL_OF_SESSION_RESERVE,
+  LEVEL_OF_RESERVES,
   levelOfKind,
 } from './levels.js';
 export { appendClientWrite, appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';

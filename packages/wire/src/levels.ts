@@ -41,8 +41,8 @@ export const LEVEL_OF_SEQUENCES = 5;
 /** From this feature level on, a write may have a path longer than SHORT_PATH_BYTES_MAX. */
 export const LEVEL_OF_LONG_PATHS = 5;
 
-/** From this feature level on, a `sessionOpen` may have the flag MAY_USE_RESERVE. */
-export const LEVEL_OF_SESSION_RESERVE = 5;
+/** From this feature level on, the limits on sessions and client ids have a reserve on top. */
+export const LEVEL_OF_RESERVES = 5;
 
 /**
  * From this feature level on, the log has checkpoints of idle sessions, and a member list records

@@ -48,7 +48,7 @@ export function reserveOf(limit: number): number {
 
 /**
  * A server adds this to the timeout of a `sessionOpen` that may use the reserve of `sessionsMax`,
- * from LEVEL_OF_SESSION_RESERVE on. A client cannot, because servers clamp the timeouts of clients.
+ * from LEVEL_OF_RESERVES on. A client cannot, because servers clamp the timeouts of clients.
  */
 export const MAY_USE_RESERVE = 2 ** 30;
 

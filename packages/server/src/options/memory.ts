@@ -48,9 +48,8 @@ function dataBytesFor(memory: number): number {
  * thirds. Buffers get the rest, and always enough for the largest response.
  */
 export function clientMemory(heapBytes = oldSpaceBytes()): { memoryBytes: number; bufferedBytes: number } {
-  // The cap keeps the number of watches below the 2^24 entries that a `Map` can have.
-  const memoryBytes = Math.min(2_048 * MIB, Math.floor(0.4 * heapBytes));
-  return { memoryBytes, bufferedBytes: memoryBytes + Math.max(32 * MIB, memoryBytes >> 1) };
+  const memoryBytes = Math.floor(0.4 * heapBytes);
+  return { memoryBytes, bufferedBytes: memoryBytes + Math.max(32 * MIB, Math.floor(memoryBytes / 2)) };
 }
 
 /** V8's heap limit includes up to 192 MiB of young generation, where nothing lasting can stay. */

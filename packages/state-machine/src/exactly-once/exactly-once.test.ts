@@ -131,6 +131,17 @@ describe('the limits of the exactly-once table', () => {
     expect(version(feeder, '/a')).toBe(5);
   });
 
+  it.each([
+    [4, 10],
+    [5, 11],
+  ])('at feature level %i, a table for 10 clients takes %i', (level, count) => {
+    const feeder = feederWith({ clientsMax: 10 });
+    const limits = { valueBytesMax: 100, sessionsMax: 1 };
+    feeder.apply({ kind: 'raiseLevel', level, limits, history: { id: new Uint8Array(16).fill(1) } });
+    for (let at = 0; at < 20; at++) feeder.set('/', 'x', -1, id(`c${at}`, 1));
+    expect(feeder.machine.clientCount).toBe(count);
+  });
+
   it('a full table rejects new clients with TOO_MANY_CLIENTS, and evicts no existing client', () => {
     const feeder = feederWith({ clientsMax: 2 });
     feeder.create('/a');

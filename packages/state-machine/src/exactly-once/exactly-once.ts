@@ -3,6 +3,8 @@ import {
   type CommandReader,
   decodeResult,
   type ErrorCode,
+  LEVEL_OF_RESERVES,
+  reserveOf,
   type Result,
   utf8Length,
   writeResult,
@@ -47,6 +49,7 @@ export class ExactlyOnce {
   readonly clients: ClientTable;
   readonly replies = new ReplyTable();
   readonly #limits: StateLimits;
+  readonly #level: () => number;
   readonly #writer = new ByteWriter();
   /** The client-table row of the write being applied, under which its result will be stored. */
   #client = NO_SLOT;
@@ -56,7 +59,8 @@ export class ExactlyOnce {
   /** Monotonic log time: roughly the milliseconds since the cluster's first block. */
   steadyMs = 0;
 
-  constructor(limits: StateLimits, seed: number) {
+  constructor(limits: StateLimits, seed: number, level: () => number) {
+    this.#level = level;
     this.#limits = limits;
     this.clients = new ClientTable(seed);
   }
@@ -149,7 +153,10 @@ export class ExactlyOnce {
     if (reader.answeredThrough > 0) return 'CLIENT_FORGOTTEN';
     // No write of this client has been applied, so its first ordered write must be number 1.
     if (reader.ordered && reader.requestId !== 1) return 'OUT_OF_ORDER';
-    if (this.clients.count >= this.#limits.clientsMax) return 'TOO_MANY_CLIENTS';
+    // The server that admits a write decides who may use the reserve.
+    const { clientsMax } = this.#limits;
+    const reserve = this.#level() >= LEVEL_OF_RESERVES ? reserveOf(clientsMax) : 0;
+    if (this.clients.count >= clientsMax + reserve) return 'TOO_MANY_CLIENTS';
     if (this.replies.chargedBytes >= this.#limits.replyBytesMax) return 'TOO_MANY_CLIENTS';
     const client = this.clients.allocate();
     this.#beforeChange?.(client);

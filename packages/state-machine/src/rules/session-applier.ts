@@ -1,6 +1,6 @@
 import {
   Cursor,
-  LEVEL_OF_SESSION_RESERVE,
+  LEVEL_OF_RESERVES,
   MAY_USE_RESERVE,
   reserveOf,
   MODE_CONTAINER,
@@ -36,7 +36,7 @@ export class SessionApplier {
   open(reader: CommandReader, moment: Moment): Result {
     const { bytes, hashStart } = reader;
     const { sessionsMax } = this.#rules.limits;
-    const mayUseReserve = reader.timeoutMs > MAY_USE_RESERVE && this.#rules.current.level >= LEVEL_OF_SESSION_RESERVE;
+    const mayUseReserve = reader.timeoutMs > MAY_USE_RESERVE && this.#rules.current.level >= LEVEL_OF_RESERVES;
     const timeoutMs = reader.timeoutMs - (mayUseReserve ? MAY_USE_RESERVE : 0);
     const { sessions } = this.#store.extras;
     if (timeoutMs < 1 || timeoutMs > SESSION_TIMEOUT_MS_MAX) return errorAt(moment, 'BAD_ARGUMENTS');

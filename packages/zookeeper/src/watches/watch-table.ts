@@ -31,6 +31,9 @@ export interface Watcher {
 
 type WatchLimits = Pick<FrontEndLimits, 'watchesMax'>;
 
+/** A `Map` throws at 2^24 entries, which the budget of a large heap would allow. */
+const TABLE_SIZE_MAX = 8_000_000;
+
 /** The heap that a watch takes, as measured, with a margin. */
 function bytesOf(path: string): number {
   return 140 + 2 * path.length;
@@ -64,6 +67,7 @@ export class WatchTable {
     if (path.length > PATH_BYTES_MAX || watcher.isClosed) return true;
     const before = watcher.watchedPaths.get(path) ?? 0;
     if (before === 0) {
+      if (this.size >= TABLE_SIZE_MAX) return false;
       if (watcher.watchedPaths.size >= this.#limits.watchesMax || !watcher.link.takeWatch(bytesOf(path))) return false;
       this.size += 1;
       const others = this.#byPath.get(path);

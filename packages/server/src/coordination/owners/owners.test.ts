@@ -41,7 +41,7 @@ describe('the rule', () => {
 
 describe('the memory budget', () => {
   it('is 60 % of the heap', () => {
-    expect(clientMemory(1e9)).toEqual({ memoryBytes: 4e8, bufferedBytes: 6e8 });
+    expect(clientMemory(1e10)).toEqual({ memoryBytes: 4e9, bufferedBytes: 6e9 });
   });
 
   it('closes the longest stalled buffer of the owner with the most, not the one that overflows', () => {
@@ -74,9 +74,9 @@ describe('the memory budget', () => {
 });
 
 describe('replicated limits', () => {
-  it('share the last client ids among the owners, and never refuse a known id', () => {
+  it('share the reserve of client ids among the owners, and never refuse a known id', () => {
     const tree = new TestTree();
-    const limits = new ReplicatedLimits(tree.state, 220);
+    const limits = new ReplicatedLimits(tree.state, 200);
     const { ownerAt } = testOwners({});
     const reader = new CommandReader();
     const write = (name: string, clientId: string): string | undefined => {

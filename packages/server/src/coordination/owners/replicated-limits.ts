@@ -1,6 +1,6 @@
 import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
 import { DEFAULT_LIMITS, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
-import { LEVEL_OF_SESSION_RESERVE, MAY_USE_RESERVE, readUtf8, type CommandReader } from '@zkl/wire';
+import { LEVEL_OF_RESERVES, MAY_USE_RESERVE, readUtf8, type CommandReader } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
 import type { Client, Owner } from './owners.js';
 
@@ -23,10 +23,10 @@ export class ReplicatedLimits {
   /** For each open without a result, the time at which its session would have expired. */
   readonly #opening = new WeakMap<Owner, number[]>();
 
-  /** @param clientsMax - The state machine's limit. It is no option, so it includes the reserve. */
+  /** @param clientsMax - The state machine's limit, without its reserve. */
   constructor(state: ZnodeStateMachine, clientsMax = DEFAULT_LIMITS.clientsMax) {
     this.#state = state;
-    this.#clientIdsMax = Math.floor(clientsMax / 1.1);
+    this.#clientIdsMax = clientsMax;
     this.#sessions = new Charges('sessions', (id) => compareZxid(id, state.appliedZxid) > 0 || !!state.session(id));
     this.#clientIds = new Charges(
       'clientIds',
@@ -47,7 +47,7 @@ export class ReplicatedLimits {
     this.#opening.set(owner, opening);
     if (!owner.mayUseReserve('sessions', opening.length + 1)) return timeoutMs;
     opening.push(nowMs + timeoutMs);
-    return isNear && rules.level >= LEVEL_OF_SESSION_RESERVE ? timeoutMs + MAY_USE_RESERVE : timeoutMs;
+    return isNear && rules.level >= LEVEL_OF_RESERVES ? timeoutMs + MAY_USE_RESERVE : timeoutMs;
   }
 
   /** Takes the result of a `sessionOpen`. Returns the failure if the limit has refused it. */
