@@ -74,6 +74,7 @@ export const NIGHTLY_FILES: readonly string[] = [
   'tests/robustness/server-failures.test.ts',
   'tests/robustness/snapshot-catch-up.test.ts',
   'tests/sdk/partitions-scale.test.ts',
+  'tests/simulation/many-seeds.test.ts',
   'tests/start/names.test.ts',
   'tests/upgrade/backup.test.ts',
   'tests/upgrade/inspect.test.ts',
@@ -96,7 +97,7 @@ export const NIGHTLY_FILES: readonly string[] = [
 const CI_PATHS = [
   /^tools\/(?:course|release|site)\//,
   /^benchmarks\/src\/counted\//,
-  /^packages\/(?:lab|nestjs|node-cron|redlock)\//,
+  /^packages\/(?:lab|nestjs|node-cron|redlock|testing\/src\/simulation)\//,
   /^packages\/(?:server\/src\/reference|simulator\/src\/history|zookeeper\/src\/import)\//,
   /^packages\/(?:log-store\/src\/crash-every-byte|testing\/src\/(?:resync|state-diverged))\.test\.ts$/,
   /^tests\/server\/(?:lost-list|plain-grpc)\.test\.ts$/,
@@ -116,7 +117,7 @@ export function tierOf(path: string): Tier {
 
 /** These replace the global timers or measure the heap, so other files' leftovers disturb them. */
 const ISOLATED_PATHS =
-  /^(?:packages\/simulator\/src\/(?:core|node|world)\/|benchmarks\/src\/counted\/|tests\/fuzz\/fuzz\.)/;
+  /^(?:packages\/simulator\/src\/(?:core|node|world)\/|(?:packages\/testing\/src|tests)\/simulation\/|benchmarks\/src\/counted\/|tests\/fuzz\/fuzz\.)/;
 /** V8 flags and OpenTelemetry's global providers would leak into the next file. */
 const ISOLATED_CODE = /\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
 

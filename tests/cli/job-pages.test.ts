@@ -1,12 +1,10 @@
 // Runs the programs and commands of the quick start, and of the page for each job.
-import { execFileSync } from 'node:child_process';
-import { chmodSync, existsSync, readdirSync } from 'node:fs';
-import { join } from 'node:path';
 import { runInThisContext } from 'node:vm';
 import { createClient, withLock, type Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
-import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
+import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { blocksOf, Project, readPage } from './follow-page.js';
 
@@ -28,35 +26,6 @@ test.each(['locks', 'leader', 'scheduled-jobs', 'live-configuration', 'service-d
     expect(await project.follow(await readPage(`docs/${name}.md`))).not.toBe('');
   },
 );
-
-const VERSIONS = '/usr/lib/postgresql';
-const postgresBin = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
-  .map((version) => join(VERSIONS, version, 'bin'))
-  .find((directory) => existsSync(join(directory, 'initdb')));
-
-interface Database {
-  query(text: string, values?: readonly unknown[]): Promise<{ rowCount: number; rows: { balance: string }[] }>;
-}
-
-/** PostgreSQL in single-user mode, with the part of the interface of `pg` that the page uses. */
-async function openDatabase(cleanup: Cleanup, setup: string): Promise<Database> {
-  const cwd = await temporaryDirectory(cleanup);
-  chmodSync(cwd, 0o777);
-  // PostgreSQL refuses to run as root.
-  const options = { cwd, encoding: 'utf8', stdio: 'pipe', ...(process.getuid?.() === 0 && { uid: 65_534 }) } as const;
-  execFileSync(join(postgresBin!, 'initdb'), ['--no-sync', '--no-locale', '-D', 'data'], options);
-  const run = (input: string): string =>
-    execFileSync(join(postgresBin!, 'postgres'), ['--single', '-F', '-D', 'data', 'postgres'], { ...options, input });
-  run(setup);
-  return {
-    query: async (text, values = []) => {
-      const statement = /^UPDATE (?!.*RETURNING)/.test(text) ? `${text} RETURNING balance` : text;
-      const output = run(`PREPARE s AS ${statement}\nEXECUTE s${values.length > 0 ? `(${values.join()})` : ''}\n`);
-      const rows = [...output.matchAll(/balance = "(\d+)"/g)].map(([, balance = '']) => ({ balance }));
-      return { rowCount: rows.length, rows };
-    },
-  };
-}
 
 test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holder that was paused', async () => {
   await using cleanup = new Cleanup();

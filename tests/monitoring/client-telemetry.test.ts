@@ -116,6 +116,12 @@ describe('the telemetry of a client', () => {
     expect(await total('zkl.client.lock.hold.duration', { 'zkl.code': 'OK' })).toBe(3);
   });
 
+  it('the span of a holder has its fencing token', async () => {
+    const { client, spans } = observed();
+    const token = await withLock(client, '/fenced', (held) => held.token);
+    expect(spans('zkl lock hold')[0]?.attributes['zkl.lock.token']).toBe(String(token));
+  });
+
   it('lock spans distinguish a lost lock, a released lock and a wait that timed out', async () => {
     const { client, codes } = observed();
     const [one, other] = await Promise.all([client.session(), client.session()]);

@@ -25,10 +25,8 @@ export class TestClient {
     this.#party = network.addClient();
     this.client = createClient({
       ...options,
-      connect: ({ host, port }) => {
-        if (this.#isCrashed) throw new Error('The client has crashed');
-        return network.connect(this.#party, `${host}:${port}`);
-      },
+      // Nobody listens on the address that a crashed client gets.
+      connect: ({ host, port }) => network.connect(this.#party, this.#isCrashed ? 'crashed:0' : `${host}:${port}`),
     });
     onSession(this.client, (session) => {
       for (const other of this.#sessions) if (other.state === 'closed') this.#sessions.delete(other);

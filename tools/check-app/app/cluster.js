@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import { ZklError } from '@zkl/client-sdk';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { startTestCluster } from '@zkl/testing';
+import { simulate } from '@zkl/testing/simulation';
 
 const cluster = await startTestCluster({ servers: 3 });
 try {
@@ -15,3 +16,18 @@ try {
 } finally {
   await cluster[Symbol.asyncDispose]();
 }
+
+const scenario = async (sim) => {
+  sim.process('a', (p) =>
+    setInterval(
+      () =>
+        p
+          .client()
+          .get('/')
+          .catch(() => undefined),
+      2_000,
+    ),
+  );
+  await sim.faults(10_000, ['partition']);
+};
+assert.equal((await simulate(scenario, { seeds: 1 })).seeds, 1);

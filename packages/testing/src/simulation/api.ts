@@ -18,9 +18,9 @@ export type FaultKind = (typeof FAULT_KINDS)[number];
 
 /** Options of {@link simulate}. `servers` defaults to 1, which is fastest. */
 export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 'server'> {
-  /** Runs the seeds from 1 to this number. Default: 20, or no limit with `budgetMs`. */
+  /** Runs the seeds from 1 to this number. Default: 20. */
   readonly seeds?: number | undefined;
-  /** Starts no further seed after this many milliseconds of real time. Default: no limit. */
+  /** Instead of `seeds`: runs seeds until this many milliseconds of real time have passed. */
   readonly budgetMs?: number | undefined;
   /** Runs only this seed, and prints its whole trace if it fails. Default: `ZKL_SEED`. */
   readonly seed?: number | undefined;
@@ -30,6 +30,12 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   readonly ioTimeoutMs?: number | undefined;
   /** Receives the lines of each seed's trace. */
   readonly onTrace?: ((lines: readonly string[], seed: number) => void) | undefined;
+}
+
+/** How many seeds have passed, and how many faults they had in all. */
+export interface SimulateResult {
+  readonly seeds: number;
+  readonly faults: number;
 }
 
 /** What a scenario uses to start processes, inject faults and pass time. No fault hits it. */

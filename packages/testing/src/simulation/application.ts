@@ -1,10 +1,11 @@
+import { Duplex } from 'node:stream';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { TestClusterError } from '../errors.js';
 import type { Party } from '../memory-network.js';
 import { onSession } from '../test-client.js';
 import type { TestCluster } from '../test-cluster.js';
 import type { SimulatedProcess } from './api.js';
-import type { FaultInjector, Target } from './faults.js';
+import type { CallType, FaultInjector, Target } from './faults.js';
 import { isAssertion, remote } from './remote.js';
 import { ScheduledProcess, type Scheduler } from './scheduler.js';
 
@@ -21,12 +22,12 @@ export class Application implements Target {
   readonly name: string;
   process!: ScheduledProcess;
   party!: Party;
+  locks: string[] = [];
   deploy!: () => Promise<void>;
   readonly #run: Run;
   readonly #main: (p: SimulatedProcess) => unknown;
   readonly #restartsOnCrash: boolean;
-  readonly #lockPaths = new Set<string>();
-  readonly #waiters: ScheduledProcess[] = [];
+  #waits: string[] = [];
   #releasedMs = -1;
 
   constructor(run: Run, name: string, main: (p: SimulatedProcess) => unknown, restartsOnCrash: boolean) {
@@ -36,6 +37,7 @@ export class Application implements Target {
 
   async kill(downMs: number): Promise<void> {
     this.process.kill();
+    [this.locks, this.#waits] = [[], []];
     this.#run.cluster.network.resetSilently(this.party);
     await this.#run.scheduler.world.sleep(downMs);
     this.#run.scheduler.record(() => `${this.name} restarts`);
@@ -87,7 +89,10 @@ export class Application implements Target {
       ...options,
       endpoints: run.cluster.endpoints,
       connect: ({ host, port }) => {
-        if (!process.isAlive) throw new Error('The process has ended');
+        // The rest of the callback in which a process dies still runs, but reaches nobody.
+        if (!process.isAlive) return Object.assign(new Duplex({ read() {}, write() {} }), { connecting: true });
+        // A process that only watches makes no calls.
+        run.injector.onActivity();
         return run.cluster.network.connect(party, `${host}:${port}`);
       },
       telemetry: { paths: true, tracer: { startSpan: (span) => this.#span(span.slice('zkl '.length), log) } },
@@ -101,31 +106,33 @@ export class Application implements Target {
 
   /** A span reports a call or a lock of the client at its start, before any request is sent. */
   #span(kind: string, log: Log) {
-    const [{ injector, scheduler }, lockPaths] = [this.#run, this.#lockPaths];
-    const waiter = kind === 'lock wait' ? this.process : undefined;
-    if (waiter) this.#waiters.push(waiter);
-    const isOfLock = this.#waiters.includes(this.process) || this.#releasedMs === scheduler.nowMs;
-    const seen: Record<string, unknown> = {};
-    const path = (): string => (seen['zkl.path'] as string | undefined) ?? '';
-    injector.onCall(this, WRITES.test(kind) ? 'write' : 'read', kind);
+    const [{ injector, scheduler }, locks, waits] = [this.#run, this.locks, this.#waits];
+    // The calls of locks, such as transactions, often have no path. Their timing identifies them.
+    const isOfLock =
+      /^(lock|session)/.test(kind) || this.#releasedMs === scheduler.nowMs || (waits.length > 0 && locks.length === 0);
+    const type: CallType = isOfLock ? 'lock' : WRITES.test(kind) ? 'write' : 'read';
+    const seen: Record<string, string | undefined> = {};
+    if (kind === 'lock wait') waits.push(kind);
+    if (kind !== 'lock hold') injector.onCall(this, type, kind);
     return {
       isRecording: () => true,
       setStatus: () => undefined,
       setAttributes(attributes: Record<string, unknown>): void {
-        Object.assign(seen, attributes);
-        if (kind.startsWith('lock')) lockPaths.add(path());
-        if ('zkl.lock.token' in attributes) log(`acquires ${path()}, token ${String(seen['zkl.lock.token'])}`);
+        const { 'zkl.path': path = '', 'zkl.lock.token': token } = Object.assign(seen, attributes) as typeof seen;
+        if (!('zkl.lock.token' in attributes)) return;
+        locks.push(path);
+        log(`acquires ${path}, token ${token}`);
       },
       end: (): void => {
-        const result = `${String(seen['zkl.code'])}${seen['zkl.outcome'] === 'unknown' ? ', outcome unknown' : ''}`;
-        // Leave out what locks write. A transaction has no path, so its timing decides.
-        const isOwn = path() === '' ? !isOfLock : !lockPaths.has(path().replace(/\/[^/]*$/, ''));
-        if (WRITES.test(kind) && isOwn)
-          log(`writes to zkl: ${`${kind} ${path()}`.trim()} -> ${result}`, result.endsWith('unknown'));
-        if (waiter) this.#waiters.splice(this.#waiters.indexOf(waiter), 1);
+        const { 'zkl.path': path = '', 'zkl.code': code, 'zkl.outcome': outcome } = seen;
+        const result = outcome === 'unknown' ? `${code}, outcome unknown` : code;
+        if (type === 'write') log(`writes to zkl: ${`${kind} ${path}`.trim()} -> ${result}`, outcome === 'unknown');
+        if (type !== 'lock') injector.onServed(this);
+        if (kind === 'lock wait') waits.pop();
         if (kind !== 'lock hold') return;
+        locks.splice(locks.indexOf(path), 1);
         this.#releasedMs = scheduler.nowMs;
-        log(`${result === 'OK' ? 'releases' : 'has lost'} ${path()}`, result !== 'OK');
+        log(`${code === 'OK' ? 'releases' : 'has lost'} ${path}`, code !== 'OK');
       },
     };
   }

@@ -12,6 +12,8 @@ export interface Target {
   readonly name: string;
   readonly party: Party;
   readonly process: ScheduledProcess;
+  /** The paths of the locks that the process holds. */
+  readonly locks: readonly string[];
   /** Like `kill -9` and SIGTERM. They resolve when the next process has started. */
   kill(downMs: number): Promise<void>;
   deploy(): Promise<void>;
@@ -24,6 +26,11 @@ export interface CallFault {
   loses?: 'request' | 'response';
 }
 
+/** A remote call, a read or write of the application in zkl, or one that a lock makes. */
+export type CallType = 'remote' | 'read' | 'write' | 'lock';
+/** What starts a fault: any call of the application, one of a lock's holder, and so on. */
+type Aim = 'call' | 'holder' | 'write' | 'lock' | 'time';
+
 const FAULT_EVERY_MS = 12_000;
 const isOfCalls = (kind: FaultKind): boolean => (CALL_FAULTS as readonly string[]).includes(kind);
 const seconds = (ms: number): string => `${(ms / 1_000).toFixed(1)} s`;
@@ -33,8 +40,9 @@ function drawFault(plan: Random, number: number, kind: FaultKind) {
   return {
     number,
     kind,
-    /** The process that makes a call is usually the one that holds a lock. */
-    aim: plan.pick(['remote', 'remote', 'remote', 'remote', 'write', isOfCalls(kind) ? 'remote' : 'time']),
+    aim: plan.pick<Aim>(
+      isOfCalls(kind) ? ['call', 'holder'] : ['call', 'call', 'holder', 'holder', 'write', 'lock', 'time'],
+    ),
     /** Without skipping, a call that directly follows another one would never be hit. */
     skips: plan.pick([0, 0, 0, 1, 1, 2, 3]),
     target: plan.fraction(),
@@ -51,7 +59,6 @@ type Fault = ReturnType<typeof drawFault>;
 /** Plans the faults of one run, and starts each at its time or at a call after that time. */
 export class FaultInjector {
   readonly injected: Map<number, string> = new Map();
-  hasRemotes = false;
   calls = 0;
   /** If this stays 0, the faults hit idle processes. */
   callsSinceFault = 0;
@@ -63,6 +70,8 @@ export class FaultInjector {
   readonly #onServed = new Set<(app: Target) => void>();
   #cluster!: TestCluster;
   #planned = 0;
+  #hasOwnCalls = false;
+  #hasHolders = false;
   /** Faults must be able to outlast every session. */
   #lengthMaxMs = 30_000;
 
@@ -83,15 +92,20 @@ export class FaultInjector {
     if (timed.length > 0) faults.push({ ...draw(timed), aim: 'time' });
     // Two make a holder stale, which finds the most bugs.
     for (const endsAfterCalls of kinds.includes('pause') ? [1, plan.between(1, 3)] : [])
-      faults.push({ ...draw(['pause']), aim: 'remote', hitsRequest: true, length: 1, endsAfterCalls });
+      faults.push({ ...draw(['pause']), aim: 'holder', hitsRequest: true, length: 1, endsAfterCalls });
+    // One leaves the outcome of a write unknown.
+    if (kinds.includes('partition'))
+      faults.push({ ...draw(['partition']), aim: 'write', hitsRequest: false, length: 0.5 });
     for (const fault of faults) {
-      // Some wait for the very first calls, because a job may be done in its first second.
-      const atMs = Math.max(0, plan.fraction() * 1.08 - 0.08) * (ms - 5);
+      // Some wait for the very first calls, because a job may be done in its first second. The
+      // first fault starts early enough to meet a call.
+      const atMs = Math.max(0, plan.fraction() * 1.08 - 0.08) * (fault === faults[0] ? ms / 2 : ms - 5);
       if (this.#only?.has(fault.number) === false) continue;
       void scheduler.world.sleep(atMs).then(() => {
         const healthy = apps.filter(({ process }) => process.isAlive && !process.isPaused);
+        const targets = [...healthy, ...healthy.filter(({ locks }) => locks.length > 0)];
         if (fault.aim !== 'time') this.#armed.add(fault);
-        else if (healthy.length > 0) this.#start(fault, healthy[Math.floor(fault.target * healthy.length)]!, '');
+        else if (targets.length > 0) this.#start(fault, targets[Math.floor(fault.target * targets.length)]!, '');
       });
     }
     await scheduler.world.sleep(ms);
@@ -104,19 +118,26 @@ export class FaultInjector {
   }
 
   /** While other faults are left out, a fault waits for the call that it hit in the full run. */
-  onCall(app: Target, type: 'remote' | 'write' | 'read', method: string): CallFault {
+  onCall(app: Target, type: CallType, method: string): CallFault {
     const call: CallFault = {};
-    const isFree = type !== 'read' && app.process.isAlive && !app.process.isPaused;
+    this.#hasOwnCalls ||= type !== 'lock';
+    this.#hasHolders ||= app.locks.length > 0;
+    const isOwn = type !== 'lock' || !this.#hasOwnCalls;
+    const isHolder = isOwn && (app.locks.length > 0 || !this.#hasHolders);
+    const fits = { call: isOwn, holder: isHolder, write: type === 'write', lock: type === 'lock', time: false };
     const due = [...this.#armed].filter((fault) => {
-      if (!isFree || (this.hasRemotes ? fault.aim : 'write') !== type) return false;
+      if (!fits[fault.aim] || !app.process.isAlive || app.process.isPaused) return false;
       fault.seen.push(method);
       return this.#only ? this.#only.get(fault.number) === triggerOf(fault, method) : fault.seen.length > fault.skips;
     });
     if (due[0] !== undefined) this.#start(due[0], app, triggerOf(due[0], method), type === 'remote' ? call : undefined);
-    if (type === 'write' && !this.hasRemotes) this.onServed(app);
+    this.onActivity();
+    return call;
+  }
+
+  onActivity(): void {
     this.calls += 1;
     if (this.injected.size > 0) this.callsSinceFault += 1;
-    return call;
   }
 
   onServed(app: Target): void {
@@ -130,26 +151,36 @@ export class FaultInjector {
       scheduler.record(() => text, { mark: '!' });
     };
     this.#armed.delete(fault);
-    // A slow or lost call to the cluster is a partition.
-    const kind = call === undefined && isOfCalls(fault.kind) ? 'partition' : fault.kind;
-    const end = scheduler.world.enter(() => this.#perform({ ...fault, kind }, app, call ?? {}, log));
+    const end = scheduler.world.enter(() => this.#perform(fault, app, call, log));
     this.#ends.push(end.catch((error: unknown) => scheduler.fail(error)));
   }
 
-  async #perform(fault: Fault, app: Target, call: CallFault, log: (text: string) => void): Promise<void> {
+  async #perform(
+    fault: Fault,
+    app: Target,
+    remoteCall: CallFault | undefined,
+    log: (text: string) => void,
+  ): Promise<void> {
     const [cluster, scheduler] = [this.#cluster, this.#scheduler];
     const { name, party, process } = app;
     const ms = 100 + Math.floor(fault.length * this.#lengthMaxMs);
     const block = (directions: Directions, end = scheduler.world.sleep(ms)) =>
       end.then(cluster.network.block(directions));
-    switch (fault.kind) {
+    const call = remoteCall ?? {};
+    // A slow or lost call to the cluster is a partition.
+    switch (remoteCall === undefined && isOfCalls(fault.kind) ? 'partition' : fault.kind) {
       case 'pause': {
+        // Let a call to zkl be served first, so that the process resumes with a stale response.
+        if (remoteCall === undefined) await block((_, to) => to === party, scheduler.world.sleep(2));
+        if (!process.isAlive || process.isPaused) return;
         log(`${name} is paused`);
         process.pause();
         const ended = block((from, to) => from === party || to === party, this.#endOf(fault, app, ms));
         if (fault.hitsRequest) call.heldUntil = ended;
         await ended;
         log(`${name} resumes`);
+        // It may read its input before its overdue timers fire.
+        if (fault.target < 0.7) await scheduler.world.sleep(0);
         return process.resume();
       }
       case 'kill':
@@ -161,7 +192,10 @@ export class FaultInjector {
         return app.deploy();
       case 'partition':
         log(`${name} ${fault.hitsRequest ? 'cannot reach' : 'gets no responses from'} zkl`);
-        await block((from, to) => to === party || (fault.hitsRequest && from === party));
+        await block(
+          (from, to) => to === party || (fault.hitsRequest && from === party),
+          fault.kind === 'slowCall' ? this.#endOf(fault, app, ms) : undefined,
+        );
         return log(`the partition of ${name} ends`);
       case 'clockJump': {
         const byMs = fault.hitsRequest ? ms : -ms;
@@ -196,8 +230,10 @@ export class FaultInjector {
   #endOf({ endsAfterCalls }: Fault, held: Target, ms: number): Promise<void> {
     return new Promise((resolve) => {
       let left = endsAfterCalls;
+      const locks = [...held.locks];
+      const isSuccessor = (app: Target) => locks.length === 0 || locks.some((path) => app.locks.includes(path));
       const end = (): void => (this.#onServed.delete(listener), resolve());
-      const listener = (app: Target): void => void (app !== held && (left -= 1) === 0 && end());
+      const listener = (app: Target): void => void (app !== held && isSuccessor(app) && (left -= 1) === 0 && end());
       this.#onServed.add(listener);
       void this.#scheduler.world.sleep(ms).then(end);
     });

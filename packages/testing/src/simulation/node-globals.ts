@@ -8,6 +8,7 @@ import type { Random } from '../virtual-time/random.js';
 import { fillRandom, installGlobals, replace, replaceTimers, type Sources } from '../virtual-time/virtual-globals.js';
 import { countedRunning } from './guards.js';
 import { context, running } from './scheduler.js';
+import { siteOf } from './trace.js';
 
 type Options = { signal?: AbortSignal } | undefined;
 
@@ -89,8 +90,10 @@ export function installNodeGlobals(): void {
     },
   });
   replace(crypto, sources.random, { randomUUID: uuid });
+  // node-cron remembers its tasks by UUID across runs, and would reject those of a replay.
+  const isNodeCron = (): boolean => /node_modules.node-cron/.test(siteOf(isNodeCron, 3).stack ?? '');
+  replace(nodeCrypto, () => (running() && isNodeCron() ? undefined : sources.random()), { randomUUID: uuid });
   replace(nodeCrypto, sources.random, {
-    randomUUID: uuid,
     randomBytes: orCallback((random, size: number) => fillRandom(random, Buffer.alloc(size))),
     randomInt: orCallback((random, a: number, b?: number) =>
       b === undefined ? random.below(a) : random.between(a, b - 1),

@@ -83,6 +83,5 @@ export function remote<T extends object>(
     });
   }
 
-  injector.hasRemotes = true;
   return wrap(root, (root as { name?: string }).name || 'call') as Remote<T>;
 }

@@ -1,5 +1,6 @@
 import { inspect } from 'node:util';
 import { TestClusterError } from '../errors.js';
+import { CLIENTS } from '../memory-network.js';
 import { startTestCluster, type TestCluster } from '../test-cluster.js';
 import { FAULT_KINDS, type Scenario, type SimulateOptions, type Simulation } from './api.js';
 import { Application } from './application.js';
@@ -41,9 +42,24 @@ export async function perform(
     void scheduler.world
       .sleep(RUN_MS_MAX)
       .then(() => scheduler.fail(new TestClusterError('DEADLINE_EXCEEDED', ENDLESS)));
-    await scenario(simulationOf(run, await startTestCluster({ servers, server })));
+    const cluster = await startTestCluster({ servers, server });
+    preventHttp2(cluster);
+    await scenario(simulationOf(run, cluster));
   }, ioTimeoutMs);
   return run;
+}
+
+/**
+ * A client falls back to HTTP/2 if a server accepts its connection and then stays silent, but
+ * node:http2 runs in real time. Without the event `connect`, that looks like a failure to connect.
+ */
+function preventHttp2({ network }: TestCluster): void {
+  const connect = network.connect.bind(network);
+  network.connect = (from, address) => {
+    const socket = connect(from, address);
+    if (from < CLIENTS) queueMicrotask(() => socket.removeAllListeners('connect'));
+    return socket;
+  };
 }
 
 function simulationOf({ seed, scheduler, injector }: Run, cluster: TestCluster): Simulation {
@@ -84,7 +100,10 @@ function simulationOf({ seed, scheduler, injector }: Run, cluster: TestCluster):
     },
     sleep: async (ms) => (checkMs(ms, 0), (running() ?? scheduler.world).sleep(ms)),
     outside: (call) => scheduler.outside({ what: 'sim.outside()', site: siteOf(sim.outside) }, call),
-    log: (text) => scheduler.record(() => text, { site: siteOf(sim.log) }),
+    log: (text) => {
+      if (running() !== scheduler.world) injector.onActivity();
+      scheduler.record(() => String(text), { site: siteOf(sim.log) });
+    },
   };
   return sim;
 }

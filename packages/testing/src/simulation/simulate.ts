@@ -1,5 +1,5 @@
 import { TestClusterError } from '../errors.js';
-import type { Scenario, SimulateOptions } from './api.js';
+import type { Scenario, SimulateOptions, SimulateResult } from './api.js';
 import type { Injected } from './faults.js';
 import { ioHook } from './guards.js';
 import { check, perform as performRun, type Run } from './run.js';
@@ -16,34 +16,33 @@ const OPTIONS = ['seeds', 'budgetMs', 'seed', 'minimise', 'ioTimeoutMs', 'onTrac
  *
  * @throws An `Error` for the first seed that fails, with the faults that it needs and the original
  *   error as its `cause`. A `TestClusterError` if the options are invalid, or if the scenario
- *   proves nothing: no fault took effect, it escaped virtual time, or it is not repeatable.
+ *   proves nothing: no fault took effect, or it is not repeatable.
  */
-export async function simulate(scenario: Scenario, options: SimulateOptions = {}): Promise<void> {
+export async function simulate(scenario: Scenario, options: SimulateOptions = {}): Promise<SimulateResult> {
   check(typeof scenario === 'function', 'scenario', scenario, 'a function');
-  const {
-    seed: only = seedOfEnvironment(),
-    budgetMs = Infinity,
-    seeds = options.budgetMs ? Infinity : 20,
-  } = validate(options);
+  const { seed: only = seedOfEnvironment(), budgetMs, seeds = 20 } = validate(options);
+  check(budgetMs === undefined || options.seeds === undefined, 'budgetMs', budgetMs, 'left out if seeds is given');
   if (running() !== undefined) throw new TestClusterError('WRONG_STATE', 'simulations cannot be nested');
   ioHook.enable();
   const perform: Perform = (seed, faults) => performRun(scenario, options, seed, faults);
-  const [first, endMs] = [only ?? 1, performance.now() + budgetMs];
+  const [result, startMs] = [{ seeds: 0, faults: 0 }, performance.now()];
   let callsSinceFault = 0;
-  for (let seed = first; seed === first || (only === undefined && seed <= seeds && performance.now() < endMs); seed++) {
-    const run = await perform(seed);
-    const { failure } = run.scheduler;
-    options.onTrace?.(run.scheduler.trace.map(format), seed);
-    if (failure instanceof TestClusterError && failure.code !== 'DEADLINE_EXCEEDED') throw failure;
+  do {
+    const run = await perform(only ?? result.seeds + 1);
+    const { failure, trace } = run.scheduler;
+    options.onTrace?.(trace.map(format), run.seed);
     if (failure instanceof TestClusterError) throw report(run, only !== undefined);
     if (failure === undefined) rejectIdle(run);
-    if (failure !== undefined || seed === first) rejectDifference(run, await perform(seed));
+    if (failure !== undefined || result.seeds === 0) rejectDifference(run, await perform(run.seed));
     if (failure !== undefined)
       throw report(options.minimise === false ? run : await minimise(run, perform), only !== undefined);
+    result.seeds += 1;
+    result.faults += run.injector.injected.size;
     callsSinceFault += run.injector.callsSinceFault;
-  }
+  } while (only === undefined && (budgetMs ? performance.now() - startMs < budgetMs : result.seeds < seeds));
   if (callsSinceFault === 0)
     throw provesNothing('the processes had finished before the first fault. Keep them working');
+  return result;
 }
 
 function validate(options: SimulateOptions): SimulateOptions {
@@ -73,12 +72,12 @@ function rejectIdle({ seed, injector }: Run): void {
 }
 
 function rejectDifference(run: Run, replay: Run): void {
+  // A failure comes first, because it explains why a trace ends early.
   const [first, second] = [run, replay].map(({ scheduler }) => scheduler.failure?.message ?? 'passes');
-  const found =
-    difference(run.scheduler.trace, replay.scheduler.trace) ??
-    (first === second ? undefined : `first:  ${first}\nsecond: ${second}`);
+  const outcomes = first === second ? [] : [`first:  ${first}\nsecond: ${second}`];
+  const found = outcomes.concat(difference(run.scheduler.trace, replay.scheduler.trace) ?? []).join('\n');
   const advice = 'Create or reset all state inside the scenario: module variables and databases outlive a run.';
-  if (found === undefined) return;
+  if (found === '') return;
   const message = `two runs of seed ${run.seed} differ:\n${found}\n${advice}`;
   throw new TestClusterError('WRONG_STATE', message, { cause: run.scheduler.failure });
 }

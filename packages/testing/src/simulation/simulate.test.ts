@@ -1,0 +1,303 @@
+import assert from 'node:assert/strict';
+import crypto from 'node:crypto';
+import { readFile } from 'node:fs/promises';
+import { Socket } from 'node:net';
+import { scheduler, setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
+import { gzip } from 'node:zlib';
+import { withLock } from '@zkl/client-sdk';
+import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
+import {
+  simulate,
+  type FaultKind,
+  type Scenario,
+  type SimulatedProcess,
+  type SimulateOptions,
+  type Simulation,
+} from './index.js';
+
+const ignore = (): void => undefined;
+const ONE: SimulateOptions = { seed: 1, minimise: false, ioTimeoutMs: 240_000 };
+
+/** Runs `main` in one process without faults, and resolves with its result. */
+async function inProcess<T>(main: (p: SimulatedProcess, sim: Simulation) => T, options = ONE): Promise<Awaited<T>> {
+  const results: Awaited<T>[] = [];
+  const error = await simulate(async (sim) => {
+    results.push(
+      await new Promise<Awaited<T>>((resolve) => sim.process('a', async (p) => resolve(await main(p, sim)))),
+    );
+  }, options).catch((error: Error) => error);
+  if (results.length === 0) throw error as Error;
+  expect((error as Error).message).toContain('no fault took effect');
+  return results[0]!;
+}
+
+/** A process that calls a remote object twice a second, under some kinds of faults. */
+const calling =
+  (target: () => unknown, kinds: FaultKind[] = ['lostResponse']): Scenario =>
+  async (sim) => {
+    sim.process('a', (p) => setInterval(() => void p.remote(target)().catch(ignore), 500));
+    await sim.faults(5_000, kinds);
+  };
+
+describe('finds', () => {
+  test('a holder that writes after a pause, with only the faults that this needs', async () => {
+    const scenario: Scenario = async (sim) => {
+      let stored = 0;
+      const row = { read: () => stored, write: (next: number) => assert.equal(next, ++stored, 'lost update') };
+      for (const name of ['a', 'b'])
+        sim.process(name, async (p) => {
+          const [client, db] = [p.client(), p.remote(row)];
+          const update = async (): Promise<void> => db.write((await db.read()) + 1);
+          for (;;)
+            await withLock(client, '/lock', update)
+              .catch(ignore)
+              .then(() => sleep(3_000));
+        });
+      await sim.faults(20_000, ['pause']);
+    };
+    const { message, cause } = (await simulate(scenario, { seeds: 50 }).catch((error: unknown) => error)) as Error;
+    expect(cause).toMatchObject({ name: 'AssertionError' });
+    expect(message).toMatch(
+      /^Seed \d+ fails with [12] faults?: lost update\n[^]* ! [ab] is paused\n[^]* acquires \/lock, token \d+/,
+    );
+    expect(message).toMatch(/write\(\d+\) throws: lost update\nReplay it/);
+
+    vi.stubEnv('ZKL_SEED', /ZKL_SEED=(\d+)/.exec(message)![1]);
+    const whole = simulate(scenario, { minimise: false });
+    await expect(whole).rejects.toThrow(/lost update\n[^]* read\(\) -> 0\n[^]*throws: lost update$/);
+  });
+
+  test('a write to the cluster that is repeated after an unknown outcome', async () => {
+    const scenario: Scenario = async (sim) => {
+      let id = 0;
+      await sim.cluster.client().create('/items');
+      sim.process('a', async (p) => {
+        for (const client = p.client(); ; await sleep(2_000)) {
+          const create = client.create.bind(client, `/items/${(id += 1)}-`, '', { sequential: true });
+          await create().catch(create).catch(ignore);
+        }
+      });
+      await sim.faults(20_000, ['partition']);
+      const ids: string[] = [];
+      for await (const { name } of sim.cluster.client().children('/items')) ids.push(name.split('-')[0]!);
+      assert.equal(new Set(ids).size, ids.length, 'created twice');
+    };
+    await expect(simulate(scenario, { minimise: false })).rejects.toThrow(
+      /created twice[^]* \* a writes .* outcome unknown/,
+    );
+  });
+
+  const boom = (): never => {
+    throw new Error('boom');
+  };
+  test.each<[string, () => unknown]>([
+    ['a timer', () => setTimeout(boom, 10)],
+    ['a tick', () => process.nextTick(boom)],
+    ['a floating promise', () => void sleep(10).then(boom)],
+  ])('an error in %s, and names its process', async (_, main) => {
+    await expect(inProcess(() => (main(), sleep(1_000)))).rejects.toThrow('with no faults: a crashed: Error: boom');
+  });
+});
+
+describe('a process', () => {
+  test('is killed without a chance to react, and starts again', async () => {
+    const events: string[] = [];
+    const scenario: Scenario = async (sim) => {
+      sim.process('a', async (p) => {
+        events.push('start');
+        await withLock(p.client(), '/lock', () => sleep(1e6)).finally(() => events.push('finally'));
+      });
+      await sim.faults(5_000, ['kill']);
+      await sim.sleep(1_000);
+    };
+    await simulate(scenario, ONE);
+    expect(new Set(events)).toEqual(new Set(['start']));
+    expect(events.length).toBeGreaterThanOrEqual(4);
+  });
+
+  test('exits and is restarted with restartOnCrash, and fails the run without it', async () => {
+    let starts = 0;
+    const scenario: Scenario = async (sim) => {
+      starts = 0;
+      sim.process('b', () => (starts += 1) < 3 && process.exit(1), { restartOnCrash: true });
+      await calling(ignore)(sim);
+    };
+    await simulate(scenario, ONE);
+    expect(starts).toBe(3);
+    await expect(inProcess(() => process.exit(7))).rejects.toThrow(
+      /a crashed: Error: process.exit\(7\) at .*simulate\.test/,
+    );
+  });
+
+  test('gets copies from a remote object, and the trace keeps the values as they were', async () => {
+    const [row, lines] = [{ items: [1] }, [] as string[]];
+    const seen = await inProcess(
+      async (p) => {
+        const db = p.remote({ get: () => row, add: (items: number[]) => row.items.push(...items.splice(0)) });
+        expectTypeOf(db.add).toEqualTypeOf<(items: number[]) => Promise<number>>();
+        const [before, items] = [await db.get(), [2]];
+        await db.add(items);
+        return [before, items];
+      },
+      { ...ONE, onTrace: (trace) => lines.push(...trace) },
+    );
+    expect(seen).toEqual([{ items: [1] }, [2]]);
+    expect(lines.join('\n')).toMatch(/a: get\(\) -> \{ items: \[ 1 \] \}\n.*a: add\(\[ 2 \]\) -> 2/);
+  });
+
+  test('has virtual clocks and timers in all their forms', async () => {
+    const { elapsed, fired, date } = await inProcess(async () => {
+      const [clocks, fired] = [
+        [Date.now, () => performance.now(), () => Number(process.hrtime.bigint()) / 1e6],
+        [] as string[],
+      ];
+      const [before, start] = [clocks.map((now) => now()), process.hrtime()];
+      clearTimeout(Number(setTimeout(() => fired.push('cleared'), 1)));
+      const timer = setTimeout(() => fired.push('refreshed'), 1_500);
+      await promisify(setTimeout)(1_000);
+      timer.refresh();
+      await scheduler.wait(1_000);
+      fired.push('waited');
+      await sleep(1_000);
+      const seconds = clocks.map((now, at) => Math.floor((now() - before[at]!) / 1_000));
+      return { elapsed: [...seconds, process.hrtime(start)[0]], fired, date: new Date().toISOString() };
+    });
+    expect({ elapsed, fired }).toEqual({ elapsed: [3, 3, 3, 3], fired: ['waited', 'refreshed'] });
+    expect(date).toMatch(/^2023-12-31T23:59:3/);
+    expect(new Date().getFullYear()).toBeGreaterThan(2024);
+  });
+
+  test('has random numbers that the seed decides', async () => {
+    const draw = async () => [
+      Math.random(),
+      crypto.randomUUID(),
+      await promisify(crypto.randomBytes)(8),
+      await promisify<number, number>(crypto.randomInt)(1e9),
+      crypto.randomFillSync(new Uint16Array(4), 1, 2),
+    ];
+    const [first, again, other] = await Promise.all([1, 1, 2].map((seed) => inProcess(draw, { ...ONE, seed })));
+    expect(again).toEqual(first);
+    first!.forEach((value, at) => expect(other![at]).not.toEqual(value));
+    expect([...(first![4] as Uint16Array)].map(Boolean)).toEqual([false, true, true, false]);
+  });
+
+  test('waits for files, modules, hashes and compression while time stands still', async () => {
+    const elapsedMs = await inProcess(async (_, sim) => {
+      const startMs = sim.nowMs;
+      await readFile(new URL(import.meta.url));
+      await import('fast-check');
+      crypto.pbkdf2Sync('a', 'b', 1, 8, 'sha256');
+      await promisify(crypto.pbkdf2)('a', 'b', 10_000, 8, 'sha256');
+      await promisify(gzip)(Buffer.alloc(100_000));
+      return sim.nowMs - startMs;
+    });
+    expect(elapsedMs).toBe(0);
+  });
+});
+
+describe('rejects', () => {
+  const here = /.*simulate\.test\.ts:\d+/.source;
+  test.each<[string, () => unknown]>([
+    ['used real I/O \\(fetch\\)', () => fetch('data:,')],
+    ['used real I/O \\(a socket\\)', () => new Socket().write('x')],
+    [
+      'is in a loop that never yields',
+      () => {
+        for (const endMs = Date.now() + 1; Date.now() < endMs;);
+      },
+    ],
+    [
+      'is in a loop that never yields',
+      async () => {
+        for (;;) await Promise.resolve();
+      },
+    ],
+  ])('a process that %s, and names the place', async (what, main) => {
+    await expect(inProcess(main)).rejects.toThrow(new RegExp(`^Seed 1 .* a ${what} at ${here}`));
+  });
+
+  test('a remote call that never returns', async () => {
+    const hang = (p: SimulatedProcess) => p.remote({ lockRow: () => new Promise(ignore) }).lockRow();
+    await expect(inProcess(hang, { ...ONE, ioTimeoutMs: 1 })).rejects.toThrow(
+      new RegExp(`lockRow\\(\\) did not finish.* at ${here}`),
+    );
+  });
+
+  test('state that outlives a run, and shows the first difference', async () => {
+    let count = 0;
+    await expect(
+      simulate(
+        calling(() => count++),
+        ONE,
+      ),
+    ).rejects.toThrow(new RegExp(`differ:\nfirst: .* -> 0\nsecond: .* -> [1-9].*\nat ${here}`));
+  });
+
+  test.each<[string, Scenario]>([
+    ['no fault took effect', async () => undefined],
+    ['no process made a call', async (sim) => (sim.process('a', ignore), sim.faults(1_000, ['clockJump']))],
+    [
+      'finished before the first fault',
+      async (sim) => {
+        sim.process('a', (p) => p.remote(ignore)());
+        await sim.sleep(1_000);
+        await sim.faults(1_000, ['clockJump']);
+      },
+    ],
+    ['call sim.process() before', (sim) => sim.faults(1_000)],
+    ["kinds = [ 'crash' ]: must be", calling(ignore, ['crash' as FaultKind])],
+    ["name = 'a': must be a unique", async (sim) => ['a', 'a'].forEach((name) => sim.process(name, ignore))],
+    ['ms = NaN', (sim) => sim.sleep(NaN)],
+    ['cannot be nested', async () => void (await simulate(calling(ignore)))],
+  ])('a scenario with: %s', async (message, scenario) => {
+    await expect(simulate(scenario, ONE)).rejects.toThrow(message);
+  });
+
+  test.each([{ seeds: 0 }, { seed: 1.5 }, { runs: 5 }, { minimise: 'no' }, { seeds: 1, budgetMs: 1 }])(
+    'the options %o',
+    async (options) => {
+      await expect(simulate(calling(ignore), options as SimulateOptions)).rejects.toMatchObject({
+        code: 'BAD_ARGUMENTS',
+      });
+    },
+  );
+
+  test('a malformed ZKL_SEED', async () => {
+    vi.stubEnv('ZKL_SEED', 'seven');
+    await expect(simulate(calling(ignore))).rejects.toThrow("ZKL_SEED = 'seven': must be a positive integer");
+  });
+
+  test('fake timers', async () => {
+    vi.useFakeTimers();
+    onTestFinished(() => void vi.useRealTimers());
+    await expect(simulate(calling(ignore))).rejects.toThrow('setTimeout is faked');
+  });
+});
+
+test('a time budget runs at least one seed, and the result counts them', async () => {
+  expect(await simulate(calling(ignore, ['clockJump']), { budgetMs: 1 })).toMatchObject({ seeds: 1 });
+  expect(await simulate(calling(ignore, ['clockJump']), { seeds: 3 })).toMatchObject({ seeds: 3 });
+});
+
+test('a process that is killed at its first call stays in virtual time', async () => {
+  const scenario: Scenario = async (sim) => {
+    sim.process('a', (p) => setInterval(() => void p.client().put('/a', '').catch(ignore), 2_000));
+    await sim.faults(10_000, ['kill']);
+  };
+  expect(await simulate(scenario, { seeds: 3 })).toMatchObject({ seeds: 3 });
+});
+
+test('a client that gets no greeting stays in virtual time', async () => {
+  const answer = await inProcess(async (p, sim) => {
+    const { network } = sim.cluster;
+    const connect = network.connect.bind(network);
+    network.connect = (from, address) => {
+      const socket = connect(from, address);
+      if (sim.nowMs < 4_000) socket.cork();
+      return socket;
+    };
+    return (await p.client({ timeoutMs: 30_000 }).get('/')).stat.version;
+  });
+  expect(answer).toBe(0);
+});

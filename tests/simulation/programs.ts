@@ -1,0 +1,176 @@
+// The programs of the manual's job pages and of the examples, under faults of their processes.
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { enqueue } from '@zkl/client-sdk/recipes/queue';
+import type { Scenario, Simulation } from '@zkl/testing/simulation';
+import { blockOf, loadProgram, readSource, type Surroundings } from './load-program.js';
+import { expectFault, NAMES, survive, type Scenarios } from './support.js';
+
+interface Line {
+  readonly name: string;
+  readonly text: string;
+}
+
+interface Options extends Partial<Pick<Surroundings, 'fetch'>> {
+  /** The program promises to outlive faults, so any error of it is a failure. */
+  readonly isService?: boolean;
+}
+
+/** Starts a program in three processes, under a supervisor. Returns their growing output. */
+type Start = (sim: Simulation, options?: Options) => Line[];
+
+function scenarioOf(source: string, scenario: (sim: Simulation, start: Start) => Promise<void>): Scenario {
+  const program = loadProgram(source);
+  const start: Start = (sim, { isService = false, fetch } = {}) => {
+    const lines: Line[] = [];
+    for (const name of NAMES) {
+      const print = (text: string): void => (lines.push({ name, text }), sim.log(`${name} prints: ${text}`));
+      sim.process(
+        name,
+        async (p) => {
+          const surroundings = { print, argv: ['/example', name], ...(fetch && { fetch: p.remote(fetch) }) };
+          if (isService) return program(p, surroundings);
+          await program(p, surroundings).catch((error: unknown) => assert.doesNotThrow(() => expectFault(error)));
+          await sleep(4_000);
+          return process.exit();
+        },
+        { restartOnCrash: !isService },
+      );
+    }
+    return lines;
+  };
+  return (sim) => scenario(sim, start);
+}
+
+const page = (name: string, marker: string, scenario: Parameters<typeof scenarioOf>[1]): Scenarios => ({
+  [`${marker} in docs/${name}.md`]: scenarioOf(blockOf(`docs/${name}.md`, marker), scenario),
+});
+const example = (path: string, scenario: Parameters<typeof scenarioOf>[1]): Scenarios => ({
+  [`examples/${path}`]: scenarioOf(readSource(`examples/${path}`), scenario),
+});
+
+const matches = (lines: readonly Line[], pattern: RegExp): string[] =>
+  lines.flatMap(({ text }) => pattern.exec(text)?.[1] ?? []);
+
+function assertUnique(values: readonly string[]): void {
+  assert.deepEqual(values, [...new Set(values)]);
+}
+
+function assertOrdered(lines: readonly Line[], pattern: RegExp): void {
+  const tokens = matches(lines, pattern).map(Number);
+  assert.deepEqual(
+    tokens,
+    tokens.toSorted((a, b) => a - b),
+  );
+}
+
+/** What is printed in the next two seconds, without repetitions. */
+async function nextLines(sim: Simulation, lines: Line[]): Promise<string[]> {
+  const from = lines.length;
+  await sim.sleep(2_000);
+  return [...new Set(lines.slice(from).map(({ text }) => text))];
+}
+
+export const PROGRAMS: Scenarios = {
+  ...page('locks', 'lock.mjs', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => matches(lines, /token (\d+)/).length);
+    assertUnique(matches(lines, /token (\d+)/));
+  }),
+  ...page('locks', 'invoice.mjs', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => lines.length);
+    assertUnique(matches(lines, /invoice (\d+)/));
+  }),
+  ...page('leader', 'leader.mjs', async (sim, start) => {
+    const lines = start(sim, { isService: true });
+    await survive(sim, () => lines.length);
+    assertOrdered(lines, /token (\d+)/);
+    assert.equal((await nextLines(sim, lines)).length, 1);
+  }),
+  ...page('scheduled-jobs', 'invoices.mjs', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => lines.length);
+    assert.ok(matches(lines, /invoices-(.*)/).includes('2024-01-01'));
+    assert.ok(matches(lines, /(done here)/).length <= 2, 'the job of one of the two days was done twice');
+    assert.equal(lines.at(-1)?.text, 'done before');
+  }),
+  ...page('scheduled-jobs', 'cleanup.mjs', async (sim, start) => {
+    const lines = start(sim, { isService: true });
+    await survive(sim, () => lines.length, 120_000);
+    assert.ok(lines.length <= 1 + sim.nowMs / 54_000, 'it ran within the quiet time');
+  }),
+  ...page('live-configuration', 'flags.mjs', async (sim, start) => {
+    const lines = start(sim, { isService: true });
+    await survive(sim, () => sim.nowMs);
+    await sim.cluster.client().put('/config/flags', '{"checkout": "new"}');
+    await sim.sleep(1_000);
+    assert.deepEqual(lines.flatMap(({ name, text }) => (text === 'old -> new' ? name : [])).sort(), NAMES);
+  }),
+  ...page('service-discovery', 'discovery.mjs', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => matches(lines, /^(http)/).length);
+  }),
+  ...page('partitions', 'worker.mjs', async (sim, start) => {
+    const lines = start(sim, { isService: true });
+    await survive(sim, () => lines.length);
+    // After a pause, a handler's timer can fire before its signal is aborted, so only the end
+    // shows one owner for each partition.
+    assert.equal((await nextLines(sim, lines)).length, 16);
+  }),
+  ...page('recipes', 'new Queue', async (sim, start) => {
+    const [producer, sent] = [sim.cluster.client(), new Set<unknown>()];
+    let queued = 0;
+    start(sim, { isService: true, fetch: async (_, { headers }) => sent.add(headers['idempotency-key']).size });
+    const produce = () => enqueue(producer, '/mails', JSON.stringify({ id: (queued += 1) }));
+    const unsure: unknown[] = [];
+    const timer = setInterval(() => void produce().catch((error: unknown) => unsure.push(error)), 2_000);
+    await survive(sim, () => sent.size);
+    clearInterval(timer);
+    await sim.sleep(2_000);
+    assert.ok(sent.size >= queued - unsure.length, 'a mail was lost');
+  }),
+
+  ...example('distributed-lock/worker.ts', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => lines.length);
+    assertOrdered(lines, /"token":"(\d+)","isLost":false/);
+  }),
+  ...example('leader-election/worker.ts', async (sim, start) => {
+    await sim.cluster.client().put('/example/done', '0');
+    const lines = start(sim);
+    await survive(sim, () => matches(lines, /task (\d+)/).length);
+    assertUnique(matches(lines, /task (\d+)/));
+  }),
+};
+
+/** These examples make so many calls that one seed takes seconds. */
+export const BUSY_PROGRAMS: Scenarios = {
+  ...example('exactly-once-cron/main.ts', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => matches(lines, /reports: (\d+)/).length);
+    assert.ok(
+      matches(lines, /reports: (\d+)/).every((count) => Number(count) >= 3),
+      'a report is missing',
+    );
+  }),
+  ...example('live-configuration/main.ts', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => matches(lines, /same time: (\d+)/).length);
+    assert.deepEqual(new Set(matches(lines, /same time: (\d+)/)), new Set(['16']));
+  }),
+  ...example('partitions/worker.ts', async (sim, start) => {
+    const client = sim.cluster.client();
+    const paths = Array.from({ length: 6 }, (_, partition) => `/example/offset-${partition}`);
+    for (const path of paths) await client.put(path, '0');
+    start(sim);
+    await survive(sim, () => sim.nowMs);
+    const read = () => Promise.all(paths.map((path) => client.get(path)));
+    const before = await read();
+    await sim.sleep(1_000);
+    for (const [at, value] of (await read()).entries()) {
+      assert.ok(Number(value.text()) > Number(before[at]!.text()), `partition ${at} has no owner`);
+      assert.equal(Number(value.text()), value.stat.version, `partition ${at} stored an offset twice`);
+    }
+  }),
+};
