@@ -127,7 +127,7 @@ export class Application implements Target {
         const { 'zkl.path': path = '', 'zkl.code': code, 'zkl.outcome': outcome } = seen;
         const result = outcome === 'unknown' ? `${code}, outcome unknown` : code;
         if (type === 'write') log(`writes to zkl: ${`${kind} ${path}`.trim()} -> ${result}`, outcome === 'unknown');
-        if (type !== 'lock') injector.onServed(this);
+        if (type !== 'lock') injector.onServed(this, type);
         if (kind === 'lock wait') waits.pop();
         if (kind !== 'lock hold') return;
         locks.splice(locks.indexOf(path), 1);

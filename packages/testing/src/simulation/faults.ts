@@ -72,6 +72,7 @@ export class FaultInjector {
   #planned = 0;
   #hasOwnCalls = false;
   #hasHolders = false;
+  #hasRemoteCalls = false;
   /** Faults must be able to outlast every session. */
   #lengthMaxMs = 30_000;
 
@@ -123,7 +124,8 @@ export class FaultInjector {
     this.#hasOwnCalls ||= type !== 'lock';
     this.#hasHolders ||= app.locks.length > 0;
     const isOwn = type !== 'lock' || !this.#hasOwnCalls;
-    const isHolder = isOwn && (app.locks.length > 0 || !this.#hasHolders);
+    this.#hasRemoteCalls ||= type === 'remote';
+    const isHolder = isOwn && (this.#hasHolders ? app.locks.length > 0 : this.#mayBeHolder(type));
     const fits = { call: isOwn, holder: isHolder, write: type === 'write', lock: type === 'lock', time: false };
     const due = [...this.#armed].filter((fault) => {
       if (!fits[fault.aim] || !app.process.isAlive || app.process.isPaused) return false;
@@ -140,8 +142,13 @@ export class FaultInjector {
     if (this.injected.size > 0) this.callsSinceFault += 1;
   }
 
-  onServed(app: Target): void {
-    for (const listener of this.#onServed) listener(app);
+  /** Leases and claims report no holder. Their own calls go to zkl, and a holder's are remote. */
+  #mayBeHolder(type: CallType): boolean {
+    return this.#hasHolders || type === 'remote' || !this.#hasRemoteCalls;
+  }
+
+  onServed(app: Target, type: CallType): void {
+    if (this.#mayBeHolder(type)) for (const listener of this.#onServed) listener(app);
   }
 
   #start(fault: Fault, app: Target, trigger: string, call?: CallFault): void {

@@ -65,7 +65,7 @@ export function remote<T extends object>(
     );
     // The application might catch a failed assertion of a fake, and hide it.
     if (result.status === 'rejected' && isAssertion(result.reason)) scheduler.fail(result.reason);
-    injector.onServed(app);
+    injector.onServed(app, 'remote');
     await process.sleep(latencyMs());
     if (fault.loses === 'response') throw connectionReset();
     if (result.status === 'rejected') throw result.reason;
