@@ -219,6 +219,18 @@ tests:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
             exp_annotations: { summary: 'ill: server 1 has no access control' }
   - interval: 1m
+    name: one owner is refused now, and another was earlier
+    input_series:
+      - { series: 'zkl_owner_refusals_total{cluster_id="a",server_id="1",owner="billing"}', values: '0+5x10' }
+      - { series: 'zkl_owner_refusals_total{cluster_id="a",server_id="1",owner="shop"}', values: '3x10' }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: ZklClientLimited }
+      - eval_time: 3m
+        alertname: ZklClientLimited
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a, server_id: '1', owner: billing }
+            exp_annotations: { summary: 'a: a shared limit refuses billing' }
+  - interval: 1m
     name: a copy of the log stops; one goes on with another server
     input_series:
       - {

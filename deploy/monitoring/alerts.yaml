@@ -112,6 +112,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} is short of CPU time'
+      - alert: ZklClientLimited
+        expr: rate(zkl_owner_refusals_total[5m]) > 0
+        for: 1m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.cluster_id }}: a shared limit refuses {{ $labels.owner }}'
       - alert: ZklReloadFailed
         expr: zkl_reload_failed == 1
         for: 1m

@@ -39,7 +39,10 @@ it.each(WAYS)('sessions and watches have a reserve over %s', async (way) => {
   const third = createClient(WatchService, as('app', way)).watch({ path: '/top/app', scope: WatchScope.NODE });
   expect(await codeOf(third[Symbol.asyncIterator]().next())).toBe('TOO_MANY_WATCHES');
   await watchOf(as('other', way), '/top/apple');
-  expect(events('client_limited')).toMatchObject(['app', 'other', 'ops'].map((name) => ({ owner: `caller ${name}` })));
+  expect(events('client_limited')).toMatchObject([
+    ...['app', 'other', 'ops'].map((name) => ({ owner: `caller ${name}`, limit: 'sessions' })),
+    { owner: 'caller app', limit: 'watches' },
+  ]);
 });
 
 it('a stream cannot claim the reserve of sessions by the timeout, or by a burst', async () => {
@@ -49,6 +52,18 @@ it('a stream cannot claim the reserve of sessions by the timeout, or by a burst'
   const opened = async (name: string): Promise<number> =>
     (await exchange(as(name), Array<typeof open>(30).fill(open))).filter(({ kind }) => kind === 'sessionOpened').length;
   expect([await opened('app'), await opened('other'), await opened('other')]).toEqual([20, 1, 0]);
+});
+
+it('an owner beyond 1 % of the sessions gets half of the reserve, and the rest stays for small ones', async () => {
+  await using cleanup = new Cleanup();
+  const { as } = await start(cleanup, { sessionsMax: 100 });
+  const openAll = async (name: string): Promise<number> => {
+    const sessions = createClient(SessionService, as(name));
+    let count = 0;
+    while ((await codeOf(sessions.open(OPEN))) === 'OK') count++;
+    return count;
+  };
+  expect([await openAll('app'), await openAll('other'), await openAll('ops')]).toEqual([100, 5, 1]);
 });
 
 it('a ZooKeeper session moves from its address to its caller, who cannot take the reserve', async () => {

@@ -30,6 +30,8 @@ it.each(LEAKS)('a server limits leaked %s, and serves another caller', async (_n
   // The caller is served again once it has closed its connections.
   const app = clientOf('app');
   await until('a lock', () => withLock(app, '/top/app/lock', () => true).catch(() => false));
-  expect(server.lines().filter(({ event }) => event === 'client_limited')).toHaveLength(1);
+  const limits = server.lines().flatMap((line) => (line.event === 'client_limited' ? [line['limit']] : []));
+  expect(limits).not.toEqual([]);
+  expect(limits).toEqual([...new Set(limits)]);
   expect([server.child.exitCode, server.stdout.includes('"event":"defect"')]).toEqual([null, false]);
 });

@@ -45,7 +45,7 @@ export interface Client {
 
 /** Beyond this many owners, addresses that hold nothing are forgotten, the oldest first. */
 const OWNERS_KEPT = 1_024;
-/** An owner's refusal is logged if it had none for this long. */
+/** A refusal is logged if that limit has not refused the owner for this long. */
 const QUIET_MS = 600_000;
 
 /**
@@ -116,7 +116,7 @@ export class Owner {
   readonly counts = new RequestCounts();
   /** How often a shared limit has refused this owner. */
   refusals = 0;
-  #refusedAtMs = -Infinity;
+  readonly #refusedAtMs: Partial<Amounts> = {};
 
   constructor(table: Owners, caller: string, address: string) {
     this.table = table;
@@ -138,6 +138,12 @@ export class Owner {
     const total = this.table.total[limit] + amount;
     if (total <= max) return true;
     if (this.mayUseReserve(limit, amount)) return total <= max + reserveOf(max);
+    return this.mayUseHalfReserve(limit, amount, total);
+  }
+
+  /** @param total - What all owners would hold with `amount` more. */
+  mayUseHalfReserve(limit: SharedLimit, amount: number, total: number): boolean {
+    const max = this.table.max[limit];
     return total <= max + reserveOf(max) / 2 && this.held[limit] + amount <= max / 4;
   }
 
@@ -151,8 +157,8 @@ export class Owner {
   refuse(limit: SharedLimit, permit: Permit | undefined): Failure {
     const [name, code] = LIMITS[limit];
     const nowMs = performance.now();
-    const isFirst = nowMs - this.#refusedAtMs > QUIET_MS;
-    this.#refusedAtMs = nowMs;
+    const isFirst = nowMs - (this.#refusedAtMs[limit] ?? -Infinity) > QUIET_MS;
+    this.#refusedAtMs[limit] = nowMs;
     this.refusals += 1;
     const mayObserve = permit?.allows({ method: 'Status', need: 'observe' }) ?? true;
     const largest = isFirst || mayObserve ? this.table.largest(limit) : undefined;

@@ -45,7 +45,9 @@ export class ReplicatedLimits {
     const nowMs = performance.now();
     const opening = this.#opening.get(owner)?.filter((untilMs) => untilMs > nowMs) ?? [];
     this.#opening.set(owner, opening);
-    if (!owner.mayUseReserve('sessions', opening.length + 1)) return timeoutMs;
+    // `sessionCount` lacks the opens in flight, so a larger owner may have only one of those.
+    const isWithinHalf = isNear && opening.length === 0 && owner.mayUseHalfReserve('sessions', 1, sessionCount + 1);
+    if (!isWithinHalf && !owner.mayUseReserve('sessions', opening.length + 1)) return timeoutMs;
     opening.push(nowMs + timeoutMs);
     return isNear && rules.level >= LEVEL_OF_RESERVES ? timeoutMs + MAY_USE_RESERVE : timeoutMs;
   }
@@ -69,7 +71,8 @@ export class ReplicatedLimits {
     const key = formatZxid(session);
     const before = this.#sessions.entries.get(key)?.owner;
     if (before?.caller !== '' || owner.caller === '') return undefined;
-    if (isInReserve && !owner.mayUseReserve('sessions', 1)) return owner.refuse('sessions', permit);
+    const fits = owner.mayUseReserve('sessions', 1) || owner.mayUseHalfReserve('sessions', 1, this.#state.sessionCount);
+    if (isInReserve && !fits) return owner.refuse('sessions', permit);
     this.#sessions.entries.delete(key);
     before.add('sessions', -1);
     this.#sessions.add(key, session, owner);
