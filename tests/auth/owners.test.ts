@@ -45,6 +45,36 @@ it.each(WAYS)('sessions and watches have a reserve over %s', async (way) => {
   ]);
 });
 
+function sdkOf(cleanup: Cleanup, { baseUrl }: Guarded, name: string) {
+  const credentials = { token: tokenOf(name) };
+  return cleanup.use(createZklClient({ endpoints: [baseUrl], credentials, timeoutMs: PATIENCE_MS }));
+}
+
+it.each([
+  ['ops', ', and caller ops holds the most (1). Release'],
+  ['app', '. Release'],
+])('the SDK tells %s which limit has refused or delayed a call', async (name, rest) => {
+  await using cleanup = new Cleanup();
+  const client = sdkOf(cleanup, await start(cleanup, { sessionsMax: 1, watchesMax: 1 }), name);
+  await client.session({ timeoutMs: 120_000 });
+  await expect(client.session()).rejects.toThrow(`limits.sessionsMax${rest}`);
+  await client.watch('/top/app').ready();
+  // The second refusal reuses the text that came with the first.
+  for (const path of ['/top/app/a', '/top/app/b'])
+    await expect(client.watch(path).ready()).rejects.toThrow(`limits.watchesMax${rest}`);
+
+  const delayed = sdkOf(cleanup, await start(cleanup, { requestsInFlightMax: 1 }), name);
+  const { mzxid } = (await delayed.exists('/top/app'))!;
+  void delayed.exists('/top/app', { atLeast: mzxid + 1_000n }).catch(() => undefined);
+  const error = await until('a call to be delayed', () =>
+    delayed.exists('/top/app', { timeoutMs: 200 }).then(
+      () => undefined,
+      (reason: Error) => (reason.message.includes(`limits.requestsInFlightMax${rest}`) ? reason : undefined),
+    ),
+  );
+  expect(error).toMatchObject({ code: 'TIMEOUT' });
+});
+
 it('a stream cannot claim the reserve of sessions by the timeout, or by a burst', async () => {
   await using cleanup = new Cleanup();
   const { as } = await start(cleanup, { sessionsMax: 20 });
@@ -95,11 +125,9 @@ it.each(['frames', 'gRPC'] as const)('connections have a reserve over %s, also a
 it('full memory refuses a burst of puts with missing parents, and leaves room for locks', async () => {
   await using cleanup = new Cleanup();
   const dataBytesMax = 1 << 20;
-  const { as, baseUrl, metrics } = await start(cleanup, { dataBytesMax });
-  const clientOf = (name: string) =>
-    cleanup.use(
-      createZklClient({ endpoints: [baseUrl], credentials: { token: tokenOf(name) }, timeoutMs: PATIENCE_MS }),
-    );
+  const guarded = await start(cleanup, { dataBytesMax });
+  const { as, metrics } = guarded;
+  const clientOf = (name: string) => sdkOf(cleanup, guarded, name);
   const puts = Array.from({ length: 200 }, (_, at) => `/top/app/${at}${'/a'.repeat(60)}`);
   await exchange(
     as('app'),

@@ -358,9 +358,11 @@ describe('a session stream', () => {
     ]);
     stream.write({ command: create('/a') });
     await stream.nextReplies(1);
-    // The requested progress notification comes first, and then one event that is sent once for
-    // both watches.
+    // The explanation of the refusal names no watch, so older clients ignore it. The requested
+    // progress notification follows, and then one event that is sent once for both watches.
+    expect(stream.batches[0]?.failure?.hint).toContain('limits.watchesPerStreamMax');
     expect(stream.batches.map(({ watchIds, events }) => [watchIds, events.length])).toEqual([
+      [[], 0],
       [[2], 0],
       [[2, 3], 1],
     ]);

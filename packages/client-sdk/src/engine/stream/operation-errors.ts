@@ -73,12 +73,20 @@ export function forgottenError(operation: Operation): ZklError {
 }
 
 /** The error for an operation whose deadline has passed. */
-export function deadlineOf(operation: Operation, problem: Problem | undefined, server: number | undefined): ZklError {
-  return deadlineError({ ...historyOf(operation), server }, operation, problem);
+export function deadlineOf(
+  operation: Operation,
+  problem: Problem | undefined,
+  server: number | undefined,
+  delayedBy?: string,
+): ZklError {
+  return deadlineError({ ...historyOf(operation), server }, operation, problem, delayedBy);
 }
 
 /** Converts an error reply on the stream into the refusal that a unary call would get. */
-export function toRefusal(reply: ErrorResult | RefusedReply): {
+export function toRefusal(
+  reply: ErrorResult | RefusedReply,
+  message = '',
+): {
   readonly failure: Refusal;
   readonly outcome: ErrorOutcome;
   readonly retryable: boolean;
@@ -97,7 +105,7 @@ export function toRefusal(reply: ErrorResult | RefusedReply): {
     zxid: reply.kind === 'error' ? toBigint(reply.zxid) : 0n,
     hint: entry.hint,
   });
-  return { failure: { kind: 'refused', code: '', message: '', detail }, outcome, retryable };
+  return { failure: { kind: 'refused', code: '', message, detail }, outcome, retryable };
 }
 
 /** If a unary call failed because of auth or TLS, returns that as a refusal of all calls. */

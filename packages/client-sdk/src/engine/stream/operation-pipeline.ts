@@ -88,6 +88,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly #watchRequests: WatchRequests | undefined;
   /** Set while a stream is open whose server supports `awaitTurn`. */
   #turns: StreamTurns | undefined;
+  /** By error code, what the server has said about the limits that refused this stream. */
+  #told: Record<string, string | undefined> = {};
   #flushing = false;
   #full = false;
   #moving = false;
@@ -344,12 +346,17 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   onEvents(batches: readonly WatchBatch[]): void {
     for (const { zxid } of this.#options.session ? batches : []) this.#seenHere.note(toZxid(zxid));
+    for (const { failure, watchIds } of batches) {
+      if (failure && watchIds.length === 0) this.#told[failure.code] = failure.hint;
+    }
     this.#watches.tell(batches);
   }
 
   onReplies(replies: readonly Reply[]): void {
     const { open, origin } = this.#connection;
     const { seen } = this.#options;
+    // The server repeats it for as long as it delays the stream.
+    this.#told['THROTTLED'] &&= undefined;
     for (const reply of replies) {
       if (reply.kind === 'turn') {
         seen.note(reply.zxid);
@@ -409,6 +416,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onDown(isServed: boolean): void {
+    this.#told = {};
     this.#endTurns();
     this.#queue.onDown();
     this.#closeGap();
@@ -481,7 +489,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Handles an error reply. Returns false if the stream was closed to resend the operation. */
   #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): boolean {
     const { body } = operation;
-    const refusal = toRefusal(reply);
+    const refusal = toRefusal(reply, this.#told[reply.code]);
     if (body.kind === 'control') {
       this.#answered(operation);
       this.#onControlRefused(body.operation, operation, refusal.failure);
@@ -597,7 +605,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   #onDue(operation: Operation): void {
-    this.#leaveOne(operation, () => deadlineOf(operation, this.#connection.problem, this.#connection.pinned));
+    const { problem, pinned } = this.#connection;
+    this.#leaveOne(operation, () => deadlineOf(operation, problem, pinned, this.#told['THROTTLED']));
   }
 
   #refusalError(operation: Operation, failure: Refusal, address = `server ${this.#connection.origin.serverId}`) {

@@ -219,11 +219,13 @@ export function overloadedError(history: CallHistory): ZklError {
  *
  * @param last - The last failure of this call, or of the client's other calls if this one was never
  *   sent.
+ * @param delayedBy - The server's explanation, if a limit keeps it from responding.
  */
 export function deadlineError(
   history: CallHistory,
   context: Pick<CallContext, 'timeoutMs'>,
   last: Problem | undefined,
+  delayedBy?: string,
 ): ZklError {
   const within = `within ${context.timeoutMs} ms`;
   const base = { outcome: outcomeOf(history), retryable: true, path: history.path, attempts: history.attempts };
@@ -251,7 +253,13 @@ export function deadlineError(
     return connectionLossError(history, failure, `No server responded ${within}; last tried ${address}`);
   }
   const cause = failure.kind === 'garbled' ? failure.cause : undefined;
-  return makeError({ ...base, code: 'TIMEOUT', message: `No response ${within}; last tried ${address}`, cause });
+  return makeError({
+    ...base,
+    code: 'TIMEOUT',
+    message: `No response ${within}; last tried ${address}`,
+    hint: delayedBy,
+    cause,
+  });
 }
 
 function lowerFirst(text: string): string {

@@ -23,13 +23,14 @@ import type { StreamAttachment } from './stream-attachment.js';
 import type { StreamBarriers } from './stream-barriers.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOperation } from './stream-operation.js';
-import type { StreamPort } from './stream-output.js';
+import type { StreamOutput, StreamPort } from './stream-output.js';
 import { StreamWrite, type OperationsTicket } from './stream-write.js';
 import type { WritePipeline } from './write-pipeline.js';
 
 /** What an `OperationParser` needs of the stream that owns it. */
 export interface ParserStream {
   readonly port: StreamPort;
+  readonly output: StreamOutput;
   readonly attachment: StreamAttachment;
   readonly queue: OperationQueue;
   readonly pipeline: WritePipeline;
@@ -103,7 +104,10 @@ export class OperationParser {
   #write({ bytes, bodyStart, bodyEnd }: OperationReader, counted: number, ticket: OperationsTicket): StreamOperation {
     const command = bytes.subarray(bodyStart, bodyEnd);
     const admitted = admitWrite(this.#writeRules, command, this.#permit, this.#stamper, this.#prepareWrite);
-    if ('code' in admitted) return { kind: 'refused', code: admitted.code, path: admitted.path, counted, ticket };
+    if ('code' in admitted) {
+      if (admitted.code === 'TOO_MANY_CLIENTS') this.#stream.output.explain(admitted);
+      return { kind: 'refused', code: admitted.code, path: admitted.path, counted, ticket };
+    }
     const tag = command[0]!;
     const write = new StreamWrite(admitted, (tag & HAS_WRITE_ID) !== 0, (tag & IS_ORDERED) !== 0, ticket);
     write.counted = counted;
@@ -112,7 +116,10 @@ export class OperationParser {
       if (admitted !== command) ticket.queuedBytes += admitted.length;
     }
     if ((tag & KIND_MASK) === KIND_SESSION_OPEN)
-      write.onResult = (result) => this.#dependencies.replicatedLimits.onOpenResult(this.#stream.client, result);
+      write.onResult = (result) => {
+        const failure = this.#dependencies.replicatedLimits.onOpenResult(this.#stream.client, result);
+        if (failure !== undefined) this.#stream.output.explain(failure);
+      };
     if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
     this.#stream.pipeline.submit(write);
     return write;

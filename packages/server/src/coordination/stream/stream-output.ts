@@ -109,6 +109,9 @@ const SHARED_BATCH_LOOKBACK = 8;
  */
 const MEMBERS_SPREAD_MS = 1_000;
 
+/** A stream explains the refusals with one error code at most once in this period. */
+const EXPLAIN_EVERY_MS = 1_000;
+
 const NO_BYTES = new Uint8Array(0);
 
 /**
@@ -156,6 +159,7 @@ export class StreamOutput implements WatchSink {
   #pong = 0;
   #leader: StepLeader | undefined;
   #membersTimer: NodeJS.Timeout | undefined;
+  #explainedAtMs: Map<ErrorCode, number> | undefined;
   #flushDue = false;
   /**
    * True if a producer found this buffer full. The transport does not know about that and will not
@@ -239,6 +243,19 @@ export class StreamOutput implements WatchSink {
   fail(watcher: Watcher, code: ErrorCode): void {
     this.#pushMessage(failureToProto(code, [watcher.id]), CONTROL_MESSAGE_BYTES);
     this.#callbacks.onWatchAdvanced(watcher);
+  }
+
+  /**
+   * Sends the hint of a refusal ahead of its reply, which has only a code. It is sent as the
+   * failure of no watch, which clients up to release 0.3 ignore.
+   */
+  explain({ code, hint }: Failure): void {
+    const nowMs = performance.now();
+    if (hint === undefined || nowMs - (this.#explainedAtMs?.get(code) ?? -Infinity) < EXPLAIN_EVERY_MS) return;
+    (this.#explainedAtMs ??= new Map()).set(code, nowMs);
+    const message = failureToProto(code, []);
+    message.failure!.hint = hint;
+    this.#pushMessage(message, CONTROL_MESSAGE_BYTES + hint.length);
   }
 
   caughtUp(watcher: Watcher): void {

@@ -86,7 +86,10 @@ export class StreamWatches {
       start === undefined || this.#watchers.has(reader.watchId)
         ? rejected('BAD_ARGUMENTS')
         : openWatch(hub, { ...start, sink: this.#output }, this.#client, this.#onWatchRevoked, this.#isAtLimit);
-    if ('code' in watcher) return refusedReply(watcher.code, state.appliedZxid, view.leaderId, watcher.path);
+    if ('code' in watcher) {
+      this.#output.explain(watcher);
+      return refusedReply(watcher.code, state.appliedZxid, view.leaderId, watcher.path);
+    }
     this.#watchers.set(watcher.id, watcher);
     if (watcher.state !== 'synced') this.#behind.add(watcher);
     this.#watchesCaughtUp = false;

@@ -7,6 +7,8 @@ import type { Watcher } from './watcher.js';
 /** The heap that a watch takes beside its path, as measured, with a margin. */
 const WATCH_BYTES = 900;
 
+const AT_STREAM_LIMIT = 'The client has reached limits.watchesPerStreamMax. Close the watches that it no longer needs.';
+
 /**
  * Opens a watch for a client of any protocol, if the client may read the watched path. The grant is
  * checked again whenever the policy or the client's token changes, until `hub.remove` closes the
@@ -24,7 +26,7 @@ export function openWatch(
 ): Watcher | Failure {
   const refusal = permit?.check(NEEDS.watch, start.spec.path);
   if (refusal !== undefined) return refusal;
-  if (isAtLimit) return rejected('TOO_MANY_WATCHES');
+  if (isAtLimit) return rejected('TOO_MANY_WATCHES', { hint: AT_STREAM_LIMIT });
   const bytes = WATCH_BYTES + 2 * start.spec.path.length;
   if (!owner.fits('watches', 1)) return owner.refuse('watches', permit);
   if (!owner.fits('memoryBytes', bytes)) return { ...owner.refuse('memoryBytes', permit), code: 'TOO_MANY_WATCHES' };

@@ -166,6 +166,8 @@ export type WatchBatch = Message<"zkl.v1.WatchBatch"> & {
 
   /**
    * Set when a watch on a session stream fails. WatchService.Watch fails the whole call instead.
+   * Without watch_ids, no watch has failed: the hint explains the stream's next replies with this
+   * code or, for THROTTLED, why they are delayed. That is sent at most once a second for each code.
    *
    * @generated from field: zkl.v1.ErrorDetail failure = 5;
    */
