@@ -34,9 +34,12 @@ type WatchLimits = Pick<FrontEndLimits, 'watchesMax'>;
 /** A `Map` throws at 2^24 entries, which the budget of a large heap would allow. */
 const TABLE_SIZE_MAX = 8_000_000;
 
-/** The heap that a watch takes, as measured, with a margin. */
+/**
+ * The heap that a watch takes, with a margin. 50,000 paths of 20 characters took 118 bytes per
+ * watch on Node.js 20, and 174 with two watchers each, which need a set.
+ */
 function bytesOf(path: string): number {
-  return 140 + 2 * path.length;
+  return 170 + 2 * path.length;
 }
 
 /** The watches of all ZooKeeper clients of a server. It follows the server's change history. */

@@ -4,8 +4,11 @@ import type { Client } from '../owners/owners.js';
 import type { WatchHub, WatchStart } from './watch-hub.js';
 import type { Watcher } from './watcher.js';
 
-/** The heap that a watch takes beside its path, as measured, with a margin. */
-const WATCH_BYTES = 900;
+/**
+ * The heap that a watch takes beside its path, with a margin. 50,000 watches of distinct paths of
+ * 20 characters took 1,630 bytes each, on Node.js 20 with a policy.
+ */
+const WATCH_BYTES = 1_800;
 
 const AT_STREAM_LIMIT = 'The client has reached limits.watchesPerStreamMax. Close the watches that it no longer needs.';
 
