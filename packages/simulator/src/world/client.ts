@@ -1,6 +1,6 @@
 import type { Client, Session } from '@zkl/client-sdk';
 import { createClientOver } from '@zkl/client-sdk/channels';
-import { Random, type Machine } from '@zkl/testing/virtual-time';
+import type { Machine, Random } from '@zkl/testing/virtual-time';
 import type { Trace } from '../shared/trace.js';
 import type { CommittedLog } from '../shared/committed-log.js';
 import type { ChannelHooks } from './channel-hooks.js';

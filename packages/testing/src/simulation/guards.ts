@@ -83,7 +83,7 @@ export function installGuards(): void {
   replace(globalThis, running, { fetch: refuse('fetch') });
   replace(process, running, {
     exit(owner, code = 0) {
-      const error = new Error(`process.exit(${String(code)}) ${placeOf(siteOf(process.exit))}`);
+      const error = new Error(`process.exit(${String(code)}) ${placeOf(siteOf(Reflect.get(process, 'exit')))}`);
       owner.crash(error);
       throw error;
     },

@@ -99,10 +99,10 @@ function simulationOf({ seed, scheduler, injector }: Run, cluster: TestCluster):
       await injector.inject(ms, kinds, cluster, applications);
     },
     sleep: async (ms) => (checkMs(ms, 0), (running() ?? scheduler.world).sleep(ms)),
-    outside: (call) => scheduler.outside({ what: 'sim.outside()', site: siteOf(sim.outside) }, call),
+    outside: (call) => scheduler.outside({ what: 'sim.outside()', site: siteOf(Reflect.get(sim, 'outside')) }, call),
     log: (text) => {
       if (running() !== scheduler.world) injector.onActivity();
-      scheduler.record(() => String(text), { site: siteOf(sim.log) });
+      scheduler.record(() => String(text), { site: siteOf(Reflect.get(sim, 'log')) });
     },
   };
   return sim;

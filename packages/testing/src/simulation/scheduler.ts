@@ -89,7 +89,7 @@ export class Scheduler {
 
   /** Runs events until `main` has settled or the run has failed. */
   async run(main: () => Promise<void>, ioTimeoutMs: number): Promise<void> {
-    this.world.enter(() =>
+    void this.world.enter(() =>
       main().then(
         () => (this.#isOver = true),
         (error: unknown) => this.fail(error),

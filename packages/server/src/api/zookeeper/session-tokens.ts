@@ -15,7 +15,7 @@ const PER_MESSAGE_MAX = 500;
 export class SessionTokens {
   readonly #replica: Replica;
   readonly #entries = new Map<bigint, peerV1.SessionToken>();
-  #timer: NodeJS.Timeout | undefined;
+  #isSweepDue = false;
 
   constructor(replica: Replica) {
     this.#replica = replica;
@@ -40,12 +40,17 @@ export class SessionTokens {
   /** Each resumption is a write, so the entry with the higher zxid is from the later connection. */
   #add(entry: peerV1.SessionToken): void {
     if (entry.zxid >= (this.#entries.get(entry.sessionId)?.zxid ?? 0n)) this.#entries.set(entry.sessionId, entry);
-    this.#timer ??= setTimeout(() => this.#sweep(), SWEEP_MS).unref();
+    this.#sweepLater();
+  }
+
+  #sweepLater(): void {
+    if (!this.#isSweepDue) setTimeout(() => this.#sweep(), SWEEP_MS).unref();
+    this.#isSweepDue = true;
   }
 
   #sweep(): void {
     const { state, view } = this.#replica;
-    this.#timer = undefined;
+    this.#isSweepDue = false;
     if (view.ending) return;
     // Entries move to the end when they are checked, so that each sweep continues the last one.
     let left = Math.min(this.#entries.size, PER_MESSAGE_MAX);
@@ -55,7 +60,7 @@ export class SessionTokens {
       const isAhead = compareZxid(zxidFromBigint(entry.zxid), state.appliedZxid) > 0;
       if (isAhead || state.session(zxidFromBigint(id)) !== undefined) this.#add(entry);
     }
-    if (this.#entries.size > 0) this.#timer ??= setTimeout(() => this.#sweep(), SWEEP_MS).unref();
+    if (this.#entries.size > 0) this.#sweepLater();
   }
 
   #send(to: ServerId, entries: peerV1.SessionToken[]): void {

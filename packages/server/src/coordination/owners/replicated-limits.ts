@@ -114,11 +114,12 @@ class Charges<T> {
   readonly entries = new Map<string, { readonly value: T; readonly owner: Owner }>();
   readonly #limit: 'sessions' | 'clientIds';
   readonly #exists: (value: T) => boolean;
-  #cursor = this.entries.entries();
+  #cursor: ReturnType<Charges<T>['entries']['entries']>;
 
   constructor(limit: 'sessions' | 'clientIds', exists: (value: T) => boolean) {
     this.#limit = limit;
     this.#exists = exists;
+    this.#cursor = this.entries.entries();
   }
 
   add(key: string, value: T, owner: Owner): void {
