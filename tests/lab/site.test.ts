@@ -104,7 +104,7 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     const page = await open('docs/operating/run.html', DESKTOP);
     for (const [query, result, address] of [
       ['kill the leader', /guided tour.*Kill the leader/, /docs\/tour\.html#6-kill-the-leader$/],
-      ['withLock', /recipes\/with-lock > Functions > withLock\(\)\W*$/, /api\/.*with-lock\.html#withlock$/],
+      ['withLock functions', /recipes\/with-lock > Functions > withLock\(\)\W*$/, /api\/.*with-lock\.html#withlock$/],
     ] as const) {
       await page.getByRole('button', { name: 'Search', exact: true }).click();
       await page.getByRole('searchbox').fill(query);
