@@ -40,6 +40,7 @@ export class ClientSession implements ClientContext {
   readonly auth: AuthIds;
   readonly watches: WatchTable;
   readonly watchedPaths = new Map<string, number>();
+  watchedBytes = 0;
   isClosed = false;
   readonly queue: RequestQueue;
   readonly heartbeats: Heartbeats;

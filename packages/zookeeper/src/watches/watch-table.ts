@@ -17,6 +17,8 @@ const REMOVED_PER_TURN = 4_096;
 export interface Watcher {
   /** Its kinds of watches, by path. Only the table changes this. */
   readonly watchedPaths: Map<string, number>;
+  /** The total length of those paths. */
+  watchedBytes: number;
   readonly link: Pick<Link, 'takeWatch' | 'releaseWatch'>;
   /** A connection can close in the middle of a request that sets watches. */
   readonly isClosed: boolean;
@@ -29,7 +31,7 @@ export interface Watcher {
   onEvent(type: number, path: string, acl: Acl, frame: JuteWriter): void;
 }
 
-type WatchLimits = Pick<FrontEndLimits, 'watchesMax'>;
+type WatchLimits = Pick<FrontEndLimits, 'watchesMax' | 'watchBytesMax'>;
 
 /** A `Map` throws at 2^24 entries, which the budget of a large heap would allow. */
 const TABLE_SIZE_MAX = 8_000_000;
@@ -71,7 +73,9 @@ export class WatchTable {
     const before = watcher.watchedPaths.get(path) ?? 0;
     if (before === 0) {
       if (this.size >= TABLE_SIZE_MAX) return false;
+      if (2 * (watcher.watchedBytes + path.length) > this.#limits.watchBytesMax) return false;
       if (watcher.watchedPaths.size >= this.#limits.watchesMax || !watcher.link.takeWatch(bytesOf(path))) return false;
+      watcher.watchedBytes += path.length;
       this.size += 1;
       const others = this.#byPath.get(path);
       if (others instanceof Set) others.add(watcher);
@@ -88,6 +92,7 @@ export class WatchTable {
     if ((before & kinds & WATCH.recursive) !== 0) this.#recursiveCount -= 1;
     if ((before & ~kinds) !== 0) return void watcher.watchedPaths.set(path, before & ~kinds);
     watcher.watchedPaths.delete(path);
+    watcher.watchedBytes -= path.length;
     watcher.link.releaseWatch(bytesOf(path));
     this.size -= 1;
     const all = this.#byPath.get(path);

@@ -128,6 +128,7 @@ function drawLimits(random: Random, seed: number): FrontEndLimits {
     bufferedBytesMax: draw('bufferedBytesMax', 0.1, 1_000, 3_000),
     responseBytesMax: draw('responseBytesMax', 0.1, 80),
     watchesMax: draw('watchesMax', 0.1, 2, 4),
+    watchBytesMax: DEFAULT_FRONT_END_LIMITS.watchBytesMax,
     setWatchesBytesMax: draw('setWatchesBytesMax', 0.1, 2 ** 21),
     authIdsMax: draw('authIdsMax', 0.5, 1),
     tickMs: draw('tickMs', 0.4, 20, 200),
