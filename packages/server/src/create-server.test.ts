@@ -201,7 +201,7 @@ describe('a server that cannot start', () => {
     }
   });
 
-  it('says that a data folder cannot be made, where nobody can make one', { tags: 'linux' }, async () => {
+  it('reports a data directory that cannot be created', { tags: 'linux' }, async () => {
     expect(await codeOf(start({ dataFolder: '/proc/zkl-data' }))).toMatchObject({
       code: 'DATA_FOLDER_UNUSABLE',
       exitCode: 2,

@@ -10,7 +10,7 @@ const PER_MESSAGE_MAX = 500;
 /**
  * The token with which each ZooKeeper session last authenticated. A client sends its token only
  * after it has resumed its session, so a revoked one could otherwise come back as `anyone` and keep
- * its locks. It may resume on any server, so each one is told, and again on each connection.
+ * its locks. It may resume on any server, so the token is sent over each new peer connection.
  */
 export class SessionTokens {
   readonly #replica: Replica;
