@@ -1,3 +1,4 @@
+/** The lint rules that need no types. The others are in `.oxlintrc.json`. */
 import js from '@eslint/js';
 import tseslint from 'typescript-eslint';
 import { layers, pureFolders } from './tools/layers.mjs';
@@ -57,8 +58,8 @@ export default tseslint.config(
   js.configs.recommended,
   {
     files: ['**/*.ts', '**/*.tsx'],
-    extends: [tseslint.configs.recommendedTypeChecked],
-    languageOptions: { parserOptions: { project: './tsconfig.json', tsconfigRootDir: import.meta.dirname } },
+    extends: [tseslint.configs.recommended],
+    languageOptions: { parserOptions: { tsconfigRootDir: import.meta.dirname } },
     rules: {
       eqeqeq: 'error',
       'no-console': 'error',
@@ -78,29 +79,8 @@ export default tseslint.config(
       ],
       '@typescript-eslint/consistent-type-imports': 'error',
       '@typescript-eslint/no-explicit-any': 'error',
-      '@typescript-eslint/no-floating-promises': 'error',
-      '@typescript-eslint/no-misused-promises': ['error', { checksVoidReturn: { arguments: false } }],
       '@typescript-eslint/no-unused-vars': ['error', { argsIgnorePattern: '^_', varsIgnorePattern: '^_' }],
-      '@typescript-eslint/only-throw-error': 'error',
-      '@typescript-eslint/prefer-readonly': 'error',
-      '@typescript-eslint/restrict-template-expressions': ['error', { allowNumber: true, allowBoolean: true }],
-      '@typescript-eslint/return-await': ['error', 'error-handling-correctness-only'],
-      '@typescript-eslint/switch-exhaustiveness-check': [
-        'error',
-        { considerDefaultExhaustiveForUnions: true, requireDefaultForNonUnion: false },
-      ],
-      // Implementing an asynchronous port with synchronous code is no mistake.
-      '@typescript-eslint/require-await': 'off',
     },
-  },
-  {
-    // The page has the types of a browser.
-    files: ['packages/lab/src/page/*.{ts,tsx}'],
-    languageOptions: { parserOptions: { project: './packages/lab/src/page/tsconfig.json' } },
-  },
-  {
-    files: ['packages/console/src/page/**/*.{ts,tsx}'],
-    languageOptions: { parserOptions: { project: './packages/console/src/page/tsconfig.json' } },
   },
   ...boundaries,
   {

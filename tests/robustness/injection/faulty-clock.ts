@@ -36,7 +36,7 @@ export class FaultyClock {
           real(callback, delayMs === undefined ? undefined : delayMs / this.#rate, ...args),
         { __promisify__: real.__promisify__ },
       );
-    globalThis.setTimeout = scaled(setTimeout) as typeof setTimeout;
+    globalThis.setTimeout = scaled(setTimeout);
     globalThis.setInterval = scaled(setInterval as unknown as typeof setTimeout);
   }
 

@@ -143,11 +143,8 @@ class Follower {
     if (!isPending && !isLong && Date.now() - this.#savedAtMs < everyMs) return;
     if (!isPending) await this.#folder.beginLog();
     const abort = new AbortController();
-    const saving = (this.#saving = {
-      abort,
-      done: this.#source.save(incoming, abort.signal),
-      hasEnded: false as boolean,
-    });
+    const saving = { abort, done: this.#source.save(incoming, abort.signal), hasEnded: false };
+    this.#saving = saving;
     void Promise.allSettled([saving.done]).then(() => (saving.hasEnded = true));
   }
 
