@@ -33,6 +33,14 @@ export default defineConfig(({ mode }) => {
   const usesBundle = tier !== undefined && !process.argv.includes('--coverage');
   const bundle = bundledPackages();
 
+  // `skip: false` in one tag of a test would override `skip: true` in another.
+  const skipping = [{ name: 'variant', skip: isShortRun }, ...PLATFORM_TAGS];
+  const tags = [
+    { name: 'stepped-clock' },
+    { name: 'optional' },
+    ...skipping.map((tag) => (tag.skip ? tag : { name: tag.name })),
+  ];
+
   const project = (name: Project) => ({
     ...shared,
     plugins: [usesBundle && name !== 'sources' ? bundle : plantedBugs],
@@ -49,7 +57,7 @@ export default defineConfig(({ mode }) => {
       globalSetup: name === 'unit' || name === 'sources' ? [] : ['tests/build/programs.ts'],
       server: { deps: { external: [BUNDLED_FILES] } },
       setupFiles: ['tools/test-clock.ts'],
-      tags: [{ name: 'stepped-clock' }, { name: 'optional' }, { name: 'variant', skip: isShortRun }, ...PLATFORM_TAGS],
+      tags,
       provide: { isShortRun },
       unstubEnvs: true,
       // These limits only catch tests that hang. A busy machine must not reach them.

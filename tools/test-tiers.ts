@@ -97,9 +97,9 @@ export const NIGHTLY_FILES: readonly string[] = [
 const CI_PATHS = [
   /^tools\/(?:course|release|site)\//,
   /^benchmarks\/src\/counted\//,
-  /^packages\/(?:lab|nestjs|node-cron|redlock|testing\/src\/simulation)\//,
-  /^packages\/(?:server\/src\/reference|simulator\/src\/history|zookeeper\/src\/import)\//,
-  /^packages\/(?:log-store\/src\/crash-every-byte|testing\/src\/(?:resync|state-diverged))\.test\.ts$/,
+  /^packages\/(?:console|lab|nestjs|node-cron|redlock|testing\/src\/simulation)\//,
+  /^packages\/(?:server\/src\/reference|simulator\/src\/(?:history|node)|zookeeper\/src\/import)\//,
+  /^packages\/(?:log-store\/src\/crash-every-byte|testing\/src\/(?:add-server|resync|state-diverged|test-cluster))\.test\.ts$/,
   /^tests\/server\/(?:lost-list|plain-grpc)\.test\.ts$/,
   /^tests\/sdk\/(?:client-state|inspect|large-writes|levels|lock-queue|parents|process-end|watch-listeners)\.test\.ts$/,
   /^packages\/simulator\/.*\/(?:planted-bugs|minimi[sz]e|run-events)\.test\.ts$/,

@@ -4,7 +4,7 @@ import { CREATE_MODES } from '@zkl/wire';
 import { createClient, type Client, type Session, type WatchStep } from '@zkl/client-sdk';
 import { fencedSet, TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 import { connectTo } from '../server/clients.js';
 import { openSession } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
@@ -106,32 +106,37 @@ describe('a lock that another process holds', () => {
   );
 });
 
-it('a lock with 50 contenders never has two holders and is granted to all of them when the leader is killed', async () => {
-  await using own = await Cluster.start(3);
-  await using clients = new Clients(own, 50);
-  const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));
-  const served: Holding[] = [];
-  let killing: Promise<void> | undefined;
-  await Promise.all(
-    sessions.map(async (session, index) => {
-      const held = await new Lock(session, '/contended').acquire();
-      const others = served.filter(({ signal }) => !signal.aborted);
-      served.push(held);
-      expect(others).toEqual([]);
-      expect(served.every(({ token }) => token <= held.token)).toBe(true);
-      if (served.length === 10) killing = own.kill([own.leaderId]);
-      await session.set('/contended', String(index), { timeoutMs: PATIENCE_MS });
-      expect(served.at(-1)).toBe(held);
-      expect(held.signal.aborted).toBe(false);
-      await held.release();
-    }),
-  );
-  await killing;
-  expect(killing).toBeDefined();
-  expect(new Set(served.map(({ token }) => token)).size).toBe(50);
-});
+it(
+  'a lock with 50 contenders never has two holders and is granted to all of them when the leader is killed',
+  { tags: 'variant' },
+  async () => {
+    await using own = await Cluster.start(3);
+    await using clients = new Clients(own, 50);
+    const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));
+    const served: Holding[] = [];
+    let killing: Promise<void> | undefined;
+    await Promise.all(
+      sessions.map(async (session, index) => {
+        const held = await new Lock(session, '/contended').acquire();
+        const others = served.filter(({ signal }) => !signal.aborted);
+        served.push(held);
+        expect(others).toEqual([]);
+        expect(served.every(({ token }) => token <= held.token)).toBe(true);
+        if (served.length === 10) killing = own.kill([own.leaderId]);
+        await session.set('/contended', String(index), { timeoutMs: PATIENCE_MS });
+        expect(served.at(-1)).toBe(held);
+        expect(held.signal.aborted).toBe(false);
+        await held.release();
+      }),
+    );
+    await killing;
+    expect(killing).toBeDefined();
+    expect(new Set(served.map(({ token }) => token)).size).toBe(50);
+  },
+);
 
-it('a watch delivers each change once and in order across five elections', async () => {
+it('a watch delivers each change once and in order across elections', async () => {
+  const elections = inject('isShortRun') ? 2 : 5;
   await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });
   await using cleanup = new Cleanup();
@@ -168,7 +173,7 @@ it('a watch delivers each change once and in order across five elections', async
     return until(() => written.length >= atLeast);
   };
   const epochs = new Set<number>();
-  for (let round = 0; round < 5; round += 1) {
+  for (let round = 0; round < elections; round += 1) {
     await untilWritten(10);
     // Drop all events to the watcher, before and after the election, until its connection is cut
     // and it resumes the watch.
@@ -184,7 +189,7 @@ it('a watch delivers each change once and in order across five elections', async
   }
   done = true;
   await reading;
-  expect(epochs.size).toBe(5);
+  expect(epochs.size).toBe(elections);
   expect(seen).toEqual([...written, `set /n ${await writing}`]);
 });
 

@@ -169,29 +169,33 @@ describe('a lock queue that is longer than one page of children', () => {
     },
   );
 
-  it('a read-write lock admits 150 queued readers together, and then the writer behind them', async () => {
-    const path = '/long-rw';
-    const gate = await new Lock(a, path).acquire();
-    const log: string[] = [];
-    const join = async (what: string, acquire: () => Promise<Holding>): Promise<void> => {
-      const held = await acquire();
-      log.push(what);
-      await until(() => what === 'write' || log.length >= 150);
-      await held.release();
-    };
-    const readers = Array.from({ length: 150 }, () => join('read', () => new ReadWriteLock(b, path).acquireRead()));
-    await until(async () => (await childrenOf(path)).length === 151);
-    const writer = join('write', () => new ReadWriteLock(c, path).acquireWrite());
-    await until(async () => (await childrenOf(path)).length === 152);
-    const late = join('late', () => new ReadWriteLock(b, path).acquireRead());
-    await until(async () => (await childrenOf(path)).length === 153);
-    // A plain Lock on the same path also excludes readers.
-    expect(log).toEqual([]);
-    await gate.release();
-    await Promise.all([...readers, writer, late]);
-    expect(log.slice(0, 150)).toEqual(readers.map(() => 'read'));
-    expect(log.slice(150)).toEqual(['write', 'late']);
-  });
+  it(
+    'a read-write lock admits 150 queued readers together, and then the writer behind them',
+    { tags: 'variant' },
+    async () => {
+      const path = '/long-rw';
+      const gate = await new Lock(a, path).acquire();
+      const log: string[] = [];
+      const join = async (what: string, acquire: () => Promise<Holding>): Promise<void> => {
+        const held = await acquire();
+        log.push(what);
+        await until(() => what === 'write' || log.length >= 150);
+        await held.release();
+      };
+      const readers = Array.from({ length: 150 }, () => join('read', () => new ReadWriteLock(b, path).acquireRead()));
+      await until(async () => (await childrenOf(path)).length === 151);
+      const writer = join('write', () => new ReadWriteLock(c, path).acquireWrite());
+      await until(async () => (await childrenOf(path)).length === 152);
+      const late = join('late', () => new ReadWriteLock(b, path).acquireRead());
+      await until(async () => (await childrenOf(path)).length === 153);
+      // A plain Lock on the same path also excludes readers.
+      expect(log).toEqual([]);
+      await gate.release();
+      await Promise.all([...readers, writer, late]);
+      expect(log.slice(0, 150)).toEqual(readers.map(() => 'read'));
+      expect(log.slice(150)).toEqual(['write', 'late']);
+    },
+  );
 });
 
 it(

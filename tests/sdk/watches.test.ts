@@ -165,31 +165,35 @@ describe('a watch', () => {
     expect(seen).toEqual(Array.from({ length: 500 }, (_, i) => i));
   });
 
-  it("a watch delivers a burst that exceeds the server's per-client buffer, and the events after it", async () => {
-    await client.create('/burst');
-    const watch = client.watch('/burst', { scope: 'subtree', data: true });
-    const from = await watch.ready();
-    const told: string[] = [];
-    const over = watch.forEach((event) => {
-      if (event.type !== 'reset') told.push(event.path);
-      if (told.at(-1) === '/burst/last') throw new Error('all is told');
-    });
-    const paths = Array.from({ length: 500 }, (_, i) => `/burst/${i}`);
-    const created = await Promise.all(
-      paths.map((path) => client.create(path, 'x'.repeat(path.endsWith('7') ? 20_000 : 4_096))),
-    );
-    await client.create('/burst/last');
-    await expect(over).rejects.toThrow('all is told');
-    const inOrder = created.toSorted((a, b) => Number(a.zxid - b.zxid)).map(({ path }) => path);
-    expect(told).toEqual([...inOrder, '/burst/last']);
-    // A watch that resumes from before the burst receives the same events.
-    const again: string[] = [];
-    for await (const event of client.watch('/burst', { scope: 'subtree', data: true, from })) {
-      if (event.type !== 'reset') again.push(event.path);
-      if (again.at(-1) === '/burst/last') break;
-    }
-    expect(again).toEqual(told);
-  });
+  it(
+    "a watch delivers a burst that exceeds the server's per-client buffer, and the events after it",
+    { tags: 'variant' },
+    async () => {
+      await client.create('/burst');
+      const watch = client.watch('/burst', { scope: 'subtree', data: true });
+      const from = await watch.ready();
+      const told: string[] = [];
+      const over = watch.forEach((event) => {
+        if (event.type !== 'reset') told.push(event.path);
+        if (told.at(-1) === '/burst/last') throw new Error('all is told');
+      });
+      const paths = Array.from({ length: 500 }, (_, i) => `/burst/${i}`);
+      const created = await Promise.all(
+        paths.map((path) => client.create(path, 'x'.repeat(path.endsWith('7') ? 20_000 : 4_096))),
+      );
+      await client.create('/burst/last');
+      await expect(over).rejects.toThrow('all is told');
+      const inOrder = created.toSorted((a, b) => Number(a.zxid - b.zxid)).map(({ path }) => path);
+      expect(told).toEqual([...inOrder, '/burst/last']);
+      // A watch that resumes from before the burst receives the same events.
+      const again: string[] = [];
+      for await (const event of client.watch('/burst', { scope: 'subtree', data: true, from })) {
+        if (event.type !== 'reset') again.push(event.path);
+        if (again.at(-1) === '/burst/last') break;
+      }
+      expect(again).toEqual(told);
+    },
+  );
 
   it('closing a client or session ends its watch loops without an error, and later watches fail', async () => {
     const own = createClient({ endpoints: cluster.endpoints });
@@ -241,7 +245,7 @@ describe('a watch', () => {
 });
 
 describe('a mirror', () => {
-  it('a mirror loads a subtree whose snapshot arrives in many chunks', async () => {
+  it('a mirror loads a subtree whose snapshot arrives in many chunks', { tags: 'variant' }, async () => {
     await client.create('/large');
     await Promise.all(Array.from({ length: 3_000 }, (_, i) => client.create(`/large/${i}`, 'x'.repeat(500))));
     await using mirror = await client.mirror('/large');

@@ -42,7 +42,7 @@ async function writeAndRead(client: Client, random: Random): Promise<bigint[]> {
 }
 
 describe('real streams with small buffers whose sizes a seed selects', () => {
-  it.each(inject('isShortRun') ? SEEDS.slice(0, 2) : SEEDS)(
+  it.each(inject('isShortRun') ? SEEDS.slice(0, 1) : SEEDS)(
     'streams with small buffers lose no events, and a paused stream blocks no other (seed %i)',
     async (seed) => {
       await using cleanup = new Cleanup();

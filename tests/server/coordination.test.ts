@@ -81,27 +81,31 @@ describe.concurrent('znodes that are deleted automatically', () => {
     },
   );
 
-  it('a childless TTL znode is deleted if it is not set within its TTL, even across a leader change', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-    const leaderId = await cluster.untilLeader();
-    const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
-    const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
-    await znodes.create({ path: '/short', mode: CreateMode.TTL, ttlMs: 500n });
-    // In one transaction, so that the parent cannot expire before it has a child.
-    const parent = [{ path: '/parent', mode: CreateMode.TTL, ttlMs: 500n }, { path: '/parent/child' }];
-    await znodes.transact({ then: parent.map((value) => ({ kind: { case: 'create', value } })) });
-    const numbered = await znodes.create({ path: '/n-', mode: CreateMode.TTL_SEQUENTIAL, ttlMs: 6_000n });
-    expect(numbered.stat?.ephemeralOwner).toBe(0n);
-    await until('the short one to go', async () => !(await isThere(znodes, '/short')));
-    expect(await isThere(znodes, '/parent')).toBe(true);
-    expect(await isThere(znodes, numbered.path)).toBe(true);
-    await cluster.kill([leaderId]);
-    await cluster.leader();
-    await until('the other to go under the next leader', async () => !(await isThere(znodes, numbered.path)));
-    await znodes.delete({ path: '/parent/child' });
-    await until('the parent to go', async () => !(await isThere(znodes, '/parent')));
-  });
+  it(
+    'a childless TTL znode is deleted if it is not set within its TTL, even across a leader change',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+      const leaderId = await cluster.untilLeader();
+      const kept = [...cluster.servers.keys()].find((id) => id !== leaderId)!;
+      const znodes = createClient(ZnodeService, connectTo(cleanup, cluster.url(kept)));
+      await znodes.create({ path: '/short', mode: CreateMode.TTL, ttlMs: 500n });
+      // In one transaction, so that the parent cannot expire before it has a child.
+      const parent = [{ path: '/parent', mode: CreateMode.TTL, ttlMs: 500n }, { path: '/parent/child' }];
+      await znodes.transact({ then: parent.map((value) => ({ kind: { case: 'create', value } })) });
+      const numbered = await znodes.create({ path: '/n-', mode: CreateMode.TTL_SEQUENTIAL, ttlMs: 6_000n });
+      expect(numbered.stat?.ephemeralOwner).toBe(0n);
+      await until('the short one to go', async () => !(await isThere(znodes, '/short')));
+      expect(await isThere(znodes, '/parent')).toBe(true);
+      expect(await isThere(znodes, numbered.path)).toBe(true);
+      await cluster.kill([leaderId]);
+      await cluster.leader();
+      await until('the other to go under the next leader', async () => !(await isThere(znodes, numbered.path)));
+      await znodes.delete({ path: '/parent/child' });
+      await until('the parent to go', async () => !(await isThere(znodes, '/parent')));
+    },
+  );
 });
 
 describe.concurrent('the wall clocks of servers', () => {

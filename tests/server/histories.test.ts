@@ -116,25 +116,29 @@ describe.concurrent('servers with data from different clusters', () => {
     },
   );
 
-  it('a server exits instead of joining if the same epoch was started twice with different writes', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await planCluster(cleanup, 3, quickExit());
-    await cluster.serve([1, 2, 3]);
-    await write(cluster, '/a');
-    await cluster.untilConverged([1, 2, 3]);
-    await cluster.stop([1, 2, 3]);
-    await copy(cluster, 1, 'copy');
-    await cluster.serve([1, 2]);
-    await write(cluster, '/one');
-    await cluster.stop([1, 2]);
-    // Roll server 1 back while no running server knows about the last epoch.
-    await copy(cluster, 'copy', 1);
-    await cluster.serve([1, 3]);
-    await write(cluster, '/other');
-    const end = await exitOf(cluster, 2);
-    expect(end).toMatchObject({ code: 'CONFIGURATION' });
-    expect(String(end)).toMatch(/epoch \d+ was started twice.*Keep both data directories/);
-  });
+  it(
+    'a server exits instead of joining if the same epoch was started twice with different writes',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await planCluster(cleanup, 3, quickExit());
+      await cluster.serve([1, 2, 3]);
+      await write(cluster, '/a');
+      await cluster.untilConverged([1, 2, 3]);
+      await cluster.stop([1, 2, 3]);
+      await copy(cluster, 1, 'copy');
+      await cluster.serve([1, 2]);
+      await write(cluster, '/one');
+      await cluster.stop([1, 2]);
+      // Roll server 1 back while no running server knows about the last epoch.
+      await copy(cluster, 'copy', 1);
+      await cluster.serve([1, 3]);
+      await write(cluster, '/other');
+      const end = await exitOf(cluster, 2);
+      expect(end).toMatchObject({ code: 'CONFIGURATION' });
+      expect(String(end)).toMatch(/epoch \d+ was started twice.*Keep both data directories/);
+    },
+  );
 });
 
 describe.concurrent('new servers', () => {
@@ -275,6 +279,7 @@ describe.concurrent('servers with conflicting configurations', () => {
     { first: [1, 2], list: [1, 2, 3], late: 3, other: [1, 2, 3, 4, 5] },
   ])(
     'a server with member list $other cannot join servers $first, which have the list $list',
+    { tags: 'variant' },
     async ({ first, list, late, other }) => {
       await using cleanup = new Cleanup();
       const cluster = await planCluster(cleanup, 5, quickExit());

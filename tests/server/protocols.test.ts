@@ -16,7 +16,7 @@ import {
   ZnodeService,
   type ErrorDetail,
 } from '@zkl/protocol';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, inject, it } from 'vitest';
 
 const cleanup = new Cleanup();
 let baseUrl = '';
@@ -55,7 +55,10 @@ async function failureOf(call: Promise<unknown>): Promise<{ code: Code; detail: 
   return { code: error.code, detail };
 }
 
-describe.each(Object.entries(TRANSPORTS))('%s', (name, connect) => {
+// `npm test` takes gRPC, gRPC-Web and Connect once each.
+const tested = Object.entries(TRANSPORTS).filter(([name]) => !inject('isShortRun') || /^gRPC over|browser$/.test(name));
+
+describe.each(tested)('%s', (name, connect) => {
   // All transports share one server, so each works in its own subtree.
   const root = `/${name.replace(/[^A-Za-z0-9]+/g, '-')}`;
   const clients = (): {

@@ -251,28 +251,32 @@ describe.concurrent('sessions of a cluster', () => {
     },
   );
 
-  it('after a leader change, a session keeps its ephemeral znodes and gets a full timeout again', async () => {
-    await using cleanup = new Cleanup();
-    const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
-    const [followerId] = await followers(cluster);
-    const { sessions, znodes } = clientsTo(cleanup, cluster.url(followerId!));
-    const timeoutMs = 3_000;
-    const session = await openSession(sessions, timeoutMs);
-    await createEphemeral(znodes, '/kept', session);
-    await sessions.keepAlive({ session: session.ref });
-    // Part of the timeout passes under the old leader.
-    await delay(timeoutMs * 0.4);
+  it(
+    'after a leader change, a session keeps its ephemeral znodes and gets a full timeout again',
+    { tags: 'variant' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
+      const [followerId] = await followers(cluster);
+      const { sessions, znodes } = clientsTo(cleanup, cluster.url(followerId!));
+      const timeoutMs = 3_000;
+      const session = await openSession(sessions, timeoutMs);
+      await createEphemeral(znodes, '/kept', session);
+      await sessions.keepAlive({ session: session.ref });
+      // Part of the timeout passes under the old leader.
+      await delay(timeoutMs * 0.4);
 
-    const killedMs = performance.now();
-    await cluster.kill([await cluster.untilLeader()]);
-    await cluster.untilLeader();
-    const witness = await openSession(sessions, timeoutMs + 2_000);
-    await until('expiry', async () => !(await isThere(znodes, '/kept')));
+      const killedMs = performance.now();
+      await cluster.kill([await cluster.untilLeader()]);
+      await cluster.untilLeader();
+      const witness = await openSession(sessions, timeoutMs + 2_000);
+      await until('expiry', async () => !(await isThere(znodes, '/kept')));
 
-    expect(performance.now() - killedMs).toBeGreaterThanOrEqual(timeoutMs);
-    // The witness has a longer timeout and is still alive, so the expiry was not much too late.
-    await sessions.keepAlive({ session: witness.ref });
-  });
+      expect(performance.now() - killedMs).toBeGreaterThanOrEqual(timeoutMs);
+      // The witness has a longer timeout and is still alive, so the expiry was not much too late.
+      await sessions.keepAlive({ session: witness.ref });
+    },
+  );
 
   it('a session never expires while its client sends heartbeats, even if leaders change', async () => {
     await using cleanup = new Cleanup();

@@ -11,7 +11,7 @@ import {
   type Reply,
   type WriteId,
 } from '@zkl/wire';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -136,17 +136,18 @@ describe('a session stream', () => {
   it('a session stream delivers a watch event before any response that reflects the change, even to the writer', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3);
+    const rounds = inject('isShortRun') ? 20 : 200;
     for (const id of [1, 2, 3]) {
       const stream = await streamTo(cleanup, cluster.url(id));
       const path = `/on-${id}`;
       stream.operate({ kind: 'watch', watch: { id: 7, path, scope: 'node' } });
       await stream.nextReplies(1);
       stream.write({ command: create(path) });
-      for (let round = 0; round < 200; round += 1) {
+      for (let round = 0; round < rounds; round += 1) {
         stream.write({ command: set(path, String(round)) });
         stream.operate({ kind: 'read', query: { kind: 'get', path }, linearizable: round % 2 === 0 });
       }
-      await stream.nextReplies(401);
+      await stream.nextReplies(2 * rounds + 1);
       let told = 0n;
       for (const arrival of stream.arrivals) {
         if (arrival.kind === 'events') {
@@ -159,7 +160,7 @@ describe('a session stream', () => {
           expect(told).toBeGreaterThanOrEqual(zxidOf({ zxid: mzxid }));
         }
       }
-      expect(stream.batches.flatMap(({ events }) => events)).toHaveLength(201);
+      expect(stream.batches.flatMap(({ events }) => events)).toHaveLength(rounds + 1);
     }
   });
 

@@ -68,7 +68,7 @@ describe('a crash', () => {
     }
   });
 
-  it('of the process, at any operation, leaves the state before or after the step', async () => {
+  it('of the process, at any operation, leaves the state before or after the step', { tags: 'variant' }, async () => {
     for (const [at, point] of (await trace(scenario())).entries()) {
       const device = point.device.fork({});
       device.kill();
