@@ -243,7 +243,14 @@ export type {
   TurnReply,
   WatchingReply,
 } from './replies.js';
-export { appendEncodedResult, appendReply, decodeReplies, decodeReply } from './reply-codec.js';
+export {
+  appendEncodedResult,
+  appendReply,
+  decodeReplies,
+  decodeReply,
+  encodeAnswer,
+  encodeMultiReply,
+} from './reply-codec.js';
 export { decodeResult, encodeResult, writeResult } from './result-codec.js';
 export { ResultEncoder } from './result-encoder.js';
 export { packSetResult, SET_RESULT_BYTES, SET_RESULT_WORDS, zxidOfSetResult } from './set-result.js';

@@ -1,4 +1,4 @@
-import { ByteReader, type ByteWriter } from './byte-writer.js';
+import { ByteReader, ByteWriter } from './byte-writer.js';
 import { Cursor } from './cursor.js';
 import type { ChildAnswer } from './operations.js';
 import type {
@@ -87,6 +87,24 @@ export function appendReply(reply: Reply, writer: ByteWriter): void {
 export function appendEncodedResult(result: Uint8Array, writer: ByteWriter): void {
   writer.varint(result.length);
   writer.raw(result);
+}
+
+/** Encodes one result of a multi-read, so that a large reply can be encoded in steps. */
+export function encodeAnswer(answer: SingleReply): Uint8Array {
+  const writer = new ByteWriter();
+  writer.u8(KINDS[answer.kind]);
+  writeFields(answer, writer);
+  return writer.bytes.subarray(0, writer.length);
+}
+
+/** Joins results of `encodeAnswer` into a reply for `appendEncodedResult`. */
+export function encodeMultiReply(zxid: Zxid, answers: readonly Uint8Array[]): Uint8Array {
+  const writer = new ByteWriter(answers.reduce((sum, { length }) => sum + length, 32));
+  writer.u8(KINDS.multi);
+  writeZxid(writer, zxid);
+  writer.u32(answers.length);
+  for (const answer of answers) writer.raw(answer);
+  return writer.bytes.subarray(0, writer.length);
 }
 
 function writeFields(reply: Answer, writer: ByteWriter): void {

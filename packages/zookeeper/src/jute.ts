@@ -129,6 +129,11 @@ export class JuteWriter {
     return content;
   }
 
+  /** Makes space for `count` more bytes at once, because growing copies the content. */
+  reserve(count: number): void {
+    this.length = this.#append(count);
+  }
+
   /** Starts a length-prefixed frame. Pass the result to `endFrame`. */
   beginFrame(): number {
     return this.#append(4);

@@ -5,8 +5,10 @@
  * Node.js API that the server uses, and only then imports the server.
  */
 import zlib from 'node:zlib';
+import { provideToBase64 } from './to-base64.js';
 
 if (typeof zlib.crc32 === 'function') {
+  provideToBase64();
   await import('./zkl-server.js');
 } else {
   const found = `${process.execPath} is Node.js ${process.versions.node}`;

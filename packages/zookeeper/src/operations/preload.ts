@@ -7,10 +7,18 @@ import { parentOf } from '../watches/watch-table.js';
 import { STEP_ITEMS, type ClientContext, type Response } from './client-context.js';
 import { Listing } from './listing.js';
 
+/** What precedes each response of a multiRead, and the length of a list of names. */
+const MULTI_HEADER_BYTES = 9 + 4;
+
 /** A `getData` or `getChildren`. */
 export interface ReadPart {
   readonly op: number;
   readonly path: string;
+}
+
+/** The response of a small read, until a change affects it. */
+interface Kept {
+  response: Response | undefined;
 }
 
 /** Whether these reads take too long for one step. */
@@ -26,12 +34,16 @@ export function isLarge({ link }: ClientContext, parts: readonly ReadPart[]): bo
  * missing here by then is read in that step.
  */
 export class Preload {
+  /** About the size of the responses of all loaded parts. */
+  bytes = 0;
   readonly #client: ClientContext;
   readonly #changes: ChangeTail;
   readonly #listings = new Map<string, Listing>();
   /** The responses of small reads, by path. Their bytes are in `#encoded`. */
-  readonly #data = new Map<string, Response>();
-  readonly #children = new Map<string, Response>();
+  readonly #data = new Map<string, Kept>();
+  readonly #children = new Map<string, Kept>();
+  /** The same by the index of the part, so that the last step needs no lookups by path. */
+  readonly #kept: (Kept | undefined)[] = [];
   readonly #encoded = new JuteWriter();
 
   constructor(client: ClientContext) {
@@ -44,17 +56,21 @@ export class Preload {
     return listing?.isBroken === false ? listing : undefined;
   }
 
-  responseOf({ op, path }: ReadPart): Response | undefined {
-    return (op === OP.getData ? this.#data : this.#children).get(path);
+  responseAt(index: number): Response | undefined {
+    return this.#kept[index]?.response;
   }
 
   /** @param read - Runs a small part. Without it, only long lists of children are loaded. */
   *load(parts: readonly ReadPart[], read?: (part: ReadPart) => Response): ReadSteps<void> {
     let spaceLeft = this.#client.responseBytesMax;
-    let items = 0;
+    let [items, listedBytes] = [0, 0];
     for (const part of parts) {
       const { op, path } = part;
-      const isKnown = this.responseOf(part) !== undefined || (op !== OP.getData && this.#listings.has(path));
+      const byPath = op === OP.getData ? this.#data : this.#children;
+      const kept = byPath.get(path) ?? { response: undefined };
+      byPath.set(path, kept);
+      this.#kept.push(kept);
+      const isKnown = kept.response !== undefined || (op !== OP.getData && this.#listings.has(path));
       const children = isKnown || op === OP.getData ? 0 : this.#client.link.childCount(path);
       if (children >= STEP_ITEMS && this.#mayList(path)) {
         const listing = new Listing(this.#client.link, path);
@@ -63,7 +79,9 @@ export class Preload {
           if (!(yield* this.#pause())) return;
         // An incomplete listing must not become small enough to be sent, so no step may follow.
         if ((spaceLeft -= listing.bytes) < 0) return;
-      } else if (!isKnown && read !== undefined && (spaceLeft -= this.#keep(part, read(part))) < 0) return;
+      } else if (!isKnown && read !== undefined && (spaceLeft -= this.#keep(kept, read(part))) < 0) return;
+      if (op !== OP.getData) listedBytes += this.#listings.get(path)?.bytes ?? 0;
+      this.bytes = listedBytes + this.#encoded.length + MULTI_HEADER_BYTES * (this.#kept.length + 1);
       items += 1 + children;
       if (items < STEP_ITEMS) continue;
       items = 0;
@@ -77,13 +95,12 @@ export class Preload {
   }
 
   /** Returns the size of the response. */
-  #keep({ op, path }: ReadPart, response: Response): number {
+  #keep(kept: Kept, response: Response): number {
     const encoded = this.#encoded;
     const start = encoded.length;
     if (typeof response !== 'number') response(encoded);
     const end = encoded.length;
-    const kept: Response = typeof response === 'number' ? response : (out) => out.raw(encoded.bytes, start, end);
-    (op === OP.getData ? this.#data : this.#children).set(path, kept);
+    kept.response = typeof response === 'number' ? response : (out) => out.raw(encoded.bytes, start, end);
     return response === ERROR.systemError ? Infinity : end - start;
   }
 
@@ -92,24 +109,25 @@ export class Preload {
     yield;
     const outdated = new Set<Listing>();
     const isComplete = this.#changes.read((change) => this.#onChange(change, outdated));
-    if (this.#changes.takeAttributeChange() || !isComplete) {
-      this.#data.clear();
-      this.#children.clear();
-    }
+    if (this.#changes.takeAttributeChange() || !isComplete) this.#kept.forEach(discard);
     if (!isComplete) this.#listings.clear();
     for (const listing of outdated) listing.repair();
     return isComplete;
   }
 
   #onChange({ type, path }: ChangeView, outdated: Set<Listing>): void {
-    this.#data.delete(path);
+    discard(this.#data.get(path));
     if (type === 'set') return;
     const parent = parentOf(path);
-    this.#data.delete(parent);
-    this.#children.delete(path);
-    this.#children.delete(parent);
+    discard(this.#data.get(parent));
+    discard(this.#children.get(path));
+    discard(this.#children.get(parent));
     const listing = this.#listings.get(parent);
     listing?.onChange(path.slice(path.lastIndexOf('/') + 1));
     if (listing !== undefined) outdated.add(listing);
   }
+}
+
+function discard(kept: Kept | undefined): void {
+  if (kept !== undefined) kept.response = undefined;
 }

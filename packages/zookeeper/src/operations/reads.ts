@@ -221,10 +221,12 @@ function decodeMultiRead(body: JuteReader): Read {
     const end = out.length + client.responseBytesMax;
     // A listing that is too large adds no bytes, so the size limit alone would not limit the work.
     let isFull = false;
-    for (const part of parts) {
+    out.reserve(Math.min(preload?.bytes ?? 0, client.responseBytesMax * 2));
+    for (let index = 0; index < parts.length; index++) {
+      const part = parts[index]!;
       const response: Response = isFull
         ? ERROR.systemError
-        : (preload?.responseOf(part) ?? readPart(client, part, preload));
+        : (preload?.responseAt(index) ?? readPart(client, part, preload));
       if (typeof response === 'number') writeMultiError(response, out);
       else response(writeMultiHeader(part.op, out));
       isFull = response === ERROR.systemError || out.length > end;

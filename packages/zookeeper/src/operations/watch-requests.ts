@@ -69,7 +69,7 @@ function* setWatches(
   let restored = 0;
   for (const list of lists) {
     for (let left = body.int(); left > 0; left--) {
-      if (restored++ === STEP_ITEMS) {
+      if (restored++ === STEP_ITEMS / 4) {
         restored = 1;
         yield;
       }

@@ -11,7 +11,7 @@ import { ERROR, EVENT, STATE_CONNECTED, XID } from '../protocol.js';
 export const WATCH = { child: 1, data: 2, persistent: 4, recursive: 8, any: 15 } as const;
 
 /** This many take a few milliseconds. */
-const REMOVED_PER_TURN = 4_096;
+const REMOVED_PER_TURN = 2_048;
 
 /** A connection that has watches. */
 export interface Watcher {

@@ -7,7 +7,7 @@ import {
   type ConnectRouterOptions,
 } from '@connectrpc/connect';
 import { universalRequestFromNodeRequest, universalResponseToNodeResponse } from '@connectrpc/connect-node';
-import type { UniversalHandler } from '@connectrpc/connect/protocol';
+import { createAsyncIterable, type UniversalHandler } from '@connectrpc/connect/protocol';
 import { parseTimeout as parseConnectTimeout } from '@connectrpc/connect/protocol-connect';
 import { parseTimeout as parseGrpcTimeout } from '@connectrpc/connect/protocol-grpc';
 import { TIMER_MS_MAX } from '@zkl/wire';
@@ -15,7 +15,7 @@ import type { Permit } from '../../security/auth/permit.js';
 import type { Holding } from '../../coordination/owners/holding.js';
 import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
-import { CALL_HOLDING, PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
+import { CALL_HOLDING, JSON_RESPONSE, PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
 import type { Logger } from '../../base/logger.js';
@@ -130,7 +130,13 @@ async function serve(
     moveQueryToBody(universal);
   }
   checkBody(universal, rules);
+  const json: { body?: Uint8Array } = {};
+  if (/^application\/json/i.test(universal.header.get('content-type') ?? '')) values.set(JSON_RESPONSE, json);
   const answer = await withTypedError(await handler(universal));
+  if (answer.status === 200 && json.body !== undefined) {
+    answer.header?.set('content-length', String(json.body.length));
+    answer.body = createAsyncIterable([json.body]);
+  }
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
   const { body, ...head } = toText?.(answer) ?? answer;
   await universalResponseToNodeResponse(body ? { ...head, body: whileUnsent(body, holding) } : head, response);

@@ -7,6 +7,8 @@ import type { Permit } from '../../security/auth/permit.js';
 export const PERMIT = createContextKey<Permit | undefined>(undefined);
 export const CALL_HOLDING = createContextKey<Holding | undefined>(undefined);
 export const REMOTE_ADDRESS = createContextKey<string | undefined>(undefined);
+/** Set for a unary Connect call in JSON. If a service sets `body`, that is the response. */
+export const JSON_RESPONSE = createContextKey<{ body?: Uint8Array } | undefined>(undefined);
 
 /**
  * Returns the caller's permit (identity and grants). Undefined if the server has neither access

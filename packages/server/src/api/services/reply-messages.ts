@@ -95,7 +95,7 @@ function failureOf(reply: SingleReply): Failure {
   return rejected(reply.code, { path: reply.path });
 }
 
-function childMessage(child: ChildAnswer): Child {
+export function childMessage(child: ChildAnswer): Child {
   const message = create(ChildSchema, { name: child.name });
   if (child.stat !== undefined) message.stat = statToProto(child.stat);
   if (child.data !== undefined && child.data !== null) message.data = child.data;

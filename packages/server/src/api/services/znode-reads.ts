@@ -1,12 +1,5 @@
-import { create } from '@bufbuild/protobuf';
 import type { ServiceImpl } from '@connectrpc/connect';
-import {
-  MultiReadResponseSchema,
-  type ListChildrenRequest,
-  type ReadOperation,
-  type ResponseHeader,
-  type ZnodeService,
-} from '@zkl/protocol';
+import type { ListChildrenRequest, ReadOperation, ResponseHeader, ZnodeService } from '@zkl/protocol';
 import { PAGE_CHILDREN_MAX } from '@zkl/state-machine';
 import {
   QUERY_CHILDREN,
@@ -28,14 +21,8 @@ import {
 } from '../../coordination/request/answer-query.js';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from './unary-requests.js';
-import {
-  childrenMessage,
-  countMessage,
-  existsMessage,
-  getMessage,
-  quotaMessage,
-  resultMessage,
-} from './reply-messages.js';
+import { childrenMessage, countMessage, existsMessage, getMessage, quotaMessage } from './reply-messages.js';
+import { encodeMultiRead, encodePage, STEP_CHILDREN } from './encode-in-steps.js';
 import { pathFailure } from './request-checks.js';
 
 /**
@@ -66,7 +53,17 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
       unary.read(context, read, answer(queryOf(QUERY_EXISTS, path), existsMessage), pathFailure(path, false)),
     listChildren: (request, context) => {
       const query = pageQuery(request);
-      return unary.read(context, request.read, answer(query, childrenMessage), pageFailure(request), memoryOf([query]));
+      return unary.read(
+        context,
+        request.read,
+        (header, permit) => {
+          const reply = answerOne(state, query, state.appliedZxid, unary.leaderId, permit);
+          const isLarge = reply.kind === 'children' && reply.children.length > STEP_CHILDREN;
+          return isLarge ? encodePage(context, reply, header) : childrenMessage(charged(reply), header);
+        },
+        pageFailure(request),
+        memoryOf([query]),
+      );
     },
     count: ({ path, read }, context) =>
       unary.read(
@@ -87,10 +84,9 @@ export function znodeReads(unary: UnaryRequests): Pick<ServiceImpl<typeof ZnodeS
         context,
         read,
         function* (_header, permit) {
-          const { zxid, answers } = yield* answerEach(state, queries, unary.leaderId, permit);
-          return create(MultiReadResponseSchema, {
-            header: unary.header(zxid),
-            results: answers.map(charged).map(resultMessage),
+          return yield* yield* answerEach(state, queries, unary.leaderId, permit, {
+            part: (reply) => reply,
+            join: (zxid, replies) => encodeMultiRead(context, replies, unary.header(zxid)),
           });
         },
         isValid ? undefined : badArguments(`A multi-read may have at most ${MULTI_READS_MAX} reads.`),

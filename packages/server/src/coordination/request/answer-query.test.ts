@@ -107,7 +107,11 @@ describe('a multi-read in steps', () => {
     const history = { id: new Uint8Array(16).fill(1), parent: undefined };
     const limits = { valueBytesMax: 1_024, sessionsMax: 1 };
     expect(tree.apply({ kind: 'raiseLevel', level: LEVEL_MAX, limits, history })[0]?.kind).not.toBe('error');
-    const read = () => answerEach(tree.state, queries, 1, undefined);
+    const read = () =>
+      answerEach(tree.state, queries, 1, undefined, {
+        part: (answer) => answer,
+        join: (zxid, answers) => ({ zxid, answers }),
+      });
     const inSteps = content(drive(read(), (step) => tree.apply(...change(step))));
     expect(inSteps === content(finishRead(read()))).toBe(true);
   });

@@ -1,6 +1,8 @@
 import type { Zxid } from '@zkl/consensus';
 import { PAGE_BYTES_DEFAULT, type ReadError, type ReadSteps, type ZnodeStateMachine } from '@zkl/state-machine';
 import {
+  encodeAnswer,
+  encodeMultiReply,
   ERROR_CODES,
   QUERY_CHILDREN,
   QUERY_COUNT,
@@ -30,7 +32,7 @@ const MULTI_READ_BYTES_MAX = 4 * PAGE_BYTES_DEFAULT;
  */
 const WALKED_NODE_BYTES = 4;
 /** One step of a multi-read ends once it has read this much. */
-const STEP_BYTES = 256 * 1024;
+const STEP_BYTES = 128 * 1024;
 
 /** One read of the znode tree. `query` is a wire constant such as `QUERY_GET`. */
 export interface SingleQuery {
@@ -53,14 +55,15 @@ export interface Queries extends SingleQuery {
 
 /**
  * Executes a read against this server's current state. Every client protocol calls this, and
- * converts the reply to its own format. A read that may be slow is returned as steps.
+ * converts the reply to its own format. A read that may be slow is returned as steps, and the
+ * reply of a multi-read is already encoded.
  */
 export function answerQuery(
   state: ZnodeStateMachine,
   reader: Queries,
   leaderId: number,
   permit: Permit | undefined,
-): Reply | ReadSteps<Reply> {
+): Reply | ReadSteps<Reply | Uint8Array> {
   const zxid = state.appliedZxid;
   if (reader.query === QUERY_COUNT) return answerCount(state, reader.path, leaderId, permit);
   if (reader.query !== QUERY_MULTI && reader.query !== QUERY_REGISTER)
@@ -74,7 +77,7 @@ export function answerQuery(
     const { query, path, pageSize, startAfter, flags } = reader;
     queries.push({ query, path, pageSize, startAfter, flags });
   }
-  return answerEach(state, queries, leaderId, permit);
+  return answerEach(state, queries, leaderId, permit, { part: encodeAnswer, join: encodeMultiReply });
 }
 
 /** Checks the client's grant, and counts the descendants of a znode. */
@@ -94,32 +97,39 @@ export function* answerCount(
 /**
  * Executes the reads of a multi-read. Those that a write affects between two steps are repeated, so
  * all results are of the last step's zxid. Once the response has reached its size limit, the
- * remaining reads fail with MESSAGE_TOO_LARGE.
+ * remaining reads fail with MESSAGE_TOO_LARGE. `encode.part` runs in the step that reads a result.
  */
-export function* answerEach(
+export function* answerEach<Part, Whole>(
   state: ZnodeStateMachine,
   queries: readonly SingleQuery[],
   leaderId: number,
   permit: Permit | undefined,
-): ReadSteps<Extract<Reply, { kind: 'multi' }>> {
-  const known: ({ readonly answer: SingleReply; readonly bytes: number } | undefined)[] = [];
-  const read = (query: SingleQuery): { answer: SingleReply; bytes: number } => {
+  encode: { part(answer: SingleReply): Part; join(zxid: Zxid, parts: Part[]): Whole },
+): ReadSteps<Whole> {
+  const known: ({ readonly answer: Part; readonly bytes: number } | undefined)[] = [];
+  const read = (query: SingleQuery): { answer: Part; bytes: number } => {
     const walkedBefore = state.nodesWalked;
     const answer = answerOne(state, query, state.appliedZxid, leaderId, permit);
-    return { answer, bytes: weigh(answer) + WALKED_NODE_BYTES * (state.nodesWalked - walkedBefore) };
+    return {
+      answer: encode.part(answer),
+      bytes: weigh(answer) + WALKED_NODE_BYTES * (state.nodesWalked - walkedBefore),
+    };
   };
+  let tooLarge: Part | undefined;
   // Each step goes through all reads, and pauses only after it has made progress beyond the last.
   for (let reached = 0; ;) {
-    const answers: SingleReply[] = [];
+    const answers: Part[] = [];
     let [total, progress] = [0, 0];
     for (const [at, query] of queries.entries()) {
       if (progress >= STEP_BYTES) break;
       const part = total > MULTI_READ_BYTES_MAX ? undefined : (known[at] ??= read(query));
-      answers.push(part?.answer ?? refusedReply('MESSAGE_TOO_LARGE', state.appliedZxid, leaderId));
+      answers.push(
+        part?.answer ?? (tooLarge ??= encode.part(refusedReply('MESSAGE_TOO_LARGE', state.appliedZxid, leaderId))),
+      );
       total += part?.bytes ?? 0;
       if (at >= reached) progress += part?.bytes ?? 0;
     }
-    if (answers.length === queries.length) return { kind: 'multi', zxid: state.appliedZxid, answers };
+    if (answers.length === queries.length) return encode.join(state.appliedZxid, answers);
     reached = answers.length;
     const changes = state.followChanges();
     yield;

@@ -52,7 +52,7 @@ export class OperationReplier {
   #lastResult: Result | Uint8Array | undefined;
   #stopWaiting: (() => void) | undefined;
   /** The read at the head of the queue, if it has begun and needs another time slice. */
-  #steps: ReadSteps<Reply> | undefined;
+  #steps: ReadSteps<Reply | Uint8Array> | undefined;
   #leaveSliceQueue: (() => void) | undefined;
 
   constructor(dependencies: SessionStreamDependencies, stream: ReplierStream) {
@@ -174,11 +174,12 @@ export class OperationReplier {
     return false;
   }
 
-  #reply(reply: Reply): void {
+  #reply(reply: Reply | Uint8Array): void {
     this.#steps = undefined;
     this.#lastResult = undefined;
-    this.repliedCode = reply.kind === 'refused' ? reply.code : undefined;
-    appendReply(reply, this.#stream.output.replies);
+    this.repliedCode = 'kind' in reply && reply.kind === 'refused' ? reply.code : undefined;
+    if (ArrayBuffer.isView(reply)) appendEncodedResult(reply, this.#stream.output.replies);
+    else appendReply(reply, this.#stream.output.replies);
   }
 
   /** Returns whether this server has applied `zxid`. If not, the stream resumes when it has. */
