@@ -1,4 +1,4 @@
-import { encodeCommand, OPEN_ACL, type Acl, type Command, type WriteId } from '@zkl/wire';
+import { asCaller, encodeCommand, OPEN_ACL, type Acl, type Command, type WriteId } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '../../base/logger.js';
 import { silentLogger } from '../../base/logger.js';
@@ -115,6 +115,23 @@ describe('the bound of all data', () => {
     expect(create('ephemeralSequential', 10_000)).toBe(true);
     expect(refusedAt(1.05)).toEqual([true, true, false]);
     expect(refusedAt(1.1)).toEqual([true, true, true]);
+  });
+
+  it('gives a caller one share of the reserve, however many sessions it has', () => {
+    const { tree, room, dataLimit } = setUp(100_000);
+    room.pending = room.max;
+    const lock = (caller: string): boolean => {
+      const [opened] = tree.apply({ kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) });
+      const tags = { session: opened!.zxid, writeId: { clientId: caller, requestId: 1, answeredThrough: 0 } };
+      const command = { kind: 'create', path: '/n', data: null, mode: 'ephemeralSequential' } as const;
+      if (dataLimit.refuses(asCaller(Buffer.from(caller), encodeCommand(command, tags)))) return false;
+      tree.applyBytes(1_000, encodeCommand(command, { session: tags.session }));
+      return true;
+    };
+    expect(Array.from({ length: 100 }, () => lock('buggy')).filter(Boolean)).toHaveLength(7);
+    expect(lock('other')).toBe(true);
+    tree.apply({ kind: 'sessionsExpire', sessions: [...tree.state.sessions()].map(({ id }) => id) });
+    expect(lock('buggy')).toBe(true);
   });
 
   it('lets a write pass that was applied before: it has an answer', () => {

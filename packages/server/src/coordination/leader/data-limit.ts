@@ -3,6 +3,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire';
 import type { Logger } from '../../base/logger.js';
 import type { Propose } from '../session/session-endings.js';
+import { ReserveShares } from './reserve-shares.js';
 import { growthOf, lockZnodesOf, type GrowthState } from './write-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
@@ -36,6 +37,7 @@ const RECOVERY_FRACTION = 0.02;
 export class DataLimit {
   readonly #dependencies: DataLimitDependencies;
   readonly #peerLimits = new Map<ServerId, number>();
+  readonly #shares: ReserveShares;
   #smallestPeerLimit = Infinity;
   /** What the pending writes may add to the data beyond their own size. */
   #pendingGrowth = 0;
@@ -46,6 +48,7 @@ export class DataLimit {
 
   constructor(dependencies: DataLimitDependencies) {
     this.#dependencies = dependencies;
+    this.#shares = new ReserveShares((session) => dependencies.state.session(session)?.ephemerals);
   }
 
   /** The limit on the data size, in bytes, that this server enforces while it is the leader. */
@@ -87,12 +90,12 @@ export class DataLimit {
     const growth = growthOf(command, state);
     this.#lastGrowth = Math.max(0, growth - length);
     if (growth <= 0 || heldBytes + growth <= max) return false;
-    // Znodes have no owner, so the reserve is for locks, and their session stands in for the owner.
-    // Containers can outlive it, so they alone get only half of the reserve.
+    // Znodes have no owner, so the reserve is for locks, and is shared out by their sessions.
+    // Containers can outlive those, so they alone get only half of the reserve.
     const znodes = growth <= LOCK_BYTES_MAX ? lockZnodesOf(command, state) : undefined;
-    const holdsLittle = ((session && state.session(session)?.ephemerals) ?? 0) * growth <= max / 100;
-    const reserve = znodes === undefined || !holdsLittle ? 0 : reserveOf(max) / (znodes === 'ephemeral' ? 1 : 2);
-    if (heldBytes + growth <= max + reserve) return false;
+    const reserve = znodes === undefined ? 0 : reserveOf(max) / (znodes === 'ephemeral' ? 1 : 2);
+    const fits = heldBytes + growth <= max + reserve;
+    if (fits && (session === undefined || this.#shares.take(operation, session, max / 100 / growth))) return false;
     // A retry of a write that was already applied adds no data, and must get its original result.
     if (writeId !== undefined && state.isAnswered(writeId)) return false;
     this.#logTransition(true, heldBytes, max);
