@@ -7,8 +7,10 @@ import { createClient as createSdkClient, type Client } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { PATIENCE_MS } from '../support/until.js';
-import { codeOf, startGuarded, tokenOf, type Guarded } from './support.js';
+import { startCluster } from '../support/cluster.js';
+import { ServerLog } from '../support/server-log.js';
+import { PATIENCE_MS, until } from '../support/until.js';
+import { codeOf, fileWith, POLICY, startGuarded, tokenOf, type Guarded } from './support.js';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;
@@ -56,10 +58,54 @@ it('ending a session is audited once, however often the request is repeated', as
   expect(await codeOf(service.endSession({ sessionId, history: new Uint8Array(16).fill(1) }))).toBe('OTHER_HISTORY');
   for (let count = 0; count < 3; count++)
     expect((await service.endSession({ sessionId })).expiresInMs).toBeGreaterThan(0);
-  expect(guarded.events('session_ending')).toHaveLength(1);
+  expect(guarded.events('session_ending')).toMatchObject([{ caller: 'app', address: '127.0.0.1' }]);
   expect(guarded.events('audit').filter(({ method }) => method === 'EndSession')).toMatchObject([
     { message: 'change', caller: 'ops', code: 'OK', session: `0x${sessionId.toString(16)}` },
   ]);
+});
+
+it('endSessions polls only one of its sessions', async () => {
+  await using own = new Cleanup();
+  const { server, metrics } = await startGuarded(own);
+  const options = {
+    endpoints: [`127.0.0.1:${server.address.port}`],
+    timeoutMs: PATIENCE_MS,
+    attemptTimeoutMs: PATIENCE_MS,
+  };
+  const ops = own.use(createSdkClient({ ...options, credentials: { token: tokenOf('ops') } }));
+  const sessions = await Promise.all(Array.from({ length: 20 }, () => ops.session({ timeoutMs: 120_000 })));
+  const abort = new AbortController();
+  let rounds = 0;
+  const onProgress = (): void => void (++rounds === 3 && abort.abort());
+  const ending = new Inspector(ops).endSessions(
+    sessions.map(({ id }) => id),
+    { signal: abort.signal, onProgress },
+  );
+  await expect(ending).rejects.toMatchObject({ code: 'ABORTED' });
+  const calls = /^zkl_requests_total\{[^}]*"EndSession"[^}]*\} (\d+)$/m.exec(await metrics())?.[1];
+  expect(Number(calls)).toBeLessThan(2 * sessions.length);
+});
+
+it('the leader logs the caller of an ending session whose client uses another server', async () => {
+  await using own = new Cleanup();
+  const logger = new ServerLog();
+  const cluster = await startCluster(own, 3, { logger, auth: { policyFile: await fileWith(own, POLICY) } });
+  const endpoints = [`127.0.0.1:${cluster.server((cluster.leaderId % 3) + 1).address.port}`];
+  const ops = cluster.client({
+    endpoints,
+    discover: false,
+    credentials: { token: tokenOf('ops') },
+    timeoutMs: PATIENCE_MS,
+  });
+  // A server that responds late is left out, so it may take another session.
+  await until('a line with the caller', async () => {
+    const { id } = await ops.session({ timeoutMs: 120_000 });
+    const abort = new AbortController();
+    await new Inspector(ops)
+      .endSession(id, { signal: abort.signal, onProgress: () => abort.abort() })
+      .catch(() => false);
+    return logger.events('session_ending').some((line) => line['caller'] === 'ops');
+  });
 });
 
 it('describeZnode reports containers and TTLs to a caller that may read them', async () => {

@@ -219,8 +219,10 @@ export class Inspector {
     const left = new Set(Array.from(sessionIds, requireSessionId));
     const existed = new Set<bigint>();
     let history = this.#access.histories.id;
-    /** Returns the time until the session expires, or 0 if it is gone. */
-    const endOne = async (sessionId: bigint): Promise<number> => {
+    /** The epoch of each session's last request. A leader of another epoch does not know of it. */
+    const epochs = new Map<bigint, number>();
+    let latest: { sessionId?: bigint; expiresInMs: number } = { expiresInMs: 0 };
+    const endOne = async (sessionId: bigint): Promise<void> => {
       const request = { sessionId, history };
       const { expiresInMs, header } = await this.#access.read(
         { method: endSession, isNew: true, write: 'idempotent', request: () => request, result: (reply) => reply },
@@ -230,20 +232,25 @@ export class Inspector {
       else existed.add(sessionId);
       // If the cluster is replaced meanwhile, the same id belongs to another client's session.
       history = requireHeader(header).history;
-      return expiresInMs ?? 0;
+      epochs.set(sessionId, requireHeader(header).epoch);
+      if (expiresInMs !== undefined && expiresInMs >= latest.expiresInMs) latest = { sessionId, expiresInMs };
+    };
+    const endEach = async (waiting: bigint[]): Promise<void> => {
+      while (waiting.length > 0) {
+        for (const result of await Promise.allSettled(waiting.splice(-ENDS_AT_ONCE).map(endOne)))
+          if (result.status === 'rejected') throw existed.size > 0 ? asUnknown(result.reason) : result.reason;
+      }
     };
     for (;;) {
-      let expiresInMs = 0;
-      for (const waiting = [...left]; waiting.length > 0;) {
-        const results = await Promise.allSettled(waiting.splice(-ENDS_AT_ONCE).map(endOne));
-        for (const result of results) {
-          if (result.status === 'rejected') throw existed.size > 0 ? asUnknown(result.reason) : result.reason;
-          expiresInMs = Math.max(expiresInMs, result.value);
-        }
-      }
+      // Only the session that expires last is polled, until it is gone or there is a new leader.
+      const polled = latest.sessionId;
+      latest = { expiresInMs: 0 };
+      if (polled !== undefined) await endEach([polled]);
+      const epoch = polled !== undefined && left.has(polled) ? epochs.get(polled) : -1;
+      await endEach([...left].filter((sessionId) => epochs.get(sessionId) !== epoch));
       if (left.size === 0) return existed.size;
-      options.onProgress?.(expiresInMs);
-      await sleep(Math.min(REPEAT_MS, expiresInMs + REPEAT_MS_MIN), options.signal);
+      options.onProgress?.(latest.expiresInMs);
+      await sleep(Math.min(REPEAT_MS, latest.expiresInMs + REPEAT_MS_MIN), options.signal);
     }
   }
 

@@ -41,9 +41,17 @@ export class Inspection {
   readonly #expirer: SessionExpirer;
   readonly #attachments: Attachments;
   readonly #logger: Logger;
+  readonly #hasCallers: boolean;
   readonly #queries: PeerQueries;
 
-  constructor(replica: Replica, expirer: SessionExpirer, attachments: Attachments, logger: Logger) {
+  constructor(
+    replica: Replica,
+    expirer: SessionExpirer,
+    attachments: Attachments,
+    logger: Logger,
+    hasCallers: boolean,
+  ) {
+    this.#hasCallers = hasCallers;
     this.#logger = logger;
     this.#replica = replica;
     this.#expirer = expirer;
@@ -103,16 +111,24 @@ export class Inspection {
     return response.sessions.find(({ expiresInMs }) => expiresInMs !== undefined) ?? rejected('NO_LEADER');
   }
 
+  async #logEnding(id: Zxid, expiresInMs: number): Promise<void> {
+    let client: { caller: string; address: string } | undefined = this.#attachments.clients.get(id);
+    if (client === undefined && this.#hasCallers) {
+      const responses = await this.queryAll({ sessionIds: [zxidToBigint(id)] });
+      client = responses.flatMap(({ sessions }) => sessions).find((info) => info.client)?.client;
+    }
+    const [session, caller, address] = [formatZxid(id), client?.caller || undefined, client?.address];
+    const fields = { event: 'session_ending', session, expiresInMs, caller, address };
+    this.#logger.info(fields, 'rejecting the heartbeats of a session on request, so that it expires');
+  }
+
   #respond({ report, sessionIds = [], end, clients }: PeerQuery): PeerResponse {
     const serverId = this.#replica.membership.selfId;
     const sessions = sessionIds.flatMap((sessionId) => {
       const session = zxidFromBigint(sessionId);
       const deadline = end === true ? this.#expirer.endAtDeadline(session) : this.#expirer.deadlineOf(session);
-      if (end === true && deadline?.ending === false) {
-        const fields = { event: 'session_ending', session: formatZxid(session), expiresInMs: deadline.expiresInMs };
-        this.#logger.info(fields, 'rejecting the heartbeats of a session on request, so that it expires');
-      }
       const known = this.#attachments.clients.get(session);
+      if (end === true && deadline?.ending === false) void this.#logEnding(session, deadline.expiresInMs);
       const connected = this.#attachments.has(session);
       const client = known && { ...known, serverId, connected, attachment: BigInt(known.attachment) };
       return (client ?? deadline)
