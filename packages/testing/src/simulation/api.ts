@@ -26,7 +26,7 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   readonly seed?: number | undefined;
   /** After a failure, leaves out every fault that it does not need. Default: true. */
   readonly minimise?: boolean | undefined;
-  /** The real time that one remote call, `outside` or file read may take. Default: 30,000. */
+  /** The real time that one remote call, `outside`, file read or loop may take. Default: 30,000. */
   readonly ioTimeoutMs?: number | undefined;
   /** Receives the lines of each seed's trace. */
   readonly onTrace?: ((lines: readonly string[], seed: number) => void) | undefined;

@@ -8,6 +8,7 @@ import { FaultInjector, type Injected } from './faults.js';
 import { rejectFakeTimers } from './node-globals.js';
 import { running, Scheduler } from './scheduler.js';
 import { siteOf } from './trace.js';
+import { expectProgress } from './watchdog.js';
 
 /** Few ticks, because they are most of the work of an idle cluster. */
 const TIMING = { tickMs: 100, heartbeatMs: 200, electionTimeoutMs: 1_000 };
@@ -46,6 +47,7 @@ export async function perform(
     preventHttp2(cluster);
     await scenario(simulationOf(run, cluster));
   }, ioTimeoutMs);
+  expectProgress();
   return run;
 }
 

@@ -4,6 +4,7 @@ import { inspect } from 'node:util';
 import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
 import { placeOf, type Site, type TraceEvent } from './trace.js';
+import { expectProgress } from './watchdog.js';
 
 /** Whom the running code belongs to: a process, or a real call that is being served. */
 export const context: AsyncLocalStorage<{
@@ -96,6 +97,7 @@ export class Scheduler {
       ),
     );
     for (let sinceMs = performance.now(); ;) {
+      expectProgress(ioTimeoutMs);
       const before = this.#event;
       for (let count = 0; count < BATCH; count++) setImmediate(this.#step);
       await new Promise((resolve) => setImmediate(resolve));
