@@ -144,8 +144,9 @@ async function filesLike(folder: string, prefix: string, ending: RegExp): Promis
 
 async function syncFolder(folder: string): Promise<void> {
   if (process.platform === 'win32') return;
-  await using handle = await open(folder, 'r');
-  await handle.sync().catch((error: NodeJS.ErrnoException) => {
+  const handle = await open(folder, 'r');
+  const synced = handle.sync().finally(() => handle.close());
+  await synced.catch((error: NodeJS.ErrnoException) => {
     // Some network file systems cannot sync a directory.
     if (error.code !== 'EINVAL' && error.code !== 'ENOTSUP') throw error;
   });

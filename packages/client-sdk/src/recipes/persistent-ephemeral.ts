@@ -14,6 +14,7 @@ import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
+import { deferred } from './internal/deferred.js';
 import { isPassing, openPatiently, pause, retryPause } from './internal/lasting.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
@@ -87,7 +88,8 @@ export class PersistentEphemeral implements AsyncDisposable {
     const pauseAfter = retryPause(this.#client, signal);
     while (!signal.aborted) {
       try {
-        await using session = await openPatiently(this.#client, { timeoutMs: this.#timeoutMs, signal });
+        const session = await openPatiently(this.#client, { timeoutMs: this.#timeoutMs, signal });
+        await using _ = deferred(() => session.close());
         this.#session = session;
         using either = joinSignals([signal, session.signal]);
         await this.#keepIn(session, either.signal);

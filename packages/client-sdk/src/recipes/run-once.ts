@@ -13,6 +13,7 @@ import { checkCallOptions, checkClient } from '../base/options/call-arguments.js
 import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
+import { deferred } from './internal/deferred.js';
 import { lostError, untilFirst, type QueueTerms } from './internal/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
@@ -81,7 +82,8 @@ export async function runOnce<T>(
     const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, terms, done, signal);
     const turn = await (use?.retry(signal, attempt) ?? attempt(via as Session));
     if (turn === undefined) return { ran: false };
-    await using held = turn.held;
+    const { held } = turn;
+    await using _ = deferred(() => held.release());
     const value = await fn(held);
     held.signal.throwIfAborted();
     await record(turn.session, turn.entry, done, keepMs);

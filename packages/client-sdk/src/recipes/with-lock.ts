@@ -11,6 +11,7 @@
  */
 import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
+import { deferred } from './internal/deferred.js';
 import { holdIfFree, lostError, untilFirst } from './internal/contender.js';
 import { insideLock, isInsideLock } from './internal/enclosing-locks.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
@@ -104,8 +105,10 @@ export async function withLock<T>(
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
   const use = new SessionUse(client, flag('endsWithConnection', options.endsWithConnection, false));
   try {
-    await using held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
-    return held && (await insideLock({ client, path, held }, () => run(path, fn, held)));
+    const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
+    if (held === undefined) return undefined;
+    await using _ = deferred(() => held.release());
+    return await insideLock({ client, path, held }, () => run(path, fn, held));
   } finally {
     use.leave();
   }

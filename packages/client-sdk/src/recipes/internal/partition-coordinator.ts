@@ -2,6 +2,7 @@ import type { Mirror } from '../../base/api/mirror.js';
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
+import { deferred } from './deferred.js';
 import { pause } from './lasting.js';
 import { PATIENTLY } from './own-znode.js';
 import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './partition-assignor.js';
@@ -16,7 +17,8 @@ import { untilAborted } from './until-aborted.js';
  * @throws when the signal is aborted, or a call fails. It never resolves.
  */
 export async function coordinate(session: Session, path: string, delayMs: number, signal: AbortSignal): Promise<never> {
-  await using mirror = await session.mirror(path, { signal });
+  const mirror = await session.mirror(path, { signal });
+  await using _ = deferred(() => mirror.close());
   let changed = withResolvers<void>();
   // Workers ignore data that is not an assignment, so the last valid one stays in effect.
   const read = (): Assignment | undefined => parseAssignment(mirror.get(mirror.path)?.text() ?? '');
