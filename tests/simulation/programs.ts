@@ -114,8 +114,8 @@ export const PROGRAMS: Scenarios = {
   ...page('partitions', 'worker.mjs', async (sim, start) => {
     const lines = start(sim, { isService: true });
     await survive(sim, () => lines.length);
-    // After a pause, a handler's timer can fire before its signal is aborted, so only the end
-    // shows one owner for each partition.
+    for (let partition = 0; partition < 16; partition++)
+      assertOrdered(lines, new RegExp(`partition ${partition} with token (\\d+)`));
     assert.equal((await nextLines(sim, lines)).length, 16);
   }),
   ...page('recipes', 'new Queue', async (sim, start) => {

@@ -42,7 +42,8 @@ const limitsHolders =
       await using held = await acquire(session, p.name);
       const span = { fromMs: sim.nowMs, toMs: -1, weight: weightOf(p.name) };
       spans.push(span);
-      for (let step = 0; step < 3 && !held.signal.aborted; step++) {
+      const { signal } = held;
+      for (let step = 0; step < 3 && !signal.aborted; step++) {
         span.toMs = sim.nowMs;
         await Promise.all([p.remote({ work: () => undefined }).work(), sleep(700)]);
       }

@@ -3,7 +3,7 @@ import { Logger, type OnApplicationBootstrap, type OnModuleDestroy } from '@nest
 import { MetadataScanner, type DiscoveryService } from '@nestjs/core';
 import type { Client } from '@zkl/client-sdk';
 import { leaderTerms, type Holding } from '@zkl/client-sdk/recipes/leader-election';
-import { onAbort } from '@zkl/client-sdk/signals';
+import { checkOnRead, onAbort } from '@zkl/client-sdk/signals';
 import { LEADERSHIP } from './while-leading.js';
 import type { AnyMethod } from './wrap-method.js';
 
@@ -103,7 +103,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
     );
     try {
       controller.signal.throwIfAborted();
-      await run(controller.signal);
+      await run(checkOnRead(controller.signal, () => term.signal));
       await new Promise<void>((resolve) => void leave.push(onAbort(controller.signal, resolve)));
     } catch (error) {
       // An error after the abort is just the method's way of stopping.

@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { ZklError, type Client } from '@zkl/client-sdk';
 import { withLock, type AcquireOptions, type Held } from '@zkl/client-sdk/recipes/with-lock';
-import { joinSignals } from '@zkl/client-sdk/signals';
+import { checkOnRead, joinSignals } from '@zkl/client-sdk/signals';
 
 /** A lock that is held. */
 interface Lock {
@@ -94,14 +94,7 @@ export class LockedCalls {
   async #hold({ client, path, held: own }: Lock, method: () => unknown): Promise<unknown> {
     // Releasing the lock aborts its signal, which detaches the joined signal.
     const { signal } = joinSignals([own.signal, this.#overdue.signal]);
-    const held: Held = {
-      token: own.token,
-      get signal() {
-        // Reading the lock's own signal checks the session's expiry against the clock.
-        void own.signal;
-        return signal;
-      },
-    };
+    const held: Held = { token: own.token, signal: checkOnRead(signal, () => own.signal) };
     const result = await enter({ client, path, held }, method);
     this.#overdue.signal.throwIfAborted();
     return result;

@@ -8,6 +8,7 @@
  * same locks individually in a different order.
  */
 import type { Session } from '../client/api/session.js';
+import { checkOnRead } from '../base/signals/check-on-read.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
@@ -50,11 +51,13 @@ export class MultiLock {
       throw error;
     }
     const any = joinSignals([...held.values()].map((holding) => holding.signal)).signal;
+    const check = (): boolean => [...held.values()].some((holding) => holding.signal.aborted);
+    checkOnRead(any, check);
     const tokens = new Map([...held].map(([path, { token }]) => [path, token]));
     return {
       tokens,
       get signal() {
-        for (const holding of held.values()) if (holding.signal.aborted) break;
+        check();
         return any;
       },
       release,

@@ -48,8 +48,8 @@ export interface OwnedPartition<P> {
   readonly token: bigint;
   /**
    * Aborted when the handler must finish: the partition moves to another worker, this worker stops,
-   * or its session may have expired. Reading this property checks the session's expiry against the
-   * clock, so read it again after a long computation.
+   * or its session may have expired. Check it after every `await` or long computation: `aborted`
+   * and `throwIfAborted()` compare the session's expiry with the clock.
    */
   readonly signal: AbortSignal;
 }

@@ -1,4 +1,5 @@
 import type { Session } from '../../client/api/session.js';
+import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { OnLoss } from './own-znode.js';
 
@@ -28,8 +29,8 @@ export interface Holding extends AsyncDisposable {
    * Aborted when ownership is lost or may be lost: it was released, the session expired on the
    * client, or another client deleted the znode. In the first two cases the signal is aborted
    * before another client can become the holder, unless the session has `endsWithConnection` and
-   * its connection was cut. Read this property again after every `await` or long computation:
-   * reading it checks the session's expiry against the clock.
+   * its connection was cut. Check it after every `await` or long computation: `aborted` and
+   * `throwIfAborted()` compare the session's expiry with the clock.
    */
   readonly signal: AbortSignal;
   /**
@@ -80,6 +81,7 @@ export class SessionHolding implements Holding {
     const { signal } = this.#session;
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
+      checkOnRead(this.#controller.signal, () => this.signal);
       if (this.#ended !== undefined) this.#controller.abort(this.#ended.reason);
       else this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
     }

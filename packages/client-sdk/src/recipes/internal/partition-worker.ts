@@ -1,6 +1,7 @@
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { decodeText } from '../../engine/codec/data.js';
+import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from './contender.js';
@@ -185,6 +186,7 @@ export class PartitionWorker<P> {
       void holding.signal;
       return signal;
     };
+    checkOnRead(signal, checked);
     if (checked().aborted) return;
     const stopReporting = this.#reportIfStuck(partition, signal);
     const startedAtMs = performance.now();

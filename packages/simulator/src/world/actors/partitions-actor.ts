@@ -80,7 +80,8 @@ class SimulatedWorker implements WorkerRecord {
   #handle(owned: OwnedPartition<number>): Promise<void> {
     const [client, session] = [this.#client, this.#session!];
     const { partition, signal, token } = owned;
-    let isFinished = false;
+    // Other processes call `isOver`, and reading `signal.aborted` would check their clock.
+    let [isFinished, isAborted] = [false, false];
     client.log(`${this.name} owns partition ${partition} with 0x${token.toString(16)}`);
     client.context.count('partition owned');
     client.context.onHeld({
@@ -88,10 +89,13 @@ class SimulatedWorker implements WorkerRecord {
       path: `${PARTITIONS_PATH}/partitions/${partition}`,
       token: Number(token),
       sessionId: Number(session.id),
-      isOver: () => (isFinished && signal.aborted) || client.isSessionOver(session),
+      isOver: () => (isFinished && isAborted) || client.isSessionOver(session),
     });
     this.owned.add(partition);
-    onAbort(signal, () => this.owned.delete(partition));
+    onAbort(signal, () => {
+      isAborted = true;
+      this.owned.delete(partition);
+    });
     const working = this.#work(owned, session).finally(() => (isFinished = true));
     const isPlanted = client.context.settings.plantedBugs.has('partition-released-early');
     return isPlanted ? Promise.race([working, untilAborted(signal)]) : working;
