@@ -1,4 +1,4 @@
-/** Reports a synchronous endless loop. Only another thread can, because the loop blocks this one. */
+/** Reports a synchronous endless loop from another thread, because the loop blocks this one. */
 import { writeSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { isMainThread, Worker } from 'node:worker_threads';

@@ -1,6 +1,6 @@
 /**
  * Makes `aborted` and `throwIfAborted()` of a signal call `check` first, which may abort it. After
- * a pause of the process, the application's timers can fire before the timer that aborts the signal.
+ * a pause of the process, the application's timers can fire before the one that aborts the signal.
  *
  * @returns The same signal.
  */
