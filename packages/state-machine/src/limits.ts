@@ -26,7 +26,8 @@ export interface StateLimits {
   readonly clientsMax: number;
   /**
    * The maximum total size of stored replies. Above it, only clients without a stored reply may
-   * write. Default 256 MiB.
+   * write. From feature level 5 on, a reserve of a tenth takes a few small replies of any client.
+   * Default 256 MiB.
    */
   readonly replyBytesMax: number;
   /**

@@ -41,7 +41,7 @@ export const LEVEL_OF_SEQUENCES = 5;
 /** From this feature level on, a write may have a path longer than SHORT_PATH_BYTES_MAX. */
 export const LEVEL_OF_LONG_PATHS = 5;
 
-/** From this feature level on, the limits on sessions and client ids have a reserve on top. */
+/** From this feature level on, sessions, client ids and stored replies have a reserve on top. */
 export const LEVEL_OF_RESERVES = 5;
 
 /**

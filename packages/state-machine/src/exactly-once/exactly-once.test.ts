@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import type { Result } from '@zkl/wire';
+import type { Result, TransactionOperation, WriteId } from '@zkl/wire';
 import { DEFAULT_LIMITS, type StateLimits } from '../limits.js';
 import { Feeder } from '../testing/blocks.js';
 
@@ -163,6 +163,46 @@ describe('the limits of the exactly-once table', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('d', 1)))).toBe('TOO_MANY_CLIENTS');
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 4, 3)))).toBe('set');
     expect(codeOf(feeder.set('/a', 'x', -1, id('d', 1)))).toBe('set');
+  });
+
+  describe('the reserve of stored replies', () => {
+    const get = { kind: 'get', path: '/large' } as const;
+    const join = { kind: 'exists', path: '/' } as const;
+    /** Returns a function that applies a transaction, after one client has filled the limit. */
+    function filled(level: number) {
+      const feeder = feederWith({ replyBytesMax: 100_000 });
+      const limits = { valueBytesMax: 1_000, sessionsMax: 1 };
+      feeder.apply({ kind: 'raiseLevel', level, limits, history: { id: new Uint8Array(16).fill(1) } });
+      feeder.create('/large', 'x'.repeat(1_000));
+      const send = (writeId: WriteId, then: TransactionOperation[], otherwise: TransactionOperation[] = []): string =>
+        codeOf(feeder.apply({ kind: 'transaction', compares: [], then, else: otherwise }, writeId));
+      for (let request = 1; send(id('buggy', request), [get]) === 'transaction';) request++;
+      return send;
+    }
+
+    it('does not exist below feature level 5', () => {
+      expect(filled(4)(id('new', 1), [join])).toBe('TOO_MANY_CLIENTS');
+    });
+
+    it('takes 16 small replies of a new client, and none of the client that filled the limit', () => {
+      const send = filled(5);
+      const codes = Array.from({ length: 17 }, (_, at) => send(id('new', at + 1), [join]));
+      expect(codes).toEqual([...new Array<string>(16).fill('transaction'), 'TOO_MANY_REQUESTS']);
+      expect(send(id('buggy', 1_000), [join])).toBe('TOO_MANY_REQUESTS');
+    });
+
+    it('takes no large reply of a new client', () => {
+      const send = filled(5);
+      expect(send(id('new', 1), [join, get])).toBe('TOO_MANY_CLIENTS');
+      expect(send(id('new', 1), [join], [get])).toBe('TOO_MANY_CLIENTS');
+    });
+
+    it('is bounded, and a client without a stored reply still writes when it is full', () => {
+      const send = filled(5);
+      const codes = Array.from({ length: 200 }, (_, at) => send(id(`c${at}`, 1), [join]));
+      expect(codes.at(-1)).toBe('TOO_MANY_CLIENTS');
+      expect(send(id('c0', 2, 1), [get])).toBe('transaction');
+    });
   });
 
   it('a malformed write id fails with MARSHALLING_ERROR, and adds no client', () => {

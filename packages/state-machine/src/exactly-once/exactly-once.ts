@@ -1,8 +1,10 @@
 import {
   ByteWriter,
-  type CommandReader,
+  CommandReader,
   decodeResult,
   type ErrorCode,
+  KIND_GET,
+  KIND_TRANSACTION,
   LEVEL_OF_RESERVES,
   reserveOf,
   type Result,
@@ -17,6 +19,9 @@ import { highWord, joinWords, lowWord } from '../store/node-fields.js';
 import { ReplyTable } from './reply-table.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import type { Moment } from '../store/znode-store.js';
+
+/** Once the stored replies exceed their limit, a client may still store this many small ones. */
+const REPLIES_IN_RESERVE_MAX = 16;
 
 /**
  * The decision about a write: `apply` it and `remember` its result; return this stored result,
@@ -51,6 +56,7 @@ export class ExactlyOnce {
   readonly #limits: StateLimits;
   readonly #level: () => number;
   readonly #writer = new ByteWriter();
+  readonly #operation = new CommandReader();
   /** The client-table row of the write being applied, under which its result will be stored. */
   #client = NO_SLOT;
   #beforeChange: ((slot: number) => void) | undefined;
@@ -114,7 +120,7 @@ export class ExactlyOnce {
     if (reply !== NO_SLOT) return this.#recall(reply);
     // An ordered write must directly follow the highest request that was applied or acknowledged.
     if (reader.ordered && requestId !== Math.max(answered, newest) + 1) return 'OUT_OF_ORDER';
-    return this.#canStoreReply(client) ? 'apply' : 'TOO_MANY_REQUESTS';
+    return this.#canStoreReply(reader, this.clients.rows.get(client, c.KEPT)) ? 'apply' : 'TOO_MANY_REQUESTS';
   }
 
   /** Stores the result of the write just applied, so that a retry gets the same result. */
@@ -157,7 +163,7 @@ export class ExactlyOnce {
     const { clientsMax } = this.#limits;
     const reserve = this.#level() >= LEVEL_OF_RESERVES ? reserveOf(clientsMax) : 0;
     if (this.clients.count >= clientsMax + reserve) return 'TOO_MANY_CLIENTS';
-    if (this.replies.chargedBytes >= this.#limits.replyBytesMax) return 'TOO_MANY_CLIENTS';
+    if (!this.#canStoreReply(reader, undefined)) return 'TOO_MANY_CLIENTS';
     const client = this.clients.allocate();
     this.#beforeChange?.(client);
     this.clients.name(client, reader.bytes, reader.clientStart, reader.clientEnd);
@@ -227,12 +233,29 @@ export class ExactlyOnce {
     return replies;
   }
 
-  #canStoreReply(client: number): boolean {
-    const kept = this.clients.rows.get(client, c.KEPT);
-    if (kept >= this.#limits.repliesPerClientMax) return false;
+  /** @param kept - The number of the client's stored replies, or undefined for a new client. */
+  #canStoreReply(reader: CommandReader, kept: number | undefined): boolean {
+    const { repliesPerClientMax, replyBytesMax } = this.#limits;
+    if (kept !== undefined && kept >= repliesPerClientMax) return false;
+    const excess = this.replies.chargedBytes - replyBytesMax;
     // One reply is always allowed, so that a client which sends one write at a time makes progress
     // even if other clients have used up the space.
-    return kept === 0 || this.replies.chargedBytes < this.#limits.replyBytesMax;
+    if (excess < 0 || kept === 0) return true;
+    // The reserve keeps locks working for new clients, and for those with several writes in flight.
+    if (this.#level() < LEVEL_OF_RESERVES || excess >= reserveOf(replyBytesMax)) return false;
+    return (kept ?? 0) < REPLIES_IN_RESERVE_MAX && !this.#returnsValues(reader);
+  }
+
+  /** Whether the write is a transaction with a `get`, whose reply can be far larger than itself. */
+  #returnsValues({ kind, bytes, thenStart, thenCount, elseStart, elseCount }: CommandReader): boolean {
+    const hasGet = (start: number, count: number): boolean => {
+      for (let i = 0, at = start; i < count; i++) {
+        at = this.#operation.readOperation(bytes, at, bytes.length);
+        if (this.#operation.kind === KIND_GET) return true;
+      }
+      return false;
+    };
+    return kind === KIND_TRANSACTION && (hasGet(thenStart, thenCount) || hasGet(elseStart, elseCount));
   }
 
   #recall(reply: number): Result {
