@@ -117,6 +117,8 @@ async function makeDirectories(directory: string): Promise<void> {
   const above = dirname(directory);
   if (await exists(directory)) return;
   if (above !== directory) await makeDirectories(above);
+  // For a path below a file, Windows reports ENOENT where other systems report ENOTDIR.
+  if (!(await stat(above)).isDirectory()) throw notADirectory(above);
   try {
     await mkdir(directory);
   } catch (error) {
