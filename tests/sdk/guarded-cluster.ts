@@ -1,10 +1,11 @@
 import { createHash, generateKeyPairSync, randomUUID, sign } from 'node:crypto';
 import { once } from 'node:events';
-import { rename, writeFile } from 'node:fs/promises';
+import { writeFile } from 'node:fs/promises';
 import { connect, createServer, type AddressInfo } from 'node:net';
 import { join } from 'node:path';
 import { createClient, type Client, type ClientOptions } from '@zkl/client-sdk';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
+import { renameFile } from '@zkl/log-store';
 import { type Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 
@@ -90,7 +91,7 @@ async function writePolicy(file: string, { token = TOKENS.app, paths = ['/team/a
     cluster: [{ to: 'ops', allow: ['operate'] }],
   };
   await writeFile(`${file}.new`, JSON.stringify(policy));
-  await rename(`${file}.new`, file);
+  await renameFile(`${file}.new`, file);
 }
 
 /** Starts a proxy that rejects direct connections, so that the client falls back to HTTP/2. */

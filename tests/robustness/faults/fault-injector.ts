@@ -1,5 +1,6 @@
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile, writeFile } from 'node:fs/promises';
 import type { ProcessCluster } from '@zkl/cli/cluster';
+import { renameFile } from '@zkl/log-store';
 import { appliedVersionFileOf, faultSpecFileOf, type FaultSpec } from '../injection/fault-spec.js';
 import { until } from '../../support/until.js';
 
@@ -20,7 +21,7 @@ export class FaultInjector {
     const { dataFolder } = this.#cluster.member(id);
     const file = faultSpecFileOf(dataFolder);
     await writeFile(`${file}.new`, JSON.stringify({ version, ...spec } satisfies FaultSpec));
-    await rename(`${file}.new`, file);
+    await renameFile(`${file}.new`, file);
     await until(`server ${id} to obey`, async () => {
       if ((await readFile(appliedVersionFileOf(dataFolder), 'utf8').catch(() => '')) === String(version)) return true;
       const { process } = (await this.#cluster.status()).find((member) => member.id === id) ?? {};

@@ -1,7 +1,7 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { acquireLockSocket } from './lock-socket.js';
@@ -45,7 +45,7 @@ async function lockSockets(): Promise<string[]> {
 
 // The lock socket is the only part of the lock that works across containers, which share neither
 // abstract sockets nor process ids.
-describe('the lock socket in a data directory', () => {
+describe('the lock socket in a data directory', { tags: 'posix' }, () => {
   it('is acquired by exactly one of many concurrent contenders', async () => {
     for (let round = 0; round < 4; round++) {
       const acquired = (await Promise.all(Array.from({ length: 8 }, () => acquireLockSocket(directory)))).filter(
@@ -108,8 +108,15 @@ describe('the lock on a data directory', () => {
     },
   );
 
-  it('ignores a stale lock file, even if another process now has its PID', async () => {
+  // An older release names no host, and only /proc shows that its PID was reused.
+  it('ignores the stale lock file of an older release whose PID is in use again', { tags: 'linux' }, async () => {
     await writeFile(join(directory, 'lock'), JSON.stringify({ pid: process.ppid, started: '1' }));
+    await (await lockFolder(directory)).release();
+    expect(await readdir(directory)).toEqual([]);
+  });
+
+  it('ignores a stale lock file, even if another process now has its PID', async () => {
+    await writeFile(join(directory, 'lock'), JSON.stringify({ pid: process.ppid, started: '1', host: hostname() }));
     const lock = await lockFolder(directory);
     await lock.release();
     await writeFile(join(directory, 'lock'), '{"pid":');

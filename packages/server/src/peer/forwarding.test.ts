@@ -96,13 +96,12 @@ describe('forwarded writes', () => {
     const { cluster, events } = await start();
     let arrived = 0;
     cluster.get(2).transport.on('forward', () => void (arrived += 1));
-    await new Promise<void>((resolve) => {
-      setImmediate(() => {
-        cluster.cut(1);
-        resolve();
-      });
+    // The write is queued just before the transport sees the loss. Systems differ in how many event
+    // loop iterations it takes to close a socket.
+    const outcome = await new Promise<{ replies: ForwardReply[] }>((resolve) => {
+      const [socket] = cluster.get(1).sockets.keys();
+      socket!.prependOnceListener('close', () => resolve(forward(cluster, 'x'))).destroy();
     });
-    const outcome = forward(cluster, 'x');
     await until(() => outcome.replies.length === 1);
     expect(outcome.replies).toEqual([{ kind: 'refused', reason: 'noQuorum' }]);
     await until(() => events.get(1)!.log.length === 3);
