@@ -20,7 +20,7 @@ export const PLATFORM_TAGS = [
   { name: 'signals', description: 'Windows has no signals', skip: isWindows },
   { name: 'modes', description: 'Windows has no POSIX file modes', skip: isWindows },
   { name: 'symlinks', description: 'symbolic links need a privilege on Windows', skip: isWindows },
-  { name: 'posix', description: 'Windows has no sh, ps or Unix sockets', skip: isWindows },
+  { name: 'posix', description: 'Windows has no sh, ps, Unix sockets or POSIX file names', skip: isWindows },
   { name: 'linux', description: 'only Linux has /proc and all of 127.0.0.0/8', skip: process.platform !== 'linux' },
 ];
 

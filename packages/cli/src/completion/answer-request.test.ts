@@ -12,8 +12,7 @@ beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'zkl-completion-'));
   await mkdir(join(home, 'many'));
   const many = Array.from({ length: NAMES_MAX + 5 }, (_, index) => `many/a${index}`);
-  for (const name of ['a $(b)', "q'r", 'x:y', 'new\nline', '.hidden', 'many/b', ...many])
-    await writeFile(join(home, name), '');
+  for (const name of ['a $(b)', "q'r", '.hidden', 'many/b', ...many]) await writeFile(join(home, name), '');
 });
 afterAll(() => rm(home, { recursive: true }));
 
@@ -29,13 +28,19 @@ test.each([
   ['zkl watch /a --scope=s', 's', ['subtree ']],
   ['zkl get 2>/dev/null ', '', ['/']],
   ['zkl get /a', '/a', []],
-  ['zkl cert show ~/', '~/', ['~/a\\ \\$\\(b\\) ', '~/many/', "~/q\\'r ", '~/x:y ']],
   ['zkl --data-dir $HOME/', '$HOME/', ['$HOME/many/']],
-  ['zkl txn < ~/x:', '', ['y ']],
   ['zkl cert show ~/"a', 'a', ['a "\\$"(b)"']],
   ["zkl cert show ~/q'", '', ["''\\''r'"]],
   ['zkl cert show ~/a\\', '~/a\\', ['~/a\\ \\$\\(b\\) ']],
 ])('bash: %j', async (line, replaced, expected) => {
+  expect(await ask(['bash', line, '', replaced])).toEqual(expected);
+});
+
+test.each([
+  ['zkl cert show ~/', '~/', ['~/a\\ \\$\\(b\\) ', '~/many/', "~/q\\'r ", '~/x:y ']],
+  ['zkl txn < ~/x:', '', ['y ']],
+])('bash, with a colon and a newline in file names: %j', { tags: 'posix' }, async (line, replaced, expected) => {
+  for (const name of ['x:y', 'new\nline']) await writeFile(join(home, name), '');
   expect(await ask(['bash', line, '', replaced])).toEqual(expected);
 });
 
