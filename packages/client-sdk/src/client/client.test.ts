@@ -550,6 +550,25 @@ describe('deadlines and interruptions', () => {
     proxy.close();
   });
 
+  it('leaves a leader that falls silent between its last reply and the end of the request', async () => {
+    const proxy = await FrozenProxy.start(cluster.server(1).address);
+    const endpoints = [proxy.address, cluster.server(2).address, cluster.server(3).address];
+    const client = open({ attemptTimeoutMs: 60_000, timeoutMs: 30_000, discover: false, endpoints });
+    for (const endpoint of endpoints) await client.cluster.status({ endpoint });
+    cluster.leaderId = 1;
+    const end = gate();
+    // The client's first request has no operations, and must end.
+    cluster.server(1).faults.beforeEnd = () => (cluster.writeIds.length > 0 ? end.opened : undefined);
+    await client.register.write('1');
+    proxy.freeze();
+    cluster.leaderId = 2;
+    cluster.epoch = 2;
+    await client.register.write('2');
+    expect((await client.register.read()).serverId).toBe(2);
+    end.open();
+    proxy.close();
+  });
+
   it('waits for a server that is busy, and does not make it busier', async () => {
     const client = open({ attemptTimeoutMs: 500, discover: false, endpoints: [cluster.server(1).address] });
     await client.register.write('0');

@@ -71,6 +71,8 @@ const QUERY_NAMES: Readonly<Record<number, string>> = {
 export interface Faults {
   before?: ((method: string) => Promise<void> | void) | undefined;
   after?: ((method: string) => Promise<void> | void) | undefined;
+  /** Runs between the last reply of an `Exchange` request and its end. */
+  beforeEnd?: () => Promise<void> | void;
 }
 
 /** A zkl error as the server sends it. */
@@ -283,6 +285,7 @@ export class TestServer {
       appendReply(await reply, writer);
       yield createMessage(AttachResponseSchema, { replies: writer.content() });
     }
+    await this.faults.beforeEnd?.();
   }
 
   /** @param before - The operation before it has been done. @param onDone - This one has. */

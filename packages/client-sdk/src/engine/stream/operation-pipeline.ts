@@ -283,6 +283,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       this.#connection.armSilence();
       stream = this.#connection.open;
     }
+    if (this.#full) this.#connection.armSilence();
   };
 
   /** Queues a control operation. It is sent in order, but does not count as a pending call. */
@@ -460,6 +461,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   isWaiting(): boolean {
+    // A server can fall silent between the last reply of an `Exchange` request and its end.
+    if (this.#full && !this.stays() && this.#queue.waiting.first !== undefined) return true;
     return this.#queue.inFlight.first !== undefined || this.#options.session?.isWaiting() === true;
   }
 
