@@ -46,8 +46,8 @@ export class StatusReporter {
 
   get current(): NodeStatus {
     const core = this.#source.core;
-    return {
-      ...this.#announcement(),
+    // V8 takes several microseconds to add this many properties to a spread object.
+    return Object.assign(this.#announcement(), {
       lastLogged: core?.last ?? ZXID_ZERO,
       durable: core?.durable ?? ZXID_ZERO,
       committed: core?.committed ?? ZXID_ZERO,
@@ -57,7 +57,7 @@ export class StatusReporter {
       snapshotZxid: this.#source.snapshots.newest,
       logBytes: this.#logStore.sizeBytes,
       lookingBecause: core?.lookingBecause ?? 'starting',
-    };
+    });
   }
 
   #announcement(): Announcement {
