@@ -106,34 +106,30 @@ describe('a lock that another process holds', () => {
   );
 });
 
-it(
-  'a lock with 50 contenders never has two holders and is granted to all of them when the leader is killed',
-  { tags: 'variant' },
-  async () => {
-    await using own = await Cluster.start(3);
-    await using clients = new Clients(own, 50);
-    const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));
-    const served: Holding[] = [];
-    let killing: Promise<void> | undefined;
-    await Promise.all(
-      sessions.map(async (session, index) => {
-        const held = await new Lock(session, '/contended').acquire();
-        const others = served.filter(({ signal }) => !signal.aborted);
-        served.push(held);
-        expect(others).toEqual([]);
-        expect(served.every(({ token }) => token <= held.token)).toBe(true);
-        if (served.length === 10) killing = own.kill([own.leaderId]);
-        await session.set('/contended', String(index), { timeoutMs: PATIENCE_MS });
-        expect(served.at(-1)).toBe(held);
-        expect(held.signal.aborted).toBe(false);
-        await held.release();
-      }),
-    );
-    await killing;
-    expect(killing).toBeDefined();
-    expect(new Set(served.map(({ token }) => token)).size).toBe(50);
-  },
-);
+it('a lock serves 50 contenders one at a time when the leader is killed', { tags: 'variant' }, async () => {
+  await using own = await Cluster.start(3);
+  await using clients = new Clients(own, 50);
+  const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));
+  const served: Holding[] = [];
+  let killing: Promise<void> | undefined;
+  await Promise.all(
+    sessions.map(async (session, index) => {
+      const held = await new Lock(session, '/contended').acquire();
+      const others = served.filter(({ signal }) => !signal.aborted);
+      served.push(held);
+      expect(others).toEqual([]);
+      expect(served.every(({ token }) => token <= held.token)).toBe(true);
+      if (served.length === 10) killing = own.kill([own.leaderId]);
+      await session.set('/contended', String(index), { timeoutMs: PATIENCE_MS });
+      expect(served.at(-1)).toBe(held);
+      expect(held.signal.aborted).toBe(false);
+      await held.release();
+    }),
+  );
+  await killing;
+  expect(killing).toBeDefined();
+  expect(new Set(served.map(({ token }) => token)).size).toBe(50);
+});
 
 it('a watch delivers each change once and in order across elections', async () => {
   const elections = inject('isShortRun') ? 2 : 5;
