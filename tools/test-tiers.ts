@@ -124,12 +124,12 @@ const ISOLATED_CODE = /\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
 /**
  * Files of `unit` and `integration` share worker processes, because loading the server's modules
  * takes longer than most tests do. Each file of `isolated` gets a new process. So does each
- * file of `sources`, which loads the sources instead of the bundle, as module mocks and imports of
- * computed paths require.
+ * file of `sources`, which loads the sources instead of the bundle, as module mocks, module resets
+ * and imports of computed paths require.
  */
 export function projectOf(path: string): Project {
   const code = readFileSync(join(ROOT, path), 'utf8');
-  if (/\bvi\.(?:mock|doMock)\(|@vite-ignore/.test(code)) return 'sources';
+  if (/\bvi\.(?:mock|doMock|resetModules)\(|@vite-ignore/.test(code)) return 'sources';
   if (ISOLATED_PATHS.test(path) || ISOLATED_CODE.test(code)) return 'isolated';
   return path.startsWith('tests/') ? 'integration' : 'unit';
 }
