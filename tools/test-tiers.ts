@@ -100,7 +100,7 @@ const CI_PATHS = [
   /^packages\/(?:console|lab|nestjs|node-cron|redlock|testing\/src\/simulation)\//,
   /^packages\/(?:server\/src\/reference|simulator\/src\/(?:history|node)|zookeeper\/src\/import)\//,
   /^packages\/(?:log-store\/src\/crash-every-byte|testing\/src\/(?:add-server|resync|state-diverged|test-cluster))\.test\.ts$/,
-  /^tests\/server\/(?:lost-list|plain-grpc)\.test\.ts$/,
+  /^tests\/(?:server\/(?:lost-list|plain-grpc)|sdk\/without-dispose-symbols)\.test\.ts$/,
   /^tests\/sdk\/(?:client-state|inspect|large-writes|levels|lock-queue|parents|process-end|watch-listeners)\.test\.ts$/,
   /^packages\/simulator\/.*\/(?:planted-bugs|minimi[sz]e|run-events)\.test\.ts$/,
   /\/(?:plant|examples)\.test\.ts$/,
