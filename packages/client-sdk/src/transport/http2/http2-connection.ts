@@ -12,6 +12,11 @@ import { Http2Call } from './http2-call.js';
  */
 const STREAM_WINDOW_BYTES = 1_048_576;
 const SESSION_WINDOW_BYTES = 16_777_216;
+/**
+ * How long a connection may stay silent after GOAWAY, in milliseconds. Servers send a watch its
+ * progress every 10 s.
+ */
+const DRAINING_SILENCE_MS = 15_000;
 
 /** Sends a client's calls as HTTP/2 streams. It is ready once the server's settings arrive. */
 export class Http2Connection implements Connection {
@@ -21,7 +26,7 @@ export class Http2Connection implements Connection {
   readonly #pacer = new ResetPacer();
 
   /** @param socket - May still be connecting. */
-  constructor(socket: Duplex, target: ChannelTarget, events: ConnectionEvents) {
+  constructor(socket: Duplex, target: ChannelTarget, events: ConnectionEvents, silenceMs = DRAINING_SILENCE_MS) {
     const session = connect(target.url, {
       settings: { enablePush: false, initialWindowSize: STREAM_WINDOW_BYTES },
       createConnection: () => socket,
@@ -35,7 +40,12 @@ export class Http2Connection implements Connection {
       session.setLocalWindowSize(SESSION_WINDOW_BYTES);
       events.onReady();
     });
-    session.once('goaway', () => events.onGoing());
+    session.once('goaway', () => {
+      // A proxy may let open streams continue for hours, and Node.js sends no ping after GOAWAY.
+      // Without a timeout, a watch would never notice that this connection has died.
+      session.setTimeout(silenceMs, () => session.destroy(new Error('The server fell silent after GOAWAY')));
+      events.onGoing();
+    });
     session.on('error', (error) => {
       cause = error;
     });
