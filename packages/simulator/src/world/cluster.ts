@@ -37,6 +37,8 @@ const STEP_MS = 100;
 const DISCOVERY_MS = 600;
 /** How long a client that only watches may take to notice a connection that died silently. */
 const NOTICE_SILENCE_MS = 17_000;
+/** How long a client may take to retry a server that was silent: a penalty and a backoff. */
+const RETRY_MS = 2_500;
 /** The index of the simulated client that makes the operator's calls. */
 const OPERATOR_SLOT = 50;
 const SESSION_OPERATOR_SLOT = 51;
@@ -232,9 +234,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     for (const client of this.#programs) client.lastCalls();
     yield* this.#settle('after the last calls');
     if (operator?.isStable === false) {
-      // A client without a working connection cannot follow the member list.
-      for (let ms = 0; ms < NOTICE_SILENCE_MS && this.#isClientStranded(operator.machines.wanted); ms += STEP_MS)
-        yield* this.runFor(STEP_MS * UNITS_PER_MS);
+      yield* this.#waitForStrandedClients(operator.machines.wanted);
       // Clients have been served since the last change, so they must know the members by now.
       yield* this.runFor(DISCOVERY_MS * UNITS_PER_MS);
       operator.stopRemoved();
@@ -321,12 +321,17 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     });
   }
 
-  /** Whether a client knows none of these servers, and still holds a silently dead connection. */
-  #isClientStranded(staying: ReadonlySet<WorldServer>): boolean {
+  /**
+   * Waits for the clients that know none of these servers and hold a silently dead connection,
+   * through which they cannot follow the member list.
+   */
+  *#waitForStrandedClients(staying: ReadonlySet<WorldServer>): Events {
     const addresses = [...staying].map(({ id }) => addressOf(id));
-    return this.clients.some(
-      (client) => !client.knowsAnyOf(addresses) && this.network.wires.some((wire) => wire.isSilentAt(client.party)),
-    );
+    const stranded = this.clients.filter(({ party }) => this.network.wires.some((wire) => wire.isSilentAt(party)));
+    for (let ms = 0; ms < NOTICE_SILENCE_MS + RETRY_MS; ms += STEP_MS) {
+      if (stranded.every((client) => client.knowsAnyOf(addresses))) return;
+      yield* this.runFor(STEP_MS * UNITS_PER_MS);
+    }
   }
 
   #pending(): string[] {

@@ -3,7 +3,7 @@ import type { WorldServer } from '../server.js';
 import type { MemberContext } from './context.js';
 import type { Machines } from './machines.js';
 import { describeList } from './member-lists.js';
-import type { RollingSettings } from './settings.js';
+import { DEFAULT_GRACE_MS, type RollingSettings } from './settings.js';
 
 /**
  * Models an autoscaling group, which knows nothing about votes: it starts a server, waits until all
@@ -52,6 +52,8 @@ export class RollingReplacement {
 
   get #isFaultless(): boolean {
     const { settings, members } = this.#context;
+    // A server that is given too little time to stop cannot transfer its vote.
+    if (this.#settings.shutdownGraceMs < DEFAULT_GRACE_MS) return false;
     return settings.faultEvery === 0 && members.interruptRate === 0 && settings.operatorErrors.length === 0;
   }
 

@@ -67,6 +67,8 @@ const CHANGING_RATE = 0.2;
  */
 const ROLLING_RATE = 0.25;
 const MACHINES_MAX = 7;
+/** The default of `timing.shutdownGraceMs`. */
+export const DEFAULT_GRACE_MS = 5_000;
 const SCALED: readonly MemberAction[] = ['scale', 'scale', 'scale', 'transfer', 'loseDisk'];
 const OPTIONAL: readonly MemberAction[] = [
   'remove',
@@ -137,7 +139,7 @@ function withRolling(drawn: ChangedSettings, random: Random): ChangedSettings {
   const rolling = {
     stopsFirst: random.chance(0.3),
     delayMs: random.pick([0, 0, 100, 1_000]),
-    shutdownGraceMs: isFaultless ? 5_000 : random.pick([0, 300, 5_000]),
+    shutdownGraceMs: isFaultless ? DEFAULT_GRACE_MS : random.pick([0, 300, DEFAULT_GRACE_MS]),
   };
   return {
     ...drawn,
