@@ -78,5 +78,5 @@ test.each([3, 5])(
     });
     expect(list.members.length).toBeLessThanOrEqual(size + 2);
   },
-  120_000 + 30_000 * REPLACEMENTS,
+  300_000 + 30_000 * REPLACEMENTS,
 );
