@@ -28,7 +28,8 @@ import { until } from '../support/until.js';
  * An event batch or a reply received on a stream. Within one message, events come before replies.
  */
 export type Arrival =
-  { readonly kind: 'events'; readonly batch: WatchBatch } | { readonly kind: 'reply'; readonly reply: Reply };
+  | { readonly kind: 'events'; readonly batch: WatchBatch }
+  | { readonly kind: 'reply'; readonly reply: Reply };
 
 const PLAIN_HELLO = {
   attachment: 0n,

@@ -57,7 +57,8 @@ export interface FolderInspection {
   readonly hardState: HardState | undefined;
   /** The two copies in the hard state file. An unreadable copy is undefined. */
   readonly hardStateSlots: readonly (
-    (HardState & { readonly number: number; readonly logEnd: LogPosition }) | undefined
+    | (HardState & { readonly number: number; readonly logEnd: LogPosition })
+    | undefined
   )[];
   readonly segments: readonly InspectedSegment[];
   readonly snapshots: readonly InspectedSnapshot[];

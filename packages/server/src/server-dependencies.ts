@@ -66,7 +66,8 @@ export interface ServerDependencies {
    * what is applied. `state` is the znode tree behind `machine`.
    */
   readonly aroundState?:
-    ((machine: StateMachine<Result>, state: ZnodeStateMachine) => StateMachine<Result>) | undefined;
+    | ((machine: StateMachine<Result>, state: ZnodeStateMachine) => StateMachine<Result>)
+    | undefined;
   /**
    * Changes the options after validation. The simulator sets limits below their allowed minimum, so
    * that small workloads reach them.

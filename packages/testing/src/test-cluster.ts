@@ -38,7 +38,8 @@ export interface TestClusterOptions {
    * directories, ports). The default timeouts are shorter than a standalone server's.
    */
   readonly server?:
-    Omit<CreateServerOptions, 'serverId' | 'members' | 'dataDir' | 'dataFolder' | 'host' | 'port'> | undefined;
+    | Omit<CreateServerOptions, 'serverId' | 'members' | 'dataDir' | 'dataFolder' | 'host' | 'port'>
+    | undefined;
   /**
    * Overrides of a server's dependencies other than disk, network and clock.
    *

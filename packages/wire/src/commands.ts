@@ -45,7 +45,13 @@ export interface WriteGuard {
 
 /** ZooKeeper's create modes. */
 export type CreateMode =
-  'persistent' | 'ephemeral' | 'persistentSequential' | 'ephemeralSequential' | 'container' | 'ttl' | 'ttlSequential';
+  | 'persistent'
+  | 'ephemeral'
+  | 'persistentSequential'
+  | 'ephemeralSequential'
+  | 'container'
+  | 'ttl'
+  | 'ttlSequential';
 
 /** All create modes. The index of each mode is ZooKeeper's number for it. */
 export const CREATE_MODES: readonly CreateMode[] = [

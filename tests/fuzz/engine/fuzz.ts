@@ -107,7 +107,8 @@ function worthKeeping(batch: ReadonlyMap<Uint8Array, string>, outcomes: Readonly
 }
 
 type Judged =
-  { readonly outcome: string; readonly error?: undefined } | { readonly outcome: ''; readonly error: unknown };
+  | { readonly outcome: string; readonly error?: undefined }
+  | { readonly outcome: ''; readonly error: unknown };
 
 const PROTOTYPES = [
   Object.prototype,

@@ -68,7 +68,7 @@ const INVALID_ACLS: readonly Acl[] = [
   [...OPEN_ACL, ...entry('nothing', 'x')],
 ];
 
-// prettier-ignore
+// oxfmt-ignore
 export const DATA_SCRIPTS: Readonly<Record<string, Script>> = {
   'reads of a missing, a new and a changed znode': ({ top, a, ab, abc }) => [
     ...reads(a), r.create(a, 'one'), ...reads(a), r.setData(a, 'two!'), r.create2(ab), r.create(abc), ...reads(a),

@@ -16,7 +16,9 @@ import { openSession, type Connected } from '../harness.js';
 
 /** A request of the first client, a request of another one, or code whose result is recorded. */
 export type Step =
-  RawRequest | { readonly by: number; readonly request: RawRequest } | ((run: Run) => Promise<unknown>);
+  | RawRequest
+  | { readonly by: number; readonly request: RawRequest }
+  | ((run: Run) => Promise<unknown>);
 
 /** `top` exists and belongs to the script. The others are paths below it, and do not exist yet. */
 export type Paths = Readonly<Record<'top' | 'a' | 'b' | 'c' | 'ab' | 'abc', string>>;

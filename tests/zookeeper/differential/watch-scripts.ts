@@ -15,7 +15,7 @@ const WATCHES: Readonly<Record<string, Arm>> = {
   'a recursive watch': (path) => r.addWatch(path, true),
 };
 
-// prettier-ignore
+// oxfmt-ignore
 const changes = ({ a, b, ab, abc }: Paths): RawRequest[] => [
   r.create(a), r.setData(a, 'x'), r.setData(a, 'x', 9), r.setAcl(a, OPEN_ACL), r.create(b), r.create(`${a}x`),
   r.create(ab), r.setData(ab, 'x'), r.create(abc), r.delete(abc), r.delete(ab), r.multi(r.setData(a, ''), r.check(ab)),
@@ -57,7 +57,7 @@ const scriptsOf = ([name, arm]: [string, Arm]): [string, Script][] => [
   ],
 ];
 
-// prettier-ignore
+// oxfmt-ignore
 export const WATCH_SCRIPTS: Readonly<Record<string, Script>> = {
   ...Object.fromEntries(Object.entries(WATCHES).flatMap(scriptsOf)),
   'one event for several watches': ({ top, a, ab }) => [

@@ -9,7 +9,12 @@ import { jsonText } from './bytes.js';
  * A value in JSON output. zxids are `0x...` strings, because JSON numbers are exact only to 2^53.
  */
 export type JsonValue =
-  string | number | boolean | null | readonly JsonValue[] | { readonly [key: string]: JsonValue | undefined };
+  | string
+  | number
+  | boolean
+  | null
+  | readonly JsonValue[]
+  | { readonly [key: string]: JsonValue | undefined };
 export type JsonObject = Readonly<Record<string, JsonValue | undefined>>;
 
 /** The streams for results and for errors. */

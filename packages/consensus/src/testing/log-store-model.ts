@@ -7,7 +7,8 @@ import { type ComparableBlock, comparableBlock, digest, pattern } from './log-sa
 import type { StoreFixture } from './log-store-fixture.js';
 
 type ComparableRead =
-  Exclude<LogRead, { kind: 'blocks' }> | { readonly kind: 'blocks'; readonly blocks: readonly ComparableBlock[] };
+  | Exclude<LogRead, { kind: 'blocks' }>
+  | { readonly kind: 'blocks'; readonly blocks: readonly ComparableBlock[] };
 
 /** A reference model of the contents that a log store must have after each operation. */
 class Model {

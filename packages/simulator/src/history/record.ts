@@ -103,7 +103,13 @@ interface CallBase {
 export type Value = string | null;
 
 export type CreateMode =
-  'persistent' | 'ephemeral' | 'persistentSequential' | 'ephemeralSequential' | 'container' | 'ttl' | 'ttlSequential';
+  | 'persistent'
+  | 'ephemeral'
+  | 'persistentSequential'
+  | 'ephemeralSequential'
+  | 'container'
+  | 'ttl'
+  | 'ttlSequential';
 
 export interface CreateRequest {
   readonly path: string;

@@ -57,7 +57,13 @@ export interface WorldFaultWeights {
  * - `alone`: a server that lost its disk starts without a member list, and serves its own data.
  */
 export type OperatorError =
-  'oldCopy' | 'otherDirectory' | 'otherList' | 'noList' | 'otherLimits' | 'divergedState' | 'alone';
+  | 'oldCopy'
+  | 'otherDirectory'
+  | 'otherList'
+  | 'noList'
+  | 'otherLimits'
+  | 'divergedState'
+  | 'alone';
 
 const OPERATOR_ERRORS: readonly OperatorError[] = [
   'oldCopy',

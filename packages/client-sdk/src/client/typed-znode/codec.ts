@@ -28,7 +28,8 @@ export interface StandardSchema<T = unknown> {
 }
 
 type StandardResult<T> =
-  { readonly value: T; readonly issues?: undefined } | { readonly issues: readonly { readonly message: string }[] };
+  | { readonly value: T; readonly issues?: undefined }
+  | { readonly issues: readonly { readonly message: string }[] };
 
 /** Stores text as UTF-8. Null data is read as `''`. */
 export const textCodec: Codec<string> = { encode: (value) => value, decode: decodeText };

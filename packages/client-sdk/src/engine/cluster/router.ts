@@ -12,7 +12,9 @@ const MEMBERS_MAX = 64;
  * every request, but going to the leader saves a hop.
  */
 export type Route =
-  { readonly kind: 'leader' } | { readonly kind: 'any' } | { readonly kind: 'server'; readonly serverId: number };
+  | { readonly kind: 'leader' }
+  | { readonly kind: 'any' }
+  | { readonly kind: 'server'; readonly serverId: number };
 
 /** What a reply says about the cluster. */
 export interface ClusterView {

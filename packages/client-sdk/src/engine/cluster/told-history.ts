@@ -50,7 +50,8 @@ export function withTold(known: KnownHistory, told: ToldHistory): KnownHistory {
  * UUID, and that it is unclear which cluster replaces it.
  */
 export type Finding =
-  { readonly kind: 'stays' | 'open' } | { readonly kind: 'replaced' | 'restored'; readonly told: ToldHistory };
+  | { readonly kind: 'stays' | 'open' }
+  | { readonly kind: 'replaced' | 'restored'; readonly told: ToldHistory };
 
 /** The response of one endpoint. */
 export interface HistoryAnswer {

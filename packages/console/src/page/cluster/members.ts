@@ -3,7 +3,14 @@ import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
 import { bytes, counterOf, epochOf, plural } from '../format.js';
 
 export type MemberState =
-  'leader' | 'follower' | 'observer' | 'joining' | 'syncing' | 'looking' | 'no response' | 'unreachable';
+  | 'leader'
+  | 'follower'
+  | 'observer'
+  | 'joining'
+  | 'syncing'
+  | 'looking'
+  | 'no response'
+  | 'unreachable';
 
 const SILENT_MS_MAX = 1_000;
 

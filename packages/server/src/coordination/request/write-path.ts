@@ -28,7 +28,8 @@ export interface WriteRequest {
 }
 
 export type WriteReply =
-  { readonly kind: 'result'; readonly result: Result } | { readonly kind: 'failure'; readonly failure: Failure };
+  | { readonly kind: 'result'; readonly result: Result }
+  | { readonly kind: 'failure'; readonly failure: Failure };
 
 /**
  * A client may send a request to any server, but only the leader can order writes, and the leader

@@ -5,7 +5,13 @@ import { ADMIN, EXISTS, READ, WRITE } from './rights.js';
 
 /** A requirement that does not depend on a path. These strings appear in error messages. */
 export type Need =
-  'nothing' | 'no wrong credentials' | 'any grant' | 'write somewhere' | 'observe' | 'operate' | 'to be a server';
+  | 'nothing'
+  | 'no wrong credentials'
+  | 'any grant'
+  | 'write somewhere'
+  | 'observe'
+  | 'operate'
+  | 'to be a server';
 
 /** The rights that a command, a transaction step, a query or another operation requires. */
 export interface Requirement {

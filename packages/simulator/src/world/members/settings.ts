@@ -4,7 +4,15 @@ import type { WorldBounds } from '../bounds.js';
 
 /** The simulated operator's actions. `scale` resizes a StatefulSet, and excludes most others. */
 export type MemberAction =
-  'join' | 'remove' | 'leave' | 'transfer' | 'move' | 'loseMachine' | 'loseDisk' | 'scale' | 'replace';
+  | 'join'
+  | 'remove'
+  | 'leave'
+  | 'transfer'
+  | 'move'
+  | 'loseMachine'
+  | 'loseDisk'
+  | 'scale'
+  | 'replace';
 
 /** The settings of a simulation in which the operator replaces one machine after the other. */
 export interface RollingSettings {
