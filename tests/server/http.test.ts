@@ -225,3 +225,9 @@ describe('cross-origin requests from browsers', () => {
     },
   );
 });
+
+it.each(['/readyz', '/livez'])('a probe of %s on the client port is told which port serves it', async (path) => {
+  const response = await fetch(`${baseUrl}${path}`);
+  expect(response.status).toBe(404);
+  expect(await response.text()).toContain('adminAddress');
+});

@@ -70,7 +70,7 @@ export function createHttpHandler(options: HttpHandlerOptions): (request: HttpRe
     if (!options.strangerCalls.addIfStranger(response, permit)) return;
     if (rpc.has(path)) return rpc.serve(path, request, response, permit);
     const route = options.httpRoutes.find((candidate) => candidate.path === path);
-    if (route === undefined) return notFound(request, response);
+    if (route === undefined) return notFound(path, request, response);
     const failure = permit?.checkMethod(path);
     if (failure === undefined) route.serve(request, response);
     else refuse(response, failure);
@@ -111,8 +111,9 @@ function refuse(response: HttpResponse, { code, message }: Failure): void {
 }
 
 const NO_PROCEDURE = 'there is no such method; use gRPC reflection to list the available methods';
+const NO_PROBE = 'this is the client port; /readyz and /livez are served at the address in the option adminAddress';
 
-function notFound(request: HttpRequest, response: HttpResponse): void {
+function notFound(path: string, request: HttpRequest, response: HttpResponse): void {
   const contentType = request.headers['content-type'] ?? '';
   if (contentType.startsWith('application/grpc')) {
     // Report it as a gRPC status. A gRPC client would take a 404 to mean that the server does not
@@ -125,5 +126,6 @@ function notFound(request: HttpRequest, response: HttpResponse): void {
     return;
   }
   response.writeHead(404, { 'content-type': 'application/json' });
-  response.end(JSON.stringify({ code: 'unimplemented', message: NO_PROCEDURE }));
+  const message = path === '/readyz' || path === '/livez' ? NO_PROBE : NO_PROCEDURE;
+  response.end(JSON.stringify({ code: 'unimplemented', message }));
 }
