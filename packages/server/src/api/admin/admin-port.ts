@@ -88,7 +88,12 @@ export class AdminPort {
       case '/readyz':
         return this.#answerReady(response, whyNotReady());
       case '/metrics':
-        if (metrics === undefined) return sendText(response, 404, 'Metrics are disabled by the option `metrics`.');
+        if (metrics === undefined)
+          return sendText(
+            response,
+            404,
+            'Metrics are disabled by the option `metrics`, or this server has not joined its cluster yet.',
+          );
         return void metrics().then(
           ({ contentType, text }) => response.writeHead(200, { 'content-type': contentType }).end(text),
           () => sendText(response, 500, 'The metrics could not be collected.'),
