@@ -55,6 +55,7 @@ describe('wrapping', () => {
     ['docs/tour.md', `\`\`\`text\n${words}\n\`\`\``],
     ['docs/tour.md', `- https://example.org/${'a'.repeat(100)}`],
     ['packages/server/src/a.ts', `const text = '${words}';`],
+    ['packages/server/src/a.ts', ` * \`\`\`ts\n * ${words}\n * \`\`\``],
     ['packages/protocol/src/gen/a_pb.ts', `// ${words}`],
   ])('reports nothing that cannot be wrapped: %s', (path, text) => {
     expect(wideLines({ path, text })).toEqual([]);

@@ -4,10 +4,11 @@
  * ```
  * as        optional prefix: 1 byte 27, 1 byte length, the caller's name; a write id must follow
  * tag       1 byte: the kind in the low five bits; 0x20 ordered (only with a write id), 0x40 a
- * session follows, 0x80 a write id follows write id  varint length and bytes of the client id,
- * varint request id, varint answeredThrough session   zxid guard     only if the tag has kind 12:
- * varint attachment, auth IDs, 1 byte: the kind of the body body      create:
- * mode, path, data
+ *           session follows, 0x80 a write id follows
+ * write id  varint length and bytes of the client id, varint request id, varint answeredThrough
+ * session   zxid
+ * guard     only if the tag has kind 12: varint attachment, auth IDs, 1 byte: the kind of the body
+ * body      create:                        mode, path, data
  *           set:                           int32 expected version, path, data
  *           createWithParents:             varint required depth, mode, path, data
  *           put:                           varint required depth, path, data
@@ -27,8 +28,8 @@
  *           nameHistory:                   history
  * history   16 bytes id, 1 byte: 1 when the 16 bytes of its parent follow, else 0
  * operation 1 byte kind: create, set, delete, deleteRecursive as above, with sized data; check (8):
- * as delete;
- *           checkAbsent (9), get (10), exists (11): path; advanceSequence (29): varint, path
+ *           as delete; checkAbsent (9), get (10), exists (11): path; advanceSequence (29): varint,
+ *           path
  * compare   see CompareReader
  * mode      1 byte: ZooKeeper's number in the low four bits, 0x10 if absent, 0x20 with an ACL;
  *           for the modes with a TTL, a varint of milliseconds; with 0x20, which needs a guard, an

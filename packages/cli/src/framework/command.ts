@@ -33,8 +33,9 @@ export interface OptionSpec {
   /** The type of its value. Default: text. */
   readonly type?: ValueType;
   /**
-   * Converts the argument. `previous` is the result for the same option before it. @throws
-   * UsageError
+   * Converts the argument. `previous` is the result for the same option before it.
+   *
+   * @throws UsageError
    */
   readonly parse?: (text: string, previous: unknown) => unknown;
 }

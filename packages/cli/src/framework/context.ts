@@ -83,7 +83,9 @@ export class Connection implements AsyncDisposable {
   }
 
   /**
-   * Creates a separate client, which the caller must close. @throws UsageError as `client` does.
+   * Creates a separate client, which the caller must close.
+   *
+   * @throws UsageError as `client` does.
    */
   async another(options: Pick<NodeClientOptions, 'messageBytesMax'> = {}): Promise<Client> {
     const { server, timeoutMs } = this.settings;

@@ -54,7 +54,9 @@ export class Jobs {
   }
 
   /**
-   * Stops one job, or all of them, and waits until they have finished. @returns The stopped jobs.
+   * Stops one job, or all of them, and waits until they have finished.
+   *
+   * @returns The stopped jobs.
    */
   async stop(id?: number): Promise<Job[]> {
     const stopped = [...this.#running.values()].filter((job) => id === undefined || job.id === id);

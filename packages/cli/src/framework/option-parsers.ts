@@ -81,7 +81,9 @@ export function endpoints(text: string): string[] {
 }
 
 /**
- * Converts a pattern of the shell, such as `*.json`. `*` and `?` match no slash. @throws UsageError
+ * Converts a pattern of the shell, such as `*.json`. `*` and `?` match no slash.
+ *
+ * @throws UsageError
  */
 export function glob(name: string, pattern: string): RegExp {
   const source = pattern.replace(

@@ -55,8 +55,10 @@ export interface LiveValue<T> extends AsyncDisposable {
    */
   onChange(callback: (value: T, previous: T) => void): () => void;
   /**
-   * Validates and writes a value, and creates missing parents. While `isCurrent`, `value` shows
-   * the write when this resolves. @throws {@link ZklError} `INVALID_VALUE`, and the common errors.
+   * Validates and writes a value, and creates missing parents. While `isCurrent`, `value` shows the
+   * write when this resolves.
+   *
+   * @throws {@link ZklError} `INVALID_VALUE`, and the common errors.
    */
   set(value: T, options?: CallOptions): Promise<void>;
   /** Stops the updates. `value` stays readable. */

@@ -49,8 +49,8 @@ export interface LockOptions {
  * await using client = createClient('zkl://127.0.0.1:7001');
  * await using session = await client.session();
  * await using held = await new Lock(session, '/locks/report').acquire({ timeoutMs: 5_000 });
- * await fetch('https://example.org/report', { signal: held.signal, headers: { token:
- * String(held.token) } });
+ * const headers = { token: String(held.token) };
+ * await fetch('https://example.org/report', { signal: held.signal, headers });
  * ```
  */
 export class Lock {

@@ -59,8 +59,9 @@ export class FollowFolder implements AsyncDisposable {
   }
 
   /**
-   * Resumes where the previous process stopped. @returns A description of the damage if the last
-   * log cannot be continued.
+   * Resumes where the previous process stopped.
+   *
+   * @returns A description of the damage if the last log cannot be continued.
    */
   async resume(): Promise<string | undefined> {
     for (const name of await readdir(this.#folder)) if (UNFINISHED.test(name)) await rm(join(this.#folder, name));

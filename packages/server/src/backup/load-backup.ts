@@ -92,7 +92,9 @@ export function requireConfirmed({ digests: { mismatch, confirmed }, state }: Re
 
 /**
  * Lists the files of a `zkl backup follow` directory, and checks that the newest log has its full
- * backup. @throws BackupError
+ * backup.
+ *
+ * @throws BackupError
  */
 export async function listWhole(folder: string): Promise<FollowFiles> {
   const files = await listFollowFiles(folder);

@@ -82,8 +82,9 @@ export class LogAppender {
   }
 
   /**
-   * Opens a log file for appending, and truncates anything after its last complete frame. @throws
-   * BackupError
+   * Opens a log file for appending, and truncates anything after its last complete frame.
+   *
+   * @throws BackupError
    */
   static async open(path: string, head: LogHead): Promise<LogAppender> {
     let lastDigest: string | undefined;

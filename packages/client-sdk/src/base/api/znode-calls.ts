@@ -147,7 +147,7 @@ export interface ZnodeCalls {
    *
    * await using client = createClient('zkl://127.0.0.1:7001');
    * for await (const event of client.watch('/cfg', { scope: 'subtree', data: true }))
-   * console.log(event.type);
+   *   console.log(event.type);
    * ```
    */
   watch(path: string, options?: WatchOptions): Watch;

@@ -27,7 +27,9 @@ export function zxid(name: string, value: unknown): bigint {
 }
 
 /**
- * Rejects unknown option names, so that a typo is not ignored. @throws {@link BadArgumentsError}
+ * Rejects unknown option names, so that a typo is not ignored.
+ *
+ * @throws {@link BadArgumentsError}
  */
 export function onlyKnown(what: string, given: object, known: readonly string[]): void {
   for (const name of Object.keys(given)) {

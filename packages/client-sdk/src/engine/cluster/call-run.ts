@@ -187,7 +187,9 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   }
 
   /**
-   * Prepares the next attempt after a failure. @throws {@link ZklError} if the failure is final.
+   * Prepares the next attempt after a failure.
+   *
+   * @throws {@link ZklError} if the failure is final.
    */
   async #recover(endpoint: Endpoint, failure: Failure): Promise<void> {
     if (failure.kind === 'refused' && !isTlsFailure(failure)) return this.#onRefused(endpoint, failure);

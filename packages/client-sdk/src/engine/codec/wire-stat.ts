@@ -4,8 +4,9 @@ import { GarbledReply } from '../cluster/question.js';
 import { toZxid } from '../../base/zxid.js';
 
 /**
- * Converts a protobuf stat to the form used on the stream. @throws {@link GarbledReply} if it is
- * missing.
+ * Converts a protobuf stat to the form used on the stream.
+ *
+ * @throws {@link GarbledReply} if it is missing.
  */
 export function toWireStat(stat: proto.Stat | undefined): Stat {
   if (stat === undefined) throw new GarbledReply('The reply has no stat');

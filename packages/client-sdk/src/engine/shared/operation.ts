@@ -15,7 +15,9 @@ export type OperationBody =
   | { readonly kind: 'control'; readonly operation: StreamOperation };
 
 /**
- * Converts a reply into the caller's result. @throws GarbledReply if it does not match the request.
+ * Converts a reply into the caller's result.
+ *
+ * @throws GarbledReply if it does not match the request.
  */
 export type ToResult = (reply: Reply, origin: Origin) => unknown;
 

@@ -22,7 +22,9 @@ import {
 /** What an exchange needs to build its requests and to know when they are complete. */
 export interface ExchangeDependencies {
   /**
-   * Builds the hello of a request. @param attachment - The attachment number of the first request.
+   * Builds the hello of a request.
+   *
+   * @param attachment - The attachment number of the first request.
    */
   hello(attachment?: bigint): Hello;
   /** Whether every operation that was sent has its reply. */

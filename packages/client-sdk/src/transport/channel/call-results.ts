@@ -14,7 +14,9 @@ const PASSING_CODES: ReadonlySet<string> = new Set([
 export const ENDED = lost('The server closed the stream');
 
 /**
- * No response will arrive. @param sent - False if the server certainly did not process the call.
+ * No response will arrive.
+ *
+ * @param sent - False if the server certainly did not process the call.
  */
 export function lost(reason: string, cause?: unknown, sent = true): Failed {
   return { kind: 'lost', sent, reason, cause };
