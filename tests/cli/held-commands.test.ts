@@ -102,6 +102,14 @@ describe.each(told)('the command that `zkl %s` runs', (command, signals) => {
   });
 });
 
+test('a command does not outlive a zkl that is killed at the moment when the command starts', async () => {
+  const file = join(parent, 'at-once');
+  const script = 'echo pids $PPID $$ > "$0"; kill -s KILL $PPID; exec sleep 600';
+  await using _first = start('lock', '/at-once', ['sh', '-c', script, file]);
+  const pids = await pidsIn(file);
+  await expect.poll(() => alive(pids)).toBe(0);
+});
+
 test('a background process that the command left behind does not outlive a killed zkl', async () => {
   const file = join(parent, 'left-behind');
   // `timeout` moves to another process group, so a signal to the command's group misses it.

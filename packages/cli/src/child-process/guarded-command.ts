@@ -8,13 +8,15 @@ import { listProcesses, type ProcessEntry } from './list-processes.js';
 import { spawnProgram } from './spawn-program.js';
 
 /**
- * The guard's shell script. Its arguments are the command's process id, the job's session and the
- * job's marker. Each input line has the ids of the job's current processes, or `done`. If the input
- * closes before `done`, `zkl` has died, and the script kills the job. Each process is stopped
- * first, so that it cannot fork in the meantime.
+ * The guard's shell script. Its argument is the job's marker, and its first input line has the
+ * command's process id and the job's session. Each further line has the ids of the job's current
+ * processes, or `done`. If the input closes before `done`, `zkl` has died, and the script kills the
+ * job; before the first line, it finds the job by the marker alone. Each process is stopped first,
+ * so that it cannot fork in the meantime.
  */
 const GUARD = `trap '' HUP INT QUIT TERM
-pids=$1
+read -r first session
+pids=$first
 while read -r line; do [ "$line" = done ] && exit; pids=$line; done
 end() {
   kill -s STOP "$1"
@@ -22,9 +24,9 @@ end() {
   kill -s KILL "$1"
 }
 for pid in $pids; do end "$pid"; done
-[ "$1" = "$2" ] && kill -s KILL -- "-$1"
-for pid in $(grep -ls "$3=" /proc/[0-9]*/environ | cut -d/ -f3); do
-  [ "$(sed 's/.*) //' /proc/"$pid"/stat | cut -d' ' -f4)" = "$2" ] && end "$pid"
+[ -n "$first" ] && [ "$first" = "$session" ] && kill -s KILL -- "-$first"
+for pid in $(grep -ls "$1=" /proc/[0-9]*/environ | cut -d/ -f3); do
+  [ -z "$first" ] || [ "$(sed 's/.*) //' /proc/"$pid"/stat | cut -d' ' -f4)" = "$session" ] && end "$pid"
 done`;
 
 /** The interval for polling a job's remaining processes doubles up to this, in milliseconds. */
@@ -79,18 +81,18 @@ export class GuardedCommand {
   constructor(name: string, args: readonly string[], options: SpawnOptions) {
     this.#isDetached = options.detached === true;
     this.#shared = this.#isDetached ? undefined : listProcesses().find(({ pid }) => pid === process.pid);
-    this.child = spawnProgram(name, args, { ...options, env: { ...options.env, [this.#marker]: '1' } });
-    if (this.child.pid === undefined) return;
+    // The guard starts first, because `zkl` can be killed as soon as the command runs.
+    this.#guard = process.platform === 'win32' ? undefined : startGuard(this.#marker);
+    let pid: number | undefined;
+    try {
+      this.child = spawnProgram(name, args, { ...options, env: { ...options.env, [this.#marker]: '1' } });
+      ({ pid } = this.child);
+    } finally {
+      if (pid === undefined) this.#guard?.stdin?.end();
+    }
+    if (pid === undefined) return;
+    this.#guard?.stdin?.write(`${pid} ${this.#session}\n`);
     process.once('exit', this.end);
-    if (process.platform === 'win32') return;
-    this.#guard = spawn('/bin/sh', ['-c', GUARD, 'sh', `${this.child.pid}`, `${this.#session}`, this.#marker], {
-      stdio: ['pipe', 'ignore', 'ignore'],
-      detached: true,
-    });
-    // Without /bin/sh there is no guard, and only the `exit` handler kills the job.
-    this.#guard.on('error', () => undefined);
-    this.#guard.stdin?.on('error', () => undefined);
-    this.#guard.unref();
   }
 
   /**
@@ -195,6 +197,15 @@ export class GuardedCommand {
     for (const { pid } of members) for (const entry of all) if (entry.parent === pid) members.add(entry);
     return [...members];
   }
+}
+
+function startGuard(marker: string): ChildProcess {
+  const guard = spawn('/bin/sh', ['-c', GUARD, 'sh', marker], { stdio: ['pipe', 'ignore', 'ignore'], detached: true });
+  // Without /bin/sh there is no guard, and only the `exit` handler kills the job.
+  guard.on('error', () => undefined);
+  guard.stdin?.on('error', () => undefined);
+  guard.unref();
+  return guard;
 }
 
 /** Returns false if the signal is not permitted. A process that has just exited is no failure. */
