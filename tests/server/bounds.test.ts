@@ -3,7 +3,7 @@ import type { Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { drawWorldBounds, Random } from '@zkl/simulator';
-import { afterEach, describe, expect, inject, it } from 'vitest';
+import { afterEach, describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -42,7 +42,7 @@ async function writeAndRead(client: Client, random: Random): Promise<bigint[]> {
 }
 
 describe('real streams with small buffers whose sizes a seed selects', () => {
-  it.each(inject('isShortRun') ? SEEDS.slice(0, 1) : SEEDS)(
+  it.each(SEEDS)(
     'streams with small buffers lose no events, and a paused stream blocks no other (seed %i)',
     async (seed) => {
       await using cleanup = new Cleanup();

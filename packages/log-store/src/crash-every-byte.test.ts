@@ -1,5 +1,5 @@
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { SECTOR_BYTES } from './base/format.js';
 import type { CrashFate } from './disk/memory-file.js';
 import { check, type CrashPoint, type Step, trace } from './testing/test-crash.js';
@@ -39,8 +39,8 @@ function smallScenario(): Step[] {
  * byte is, and those within `ENDS_BYTES` of either end of a write.
  */
 const EVERY = process.env['ZKL_CRASH'] === 'all';
-/** The sample of byte offsets to crash at. It is smaller in `npm test` than in `.ci/run`. */
-const [STRIDE, ENDS_BYTES] = inject('isShortRun') ? [229, 2] : [23, 12];
+/** The sample of byte offsets to crash at. */
+const [STRIDE, ENDS_BYTES] = [23, 12];
 
 /**
  * Returns the byte counts after which to cut off a write. Zero-filling is sampled more sparsely.
