@@ -22,5 +22,7 @@ beforeAll(({}, file) => {
 // The next file may run in the same process.
 afterAll(() => {
   vi.restoreAllMocks();
+  vi.unstubAllEnvs();
+  vi.unstubAllGlobals();
   vi.useRealTimers();
 });
