@@ -226,7 +226,7 @@ describe('cross-origin requests from browsers', () => {
   );
 });
 
-it.each(['/readyz', '/livez'])('a probe of %s on the client port is told which port serves it', async (path) => {
+it.each(['/readyz', '/livez'])('the 404 for %s on the client port names adminAddress', async (path) => {
   const response = await fetch(`${baseUrl}${path}`);
   expect(response.status).toBe(404);
   expect(await response.text()).toContain('adminAddress');
