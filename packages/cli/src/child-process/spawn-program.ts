@@ -1,9 +1,10 @@
 import { spawn, type ChildProcess, type SpawnOptions } from 'node:child_process';
-import { spawn as spawnScript } from 'cross-spawn';
+import { _parse as resolveProgram, spawn as spawnScript } from 'cross-spawn';
+import { batchCommandLine } from './batch-command-line.js';
 
 /**
  * Starts a program by name, directly if possible. On Windows, a script such as `npm.cmd` is not
- * executable, so it runs through cmd.exe with its arguments quoted.
+ * executable, so it runs through cmd.exe.
  */
 export function spawnProgram(name: string, args: readonly string[], options: SpawnOptions): ChildProcess {
   if (process.platform !== 'win32') return spawn(name, args, options);
@@ -14,5 +15,9 @@ export function spawnProgram(name: string, args: readonly string[], options: Spa
   } catch {
     // Node.js throws if the name is that of a script. Other errors occur again below.
   }
-  return spawnScript(name, args, options);
+  const { file } = resolveProgram(name, [], options);
+  // cross-spawn quotes every argument, which changes its value for a batch file.
+  if (file === undefined || !/\.(bat|cmd)$/i.test(file)) return spawnScript(name, args, options);
+  const shellArgs = ['/d', '/v:off', '/s', '/c', `"${batchCommandLine(file, args)}"`];
+  return spawn(process.env['ComSpec'] ?? 'cmd.exe', shellArgs, { ...options, windowsVerbatimArguments: true });
 }
