@@ -11,6 +11,21 @@ import { until } from '../support/until.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('zkl-server run', () => {
+  it('zkl-server refuses Bun before it calls a function that Bun lacks', { tags: 'variant' }, async () => {
+    await using cleanup = new Cleanup();
+    const bun = join(await temporaryDirectory(cleanup), 'bun.cjs');
+    await writeFile(
+      bun,
+      `process.versions.bun = '1.2.3';
+      require('node:v8').setFlagsFromString = () => { throw new Error('not implemented'); };`,
+    );
+    const server = new ServerProcess(cleanup, [process.execPath, '--require', bun, ...NODE_ARGS, '--version']);
+    expect(await endOf(server)).toMatchObject({
+      code: 2,
+      stderr: expect.stringContaining('this is Bun 1.2.3') as string,
+    });
+  });
+
   it('zkl-server logs the address of its console, if it serves one', { tags: 'variant' }, async () => {
     await using cleanup = new Cleanup();
     const start = async (...args: string[]) =>

@@ -5,6 +5,7 @@
  * the offline commands `inspect`, `restore`, `import`, `config` and `policy`.
  */
 import { Command } from 'commander';
+import { requireNode } from '../base/require-node.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
 import { addConfigCommands } from './config-command.js';
@@ -14,8 +15,6 @@ import { addImportCommand, addRestoreCommand } from './restore-command.js';
 import { addRunCommand } from './run-command.js';
 import { commonOptionsHelp } from './option-flags.js';
 import { exitWith } from './exit.js';
-
-tuneV8();
 
 const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')
@@ -31,6 +30,8 @@ addConfigCommands(program);
 addPolicyCommands(program);
 
 try {
+  requireNode({ disk: true, network: true });
+  tuneV8();
   await program.parseAsync();
 } catch (error) {
   exitWith(error);
