@@ -150,7 +150,7 @@ func pace(rate int, end time.Time, do func(number int, due time.Time)) {
 		if now.After(end) {
 			break
 		}
-		for due := int(now.Sub(from).Seconds() * float64(rate)); number < due; number++ {
+		for due := int(now.Sub(from).Seconds() * float64(rate)); number <= due; number++ {
 			slots <- struct{}{}
 			group.Add(1)
 			go func(number int) {

@@ -10,7 +10,7 @@ final class Pacer {
     long from = System.nanoTime();
     for (int number = 0; System.nanoTime() < endNs; ) {
       long due = (long) ((System.nanoTime() - from) / 1e9 * rate);
-      for (; number < due; number++) call.begin(number, from + (long) (number * 1e9 / rate));
+      for (; number <= due; number++) call.begin(number, from + (long) (number * 1e9 / rate));
       LockSupport.parkNanos(500_000);
     }
   }

@@ -37,7 +37,7 @@ export async function runFlow(args: Args, clients: SdkClients): Promise<void> {
   const fromMs = performance.now();
   for (let number = 0; ;) {
     const due = Math.floor(((performance.now() - fromMs) / 1_000) * rate);
-    for (; number < due; number += 1) void once(fromMs + (number / rate) * 1_000, number);
+    for (; number <= due; number += 1) void once(fromMs + (number / rate) * 1_000, number);
     await delay(1);
   }
 }

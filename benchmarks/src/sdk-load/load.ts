@@ -74,7 +74,7 @@ async function openLoop(
   };
   while (performance.now() < span.endMs) {
     const due = Math.floor(((performance.now() - fromMs) / 1_000) * rate);
-    for (; number < due && inFlight < IN_FLIGHT_MAX; number += 1) {
+    for (; number <= due && inFlight < IN_FLIGHT_MAX; number += 1) {
       inFlight += 1;
       void once(fromMs + (number / rate) * 1_000, number);
     }
