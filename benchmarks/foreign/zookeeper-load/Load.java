@@ -152,6 +152,13 @@ public final class Load {
   static void load() throws Exception {
     untilInputEnds(() -> Runtime.getRuntime().halt(1));
     String[] keys = prepareKeys();
+    // Single calls are too few to make the JVM compile.
+    Jit.awaitIdle(
+        endNs -> {
+          Loop warmUp = new Loop(keys, text("op", "set"), handles.size(), System.nanoTime(), endNs);
+          warmUp.fill(Math.max(64, number("in-flight", 64)));
+          warmUp.awaitSlots();
+        });
     long begin = System.nanoTime() + number("warmup-ms", 2000) * 1_000_000L;
     long end = begin + number("ms", 5000) * 1_000_000L;
     tell("ready", "");
@@ -257,6 +264,10 @@ public final class Load {
     }
     tell("ready", "");
     ZooKeeper writer = connect(new String[] {text("writer", "")}, 0);
+    Jit.awaitIdle(
+        endNs -> {
+          while (System.nanoTime() < endNs) change(writer, heard, all);
+        });
     long begin = System.nanoTime() + number("warmup-ms", 2000) * 1_000_000L;
     long end = begin + number("ms", 5000) * 1_000_000L;
     Recorder recorder = new Recorder();
@@ -266,13 +277,18 @@ public final class Load {
         tell("start", "");
         started = true;
       }
-      heard.set(0);
-      writer.setData(keyOf(0), value, -1);
-      all.acquire();
+      change(writer, heard, all);
       long now = System.nanoTime();
       if (sent > begin && now < end) recorder.add((now - sent) / 1e6);
     }
     int ops = recorder.count() * watchers;
     tell("end", recorder.summary().replaceFirst("\"ops\":\\d+", "\"ops\":" + ops) + ",\"ms\":" + (end - begin) / 1e6);
+  }
+
+  /** Changes the watched znode, and waits until every watcher has been called. */
+  static void change(ZooKeeper writer, AtomicLong heard, Semaphore all) throws Exception {
+    heard.set(0);
+    writer.setData(keyOf(0), value, -1);
+    all.acquire();
   }
 }

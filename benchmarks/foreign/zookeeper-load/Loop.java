@@ -66,7 +66,12 @@ final class Loop {
 
   void await() throws InterruptedException {
     if (Load.number("rate", 0) > 0) slots.acquire(IN_FLIGHT_MAX);
-    else done.acquire();
+    else awaitSlots();
+  }
+
+  /** Waits for the end of a closed loop. */
+  void awaitSlots() throws InterruptedException {
+    done.acquire();
   }
 
   int calls() {

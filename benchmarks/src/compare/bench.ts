@@ -69,10 +69,14 @@ export async function measureLoad(
   const warmupSeconds = options.isWarm ? laterWarmupSeconds(settings) : settings.warmupSeconds;
   const leader = await cluster.leader();
   const times = { ms: settings.seconds * 1_000, 'warmup-ms': warmupSeconds * 1_000 };
+  const jit = cluster.system === 'zookeeper' && {
+    'jit-ms-max': settings.jitSecondsMax * 1_000,
+    'server-pids': cluster.ids.map((id) => cluster.pidOf(id)).join(','),
+  };
   return await withGenerator(
     bench,
     cluster,
-    { mode: 'load', ...times, ...args },
+    { mode: 'load', ...times, ...jit, ...args },
     async (generator) => {
       await generator.next('start');
       const [before, ownBefore] = await Promise.all([cluster.usage(), usageOf(generator.pid)]);

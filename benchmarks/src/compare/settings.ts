@@ -3,11 +3,13 @@ export interface Settings {
   readonly rounds: number;
   /** The duration of each measurement. */
   readonly seconds: number;
-  /**
-   * Unmeasured load on new servers, because zkl and ZooKeeper are compiled as they run. The JVM
-   * needs about half a minute.
-   */
+  /** Unmeasured load on new servers, because zkl and ZooKeeper are compiled as they run. */
   readonly warmupSeconds: number;
+  /**
+   * Before each warm-up, ZooKeeper runs until its JIT compilers are idle. A row fails if that takes
+   * longer than this. 0 skips the step.
+   */
+  readonly jitSecondsMax: number;
   readonly servers: number;
   readonly valueBytes: number;
   /** For the rows `memory`, `snapshot` and `transfer`. */
@@ -29,7 +31,8 @@ export interface Settings {
 export const fullSettings: Settings = {
   rounds: 3,
   seconds: 3,
-  warmupSeconds: 30,
+  warmupSeconds: 12,
+  jitSecondsMax: 300,
   servers: 3,
   valueBytes: 256,
   znodes: 1_000_000,
@@ -48,6 +51,7 @@ export const quickSettings: Settings = {
   rounds: 1,
   seconds: 1,
   warmupSeconds: 1,
+  jitSecondsMax: 0,
   znodes: 20_000,
   entries: 20_000,
   kills: 2,
@@ -58,10 +62,7 @@ export const quickSettings: Settings = {
   clusterSizes: [3, 5],
 };
 
-/**
- * The warm-up of later rows on the same servers, equal for all systems. Each row starts a new load
- * generator, and the one on the JVM needs several seconds.
- */
+/** The warm-up of later rows on the same servers. Each row starts a new load generator. */
 export function laterWarmupSeconds({ warmupSeconds }: Settings): number {
   return warmupSeconds / 4;
 }

@@ -53,9 +53,10 @@ function tailRate({ rounds }: Bench): number {
 }
 
 /** Estimates the duration of rows on new servers. A generator starts in about one second. */
-function secondsOf({ settings }: Bench, rows: number): number {
+function secondsOf({ settings }: Bench, system: SystemName, rows: number): number {
   const warmupSeconds = settings.warmupSeconds + (rows - 1) * laterWarmupSeconds(settings);
-  return STARTING_SECONDS + warmupSeconds + rows * (settings.seconds + 1);
+  const jitSeconds = system === 'zookeeper' && settings.jitSecondsMax > 0 ? 50 + 20 * rows : 0;
+  return STARTING_SECONDS + jitSeconds + warmupSeconds + rows * (settings.seconds + 1);
 }
 
 /** A group whose rows run one after another on the same servers. */
@@ -65,7 +66,7 @@ export function loadGroup(name: string, rows: readonly LoadRow[]): RowGroup {
   return {
     name,
     systems: rows.every(({ grpcGo }) => grpcGo) ? ['zkl', 'etcd'] : SYSTEM_NAMES,
-    seconds: (bench, system) => secondsOf(bench, rowsOf(bench, system).length),
+    seconds: (bench, system) => secondsOf(bench, system, rowsOf(bench, system).length),
     measure: (bench, system, record) =>
       withServers(bench, system, async (cluster) => {
         let isWarm = false;
@@ -122,7 +123,7 @@ export const sharedRows: Readonly<Record<string, readonly LoadRow[]>> = {
 export const tls: RowGroup = {
   name: 'tls',
   systems: ['zkl'],
-  seconds: (bench) => secondsOf(bench, 2),
+  seconds: (bench, system) => secondsOf(bench, system, 2),
   measure: (bench, system, record) =>
     withServers(
       bench,
@@ -143,7 +144,7 @@ export const tls: RowGroup = {
 /** Write throughput by cluster size. */
 export const clusterSizes: RowGroup = {
   name: 'servers',
-  seconds: (bench) => bench.settings.clusterSizes.length * (secondsOf(bench, 1) + 2),
+  seconds: (bench, system) => bench.settings.clusterSizes.length * (secondsOf(bench, system, 1) + 2),
   async measure(bench, system, record) {
     const args = pipelined('set', 256)(system);
     for (const size of bench.settings.clusterSizes)
