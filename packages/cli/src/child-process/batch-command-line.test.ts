@@ -15,5 +15,11 @@ test.each([
 });
 
 test('refuses an argument with a line break', () => {
-  expect(() => batchCommandLine('job.cmd', ['a\nb'])).toThrow('line break');
+  expect(() => batchCommandLine('job.cmd', ['a\nb'])).toThrow(
+    expect.objectContaining({
+      code: 'COMMAND_NOT_STARTED',
+      message: expect.stringContaining('line break'),
+      hint: expect.stringContaining('in a file'),
+    }),
+  );
 });

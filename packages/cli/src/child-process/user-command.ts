@@ -102,6 +102,7 @@ function start(
 }
 
 function notStarted(words: readonly string[], error: unknown): CommandError {
+  if (error instanceof CommandError) return error;
   const reason = error instanceof Error ? error.message : String(error);
   return new CommandError(
     'COMMAND_NOT_STARTED',
