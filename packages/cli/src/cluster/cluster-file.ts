@@ -1,10 +1,10 @@
 import { open, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import { z } from 'zod';
+import { renameFile } from '@zkl/client-sdk/backup';
 import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
 import { folderIdentitySchema } from './folder-identity.js';
-import { renameFile } from '../base/rename-file.js';
 
 /** The default directory of a local cluster, and the name of the file that describes it. */
 export const CLUSTER_FOLDER = '.zkl';

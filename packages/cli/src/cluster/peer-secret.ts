@@ -2,9 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { readFile, rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
+import { renameFile } from '@zkl/client-sdk/backup';
 import { decodeText } from '../base/decode-text.js';
 import type { ClusterFile } from './cluster-file.js';
-import { renameFile } from '../base/rename-file.js';
 
 /** Relative to the cluster directory: for a cluster without TLS, and for one with it. */
 export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;

@@ -1,12 +1,12 @@
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
+import { renameFile } from '@zkl/client-sdk/backup';
 import { ClusterError } from './errors.js';
 import { sizeOf } from './exit-meaning.js';
 import type { ProcessEnd } from './process-end.js';
 import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process-identity.js';
 import { findServerProgram, type ServerProgram } from './server-program.js';
 import { waitUntil } from './wait-until.js';
-import { renameFile } from '../base/rename-file.js';
 
 /** A log file larger than this is renamed to `<name>.1` the next time its server starts. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024;

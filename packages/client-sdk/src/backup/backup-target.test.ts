@@ -1,9 +1,11 @@
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { pathTarget } from './backup-target.js';
 import type { BackupFacts } from './download.js';
+
+vi.mock('node:fs/promises', { spy: true });
 
 const factsAt = (zxid: bigint) => Promise.resolve({ clusterId: 'zkl', zxid } as BackupFacts);
 
@@ -18,4 +20,17 @@ it('leaves the file of a save that runs beside it, until the next save', async (
   expect(await readdir(folder)).toHaveLength(2);
   await target(() => factsAt(3n));
   expect(await readdir(folder)).toEqual([expect.stringMatching(/3\.zklb$/)]);
+});
+
+it('keeps a backup that a virus scanner holds open for a moment on Windows', async () => {
+  const folder = await mkdtemp(join(tmpdir(), 'zkl-scanned-'));
+  const platform = vi.spyOn(process, 'platform', 'get').mockReturnValue('win32');
+  onTestFinished(() => {
+    platform.mockRestore();
+    return rm(folder, { recursive: true });
+  });
+  vi.mocked(rename).mockRejectedValueOnce(Object.assign(new Error('in use'), { code: 'EBUSY' }));
+  const target = await pathTarget(folder, undefined);
+  await target(() => factsAt(1n));
+  expect(await readdir(folder)).toEqual([expect.stringMatching(/1\.zklb$/)]);
 });

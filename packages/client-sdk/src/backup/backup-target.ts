@@ -1,10 +1,11 @@
 // The destinations of a backup: a file, a directory in which the file is named, or a stream.
 import { randomBytes } from 'node:crypto';
-import { mkdir, open, readdir, realpath, rename, rm, stat } from 'node:fs/promises';
+import { mkdir, open, readdir, realpath, rm, stat } from 'node:fs/promises';
 import { basename, dirname, join, sep } from 'node:path';
 import { ZklError } from '../base/api/zkl-error.js';
 import { badArguments } from '../base/options/validate.js';
 import type { BackupFacts } from './download.js';
+import { renameFile } from './rename-file.js';
 
 /** The part of a Node.js `Writable` that a backup needs. */
 export interface BackupStream {
@@ -119,7 +120,7 @@ async function saveFile(
     await file.sync();
     await file.close();
     const path = pathOf(facts);
-    await rename(part, path);
+    await renameFile(part, path);
     await syncFolder(dirname(path));
     return { ...facts, path };
   } catch (error) {

@@ -1,3 +1,5 @@
 export { backupSource } from './backup-source.js';
 export type { BackupStream, SavedBackup } from './backup-target.js';
+/** @internal For `zkl`, which replaces its own files in the same way. */
+export { renameFile } from './rename-file.js';
 export { saveBackup, type SaveBackupOptions } from './save-backup.js';

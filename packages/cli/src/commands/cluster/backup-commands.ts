@@ -1,4 +1,4 @@
-import type { SavedBackup } from '@zkl/client-sdk/backup';
+import { backupSource, saveBackup, type SavedBackup } from '@zkl/client-sdk/backup';
 import type { FollowEvent, VerifiedRange } from '@zkl/server/backup';
 import { showLines } from '../../output/bytes.js';
 import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
@@ -95,7 +95,6 @@ async function save(context: Context, target: string, given: { fresh?: boolean; 
   }
   if (target === '-' && given.keep !== undefined)
     throw new UsageError('--keep requires a directory as the target', 'For example: backups/');
-  const { saveBackup } = await import('@zkl/client-sdk/backup');
   const client = await connection.client();
   const options = { ...given, ...callOptions(context) };
   const saved = await (target === '-'
@@ -161,7 +160,6 @@ async function follow(
 ): Promise<void> {
   if (folder === '' || folder === '-')
     throw new UsageError('`backup follow` requires a directory', 'Specify the path of a new directory.');
-  const { backupSource } = await import('@zkl/client-sdk/backup');
   const { followCluster } = await import('@zkl/server/backup');
   await using client = await connection.another({ messageBytesMax: LOG_MESSAGE_BYTES_MAX });
   const onEvent = (event: FollowEvent): void => {

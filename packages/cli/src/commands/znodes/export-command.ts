@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
+import { renameFile } from '@zkl/client-sdk/backup';
 import type { CommandSpec } from '../../framework/command.js';
 import { answer, type Context } from '../../framework/context.js';
 import { zxid } from '../../framework/option-parsers.js';
@@ -12,7 +13,6 @@ import { isZxidLike, parseMoment, readBackupSubtree } from '../../transfer/read-
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
-import { renameFile } from '../../base/rename-file.js';
 
 /** `export`: a subtree as JSON. */
 export const exportCommand: CommandSpec = {
