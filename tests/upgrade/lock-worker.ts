@@ -36,7 +36,11 @@ function misled(session: Session): Session {
       },
     });
   };
-  return new Proxy(session, { get: (target, name) => (name === 'watch' ? watch : bound(target, name)) });
+  // Without `awaitTurn`, every waiter watches its predecessor, and so meets the bug.
+  const changed: Record<string | symbol, unknown> = { watch, awaitTurn: () => undefined };
+  return new Proxy(session, {
+    get: (target, name) => (Object.hasOwn(changed, name) ? changed[name] : bound(target, name)),
+  });
 }
 
 function bound(target: object, name: string | symbol): unknown {
