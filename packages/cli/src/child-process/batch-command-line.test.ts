@@ -14,12 +14,10 @@ test.each([
   expect(batchCommandLine('C:\\my jobs\\job.cmd', [argument, 'last'])).toBe(`"C:\\my jobs\\job.cmd" ${expected} last`);
 });
 
-test('refuses an argument with a line break', () => {
-  expect(() => batchCommandLine('job.cmd', ['a\nb'])).toThrow(
-    expect.objectContaining({
-      code: 'COMMAND_NOT_STARTED',
-      message: expect.stringContaining('line break'),
-      hint: expect.stringContaining('in a file'),
-    }),
+test('refuses an argument with a line break, and says what to do instead', () => {
+  const run = () => batchCommandLine('job.cmd', ['a\nb']);
+  expect(run).toThrow('line break');
+  expect(run).toThrow(
+    expect.objectContaining({ code: 'COMMAND_NOT_STARTED', hint: 'Pass the text in a file or on standard input.' }),
   );
 });
