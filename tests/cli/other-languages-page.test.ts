@@ -115,19 +115,27 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
       await interrupt(holder);
     });
 
-    test('a holder and a waiter that were paused until their sessions expired give up', async () => {
+    test('a holder and its waiters that were paused until their sessions expired give up', async () => {
       const path = `/${name}/locks/paused`;
       const holder = start(`lock ${path}`);
       await tokenOf(holder);
       const waiter = start(`lock ${path}`);
       await untilQueued(path, 2);
-      for (const each of [holder, waiter]) each.kill('SIGSTOP');
+      // This waiter is paused before it has the response to its create.
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+      proxy.muteAfter = `${path}/lock-`;
+      const joiner = start(`lock ${path}`, [proxy.address, cluster.endpoints[1]!]);
+      await untilQueued(path, 3);
+      const all = [holder, waiter, joiner];
+      for (const each of all) each.kill('SIGSTOP');
       await untilQueued(path, 0);
-      for (const each of [holder, waiter]) each.kill('SIGCONT');
-      expect([await holder.exited, await waiter.exited]).toEqual([1, 1]);
+      for (const each of all) each.kill('SIGCONT');
+      expect(await Promise.all(all.map(({ exited }) => exited))).toEqual([1, 1, 1]);
       expect(holder.output()).toContain('lost the lock');
-      expect(waiter.output()).toContain('lost the place in the queue');
-      expect(waiter.output()).not.toContain(HOLDING);
+      for (const each of [waiter, joiner]) {
+        expect(each.output()).toContain('lost the place in the queue');
+        expect(each.output()).not.toContain(HOLDING);
+      }
     });
 
     test('a lock holder that is cut off gives up without any response from the cluster', async () => {
