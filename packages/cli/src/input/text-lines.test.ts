@@ -48,6 +48,10 @@ describe('lines of a file, as people and Windows save it', () => {
     ]);
   });
 
+  test('UTF-16 that starts with an empty line is detected when its first byte arrives alone', async () => {
+    expect(await read(utf16(`\n${text}`), 1)).toEqual(['', ...lines]);
+  });
+
   test('half a character of UTF-16 is no text', async () => {
     expect(await read(Buffer.concat([utf16('\ufeffread\n'), Buffer.of(0x41)]))).toEqual(['read', undefined]);
   });

@@ -31,8 +31,9 @@ export async function* textLines(input: AsyncIterable<Uint8Array | string>): Asy
       continue;
     }
     first = Buffer.concat([first, bytes]);
-    // Do not wait for a third byte if the user has typed one letter and Enter.
-    if (first.length < BEGINNING_BYTES && first.at(-1) !== LINE_FEED) continue;
+    // Do not wait for a third byte if the user has typed one letter and Enter. An LF alone does not
+    // show the encoding, because it can be half of a UTF-16 character.
+    if (first.length < BEGINNING_BYTES && first[1] !== LINE_FEED) continue;
     begun = true;
     yield* splitter.begin(first);
   }
