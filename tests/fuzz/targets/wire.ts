@@ -31,6 +31,7 @@ import {
   isValidPath,
   OperationReader,
   PATH_BYTES_MAX,
+  PATH_DEPTH_MAX,
   PathScanner,
   PERMISSION_READ,
   QUERY_MULTI,
@@ -306,9 +307,9 @@ const paths: FuzzTarget = {
     must(isText || !isPath, 'a path that is no UTF-8');
     const text = textOf(input);
     // Check the path validator against an independent implementation.
-    const bytes = Buffer.byteLength(text);
+    const isWithinLimits = Buffer.byteLength(text) <= PATH_BYTES_MAX && text.split('/').length - 1 <= PATH_DEPTH_MAX;
     must(
-      isValidPath(text) === (ALLOWED.test(text) && bytes <= PATH_BYTES_MAX),
+      isValidPath(text) === (ALLOWED.test(text) && isWithinLimits),
       `the path ${JSON.stringify(text)} is judged two ways`,
     );
     if (!isText) return 'malformed';

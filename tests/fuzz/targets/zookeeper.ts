@@ -3,6 +3,7 @@ import { rootCertificates } from 'node:tls';
 import { ZXID_ZERO } from '@zkl/wire';
 import { JuteWriter, MemoryHost, RawClient, requests as r, type RawRequest } from '@zkl/zookeeper/testing';
 import fc from 'fast-check';
+import { WORDS } from '../../../packages/zookeeper/src/four-letter-words.js';
 import { x509Subject } from '../../../packages/zookeeper/src/x509-subject.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 
@@ -76,6 +77,11 @@ async function serve(input: Uint8Array): Promise<string> {
     'the connection left something behind',
   );
   const output = Buffer.concat(socket.writes);
+  const head = Buffer.from(input).toString('latin1', 0, 4);
+  if (WORDS.some((word) => word === head)) {
+    must(/^[ -~\n\t]+$/.test(output.toString('latin1')), 'the response to a four-letter word is not text');
+    return 'word';
+  }
   let at = 0;
   while (at + 4 <= output.length) at += 4 + output.readUInt32BE(at);
   must(at === output.length, 'the output ends within a frame');
@@ -89,7 +95,10 @@ export const zookeeperTargets: readonly FuzzTarget[] = [
       ...['jute', 'connection/frame-input', 'connection/connect-frames', 'connection/request'],
       ...['operations/auth-ids', 'operations/reads', 'operations/watch-requests', 'operations/writes'],
     ].map((name) => `${SOURCES}/${name}.ts`),
-    valid: fc.array(request, { maxLength: 8 }).map(streamOf),
+    valid: fc.oneof(
+      { weight: 7, arbitrary: fc.array(request, { maxLength: 8 }).map(streamOf) },
+      { weight: 1, arbitrary: fc.constantFrom(...WORDS).map((word) => Buffer.from(word)) },
+    ),
     run: serve,
     runs: 400,
     timeMsMax: 1_000,
