@@ -3,6 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { startProcessCluster } from '@zkl/cli/cluster';
 import { expect, test } from 'vitest';
 import { temporaryFolder, zkl } from './run-zkl.js';
 
@@ -93,6 +94,16 @@ test('a local cluster can be started, used, killed, restarted, stopped and destr
   expect(destroyed.code).toBe(0);
   expect(existsSync(folder.path)).toBe(false);
   expect((await zkl(['cluster', 'status', ...at])).stderr).toMatch(/^NO_CLUSTER /);
+});
+
+test('`cluster status` waits for a running server as long as --timeout says', { tags: ['signals'] }, async () => {
+  await using folder = await temporaryFolder();
+  await using cluster = await startProcessCluster({ folder: folder.path, size: 1 });
+  const [server] = await cluster.status();
+  process.kill(server!.pid!, 'SIGSTOP');
+  const { stdout } = await zkl(['cluster', 'status', '--timeout', '123', '--json', '--data-dir', folder.path]);
+  process.kill(server!.pid!, 'SIGCONT');
+  expect(stdout).toContain('within 123 ms');
 });
 
 test('`cluster start` names a port that is in use', async () => {

@@ -18,7 +18,7 @@ import { resizeCluster, type Resized, type ResizeOptions } from './resize.js';
 import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';
 import { waitUntil, type WaitingOptions } from './wait-until.js';
 
-/** Timeout of one status request. It needs no quorum, so a slower server is unhealthy. */
+/** Short, so that a server that hangs does not delay the loops that poll all servers. */
 const STATUS_TIMEOUT_MS = 1_000;
 const STOP_GRACE_MS = 10_000;
 
@@ -258,10 +258,12 @@ export class ProcessCluster implements AsyncDisposable {
   /**
    * The status of all servers, queried in parallel and sorted by id. A server that is down does not
    * cause an error.
+   *
+   * @param options.timeoutMs - How long to wait for a running server. Default: 1,000.
    */
-  async status(): Promise<MemberStatus[]> {
+  async status(options: { readonly timeoutMs?: number | undefined } = {}): Promise<MemberStatus[]> {
     const { members } = await this.#state.refresh();
-    return Promise.all(members.map((member) => this.#statusOf(member)));
+    return Promise.all(members.map((member) => this.#statusOf(member, options.timeoutMs)));
   }
 
   /**
@@ -389,8 +391,8 @@ export class ProcessCluster implements AsyncDisposable {
     });
   }
 
-  #statusOf(member: ClusterFileMember): Promise<MemberStatus> {
+  #statusOf(member: ClusterFileMember, timeoutMs = STATUS_TIMEOUT_MS): Promise<MemberStatus> {
     this.#client ??= createClient({ endpoints: this.endpoints, tls: this.tls, discover: false });
-    return readMemberStatus(this.#client, member, STATUS_TIMEOUT_MS);
+    return readMemberStatus(this.#client, member, timeoutMs);
   }
 }

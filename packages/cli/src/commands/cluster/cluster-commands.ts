@@ -52,7 +52,8 @@ export const clusterCommands: readonly CommandSpec[] = [
     examples: ['cluster status'],
     run: async (context) => {
       await using cluster = await context.connection.cluster();
-      showRows(context.output, 'cluster status', (await cluster.status()).map(rowOf));
+      const timeoutMs = context.timeoutMs ?? context.connection.settings.timeoutMs;
+      showRows(context.output, 'cluster status', (await cluster.status({ timeoutMs })).map(rowOf));
       noteOrigin(context, cluster);
     },
   },
