@@ -4,10 +4,19 @@ import { PLATFORM_TAGS } from './test-tiers.js';
 
 const SLOWEST_FILES = 10;
 
-/** Vitest's default reporter without its lines for the files that pass. */
+/**
+ * Vitest's default reporter without its lines for the files that pass. It prints a file's error
+ * messages at once, because a run that is cancelled never reaches the report at its end.
+ */
 export class QuietReporter extends DefaultReporter {
   protected override printTestModule(module: TestModule): void {
-    if (module.state() === 'failed') super.printTestModule(module);
+    if (module.state() !== 'failed') return;
+    super.printTestModule(module);
+    const errors = [
+      ...[module, ...module.children.allSuites()].flatMap((suite) => suite.errors()),
+      ...[...module.children.allTests('failed')].flatMap((test) => test.result().errors ?? []),
+    ];
+    for (const { message } of errors) this.log(message.replace(/^/gm, '       '));
   }
 }
 
