@@ -141,11 +141,11 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
   it('the console pages through many locks and sessions, and filters them', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { console: 'on' });
-    const open60 = Array.from({ length: 60 }, async (_, n) => {
+    // In sequence, so that no call's timeout has to cover the start of all 60 clients.
+    for (let n = 0; n < 60; n++) {
       const session = await openSession(cleanup, { endpoints: [baseUrl], name: `worker-${n}` });
       await new Lock(session, `/jobs/${n}`).acquire();
-    });
-    await Promise.all(open60);
+    }
     const page = await open(baseUrl, '#/locks');
     for (const [name, rows] of [
       ['Locks', page.locator('.lock')],
