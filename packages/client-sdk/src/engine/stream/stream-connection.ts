@@ -42,6 +42,7 @@ export class StreamConnection {
   #followsMembers = false;
   /** The value of `Histories.changes` when the stream was opened. */
   #changes = 0;
+  /** When the last move ended. Infinity until then, or slow handshakes would move it forever. */
   #movedAtMs = Number.NEGATIVE_INFINITY;
   readonly #pausing = new Pause(() => {
     this.#state = 'idle';
@@ -101,7 +102,7 @@ export class StreamConnection {
   /** Reconnects to the leader or the pinned server. `isServed` is passed on to `onDown`. */
   move(isServed = false): void {
     if (this.#state !== 'open' && this.#state !== 'opening') return;
-    this.#movedAtMs = performance.now();
+    this.#movedAtMs = Number.POSITIVE_INFINITY;
     this.#drop(isServed);
     this.#connectIfWanted();
   }
@@ -280,15 +281,14 @@ export class StreamConnection {
       else if (failure.kind === 'other') this.#onOtherHistory(endpoint);
       else this.#onSilent(endpoint);
     });
-    return undefined;
   }
 
   /** Starts using the stream, once the server is known to have the client's cluster UUID. */
   #begin(endpoint: Endpoint, welcome: AttachWelcome, header: ResponseHeader): void {
-    const { serverId, leaderId } = header;
-    this.origin = { serverId, leaderId };
+    this.origin = { serverId: header.serverId, leaderId: header.leaderId };
     this.#state = 'open';
     this.#everOpen = true;
+    this.#movedAtMs = Math.min(this.#movedAtMs, performance.now());
     if (this.#token !== undefined && welcome.tokenHoldsMs > 0) {
       // After a renewal, a new stream presents the new token. A session stays `connected`.
       const { tokens } = this.#dependencies.options;
