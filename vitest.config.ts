@@ -70,8 +70,9 @@ export default defineConfig(({ mode }) => {
   return {
     ...shared,
     test: {
-      // More workers than two cores, because many tests wait for elections and timeouts.
-      maxWorkers: Math.max(4, availableParallelism()),
+      // More workers than two cores, because many tests wait for elections and timeouts. Nightly
+      // tests keep several servers busy each, which lose their leader if they lack CPU time.
+      maxWorkers: Math.max(tier === 'nightly' ? 2 : 4, availableParallelism()),
       // Projects start in alphabetical order, so the short unit tests fill the end of the run.
       projects: [project('integration'), project('isolated'), project('sources'), project('unit')],
       reporters: [tier === undefined ? 'default' : new QuietReporter(), 'json', new SummaryReporter()],

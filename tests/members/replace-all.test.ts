@@ -70,8 +70,9 @@ test('clients that know only the first address see no error while the cluster is
 
   const { members } = await untilMembers(operator, 5);
   expect(members.map(({ serverId }) => serverId)).toEqual([6, 7, 8, 9, 10]);
+  const gap = `the longest time without a write was ${Math.round(clients.takeLongestGapMs())} ms`;
   const report = await clients.finish();
-  expect(report).toMatchObject({ faults: [], resets: 0 });
+  expect(report, gap).toMatchObject({ faults: [], resets: 0 });
   expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   for (const [at, client] of idle.entries())
     expect((await client.listChildren(`/idle-${at}`)).children).toHaveLength(1);
