@@ -42,7 +42,8 @@ it('a server waits for its DNS name and then for its interface, and reports this
   await says(server, 'is not an address of this machine');
   await network.address('add', 11);
   expect(await server.event('serving')).toMatchObject({ address: '10.77.0.11:7001' });
-  expect(await probe(network, '/readyz')).toBe('200\nok\n');
+  // A new cluster serves before it is ready, because it first raises its feature level.
+  await expect.poll(() => probe(network, '/readyz'), { timeout: PATIENCE_MS }).toBe('200\nok\n');
 });
 
 it('servers find a member whose address has changed, and `zkl status` shows the leader through a tunnel', async ({
