@@ -23,6 +23,8 @@ const INSERT_PAUSE_MS = 100;
 class Inserter {
   acknowledged = 0;
   failures = 0;
+  /** Whether the connection was lost while ClickHouse committed an insert. */
+  hadUnknownOutcome = false;
   readonly replica: ClickHouse;
   readonly #number: number;
   readonly #running: Promise<void>;
@@ -57,8 +59,9 @@ class Inserter {
         await this.insert(this.acknowledged + 1);
         this.acknowledged += 1;
         if (this.#isStopping) return;
-      } catch {
+      } catch (error) {
         this.failures += 1;
+        this.hadUnknownOutcome ||= String(error).includes('Unknown status, client must retry');
       }
       await delay(INSERT_PAUSE_MS);
     }
@@ -71,6 +74,12 @@ async function expectRowsMerged(inserters: readonly Inserter[]): Promise<void> {
   const rows = inserters.flatMap(({ acknowledged }, number) =>
     Array.from({ length: acknowledged }, (_, index) => `${number}\t${index + 1}`),
   );
+  // If a commit with an unknown outcome was not applied, ClickHouse keeps the local part for five
+  // minutes, with ZooKeeper too. The part duplicates a row and blocks merges. A restart drops only
+  // parts that have no znode, so it cannot hide a lost or repeated write.
+  for (const { replica, hadUnknownOutcome } of inserters) {
+    if (hadUnknownOutcome) await replica.sql('SYSTEM RESTART REPLICA events');
+  }
   for (const { replica } of inserters) {
     await replica.application.until('one merged part', async () => {
       await replica.sql('SYSTEM SYNC REPLICA events');
