@@ -18,7 +18,7 @@ const asOps = status.split('\n')[0];
 const cleanup = new Cleanup();
 const otherMembers = new Cleanup();
 const show = (property: string) => db1(`systemctl show zkl --value --property=${property}`);
-const allServe = () => expect.poll(() => db1(status), PATIENTLY).toContain('3 of 3 serve');
+const allServe = () => expect.poll(() => db1(status), PATIENTLY).toMatch(/3 of 3 (servers|voters) are serving/);
 let folder: string;
 let hosts: readonly Host[];
 let db1: Machine;
