@@ -25,8 +25,11 @@ export function readManifest(folder: string): Manifest {
 }
 
 /** Every published package, by its directory name in `packages`. */
-export function publicPackages(): ReadonlyMap<string, Manifest> {
-  const all = readdirSync('packages').map((folder): [string, Manifest] => [folder, readManifest(`packages/${folder}`)]);
+export function publicPackages(root = '.'): ReadonlyMap<string, Manifest> {
+  const all = readdirSync(`${root}/packages`).map((folder): [string, Manifest] => [
+    folder,
+    readManifest(`${root}/packages/${folder}`),
+  ]);
   return new Map(all.filter(([, manifest]) => manifest.private !== true));
 }
 

@@ -9,6 +9,9 @@
  */
 import { afterAll, beforeAll, vi } from 'vitest';
 
+// Tests name files by their paths from the root, wherever vitest was started.
+process.chdir(`${import.meta.dirname}/..`);
+
 // eslint-disable-next-line no-empty-pattern -- vitest requires a pattern as the first parameter.
 beforeAll(({}, file) => {
   if (file.tags?.includes('stepped-clock') !== true) return;

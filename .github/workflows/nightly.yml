@@ -14,7 +14,7 @@ jobs:
   nightly:
     uses: ./.github/workflows/debian.yml
     with:
-      node: '22'
+      node: '26'
       command: npm run test:nightly
 
   matrix:

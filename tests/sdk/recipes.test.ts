@@ -1,4 +1,3 @@
-// Over 400 lines: every recipe against one cluster.
 import { createClient, jsonCodec, type Client, type Session } from '@zkl/client-sdk';
 import { Barrier } from '@zkl/client-sdk/recipes/barrier';
 import { AtomicValue, Counter } from '@zkl/client-sdk/recipes/counter';

@@ -3,7 +3,7 @@ import { build, type BuildOptions, type Plugin } from 'esbuild';
 import { readFile } from 'node:fs/promises';
 import { relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { plant } from '../../packages/consensus/src/testing/planted/plant.mjs';
+import { plant } from '../planted/plant.mjs';
 
 export const ROOT = fileURLToPath(new URL('../../', import.meta.url));
 

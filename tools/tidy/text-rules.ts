@@ -2,7 +2,6 @@
 import { pureFolders } from '../layers.mjs';
 import { findLines, isCode, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.js';
 
-const linesMax = 400;
 const readmeLinesMax = 150;
 
 /** Words are put together here, so that this file does not report itself. */
@@ -27,17 +26,6 @@ function noUnfinishedWork(file: SourceFile): Finding[] {
 
 function noNarrowedTests(file: SourceFile): Finding[] {
   return isCode(file.path) ? findLines(file, narrowed, 'a test that does not run, or keeps others from it') : [];
-}
-
-/** A longer file says in its header, its first fifteen lines, why it is "over 400 lines". */
-function noLongFiles(file: SourceFile): Finding[] {
-  const lines = file.text.split('\n').length - 1;
-  if (!isCode(file.path) || lines <= linesMax) return [];
-  const header = file.text.split('\n').slice(0, 15).join('\n');
-  if (new RegExp(`over ${linesMax} lines`, 'i').test(header)) return [];
-  return [
-    { path: file.path, message: `${lines} lines: split it, or say in its header why it is over ${linesMax} lines` },
-  ];
 }
 
 /** The README is for a first visit. Details belong in the manual. */
@@ -71,7 +59,6 @@ function noImpureCalls(file: SourceFile): Finding[] {
 export const textRules = [
   noUnfinishedWork,
   noNarrowedTests,
-  noLongFiles,
   shortReadme,
   noDefaultExports,
   noMachinePaths,

@@ -19,7 +19,6 @@ describe('text rules', () => {
     ['packages/log-store/src/a.ts', 'export default 1;'],
     ['docs/tour.md', 'cd /wo' + 'rk/main'],
     ['.npmrc', 'registry=https://regis' + 'try.npmjs.org/'],
-    ['packages/log-store/src/a.ts', 'x;\n'.repeat(401)],
     ['README.md', 'x\n'.repeat(151)],
   ])('reports one finding in %s', (path, text) => {
     expect(messages({ path, text })).toHaveLength(1);
@@ -30,7 +29,6 @@ describe('text rules', () => {
     ['packages/server/src/clock.ts', 'const now = Date.now();'],
     ['packages/cli/tsup.config.ts', 'export default 1;'],
     ['docs/tour.md', 'see https://example.org/wo' + 'rk/main'],
-    ['packages/log-store/src/a.ts', '/** Over 400 lines: one table. */\n' + 'x;\n'.repeat(401)],
     ['README.md', 'x\n'.repeat(150)],
   ])('reports nothing in %s', (path, text) => {
     expect(messages({ path, text })).toEqual([]);

@@ -2,9 +2,6 @@
 // moment, and recovery must distinguish an unfinished write from corruption of acknowledged data.
 // This store keeps the log in preallocated, checksummed segment files, and orders every change to
 // them so that a crash between any two steps is recoverable.
-//
-// This file is over 400 lines because it is the one place where segments, snapshots, hard state and
-// metadata change together. Each of those has its own file.
 import {
   compareZxid,
   endOf,

@@ -1,4 +1,3 @@
-// This file is over 400 lines because two property tests share its generators of all commands.
 import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import {

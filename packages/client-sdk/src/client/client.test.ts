@@ -1,4 +1,3 @@
-// Over 400 lines: every rule of the client against servers with faults, which share one set-up.
 // @module-tag stepped-clock
 import { connect as connectTcp } from 'node:net';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';

@@ -1,6 +1,6 @@
 /**
  * Switches planted bugs of the consensus protocol on for this whole process, until the next call.
- * See packages/consensus/src/testing/planted.
+ * See tools/planted.
  */
 export function switchPlantedBugs(bugs: ReadonlySet<string>): void {
   Object.assign(globalThis, { plantedBugs: bugs });

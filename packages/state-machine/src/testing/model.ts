@@ -1,5 +1,3 @@
-// This file is over 400 lines because it is one model of all the rules, to be read from top to
-// bottom.
 import {
   compareZxids,
   encodeResult,

@@ -1,9 +1,6 @@
 // Calls must take effect in order and exactly once, although connections break and leaders change.
 // This directory achieves that by numbering each write, pipelining all operations on one session
 // stream, and resending the unanswered ones on the next stream.
-//
-// This file is over 400 lines because it follows an operation from its call to its result. The
-// parts that can stand alone are in their own files.
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { ErrorResult, RefusedReply, Reply, StreamOperation } from '@zkl/wire';
 import {

@@ -12,7 +12,7 @@ it('reports the longest backlog once all streams together hold too many chunks',
     for (let count = 0; count < chunks; count++) stream.push(byte);
     return stream;
   };
-  expect(withBacklog(100_000).read()).toHaveLength(100_000);
+  expect(withBacklog(100_000).read(100_000)).toHaveLength(100_000);
   unread.forget(withBacklog(100_000));
   const longest = withBacklog(100_000);
   expect(reported.size).toBe(0);

@@ -1,4 +1,3 @@
-// over 400 lines: one table, a row for each anomaly.
 import type { Random } from '@zkl/testing/virtual-time';
 import type { HistoryProperty } from '../../history/fault.js';
 import {

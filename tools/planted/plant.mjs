@@ -30,7 +30,22 @@ export function plant(path, source) {
     if (parts.length !== 2) {
       throw new Error(`${file} has this ${parts.length - 1} times, and planted-bugs.mjs wants it once: ${text}`);
     }
-    result = parts.join(planted);
+    result = parts.join(fitLines(planted, text.split('\n').length));
   }
   return result + PLANTED;
+}
+
+/**
+ * Joins or adds lines until the code has as many as the text that it replaces. Stack traces and
+ * breakpoints then have the source's line numbers in every loader, without a source map.
+ *
+ * @param {string} code
+ * @param {number} count
+ * @returns {string}
+ */
+function fitLines(code, count) {
+  const lines = code.split('\n');
+  if (lines.length <= count) return code + '\n'.repeat(count - lines.length);
+  const joined = lines.splice(0, lines.length - count).map((line) => line.replace(/(?:^|\s)\/\/.*/, ''));
+  return [...joined, lines.join('\n')].join(' ');
 }

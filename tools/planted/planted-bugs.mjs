@@ -4,8 +4,6 @@
  * replacement, which is injected when tests load the file. A replacement behaves like the original
  * while its bug is disabled.
  *
- * This file is over 400 lines because it is one table.
- *
  * @typedef {object} PlantedBug
  * @property {string} file - Relative to packages/consensus/src.
  * @property {string} text - The original text. It must occur exactly once in the file.

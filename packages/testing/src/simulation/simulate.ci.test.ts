@@ -126,7 +126,7 @@ describe('a process', () => {
     await simulate(scenario, ONE);
     expect(starts).toBe(3);
     await expect(inProcess(() => process.exit(7))).rejects.toThrow(
-      /a crashed: Error: process.exit\(7\) at .*simulate\.test/,
+      /a crashed: Error: process.exit\(7\) at .*simulate\.ci\.test/,
     );
   });
 
@@ -197,7 +197,7 @@ describe('a process', () => {
 });
 
 describe('rejects', () => {
-  const here = /.*simulate\.test\.ts:\d+/.source;
+  const here = /.*simulate\.ci\.test\.ts:\d+/.source;
   test.each<[string, () => unknown]>([
     ['used real I/O \\(fetch\\)', () => fetch('data:,')],
     ['used real I/O \\(a socket\\)', () => new Socket().write('x')],

@@ -9,7 +9,7 @@ import { PATIENCE_MS } from '../support/until.js';
 import { LARGE, LEAKS } from './leaks.js';
 
 const SESSIONS_MAX = 300;
-/** One of each kind. `leaks.test.ts` has every protocol. */
+/** One of each kind. `leaks.nightly.test.ts` has every protocol. */
 const KINDS = ['direct streams', 'ZooKeeper watches', 'unread gRPC streams', 'unread direct responses'];
 
 /** Makes `count` calls, `width` at a time. Resolves with how many failed. */
