@@ -188,27 +188,27 @@ const DRIVER = [
     planted: `      if (!planted('keep-releases')) this.#ctx.outbox.dropReleases();`,
   },
   {
-    file: 'node/turn-loop.ts',
-    text: `    if (committed !== undefined) this.applier.commitTo(committed);`,
-    planted: `    if (planted('driver-applies-uncommitted')) this.applier.commitTo(this.core!.last);
-    else if (committed !== undefined) this.applier.commitTo(committed);`,
+    file: 'node/consensus-node.ts',
+    text: `    if (committed !== undefined) this.#applier.commitTo(committed);`,
+    planted: `    if (planted('driver-applies-uncommitted')) this.#applier.commitTo(this.#core!.last);
+    else if (committed !== undefined) this.#applier.commitTo(committed);`,
   },
   {
-    file: 'node/turn-loop.ts',
-    text: `    if (ready.persist !== undefined) this.persister.add(ready.persist);`,
+    file: 'node/consensus-node.ts',
+    text: `    if (ready.persist !== undefined) this.#persister.add(ready.persist);`,
     planted: `    if (ready.persist !== undefined && planted('driver-releases-before-flush')) this.#release([ready.persist]);
-    if (ready.persist !== undefined) this.persister.add(ready.persist);`,
+    if (ready.persist !== undefined) this.#persister.add(ready.persist);`,
   },
   {
-    file: 'node/turn-loop.ts',
+    file: 'node/consensus-node.ts',
     text: `    this.#release(batches);`,
     planted: `    if (!planted('driver-releases-before-flush')) this.#release(batches);`,
   },
   {
-    file: 'node/turn-loop.ts',
-    text: `    this.whenApplied(zxid, () => this.reads.end(ticket, undefined));`,
-    planted: `    if (planted('driver-serves-reads-before-applied')) this.reads.end(ticket, undefined);
-    else this.whenApplied(zxid, () => this.reads.end(ticket, undefined));`,
+    file: 'node/consensus-node.ts',
+    text: `    this.whenApplied(zxid, () => this.#reads.end(ticket, undefined));`,
+    planted: `    if (planted('driver-serves-reads-before-applied')) this.#reads.end(ticket, undefined);
+    else this.whenApplied(zxid, () => this.#reads.end(ticket, undefined));`,
   },
   {
     file: 'node/stored-member-lists.ts',

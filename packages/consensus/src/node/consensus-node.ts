@@ -1,10 +1,16 @@
 import { ConsensusCore } from '../core/consensus-core.js';
-import type { MemberChange, RefusalReason } from '../core/core-io.js';
+import type { Input, MemberChange, PersistBatch, Ready, RefusalReason } from '../core/core-io.js';
+import type { LoggedMemberList } from '../core/member-list.js';
 import type { Remembered } from '../core/remembered.js';
 import type { ServerId } from '../core/server-id.js';
-import { maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
+import { compareZxid, maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
+import { AppliedWaiters } from './applied-waiters.js';
+import { Applier } from './applier.js';
+import { asError } from './as-error.js';
 import { copySourceOf, type CopySource } from './copy-source.js';
+import { InputQueue } from './input-queue.js';
 import { MembershipError, type MembershipErrorCode } from './membership-error.js';
+import { MembershipRequests } from './membership-requests.js';
 import type { NodeStatus } from './node-status.js';
 import {
   DEFAULT_LIMITS,
@@ -14,15 +20,27 @@ import {
   type NodeOptions,
   type TimingOptions,
 } from './options.js';
-import type { Done } from './pending-writes.js';
-import type { ReadDone } from './read-queue.js';
-import { TurnLoop } from './turn-loop.js';
+import { Pacer } from './pacer.js';
+import { joinOperations } from './payload.js';
+import { PendingWrites, type Done } from './pending-writes.js';
+import { Persister, releasedBy } from './persister.js';
+import type { LogRead, PeerEvents } from './ports.js';
+import { ReadQueue, type ReadDone } from './read-queue.js';
+import { SnapshotReceiver } from './snapshot-receiver.js';
+import { Snapshots } from './snapshots.js';
+import { StatusReporter } from './status-reporter.js';
+import { LIGHT_WRITES_MAX, TurnScheduler } from './turn-scheduler.js';
+import { WriteQueue } from './write-queue.js';
 
 type Lifecycle = 'new' | 'running' | 'stopping' | 'stopped' | 'failed';
 
 /**
- * One member of a consensus cluster: connects the core to a log store, a transport, a state machine
- * and a clock. This class is the API and the lifecycle; `TurnLoop` runs the core.
+ * One member of a consensus cluster. The core of the protocol does no I/O. This class feeds it with
+ * messages, ticks and writes, and performs the resulting disk writes, sends and state machine calls
+ * in an order that is safe.
+ *
+ * Inputs are queued, and processed together in one turn. All writes that are waiting at that moment
+ * are proposed as one batch, so batching needs no timer and adds no delay.
  *
  * Callbacks run inside a turn and must not throw.
  */
@@ -30,7 +48,27 @@ export class ConsensusNode<R> {
   readonly #options: NodeOptions<R>;
   readonly #timing: TimingOptions;
   readonly #limits: NodeLimits;
-  readonly #loop: TurnLoop<R>;
+  readonly #persister: Persister;
+  readonly #applier: Applier<R>;
+  readonly #pacer: Pacer;
+  readonly #snapshots: Snapshots;
+  readonly #status: StatusReporter;
+  readonly #receiver: SnapshotReceiver;
+  readonly #scheduler: TurnScheduler;
+  readonly #waiters = new AppliedWaiters();
+  readonly #inputs = new InputQueue();
+  readonly #pending = new PendingWrites<R>();
+  /** After adding to one of these three queues, call `#schedule`. */
+  readonly #writes = new WriteQueue<R>();
+  readonly #reads = new ReadQueue();
+  readonly #requests = new MembershipRequests((zxid, done) => this.whenApplied(zxid, done));
+  /** Set once the log has been recovered. No turn runs before that. */
+  #core: ConsensusCore | undefined;
+  #isDiskFull = false;
+  #tickDue = false;
+  #frozen = false;
+  /** Set by a finished disk write or a tick: the next turn must apply the committed blocks. */
+  #applyDue = false;
   #lifecycle: Lifecycle = 'new';
   #stopTicking: () => void = () => undefined;
   #onRetired: () => void = () => undefined;
@@ -39,9 +77,58 @@ export class ConsensusNode<R> {
     this.#options = options;
     this.#timing = { ...DEFAULT_TIMING, ...options.timing };
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
-    this.#loop = new TurnLoop(options, this.#timing, this.#limits, {
-      onRetired: () => this.#onRetired(),
-      onFatal: (error) => this.#fail(error),
+    const onFatal = (error: Error): void => this.#fail(error);
+    const { logStore, stateMachine, clock, transport } = options;
+    this.#scheduler = new TurnScheduler(clock, () => this.#turn());
+    this.#persister = new Persister(logStore, {
+      onPersisted: (batches) => this.#onPersisted(batches),
+      onDiskFull: (full) => {
+        this.#isDiskFull = full;
+        this.#status.announce();
+      },
+      onFatal,
+    });
+    this.#applier = new Applier<R>({
+      stateMachine,
+      logStore,
+      clock,
+      fromMemory: (after, maxBytes) => this.#core!.blocksAfter(after, maxBytes),
+      memoryStart: () => this.#core!.memoryStart,
+      resultsWanted: (block) => this.#pending.awaits(block),
+      onResults: (block, results) => this.#pending.settle(block, results),
+      onApplied: (applied) => this.#onApplied(applied),
+      onRestored: (sizeBytes) => {
+        this.#snapshots.newestBytes = sizeBytes;
+      },
+      onFatal,
+    });
+    const bytesPerSecond = this.#limits.snapshotBytesPerSecond;
+    this.#pacer = new Pacer({ clock, bytesPerSecond, logBytes: () => logStore.bytesSinceSnapshot });
+    this.#snapshots = new Snapshots({
+      stateMachine,
+      logStore,
+      transport,
+      clock,
+      random: options.random,
+      everyBytes: this.#limits.snapshotEveryBytes,
+      pacer: this.#pacer,
+      applied: () => this.#applier.applied,
+      memberList: () => this.#applier.memberList,
+      durable: () => this.#core?.durable ?? ZXID_ZERO,
+      isSynchronising: (learner, attempt) => this.#core?.isSynchronising(learner, attempt) === true,
+      onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
+      onSent: (to, attempt, zxid) => this.#input({ kind: 'snapshotSent', to, attempt, zxid }),
+      onRoom: () => this.#status.announce(),
+      onFatal,
+    });
+    this.#receiver = this.#createReceiver();
+    this.#status = new StatusReporter({
+      logStore,
+      applier: this.#applier,
+      snapshots: this.#snapshots,
+      core: () => this.#core,
+      isAlive: () => this.#isAlive,
+      isDiskFull: () => this.#isDiskFull,
     });
   }
 
@@ -52,14 +139,13 @@ export class ConsensusNode<R> {
   async start(): Promise<void> {
     if (this.#lifecycle !== 'new') throw new Error('a consensus node can be started only once');
     this.#lifecycle = 'running';
-    this.#loop.isAlive = true;
     const { logStore, transport, clock } = this.#options;
-    const recovered = (this.#loop.status.recovered = await logStore.open());
-    this.#loop.snapshots.newest = recovered.snapshotZxid;
-    await this.#loop.applier.restore();
+    const recovered = (this.#status.recovered = await logStore.open());
+    this.#snapshots.newest = recovered.snapshotZxid;
+    await this.#applier.restore();
     const forgotten = await this.#options.beforeVoting?.(recovered);
-    if (forgotten !== undefined) this.#loop.status.recovered = { ...recovered, damage: recovered.damage ?? forgotten };
-    this.#loop.core = new ConsensusCore(
+    if (forgotten !== undefined) this.#status.recovered = { ...recovered, damage: recovered.damage ?? forgotten };
+    this.#core = new ConsensusCore(
       {
         id: this.#options.id,
         voters: this.#options.voters,
@@ -77,13 +163,13 @@ export class ConsensusNode<R> {
         ...recovered.hardState,
         lastZxid: recovered.lastZxid,
         committed: maxZxid(recovered.snapshotZxid ?? ZXID_ZERO, recovered.committedZxid),
-        damaged: this.#loop.status.recovered.damage !== undefined,
+        damaged: this.#status.recovered.damage !== undefined,
         memberLists: recovered.memberLists,
       },
     );
-    await transport.start(this.#loop.peerEvents());
-    this.#stopTicking = clock.every(this.#timing.tickMs, () => this.#loop.onTick());
-    this.#loop.schedule();
+    await transport.start(this.#peerEvents());
+    this.#stopTicking = clock.every(this.#timing.tickMs, () => this.#onTick());
+    this.#schedule();
   }
 
   /**
@@ -98,12 +184,12 @@ export class ConsensusNode<R> {
     }
     if (this.#lifecycle === 'running') {
       this.#lifecycle = 'stopping';
-      if (options.graceful !== false && this.#loop.core !== undefined) await this.#retire(options.timeoutMs ?? 2_000);
+      if (options.graceful !== false && this.#core !== undefined) await this.#retire(options.timeoutMs ?? 2_000);
     }
     this.#halt('stopped');
-    await this.#loop.snapshots.stop();
+    await this.#snapshots.stop();
     await this.#options.transport.stop();
-    await this.#loop.persister.drain();
+    await this.#persister.drain();
     await this.#options.logStore.close();
   }
 
@@ -119,9 +205,9 @@ export class ConsensusNode<R> {
       done({ kind: 'refused', reason: refusal });
       return;
     }
-    this.#loop.writes.push(operation, done);
+    this.#writes.push(operation, done);
     // Other servers refuse the write, and an immediate retry must not block their event loop.
-    this.#loop.schedule(this.#loop.pending.count === 0 && this.#loop.core?.status.role === 'leading');
+    this.#schedule(this.#pending.count === 0 && this.#core?.status.role === 'leading');
   }
 
   /**
@@ -134,8 +220,8 @@ export class ConsensusNode<R> {
       done('leaving');
       return;
     }
-    this.#loop.reads.push(done);
-    this.#loop.schedule();
+    this.#reads.push(done);
+    this.#schedule();
   }
 
   /**
@@ -149,10 +235,10 @@ export class ConsensusNode<R> {
    */
   async changeMembers(change: MemberChange): Promise<Zxid> {
     const unsupported = this.#options.logStore.storesMemberLists === true ? undefined : 'unsupportedStore';
-    const refusal = unsupported ?? this.#requestRefusal() ?? (this.#loop.isDiskFull ? 'diskFull' : undefined);
+    const refusal = unsupported ?? this.#requestRefusal() ?? (this.#isDiskFull ? 'diskFull' : undefined);
     if (refusal !== undefined) throw new MembershipError('membership change', refusal);
-    this.#loop.schedule();
-    return this.#loop.requests.change(change);
+    this.#schedule();
+    return this.#requests.change(change);
   }
 
   /**
@@ -166,8 +252,8 @@ export class ConsensusNode<R> {
   async transferLeadership(to?: ServerId): Promise<ServerId> {
     const refusal = this.#requestRefusal();
     if (refusal !== undefined) throw new MembershipError('leadership transfer', refusal);
-    this.#loop.schedule();
-    return this.#loop.requests.transfer(to);
+    this.#schedule();
+    return this.#requests.transfer(to);
   }
 
   /**
@@ -175,7 +261,7 @@ export class ConsensusNode<R> {
    * it was elected. Undefined in other roles.
    */
   silentMs(peer: ServerId): number | undefined {
-    const ticks = this.#loop.core?.silentTicks(peer);
+    const ticks = this.#core?.silentTicks(peer);
     return ticks === undefined ? undefined : ticks * this.#timing.tickMs;
   }
 
@@ -184,7 +270,13 @@ export class ConsensusNode<R> {
    * function that cancels the wait.
    */
   whenApplied(zxid: Zxid, done: () => void): () => void {
-    return this.#loop.whenApplied(zxid, done);
+    if (compareZxid(zxid, this.#applier.applied) <= 0) {
+      done();
+      return () => undefined;
+    }
+    // Applying committed blocks may have been deferred because nothing was waiting for them.
+    if (this.#applier.isBehind) this.#schedule();
+    return this.#waiters.add(zxid, done);
   }
 
   /**
@@ -192,22 +284,22 @@ export class ConsensusNode<R> {
    * so that the peer can detect that it has lost data.
    */
   remembered(server: ServerId): Remembered | undefined {
-    return this.#loop.core?.remembered(server);
+    return this.#core?.remembered(server);
   }
 
   /** Discards what is remembered about a peer, because its data directory has been replaced. */
   forget(server: ServerId): void {
-    this.#loop.core?.forget(server);
+    this.#core?.forget(server);
   }
 
   /** Records that a peer has durably stored the log of `epoch` up to the zxid `durable`. */
   onDurable(server: ServerId, epoch: number, durable: Zxid): void {
-    this.#loop.core?.onDurable(server, epoch, durable);
+    this.#core?.onDurable(server, epoch, durable);
   }
 
   /** The total size of the writes that were accepted but are not applied yet. */
   get pendingBytes(): number {
-    return this.#loop.pending.bytes + this.#loop.writes.bytes;
+    return this.#pending.bytes + this.#writes.bytes;
   }
 
   /**
@@ -216,13 +308,13 @@ export class ConsensusNode<R> {
    * new write would start another. `none`: no writes are pending.
    */
   get round(): 'due' | 'underWay' | 'none' {
-    if (this.#loop.writes.count > 0) return 'due';
-    return this.#loop.pending.count > 0 ? 'underWay' : 'none';
+    if (this.#writes.count > 0) return 'due';
+    return this.#pending.count > 0 ? 'underWay' : 'none';
   }
 
   /** True once the log has been recovered and this server takes part in the protocol. */
   get isTakingPart(): boolean {
-    return this.#loop.core !== undefined;
+    return this.#core !== undefined;
   }
 
   /**
@@ -230,16 +322,16 @@ export class ConsensusNode<R> {
    * true.
    */
   get copySource(): CopySource {
-    return copySourceOf(this.#loop.core!, this.#options.logStore, this.#loop.snapshots, this.#loop.pacer);
+    return copySourceOf(this.#core!, this.#options.logStore, this.#snapshots, this.#pacer);
   }
 
   /** The last zxid in the log when it was opened. */
   get recoveredEnd(): Zxid {
-    return this.#loop.status.recovered?.lastZxid ?? ZXID_ZERO;
+    return this.#status.recovered?.lastZxid ?? ZXID_ZERO;
   }
 
   get status(): NodeStatus {
-    return this.#loop.status.current;
+    return this.#status.current;
   }
 
   /**
@@ -247,20 +339,25 @@ export class ConsensusNode<R> {
    * state, `members` or `appliedMembers` changes. Returns a function that removes the listener.
    */
   onStatus(listener: (status: NodeStatus) => void): () => void {
-    return this.#loop.status.subscribe(listener);
+    return this.#status.subscribe(listener);
+  }
+
+  /** Whether turns may run: true from the start of the node until it stops or fails. */
+  get #isAlive(): boolean {
+    return this.#lifecycle === 'running' || this.#lifecycle === 'stopping';
   }
 
   #refusal(bytes: number): RefusalReason | undefined {
     if (this.#lifecycle !== 'running') return 'leaving';
-    if (this.#loop.isDiskFull) return 'diskFull';
+    if (this.#isDiskFull) return 'diskFull';
     const { pendingBytesMax, pendingWritesMax } = this.#limits;
-    if (this.#loop.pending.bytes + this.#loop.writes.bytes + bytes > pendingBytesMax) return 'overloaded';
-    return this.#loop.pending.count + this.#loop.writes.count >= pendingWritesMax ? 'overloaded' : undefined;
+    if (this.#pending.bytes + this.#writes.bytes + bytes > pendingBytesMax) return 'overloaded';
+    return this.#pending.count + this.#writes.count >= pendingWritesMax ? 'overloaded' : undefined;
   }
 
   #requestRefusal(): MembershipErrorCode | undefined {
     if (this.#lifecycle !== 'running' && this.#lifecycle !== 'new') return 'leaving';
-    return this.#loop.core === undefined ? 'noQuorum' : undefined;
+    return this.#core === undefined ? 'noQuorum' : undefined;
   }
 
   async #retire(timeoutMs: number): Promise<void> {
@@ -268,27 +365,274 @@ export class ConsensusNode<R> {
     await new Promise<void>((resolve) => {
       const until = clock.monotonicMs() + timeoutMs;
       const stopWaiting = clock.every(this.#timing.tickMs, () => {
-        if (clock.monotonicMs() >= until || !this.#loop.isAlive) this.#onRetired();
+        if (clock.monotonicMs() >= until || !this.#isAlive) this.#onRetired();
       });
       this.#onRetired = () => {
         stopWaiting();
         resolve();
       };
-      this.#loop.input({ kind: 'retire' });
+      this.#input({ kind: 'retire' });
     });
     // Wait one more event loop iteration, so that the sockets can send the last turn's messages.
     await new Promise<void>((resolve) => clock.nextTurn(resolve));
   }
 
   #fail(error: Error): void {
-    if (!this.#loop.isAlive) return;
+    if (!this.#isAlive) return;
     this.#halt('failed');
     this.#options.onFatal(error);
   }
 
+  /** Stops all turns, and finishes every pending request. */
   #halt(lifecycle: 'stopped' | 'failed'): void {
     this.#lifecycle = lifecycle;
     this.#stopTicking();
-    this.#loop.halt();
+    this.#applier.stop();
+    this.#pending.abandon();
+    this.#writes.refuseAll();
+    this.#reads.endAll('leaving');
+    this.#requests.endAll();
+    this.#status.announce();
+  }
+
+  #peerEvents(): PeerEvents {
+    return {
+      onMessage: (from, message) => this.#input({ kind: 'message', from, message }),
+      onPeerUp: (peer) => this.#input({ kind: 'peerUp', peer }),
+      onPeerLost: (peer) => this.#input({ kind: 'peerLost', peer }),
+      onSnapshot: (from, attempt, zxid, chunks) => this.#receiver.receive(from, attempt, zxid, chunks),
+    };
+  }
+
+  #input(input: Input): void {
+    this.#inputs.push(input);
+    this.#schedule(input.kind === 'message' && this.#pending.count <= LIGHT_WRITES_MAX);
+  }
+
+  #onTick(): void {
+    // The application also writes to the store. An idle leader would not notice that such a write
+    // has failed, and would keep leading although it cannot send a snapshot.
+    const { failure } = this.#options.logStore;
+    if (failure !== undefined) return this.#fail(failure);
+    this.#tickDue = true;
+    this.#applyDue = true;
+    this.#persister.retry();
+    this.#schedule();
+  }
+
+  /** A single voter never hurries: it needs no peer to commit, so it could starve its sockets. */
+  #schedule(isUrgent = false): void {
+    const core = this.#core;
+    if (core === undefined || !this.#isAlive) return;
+    this.#scheduler.schedule(isUrgent && core.status.serving && core.quorums.voters.length > 1);
+  }
+
+  #turn(): void {
+    this.#scheduler.onTurn();
+    if (!this.#isAlive || this.#frozen) return;
+    const isTick = this.#tickDue;
+    try {
+      this.#stepAll(this.#core!);
+      this.#handOut(this.#core!.takeReady());
+      if (isTick) this.#snapshots.takeIfDue();
+    } catch (error) {
+      this.#fail(asError(error));
+    }
+  }
+
+  /**
+   * Processes messages before the tick. After a stall of the event loop, heartbeats that waited in
+   * the sockets are then seen before any peer is timed out.
+   */
+  #stepAll(core: ConsensusCore): void {
+    for (const input of this.#inputs.take()) core.step(input);
+    if (this.#tickDue) {
+      this.#tickDue = false;
+      core.step({ kind: 'tick' });
+    }
+    this.#proposeAll(core);
+    for (let input = this.#requests.next(); input !== undefined; input = this.#requests.next()) core.step(input);
+    const ticket = this.#reads.takeTicket();
+    if (ticket !== undefined) core.step({ kind: 'read', ticket });
+  }
+
+  #proposeAll(core: ConsensusCore): void {
+    const timeMs = this.#options.clock.wallMs();
+    if (core.beginsHistory) this.#proposeFirst(core, timeMs);
+    for (const { dones, payload, bytes } of this.#writes.take(this.#limits.blockBytesMax)) {
+      const ticket = this.#pending.add(dones, bytes);
+      core.step({ kind: 'propose', ticket, count: dones.length, payload, timeMs });
+    }
+  }
+
+  /**
+   * Proposes `options.firstWrite` ahead of the queued writes, so that it is the first entry in the
+   * log of a new cluster.
+   */
+  #proposeFirst(core: ConsensusCore, timeMs: number): void {
+    const operation = this.#options.firstWrite?.();
+    if (operation === undefined) return;
+    const ticket = this.#pending.add([() => undefined], operation.byteLength);
+    const payload = joinOperations([operation], operation.byteLength);
+    core.step({ kind: 'propose', ticket, count: 1, payload, timeMs });
+  }
+
+  #handOut(ready: Ready): void {
+    if (this.#core!.memberList !== undefined) this.#requireMemberListSupport();
+    if (ready.status?.serving === true) this.#status.servesFrom = this.#core!.committed;
+    for (const { to, message } of ready.send) this.#options.transport.send(to, message);
+    if (ready.persist !== undefined) this.#persister.add(ready.persist);
+    if (ready.persist !== undefined) this.#scheduler.onBlocks(ready.persist.blocks);
+    for (const { ticket, block } of ready.assigned) this.#pending.assign(ticket, block);
+    for (const { ticket, reason } of ready.refused) this.#refuse(ticket, reason);
+    this.#apply(ready);
+    // Handle a role change after this turn's commits, so that committed writes get their results
+    // instead of the outcome `unknown`.
+    if (ready.status !== undefined) this.#onRoleChanged();
+    this.#requests.settle(ready);
+    for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
+    for (const request of ready.readHistory) this.#readHistory(request);
+    for (const { to, attempt } of ready.sendSnapshot) this.#snapshots.send(to, attempt);
+    this.#receiver.check();
+    if (ready.retired) this.#onRetired();
+    this.#status.announce();
+  }
+
+  /**
+   * Decides when to apply committed blocks. Applying costs as much as the rest of a turn, so work
+   * that other servers are waiting for goes first.
+   *
+   * - A leader with new blocks applies in the next turn, after the blocks have been sent to its
+   *   followers.
+   * - A follower applies after its pending disk write has finished, because the leader is waiting
+   *   for that ack. It applies sooner if a local caller is waiting, and at the next tick at the
+   *   latest.
+   */
+  #apply({ committed, persist, status }: Ready): void {
+    if (committed !== undefined) this.#applier.commitTo(committed);
+    const mayWait = !this.#applyDue && this.#waiters.size === 0 && this.#persister.isBusy;
+    this.#applyDue = false;
+    if (status !== undefined) this.#applier.run();
+    else if (mayWait && this.#core!.status.role === 'following') return;
+    else if (persist !== undefined) this.#applier.runInNextTurn();
+    else this.#applier.run();
+  }
+
+  #release(batches: readonly PersistBatch[]): void {
+    for (const { to, message } of releasedBy(batches)) this.#options.transport.send(to, message);
+  }
+
+  #serveRead(ticket: number, zxid: Zxid): void {
+    this.whenApplied(zxid, () => this.#reads.end(ticket, undefined));
+  }
+
+  #onRoleChanged(): void {
+    if (this.#core!.status.role === 'leading' && this.#core!.status.serving) return;
+    this.#pending.abandon(this.#core!.committed);
+    this.#snapshots.abortSending();
+  }
+
+  #refuse(ticket: number, reason: RefusalReason): void {
+    if (ticket < 0) this.#reads.end(ticket, reason);
+    else this.#pending.refuse(ticket, reason);
+  }
+
+  #readHistory({ to, attempt, after, maxBytes }: Ready['readHistory'][number]): void {
+    this.#readAtAPace(after, maxBytes).then(
+      (result) => this.#input({ kind: 'history', to, attempt, result }),
+      (error: unknown) => this.#fail(asError(error)),
+    );
+  }
+
+  /**
+   * Reads the log for a learner that is catching up, at the same limited rate as snapshots, so that
+   * client writes are not slowed down. The limit is lifted while this server is not serving: there
+   * are no writes then, and the quorum may be waiting for this learner.
+   */
+  async #readAtAPace(after: Zxid, maxBytes: number): Promise<LogRead> {
+    const read = await this.#options.logStore.read(after, maxBytes);
+    if (read.kind !== 'blocks' || this.#core?.status.serving !== true) return read;
+    const bytes = read.blocks.reduce((sum, block) => sum + block.payload.byteLength, 0);
+    // Learners share the rate. If they timed out waiting for it, their retries would use all of it.
+    await this.#pacer.pay(bytes, 0, this.#timing.syncTimeoutMs / 2);
+    return read;
+  }
+
+  #onPersisted(batches: readonly PersistBatch[]): void {
+    if (!this.#isAlive) return;
+    this.#release(batches);
+    const input = { kind: 'persisted', batch: batches[batches.length - 1]!.batch } as const;
+    const core = this.#core!;
+    const { role, serving } = core.status;
+    if (role === 'leading' && serving && this.#inputs.isEmpty && this.#requests.isEmpty) {
+      // A serving leader's own write needs a turn only if it completes a quorum.
+      const { committed } = core;
+      try {
+        core.step(input);
+      } catch (error) {
+        return this.#fail(asError(error));
+      }
+      if (core.committed !== committed) this.#schedule(this.#pending.count <= LIGHT_WRITES_MAX);
+      return;
+    }
+    this.#applyDue = true;
+    this.#input(input);
+  }
+
+  #onApplied(applied: Zxid): void {
+    this.#core?.step({ kind: 'applied', zxid: applied });
+    this.#waiters.onApplied(applied);
+    // Schedule a turn, because status changes such as `caughtUp` are announced only at the end of
+    // one.
+    if (this.#status.isOutdatedByApply) this.#schedule();
+  }
+
+  #createReceiver(): SnapshotReceiver {
+    return new SnapshotReceiver({
+      logStore: this.#options.logStore,
+      wanted: (from, attempt) => this.#core?.awaitsSnapshot(from, attempt) === true,
+      holdWrites: async () => {
+        await this.#snapshots.abandon();
+        await this.#persister.hold();
+      },
+      resumeWrites: () => this.#persister.resume(),
+      freeze: () => {
+        this.#frozen = true;
+      },
+      onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
+      onMemberList: () => this.#requireMemberListSupport(),
+      onInstalled: (attempt, zxid, memberList) => this.#onInstalled(attempt, zxid, memberList),
+      onFailed: (error) => this.#onInstallFailed(error),
+    });
+  }
+
+  #onInstalled(attempt: number, zxid: Zxid, memberList: LoggedMemberList | undefined): void {
+    this.#frozen = false;
+    // The snapshot replaces the blocks whose results these writes are waiting for.
+    this.#pending.abandon();
+    this.#snapshots.newest = zxid;
+    this.#inputs.push({ kind: 'snapshotInstalled', attempt, zxid, memberList });
+    this.#turn();
+  }
+
+  /**
+   * A disk failure during the installation of a snapshot is fatal. After any other error, such as a
+   * corrupt snapshot, nothing was replaced and the node continues.
+   */
+  #onInstallFailed(error: unknown): void {
+    this.#frozen = false;
+    const code = typeof error === 'object' && error !== null && 'code' in error ? error.code : undefined;
+    if (code === 'DISK_FAILED') this.#fail(error as Error);
+    else this.#schedule();
+  }
+
+  /** A server that forgot its member list at a restart would count quorums by the wrong voters. */
+  #requireMemberListSupport(): void {
+    if (this.#options.logStore.storesMemberLists === true) return;
+    const error = new Error(
+      "The cluster's members have changed, but this server's log store cannot store member lists: use one that sets storesMemberLists.",
+    );
+    this.#fail(error);
+    throw error;
   }
 }

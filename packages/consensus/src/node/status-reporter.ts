@@ -7,9 +7,10 @@ import type { Snapshots } from './snapshots.js';
 
 /** The parts of a node that its status is computed from. */
 export interface StatusSource {
-  readonly core: ConsensusCore | undefined;
-  readonly isAlive: boolean;
-  readonly isDiskFull: boolean;
+  readonly core: () => ConsensusCore | undefined;
+  readonly isAlive: () => boolean;
+  readonly isDiskFull: () => boolean;
+  readonly logStore: Pick<LogStore, 'sizeBytes'>;
   readonly applier: Pick<Applier<unknown>, 'applied' | 'memberList'>;
   readonly snapshots: Pick<Snapshots, 'newest' | 'isWithoutRoom'>;
 }
@@ -21,13 +22,11 @@ export class StatusReporter {
   /** The commit point when this server started serving. Once that is applied, it is caught up. */
   servesFrom: Zxid = ZXID_ZERO;
   readonly #source: StatusSource;
-  readonly #logStore: Pick<LogStore, 'sizeBytes'>;
   readonly #listeners = new Set<(status: NodeStatus) => void>();
   #announced: Announcement | undefined;
 
-  constructor(source: StatusSource, logStore: Pick<LogStore, 'sizeBytes'>) {
+  constructor(source: StatusSource) {
     this.#source = source;
-    this.#logStore = logStore;
   }
 
   /** Adds a listener for status changes, and returns a function that removes it. */
@@ -45,7 +44,7 @@ export class StatusReporter {
   }
 
   get current(): NodeStatus {
-    const core = this.#source.core;
+    const core = this.#source.core();
     // V8 takes several microseconds to add this many properties to a spread object.
     return Object.assign(this.#announcement(), {
       lastLogged: core?.last ?? ZXID_ZERO,
@@ -55,23 +54,23 @@ export class StatusReporter {
       damage: core?.standing === 'damaged' ? this.recovered?.damage : undefined,
       peers: core?.peers ?? [],
       snapshotZxid: this.#source.snapshots.newest,
-      logBytes: this.#logStore.sizeBytes,
+      logBytes: this.#source.logStore.sizeBytes,
       lookingBecause: core?.lookingBecause ?? 'starting',
     });
   }
 
   #announcement(): Announcement {
-    const core = this.#source.core;
+    const core = this.#source.core();
     const status = core?.status ?? { role: 'looking' as const, serving: false, epoch: 0, leader: undefined };
-    const serving = this.#source.isAlive && status.serving;
+    const serving = this.#source.isAlive() && status.serving;
     return {
       role: status.role,
       serving,
       caughtUp: serving && compareZxid(this.#source.applier.applied, this.servesFrom) >= 0,
       epoch: status.epoch,
-      leader: this.#source.isAlive ? status.leader : undefined,
+      leader: this.#source.isAlive() ? status.leader : undefined,
       standing: core?.standing ?? 'fresh',
-      writesRefused: this.#source.isDiskFull ? 'the disk is full' : undefined,
+      writesRefused: this.#source.isDiskFull() ? 'the disk is full' : undefined,
       snapshotsRefused: this.#source.snapshots.isWithoutRoom ? 'the disk is full' : undefined,
       members: membersStatusOf(
         core === undefined ? this.recovered?.memberLists?.at(-1) : core.memberList,
