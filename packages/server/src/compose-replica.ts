@@ -162,7 +162,13 @@ function nodeOptionsOf({
     clock: clockOf(dependencies),
     random: Math.random,
     timing: { tickMs, heartbeatMs, electionTimeoutMs },
-    limits: { blockBytesMax, pendingBytesMax, snapshotEveryBytes, snapshotBytesPerSecond },
+    limits: {
+      blockBytesMax,
+      pendingBytesMax,
+      snapshotEveryBytes,
+      snapshotBytesPerSecond,
+      ...dependencies.bounds?.node,
+    },
     emptyFolderVotes: options.initialClusterState === 'always' ? 'always' : 'auto',
     onFatal,
   };

@@ -1,3 +1,4 @@
+import type { NodeLimits } from '@zkl/consensus';
 import type { FrontEndLimits } from '@zkl/zookeeper';
 import type { PeerLimits } from '../peer/peer-limits.js';
 import type { IdentityDelays } from '../replica/identity/identity-delays.js';
@@ -23,6 +24,8 @@ export interface ServerBounds {
   readonly rollbackDelayMs?: number;
   /** The limits and timeouts of peer connections. */
   readonly peers: PeerLimits;
+  /** The limits of the consensus node that are not options. */
+  readonly node?: Pick<NodeLimits, 'inflightBytes'>;
   readonly identity?: IdentityDelays;
   readonly zookeeper?: Partial<FrontEndLimits>;
 }

@@ -35,6 +35,11 @@ async function main(): Promise<void> {
     )
     .option('--seconds <n>', 'stop after this long; with several levels, an equal share each', wholeNumber)
     .option('--servers <n>', 'always this many servers', wholeNumber)
+    .addOption(
+      new Option('--liveness', 'core and worlds: a healthy majority must serve while the other servers stay faulty')
+        .default(false)
+        .conflicts(['mixed', 'zookeeper', 'partitions']),
+    )
     .option('--mixed', 'worlds: clusters of mixed releases alone, with few clients', false)
     .option('--members', 'change the members in every seed (by default, in a share of them)')
     .option('--no-members', 'never change the members')
@@ -54,12 +59,16 @@ async function main(): Promise<void> {
     node: new LevelCommand(NODE_LEVEL, flags),
     world: new LevelCommand(WORLD_LEVEL, flags),
   };
-  const wanted =
+  const named =
     flags.level === 'all'
       ? (['core', 'node', 'world'] as const)
       : flags.level === 'both'
         ? (['core', 'node'] as const)
         : [flags.level];
+  const wanted = named.filter((level) => !flags.liveness || level !== 'node');
+  if (wanted.length === 0) program.error('error: --liveness needs --level core or --level world');
+  if (flags.liveness && flags.members === true && wanted.includes('world'))
+    program.error('error: --liveness with --members needs --level core');
   for (const level of wanted) await commands[level].run((flags.seconds ?? Infinity) / wanted.length);
 }
 

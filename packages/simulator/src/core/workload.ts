@@ -24,7 +24,8 @@ export class Workload {
   readonly #reads = new Map<number, PendingRead>();
   #floor: Zxid = ZXID_ZERO;
   #ticket = 0;
-  #over = false;
+  /** Counts the calls of `stop`, each of which cancels the timers that were set before it. */
+  #stops = 0;
   assigned = 0;
   refused = 0;
   readsServed = 0;
@@ -40,7 +41,7 @@ export class Workload {
   }
 
   stop(): void {
-    this.#over = true;
+    this.#stops++;
   }
 
   /** Records a zxid that was committed or read somewhere, which every later read must see. */
@@ -71,8 +72,9 @@ export class Workload {
 
   #every(mean: number, action: () => void): void {
     const { queue, random } = this.#context;
+    const stops = this.#stops;
     queue.after(1 + random.below(2 * mean), () => {
-      if (this.#over) return;
+      if (this.#stops !== stops) return;
       action();
       this.#every(mean, action);
     });

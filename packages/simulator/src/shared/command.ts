@@ -29,6 +29,7 @@ export interface Flags {
   readonly history?: string;
   readonly bugs?: string;
   readonly mixed: boolean;
+  readonly liveness: boolean;
   readonly members?: boolean;
   readonly zookeeper?: boolean;
   readonly partitions?: boolean;
@@ -43,10 +44,11 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
   constructor(level: Level<S, R, O>, flags: Flags) {
     this.#level = level;
     this.#flags = flags;
-    const { servers, bugs, mixed, members, zookeeper, partitions } = flags;
+    const { servers, bugs, mixed, liveness, members, zookeeper, partitions } = flags;
     this.#draw = {
       servers,
       mixed,
+      liveness,
       members,
       zookeeper,
       partitions,
@@ -109,8 +111,9 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
 
   async #runPlanted(): Promise<void> {
     for (const bug of this.#level.plantedBugs) {
-      const { from, within, override, switches, members = false, zookeeper = false } = bug;
-      const options = { from, seeds: within, plantedBugs: new Set(switches), override, members, zookeeper };
+      const { from, within, override, switches, liveness, members = false, zookeeper = false } = bug;
+      if (this.#flags.liveness && liveness !== true) continue;
+      const options = { from, seeds: within, plantedBugs: new Set(switches), override, liveness, members, zookeeper };
       const { failures } = await runMany(this.#level, options);
       if (failures.length === 0) process.exitCode = 1;
       print(describePlanted(this.#level.name, bug, failures[0]));
@@ -122,7 +125,7 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
     process.exitCode = 1;
     print(`${this.#level.name} seed ${seed}: ${failure.name}: ${failure.message}`);
     print(`  to replay it with a trace: ${describeAgain(this.#level.name, seed, this.#flags)}`);
-    if (this.#level.name === 'core')
+    if (this.#level.name === 'core' && !this.#flags.liveness)
       print(`  to watch, while npm run lab runs: ${LAB_URL}${stormFragment(seed, this.#flags)}`);
   }
 }

@@ -34,6 +34,8 @@ export interface DrawOptions<S> {
    * share of the seeds.
    */
   readonly partitions?: boolean | undefined;
+  /** For the core and world levels: whether a minority gets permanent faults. Default false. */
+  readonly liveness?: boolean | undefined;
   /** Replaces drawn settings, for the minimiser and for bugs that few runs would hit. */
   readonly override?: Partial<S> | undefined;
 }

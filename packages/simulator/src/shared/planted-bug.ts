@@ -14,6 +14,8 @@ export interface PlantedBug<S = object> {
   readonly members?: boolean;
   /** Whether the simulations that look for this bug have ZooKeeper clients. Default false. */
   readonly zookeeper?: boolean;
+  /** Whether the simulations that look for this bug run in the liveness mode. Default false. */
+  readonly liveness?: boolean;
   /** The properties whose violation counts as detecting the bug. Default: any. */
   readonly by?: readonly string[];
 }

@@ -63,7 +63,8 @@ export abstract class ProcessFaults<
   /** Restarts a process that has exited by itself, as a supervisor would. */
   onExit(server: V): void {
     const { random, settings } = this.context;
-    const delay = this.isOver ? UNITS_PER_TICK : 1 + random.below(2 * settings.faultLasts);
+    const delay =
+      this.isOver && server.disk.writeErrors === 0 ? UNITS_PER_TICK : 1 + random.below(2 * settings.faultLasts);
     this.context.after(delay, () => server.start());
   }
 

@@ -9,6 +9,7 @@ export function describeAgain(
     servers,
     bugs,
     mixed = false,
+    liveness = false,
     members,
     zookeeper,
     partitions,
@@ -16,6 +17,7 @@ export function describeAgain(
     readonly servers?: number;
     readonly bugs?: string;
     readonly mixed?: boolean;
+    readonly liveness?: boolean;
     readonly members?: boolean;
     readonly zookeeper?: boolean;
     readonly partitions?: boolean;
@@ -25,6 +27,7 @@ export function describeAgain(
     servers === undefined ? '' : ` --servers ${servers}`,
     bugs === undefined ? '' : ` --bugs ${bugs}`,
     mixed ? ' --mixed' : '',
+    liveness ? ' --liveness' : '',
     members === undefined ? '' : members ? ' --members' : ' --no-members',
     zookeeper === undefined ? '' : zookeeper ? ' --zookeeper' : ' --no-zookeeper',
     partitions === undefined ? '' : partitions ? ' --partitions' : ' --no-partitions',

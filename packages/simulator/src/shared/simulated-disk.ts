@@ -41,6 +41,8 @@ export class SimulatedDisk {
   isFull = false;
   /** The number of errors that the current process has been given, including a full disk. */
   errorsGiven = 0;
+  /** The writes that wait while the disk hangs. Undefined if it does not. */
+  #hung: (() => void)[] | undefined;
 
   constructor(host: DiskHost, times: DiskTimes) {
     this.#host = host;
@@ -59,6 +61,13 @@ export class SimulatedDisk {
     this.times = times;
     this.writeErrors = this.readErrors = this.misdirects = this.misreads = 0;
     this.full = false;
+    for (const complete of this.#hung ?? []) this.#host.queue.after(0, complete);
+    this.#hung = undefined;
+  }
+
+  /** Lets no write complete until `heal`. Reads still work, as they do from the page cache. */
+  hang(): void {
+    this.#hung ??= [];
   }
 
   /** Replaces the disk's contents with a copy of another disk's. */
@@ -167,7 +176,9 @@ export class SimulatedDisk {
     const isRead = operation.kind === 'read';
     let time = isRead ? readUnits : writeUnits + random.below(spreadUnits);
     if (!isRead && random.chance(stallRate)) time *= 20;
-    queue.after(time, () => this.#host.whenAwake(run));
+    const complete = (): void => this.#host.whenAwake(run);
+    if (isRead || this.#hung === undefined) queue.after(time, complete);
+    else this.#hung.push(complete);
   }
 
   #fault(operation: DiskOperation): string | undefined {

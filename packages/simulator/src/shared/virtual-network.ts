@@ -65,6 +65,8 @@ const DUPLICATE_DELAY_MAX = 4_000;
 export class VirtualNetwork {
   settings: NetworkSettings;
   observer: NetworkObserver | undefined;
+  /** A connection breaks once it has been blocked for this long. By default it never does. */
+  silenceMax: number | undefined;
   readonly #queue: EventQueue;
   readonly #random: Random;
   readonly #events: NetworkEvents;
@@ -138,8 +140,15 @@ export class VirtualNetwork {
 
   /** Blocks one direction between two servers, without either of them noticing. */
   block(from: ServerId, to: ServerId): void {
-    this.#path(from, to).blocked = true;
+    const path = this.#path(from, to);
+    path.blocked = true;
     this.observer?.onLinkChanged([from, to], true);
+    if (this.silenceMax === undefined) return;
+    const { held } = path;
+    this.#queue.after(this.silenceMax, () => {
+      // Unblocking replaces the list.
+      if (path.held === held) this.breakLink(from, to);
+    });
   }
 
   /** Unblocks a link. Its held messages arrive late, unless the connection has ended meanwhile. */

@@ -73,9 +73,17 @@ export function testPlantedBugs<S extends CommonSettings, R extends Run<S>, O ex
 ): void {
   describe(`the simulation at the ${level.name} level detects the planted bug`, () => {
     it.each(level.plantedBugs)('$switches', async (bug) => {
-      const { switches, from, within, override, by, members = false, zookeeper = false } = bug;
+      const { switches, from, within, override, by, liveness, members = false, zookeeper = false } = bug;
       const plantedBugs = new Set(switches);
-      const { failures } = await runMany(level, { from, seeds: within, plantedBugs, override, members, zookeeper });
+      const { failures } = await runMany(level, {
+        from,
+        seeds: within,
+        plantedBugs,
+        override,
+        liveness,
+        members,
+        zookeeper,
+      });
       expect(failures.length).toBe(1);
       const property = failures[0]!.failure!.message.split(':')[0]!;
       if (by !== undefined) expect(by).toContain(property);

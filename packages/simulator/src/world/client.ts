@@ -37,6 +37,8 @@ export interface WorldClientContext {
   readonly forced: ReadonlySet<number>;
   /** Replaces the hooks of the client's channels, to imitate the SDK of an earlier release. */
   readonly makeHooks?: (() => ChannelHooks) | undefined;
+  /** The only server that the client may use. By default the seed decides if there is one. */
+  readonly pinnedTo?: number | undefined;
   /** The machines whose addresses a client is given when it starts. */
   seeds(): readonly Party[];
   readonly serverAt: (party: Party) => CallServer | undefined;
@@ -90,7 +92,9 @@ export class WorldClient {
       attemptTimeoutMs: settings.attemptTimeoutMs,
       leaderAfterCalls: settings.leaderAfterCalls,
       stream: !this.isUnary,
-      server: machine.random.chance(settings.pinnedShare) ? machine.random.between(1, settings.servers) : undefined,
+      server: machine.random.chance(settings.pinnedShare)
+        ? machine.random.between(1, settings.servers)
+        : context.pinnedTo,
       writesInFlightMax: bounds.writesInFlightMax,
       readsInFlightMax: bounds.readsInFlightMax,
     };

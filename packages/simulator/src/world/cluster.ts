@@ -4,6 +4,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import { Machine, Random, UNITS_PER_MS, VirtualProcess, installGlobals } from '@zkl/testing/virtual-time';
 import { SimulatedCluster } from '../shared/cluster.js';
 import type { Print } from '../shared/level.js';
+import type { LivenessSettings } from '../shared/liveness/settings.js';
 import type { Events } from '../shared/run-events.js';
 import { CommittedLog } from '../shared/committed-log.js';
 import { lastCalls, startActors } from './actors/start-actors.js';
@@ -18,6 +19,7 @@ import type { CallRecord, HoldRecord, SessionRecord, WatchRecord } from './recor
 import { WorldClient, type WorldClientContext } from './client.js';
 import { WorldFaults } from './faults.js';
 import { WorldHistory } from './client-history.js';
+import { WorldLiveness } from './liveness/world-liveness.js';
 import type { MemberLists } from './members/member-lists.js';
 import type { WorldMemberSettings } from './members/settings.js';
 import { WorldMembers } from './members/world-members.js';
@@ -247,6 +249,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up with the end of sessions');
     this.each((checker) => checker.onHealed?.(this.#watches));
     this.rethrow();
+    if (settings.liveness !== undefined) return yield* this.#runLiveness(settings.liveness);
     const scenario = chooseFinalScenario(settings);
     if (scenario !== undefined) yield* this.#runFinalScenario(scenario);
   }
@@ -255,6 +258,27 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   *#prepareMembers(members: WorldMembers): Events {
     this.#machine.running = new VirtualProcess('restore', this.#machine, 1, 1);
     yield members.prepare();
+  }
+
+  *#runLiveness(liveness: LivenessSettings): Events {
+    for (const client of this.#programs.splice(0)) client.kill();
+    const { settings, servers, network, trace } = this;
+    const context = { ...this.#clientContext, settings: { ...settings, pinnedShare: 0 } };
+    let slot = settings.clients;
+    yield* new WorldLiveness({
+      ...{ settings, liveness, servers, network, trace },
+      random: new Random(settings.seed, 5_004),
+      makeClient: (pinnedTo) => new WorldClient(slot++, 1, { ...context, pinnedTo }),
+      after: (units, action) => this.#machine.after(units, action),
+      count: (what) => this.count(what),
+      runFor: (units) => this.runFor(units),
+      runUntil: (isDone, otherwise) => this.until(isDone, otherwise),
+      describe: () => this.describe(),
+    }).run();
+    trace.line(0, 'the permanent faults end');
+    this.faults.healAll();
+    yield* this.#settle('after the permanent faults have ended');
+    yield* this.until(() => servers.every(({ isReady }) => isReady), 'a repaired server is not ready');
   }
 
   *#runFinalScenario(run: (scenario: ScenarioContext) => Events): Events {

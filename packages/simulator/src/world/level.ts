@@ -1,6 +1,7 @@
 import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { HistoryRecord } from '../history/record.js';
 import type { Level, Outcome } from '../shared/level.js';
+import { milderLiveness } from '../shared/liveness/settings.js';
 import { withoutOneKind } from '../shared/minimise.js';
 import { runMany, type RunManyOptions, type Totals } from '../shared/run-many.js';
 import { runSeed, type RunOptions, type RunResult } from '../shared/run-seed.js';
@@ -71,6 +72,7 @@ function* milderSettings(settings: WorldSettings): Iterable<Partial<WorldSetting
     if (locks) yield { zookeeper: { ...settings.zookeeper, locks: false } };
     if (pipelineMax > 1) yield { zookeeper: { ...settings.zookeeper, pipelineMax: 1 } };
   }
+  for (const liveness of milderLiveness(settings.liveness)) yield { liveness };
   for (const faults of withoutOneKind(settings.faults)) yield { faults };
   if (settings.actors > 1) yield { actors: 1 };
   if (settings.watches > 0) yield { watches: settings.watches - 1 };

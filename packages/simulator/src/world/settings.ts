@@ -2,7 +2,8 @@ import { Random } from '@zkl/testing/virtual-time';
 import { UNITS_PER_TICK } from '../shared/ticks.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
 import type { DrawOptions } from '../shared/level.js';
-import { drawWorldBounds, type WorldBounds } from './bounds.js';
+import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/liveness/settings.js';
+import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './bounds.js';
 import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
 import type { WorldNetworkSettings } from './network.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
@@ -177,6 +178,8 @@ export interface WorldSettings {
   readonly rollback: RollbackSettings | undefined;
   /** How the server of a watch is cut off in the end, if no other final scenario applies. */
   readonly staleWatch: StaleWatchSettings | undefined;
+  /** The permanent faults with which the simulation ends. Set only in the liveness mode. */
+  readonly liveness?: LivenessSettings;
   readonly plantedBugs: ReadonlySet<string>;
 }
 
@@ -263,6 +266,8 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     staleWatch: hasBugs ? undefined : drawStaleWatch(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
   };
+  if (options.liveness === true)
+    return { ...drawn, ...drawWorldLiveness(seed, drawn.bounds, options.servers), ...options.override };
   const special = options.mixed === true ? drawMixed(seed, options.servers) : drawWorldMembers(drawn, options);
   const base = { ...drawn, ...special };
   return { ...(options.mixed === true ? base : drawZooKeeper(base, options)), ...options.override };
@@ -330,6 +335,41 @@ function drawMixed(seed: number, servers: number | undefined): Partial<WorldSett
     sessionEndEveryMs: 0,
     snapshotEveryBytes: random.pick([2_000, 8_000, 1 << 20]),
     safetyMs: random.pick([1_000, 1_000, 2_000]),
+  };
+}
+
+/** What the liveness mode changes. A short first phase leaves it most of the CPU time. */
+function drawWorldLiveness(seed: number, bounds: WorldBounds, servers: number | undefined): Partial<WorldSettings> {
+  const random = new Random(seed, 5_003);
+  const liveness = drawLiveness(seed);
+  const size = random.pick(LIVENESS_SIZES);
+  const electionTimeoutMs = random.pick([300, 500, 500]);
+  const inflightBytes = random.pick([500, 2_000, 1 << 24]);
+  return {
+    liveness,
+    servers: servers ?? size,
+    electionTimeoutMs,
+    heartbeatMs: electionTimeoutMs / random.pick([4, 5]),
+    leaderGraceMs: electionTimeoutMs * random.pick([1, 3]),
+    attemptTimeoutMs: electionTimeoutMs * random.pick([1, 4]),
+    callTimeoutMs: 10_000,
+    safetyMs: random.pick([0, 0, 500]),
+    faultLasts: 400,
+    sessionTimeoutMs: 500,
+    clients: 1,
+    actors: 1,
+    thinkMs: 100,
+    watches: 0,
+    ttls: false,
+    partitions: undefined,
+    operatorErrors: [],
+    upgrades: false,
+    requestsInFlightMax: 8_192,
+    // With slow disks, small limits would add several syncs to every write. Otherwise segments are
+    // small, because a full disk shows only when the log needs a new one.
+    ...(liveness.healthySync > 0
+      ? { segmentBytes: 1 << 18, snapshotEveryBytes: 1 << 20, bounds: USUAL_BOUNDS }
+      : { segmentBytes: 4_096, bounds: { ...bounds, server: { ...bounds.server, node: { inflightBytes } } } }),
   };
 }
 

@@ -1,0 +1,87 @@
+import { PermanentFaults, type PermanentFaultContext } from '../shared/liveness/permanent-faults.js';
+import { expectSteadyService, Progress, type Problem } from '../shared/liveness/steady-service.js';
+import type { Events } from '../shared/run-events.js';
+import { UNITS_PER_TICK } from '../shared/ticks.js';
+import type { VirtualNetwork } from '../shared/virtual-network.js';
+import type { CommittedLog } from './committed-log.js';
+import type { CoreServer } from './server.js';
+import { MILD_DISK, type Settings } from './settings.js';
+import { isServingLeader, type Workload } from './workload.js';
+
+type OwnParts = 'electionTimeout' | 'crash' | 'restart' | 'slowDownDisk' | 'breakDisk';
+
+interface CoreLivenessContext extends Omit<PermanentFaultContext<CoreServer>, OwnParts> {
+  readonly settings: Settings;
+  readonly network: VirtualNetwork;
+  readonly committed: CommittedLog;
+  readonly workload: Workload;
+  describe(): string;
+}
+
+/** The liveness mode of the core level. Times are multiples of the election timeout. */
+export class CoreLiveness {
+  readonly #context: CoreLivenessContext;
+  readonly #faults: PermanentFaults<CoreServer>;
+  readonly #electionTimeout: number;
+  /** The longest time without a commit or a read that still counts as steady service. */
+  readonly #gapMax: number;
+  readonly #commits = new Progress();
+  readonly #reads = new Progress();
+  /** When each server was last seen not to serve. */
+  readonly #unavailableAt = new Map<CoreServer, number>();
+  readonly #longestQueues = new Map<CoreServer, number>();
+
+  constructor(context: CoreLivenessContext) {
+    this.#context = context;
+    this.#electionTimeout = context.settings.ticks.election * UNITS_PER_TICK;
+    this.#gapMax = 3 + 3 * context.liveness.healthySync;
+    this.#faults = new PermanentFaults({
+      ...context,
+      electionTimeout: this.#electionTimeout,
+      crash: (server) => server.crash(),
+      restart: (server) => server.retire(),
+      slowDownDisk: (server, flushMin) => (server.diskSettings = { ...MILD_DISK, flushMin }),
+      breakDisk: (server, fault) => (server.diskFault = fault),
+    });
+  }
+
+  *run(): Events {
+    const context = this.#context;
+    // The transport closes a connection that is silent, by default for six election timeouts.
+    context.network.silenceMax = context.random.between(2, 7) * this.#electionTimeout;
+    yield* this.#faults.start();
+    yield* expectSteadyService({
+      recovery: 30 + 40 * context.liveness.healthySync,
+      steady: 4 * this.#gapMax,
+      runFor: (timeouts) => context.runFor(timeouts * this.#electionTimeout),
+      problems: (now) => this.#problems(now),
+      describe: () => `${this.#faults.describe()}; ${context.describe()}`,
+    });
+    this.#faults.stop();
+  }
+
+  *#problems(now: number): Iterable<Problem> {
+    const { servers, committed, workload } = this.#context;
+    this.#commits.record(now, committed.length);
+    this.#reads.record(now, workload.readsServed);
+    if (now - this.#commits.changedAt > this.#gapMax) yield ['majority-commits', 'no write commits'];
+    if (now - this.#reads.changedAt > this.#gapMax) yield ['majority-serves', 'no linearizable read is served'];
+    // A faulty leader that has a quorum may stay, even if some healthy server cannot reach it.
+    const hasFaultyLeader = servers.some(
+      (server) => !this.#faults.isHealthy(server) && server.core !== undefined && isServingLeader(server.core.status),
+    );
+    for (const server of servers) {
+      const { id, core, machine, paused } = server;
+      if (core?.status.serving !== true || paused) this.#unavailableAt.set(server, now);
+      const behindSince = this.#commits.passedAt(machine.position);
+      if (now - Math.max(behindSince, this.#unavailableAt.get(server) ?? 0) > 2 * this.#gapMax)
+        yield ['serving-is-current', `server ${id} serves an outdated state`];
+      if (this.#faults.isHealthy(server) && !hasFaultyLeader && now - behindSince > this.#gapMax)
+        yield ['majority-serves', `the healthy server ${id} does not keep up`];
+      if (server.diskFault !== undefined && server.disk.queued > (this.#longestQueues.get(server) ?? 0)) {
+        this.#longestQueues.set(server, server.disk.queued);
+        yield ['no-queue-grows', `${server.disk.queued} batches wait for the disk of server ${id}`];
+      }
+    }
+  }
+}
