@@ -59,8 +59,11 @@ it.each([
       logger: silentLogger,
     });
     levels.onApplied();
+    expect(levels.staysBelow(3)).toBe(false);
     levels.begin();
+    expect(levels.staysBelow(3)).toBe(false);
     await vi.advanceTimersByTimeAsync(10_000);
+    expect(levels.staysBelow(3)).toBe(state.rules.level < 3);
     expect(raised).toEqual(atOnce);
     vi.advanceTimersByTime(HOUR_MS);
     await vi.advanceTimersByTimeAsync(1_000);

@@ -120,6 +120,17 @@ export class FeatureLevels {
   }
 
   /**
+   * Whether the cluster stays below a level until an operator acts or a rollback window ends. False
+   * while the leader cannot tell: a member is missing, or the cluster's origin is not known yet.
+   */
+  staysBelow(level: number): boolean {
+    const members = this.allMembers;
+    if (members.some(({ connected }) => !connected) || this.#preparedByAny >= level) return false;
+    if (this.#dependencies.state.rules.plan === 'hold' || members.some(({ levelMax }) => levelMax < level)) return true;
+    return this.#bootstrapLevel !== undefined && (this.risesInMs ?? 0) > 0;
+  }
+
+  /**
    * Loads the limits and the upgrade plan from the directory's metadata, because snapshots at
    * feature level 0 do not contain them. Call it before the state is read.
    */

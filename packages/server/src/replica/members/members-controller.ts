@@ -34,7 +34,7 @@ type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 export interface MembersControllerDependencies extends MemberStateSources {
   readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
   readonly protections: Pick<Protections, 'refusalOf'>;
-  readonly levels: Pick<FeatureLevels, 'allMembers' | 'goal' | 'risesInMs'>;
+  readonly levels: Pick<FeatureLevels, 'allMembers' | 'goal' | 'staysBelow'>;
   readonly incarnations: Pick<DataIncarnations, 'stamp' | 'refusalOf'>;
 }
 
@@ -211,9 +211,7 @@ export class MembersController {
     if (membership.isRestoring) return retry('The cluster is being restored. Start its other initial members first.');
     if (state.rules.level >= LEVEL_OF_MEMBERS) return undefined;
     const message = levelNeededMessage(levels.allMembers, 'Members can be changed', LEVEL_OF_MEMBERS);
-    // A new cluster raises its level as soon as all initial members have started.
-    const isRising = levels.risesInMs === 0 || levels.allMembers.some(({ connected }) => !connected);
-    return isRising ? retry(message) : refused(message, 'UNIMPLEMENTED');
+    return levels.staysBelow(LEVEL_OF_MEMBERS) ? refused(message, 'UNIMPLEMENTED') : retry(message);
   }
 
   async #change(plan: Plan): Promise<LeaderReply> {
