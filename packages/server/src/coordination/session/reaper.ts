@@ -1,6 +1,6 @@
 /**
  * While this server is the leader, the reaper deletes containers some time after their last child
- * was deleted, and TTL znodes within about a second of their expiry.
+ * was deleted, and TTL znodes within about 100 ms of their expiry.
  *
  * It only proposes deletions. Every server checks the conditions again when it applies one, which
  * makes these cases safe:
@@ -28,6 +28,7 @@ export interface ReaperDependencies {
   readonly emptyContainers: (limit: number) => readonly NodeRef[];
   /** True if the delay for empty containers is 0, so the reaper must check after every write. */
   readonly reapsAtOnce: boolean;
+  readonly hasTtl: () => boolean;
   /** Returns childless TTL znodes that have not been modified for their TTL. */
   readonly expiredTtl: (limit: number) => readonly ExpiredNodeAnswer[];
   /**
@@ -39,17 +40,21 @@ export interface ReaperDependencies {
    * Proposes deleting a TTL znode, provided that it is unchanged when the proposal is applied.
    * `done` is called once, when the proposal has been applied or has failed.
    */
-  readonly expire: (node: ExpiredNodeAnswer, done: () => void) => void;
+  readonly expire: (node: ExpiredNodeAnswer, done: (isApplied: boolean) => void) => void;
 }
 
 /** Maximum number of containers in one proposal, and of TTL znode deletions in flight. */
 const REAP_MAX = 1_000;
+/** How often containers are checked, and failed deletions are repeated. */
 const PERIOD_MS = 1_000;
+/** How often TTL znodes are checked, while any exist. Applications use them as leases. */
+const TTL_PERIOD_MS = 50;
 
 /** Periodically proposes the deletion of empty containers and expired TTL znodes, on the leader. */
 export class Reaper {
   readonly #dependencies: ReaperDependencies;
   #timer: NodeJS.Timeout | undefined;
+  #ttlTimer: NodeJS.Timeout | undefined;
   #checkScheduled = false;
   #reaping = false;
   /** The number of TTL znodes whose deletion has been proposed and has not completed. */
@@ -62,16 +67,14 @@ export class Reaper {
 
   begin(): void {
     if (this.#timer !== undefined) return;
-    this.#timer = setInterval(() => {
-      this.#lookForContainers();
-      this.#lookForTtl();
-    }, PERIOD_MS);
+    this.#timer = setInterval(() => this.#lookForContainers(), PERIOD_MS);
     this.onApplied();
   }
 
   end(): void {
     clearInterval(this.#timer);
-    this.#timer = undefined;
+    clearTimeout(this.#ttlTimer);
+    this.#timer = this.#ttlTimer = undefined;
     this.#reaping = false;
     this.#expiring = 0;
     this.#term += 1;
@@ -82,6 +85,7 @@ export class Reaper {
    * a check for them, at most once per event loop iteration.
    */
   onApplied(): void {
+    this.#scheduleTtl(TTL_PERIOD_MS);
     if (this.#timer === undefined || this.#checkScheduled || !this.#dependencies.reapsAtOnce) return;
     this.#checkScheduled = true;
     setImmediate(() => {
@@ -106,18 +110,25 @@ export class Reaper {
     });
   }
 
+  #scheduleTtl(delayMs: number): void {
+    if (this.#timer === undefined || this.#expiring > 0 || !this.#dependencies.hasTtl()) return;
+    this.#ttlTimer ??= setTimeout(() => this.#lookForTtl(), delayMs);
+  }
+
   #lookForTtl(): void {
-    if (this.#timer === undefined || this.#expiring > 0) return;
+    this.#ttlTimer = undefined;
     const { expiredTtl, expire } = this.#dependencies;
     const nodes = expiredTtl(REAP_MAX);
     const term = this.#term;
-    const mayBeMore = nodes.length === REAP_MAX;
+    let delayMs = nodes.length === REAP_MAX ? 0 : TTL_PERIOD_MS;
     this.#expiring = nodes.length;
+    if (nodes.length === 0) this.#scheduleTtl(delayMs);
     for (const node of nodes) {
-      expire(node, () => {
+      expire(node, (isApplied) => {
         if (term !== this.#term) return;
         this.#expiring -= 1;
-        if (this.#expiring === 0 && mayBeMore) setImmediate(() => this.#lookForTtl());
+        if (!isApplied) delayMs = PERIOD_MS;
+        this.#scheduleTtl(delayMs);
       });
     }
   }

@@ -5,7 +5,7 @@ import { Timeline, type TimelinePoint } from './timeline.js';
 const at = (counter: number) => ({ epoch: 1, counter });
 
 describe('a timeline', () => {
-  it('says how old a write is at least: never more than the truth, and less by a second or a thousandth at most', () => {
+  it('says how old a write is at least: never more than the truth, and less by 25 ms or a thousandth at most', () => {
     const pauseMs = fc.oneof(
       { weight: 6, arbitrary: fc.integer({ min: 0, max: 900 }) },
       { weight: 3, arbitrary: fc.integer({ min: 1_000, max: 60_000 }) },
@@ -27,7 +27,7 @@ describe('a timeline', () => {
           const ageMs = nowMs - truth[i]!;
           const known = timeline.ageMs(at(i + 1), nowMs);
           expect(known).toBeLessThanOrEqual(ageMs);
-          expect(known).toBeGreaterThanOrEqual(ageMs - Math.max(1_000, (2 * ageMs) / 1_000));
+          expect(known).toBeGreaterThanOrEqual(ageMs - Math.max(25, (2 * ageMs) / 1_000));
         }
       }),
       { numRuns: 30 },

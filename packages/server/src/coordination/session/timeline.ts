@@ -7,7 +7,7 @@ export interface TimelinePoint {
 }
 
 /** The timeline's resolution: writes applied within this interval share one point. */
-const STEP_MS = 1_000;
+const STEP_MS = 25;
 /** Old points are thinned out until the age of a write is known only to this fraction of it. */
 const PRECISION = 1 / 1_000;
 /** Old points are not thinned out until the timeline has at least this many. */
