@@ -115,3 +115,68 @@ describe('pastVersions', () => {
     );
   });
 });
+
+describe('changes of persistent znodes that the history has evicted', () => {
+  const container = (path: string, text = '') => ({ ...create(path, text), mode: 'container' }) satisfies Command;
+  const churn = (tree: Tree, count: number, size = 0): void => {
+    for (let i = 0; i < count; i++) {
+      tree.apply(container('/lock', '#'.repeat(size)));
+      tree.apply(remove('/lock'));
+    }
+  };
+
+  it.each([0, 5_000])('outlast any number of other changes of %i bytes', (size) => {
+    const tree = new Tree({ changesMax: 40 });
+    for (const command of [create('/a', 'good'), set('/a', 'bad'), remove('/a')]) tree.apply(command);
+    const before = tree.versions('/a');
+    for (let i = 0; i < 10; i++)
+      tree.apply({ kind: 'transaction', compares: [], then: [create('/b', ''), remove('/none')], else: [] });
+    churn(tree, 200, size);
+    expect(tree.history.floor.counter).toBeGreaterThan(300);
+    expect(tree.versions('/a')).toEqual(before);
+    tree.history.reset(tree.history.last);
+    expect(tree.versions('/a').versions).toEqual([]);
+  });
+
+  it.each([
+    { size: 1, kept: 4 },
+    { size: 1_000, kept: 2 },
+  ])('are limited to a tenth of the history: $kept of $size bytes', ({ size, kept }) => {
+    const tree = new Tree({ changesMax: 40 });
+    tree.apply(create('/a', ''));
+    for (let i = 0; i < 10; i++) {
+      tree.apply(set('/a', 'x'.repeat(size)));
+      churn(tree, 20);
+    }
+    expect(tree.versions('/a').versions.filter(({ zxid }) => zxid.counter > 0)).toHaveLength(kept);
+  });
+
+  it('have no gap and no wrong value, although paths change their kind and transactions fail', () => {
+    const step = fc.record({
+      path: fc.constantFrom('/a', '/b'),
+      kind: fc.constantFrom('set', 'create', 'container', 'remove', 'churn', 'fail'),
+      count: fc.nat(40),
+      size: fc.nat(8_000),
+    });
+    fc.assert(
+      fc.property(fc.array(step, { maxLength: 40, size: 'max' }), (steps) => {
+        const tree = new Tree({ changesMax: 50 });
+        const complete = new Tree({ changesMax: 4_000, bytesMax: 1 << 24 });
+        steps.forEach(({ path, kind, count, size }, index) => {
+          const filler = Array.from({ length: 2 * count }, (_, i) => container(`/lock-${i}`));
+          const then = [set(path, 'never'), ...filler, remove('/none')];
+          for (const one of [tree, complete]) {
+            if (kind === 'churn') churn(one, count, size);
+            else if (kind === 'fail') one.apply({ kind: 'transaction', compares: [], then, else: [] });
+            else one.apply({ set, create, container, remove }[kind](path, `value ${index}`));
+          }
+          const [some, all] = [tree, complete].map((one) =>
+            one.versions(path).versions.map(({ data }) => textOf(data)),
+          );
+          expect(some).toEqual(all!.slice(0, some!.length));
+        });
+      }),
+      { numRuns: 25 },
+    );
+  });
+});

@@ -34,6 +34,8 @@ export interface PastVersions {
   readonly more: boolean;
 }
 
+type ChangeSource = Pick<ChangeHistory, 'end' | 'lastOf' | 'read'> & Partial<Pick<ChangeHistory, 'archivedOf'>>;
+
 /**
  * Returns the versions of a znode, as far back as the change history reaches. The oldest recorded
  * change also yields the version that it replaced. If the znode has no recorded change, its current
@@ -42,7 +44,7 @@ export interface PastVersions {
  * @param present - The znode's current state, if it exists.
  */
 export function pastVersions(
-  history: Pick<ChangeHistory, 'end' | 'lastOf' | 'read'>,
+  history: ChangeSource,
   path: string,
   present: Pick<PastVersion, 'stat' | 'data'> | undefined,
   { until, limit, bytesMax }: PastVersionsOptions,
@@ -50,15 +52,13 @@ export function pastVersions(
   const bytes = new Uint8Array(utf8Length(path));
   writeUtf8(path, bytes, 0);
   const versions: PastVersion[] = [];
-  const view = new ChangeView();
   const isWanted = (zxid: Zxid): boolean => until === undefined || compareZxids(zxid, until) <= 0;
   let length = 0;
   const isFull = (): boolean => versions.length >= limit || (versions.length > 0 && length >= bytesMax);
   let newer: Zxid | undefined;
-  let oldest: number | undefined;
-  for (let at = history.lastOf(bytes, history.end); at !== undefined; at = history.lastOf(bytes, at)) {
-    history.read(at, view);
-    oldest = at;
+  let oldest: ChangeView | undefined;
+  for (const view of changesOf(history, bytes)) {
+    oldest = view;
     const { zxid } = view;
     // Skip intermediate versions within one transaction, because no client could see them.
     const isHidden = newer !== undefined && compareZxids(zxid, newer) === 0;
@@ -70,10 +70,20 @@ export function pastVersions(
     length += data?.length ?? 0;
     versions.push({ zxid, stat: isDeleted ? undefined : view.stat, data, caller: view.caller });
   }
-  const first = oldest === undefined ? presentVersion(present) : replacedBy(history, oldest, view);
+  const first = oldest === undefined ? presentVersion(present) : replacedBy(oldest);
   if (first === undefined || !isWanted(first.zxid)) return { versions, more: false };
   if (isFull()) return { versions, more: true };
   return { versions: [...versions, first], more: false };
+}
+
+/** Newest first. Each view is valid until the next one is returned. */
+function* changesOf(history: ChangeSource, path: Uint8Array): Generator<ChangeView> {
+  const view = new ChangeView();
+  for (let at = history.lastOf(path, history.end); at !== undefined; at = history.lastOf(path, at)) {
+    history.read(at, view);
+    yield view;
+  }
+  yield* history.archivedOf?.(path) ?? [];
 }
 
 function presentVersion(present: Pick<PastVersion, 'stat' | 'data'> | undefined): PastVersion | undefined {
@@ -82,9 +92,7 @@ function presentVersion(present: Pick<PastVersion, 'stat' | 'data'> | undefined)
 }
 
 /** Returns the version that the oldest recorded change of a znode replaced. */
-function replacedBy(history: Pick<ChangeHistory, 'read'>, oldest: number, view: ChangeView): PastVersion | undefined {
-  history.read(oldest, view);
-  const { type, stat, previousData } = view;
+function replacedBy({ type, stat, previousData }: ChangeView): PastVersion | undefined {
   if (type === 'created') return undefined;
   const data = copyOf(previousData);
   // A deletion records the last stat that the znode had, so this version is known exactly.

@@ -22,7 +22,7 @@ export interface HistoryOptions extends ReadCallOptions {
 export interface ZnodeVersion {
   /**
    * The zxid of the write that produced this version. Undefined if that write has dropped out of
-   * the change history, that is, if it is not later than {@link ZnodeHistory.rememberedAfter}.
+   * the change history. It is then not later than {@link ZnodeHistory.rememberedAfter}.
    */
   readonly zxid: bigint | undefined;
   /**

@@ -18,7 +18,7 @@ const refused = { kind: 'refused', code: 'unimplemented', message: 'No such proc
  * Three servers, of which the first one leads: what each remembers; undefined for one that does not
  * know the call.
  */
-function serversThatRemember(after: readonly (bigint | undefined)[]): OpenChannel {
+function serversThatRemember(after: readonly (bigint | undefined)[], floor?: bigint): OpenChannel {
   return ({ url }) => {
     const serverId = Number(/10\.0\.0\.(\d)/.exec(url)?.[1]);
     const about = { serverId, leaderId: 1, epoch: 1 };
@@ -37,7 +37,7 @@ function serversThatRemember(after: readonly (bigint | undefined)[]): OpenChanne
         header: { ...about, zxid: 100n },
         versions: page,
         more: page.length < versions.length,
-        rememberedAfterZxid: remembered,
+        rememberedAfterZxid: floor ?? remembered,
       });
       return { kind: 'answer', message };
     };
@@ -70,6 +70,13 @@ it('is asked of the other servers when the leader has forgotten it', async () =>
     code: 'HISTORY_GONE',
     message: expect.stringContaining('every change after 0x14') as string,
   });
+});
+
+it('comes from the server with the oldest versions if all change histories are equally long', async () => {
+  const options = { endpoints: ['10.0.0.1:7001'], stream: false };
+  await using client = createClientOver(serversThatRemember([80n, 20n, 50n], 95n), options);
+  expect((await client.history('/a')).serverId).toBe(2);
+  expect((await client.get('/a', { at: 45n })).data).toEqual(Uint8Array.of(30));
 });
 
 it('comes from those that know the call, while others run an earlier release', async () => {

@@ -108,9 +108,17 @@ async function readVersions(
     ).catch(mayFail);
   const told = await Promise.all(others.map(ask));
   return told.reduce<ZnodeHistory>(
-    (best, other) => (other !== undefined && other.rememberedAfter < best.rememberedAfter ? other : best),
+    (best, other) => (other !== undefined && reachesFurther(other, best) ? other : best),
     first,
   );
+}
+
+/** A server may have versions of a persistent znode from before its `rememberedAfter`. */
+function reachesFurther(one: ZnodeHistory, other: ZnodeHistory): boolean {
+  const startOf = ({ versions, rememberedAfter }: ZnodeHistory): bigint =>
+    versions.reduce((start, { zxid: at = start }) => (at < start ? at : start), rememberedAfter);
+  const lead = startOf(other) - startOf(one) || one.versions.length - other.versions.length;
+  return (lead || other.rememberedAfter - one.rememberedAfter) > 0;
 }
 
 /**
