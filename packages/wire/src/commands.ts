@@ -319,7 +319,10 @@ export interface SessionsExpireCommand {
 /** For how long a session has certainly had no confirmed heartbeat. */
 export interface SessionCheckpoint {
   readonly session: SessionId;
-  /** An unsigned 32-bit integer. 0 clears the session's checkpoint. */
+  /**
+   * An unsigned 32-bit integer. 0 clears the session's checkpoint. Leaders use 1 to 24 to count the
+   * silence before the first checkpoint.
+   */
   readonly idleMs: number;
 }
 

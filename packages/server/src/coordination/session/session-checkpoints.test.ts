@@ -29,12 +29,13 @@ function setUp(isEnabled = true) {
     notifyMoved: () => undefined,
   });
   let epoch = 0;
-  const elect = (outageMs = 0): void => {
+  const elect = (outageMs = 0, beforeResume?: () => void): void => {
     leader.onStatus({ serving: false, epoch });
     leader.end();
     vi.advanceTimersByTime(outageMs);
     leader.onStatus({ serving: true, epoch: ++epoch });
     leader.begin();
+    beforeResume?.();
     leader.resume();
   };
   const touch = (): string => {
@@ -95,10 +96,46 @@ it('confirms a heartbeat only after the checkpoint is cleared, and then grants a
 it('confirms no heartbeat while a checkpoint may still be committed', () => {
   const { log, elect, touch } = setUp();
   elect();
-  vi.advanceTimersByTime(100 + 25);
-  log.isStalled = true;
   vi.advanceTimersByTime(1_000);
+  touch();
+  vi.advanceTimersByTime(1_000);
+  log.isStalled = true;
+  vi.advanceTimersByTime(TIMEOUT_MS / 2);
   expect([log.idleMs, touch()]).toEqual([0, 'retry']);
+});
+
+it.each([125, 300, 1_000])('confirms punctual heartbeats while the log stalls after terms of %i ms', (termMs) => {
+  const { log, elect, touch } = setUp();
+  for (let term = 0; term < 3; term++) {
+    elect();
+    vi.advanceTimersByTime(termMs);
+  }
+  log.isStalled = true;
+  vi.advanceTimersByTime(TIMEOUT_MS / 3 - 3 * termMs);
+  for (let beat = 0; beat < 6; beat++) {
+    expect(touch()).toBe('alive');
+    vi.advanceTimersByTime(TIMEOUT_MS / 3);
+  }
+  expect(log.isOpen).toBe(true);
+});
+
+it.each([200, 3_000, 20_000])('grants a full timeout in terms of %i ms if a silence count was not reset', (termMs) => {
+  const { log, elect, touch, servedMs } = setUp();
+  elect();
+  vi.advanceTimersByTime(4_900);
+  log.isStalled = true;
+  expect([log.idleMs > 0, touch()]).toEqual([true, 'alive']);
+  log.isStalled = false;
+  expect(servedMs(termMs)).toBeGreaterThanOrEqual(TIMEOUT_MS);
+});
+
+it('resets a silence count for a heartbeat that arrives before the leader has read it', () => {
+  const { log, elect, touch } = setUp();
+  elect();
+  vi.advanceTimersByTime(3_000);
+  elect(0, () => expect([log.idleMs > 0, touch()]).toEqual([true, 'alive']));
+  vi.advanceTimersByTime(50);
+  expect(log.idleMs).toBe(0);
 });
 
 it('confirms heartbeats under a leader that can commit nothing', () => {
