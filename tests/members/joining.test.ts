@@ -3,7 +3,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { until } from '../support/until.js';
-import { ChangingCluster } from './changing-cluster.js';
+import { ChangingCluster, PEER_SECRET } from './changing-cluster.js';
 
 const statusOf = (url: string): Promise<number | undefined> =>
   fetch(url).then(
@@ -29,6 +29,17 @@ test('a server that joins during an outage waits, is live, and logs no advice to
     await joining
   ).ready;
   expect(cluster.log.lines.filter(({ message }) => message.includes('restore'))).toEqual([]);
+});
+
+test('a server joins a new cluster that it reaches in its first moments', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 1, { peerSecret: PEER_SECRET });
+  const members = { ...cluster.members };
+  const advertise = (cluster.members[2] = `127.0.0.1:${await freePort()}`);
+  const joining = cluster.start(2, { serverId: undefined, members: undefined, join: [members[1]!], advertise });
+  await cluster.log.untilMessage('waits_to_join', 'cannot join yet');
+  await Promise.all([cluster.start(1, { members }), joining]);
+  expect(cluster.log.messages('joined')).toEqual(['joined the cluster as server 2']);
 });
 
 test('two members swap their addresses', async () => {

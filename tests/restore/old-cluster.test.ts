@@ -16,9 +16,13 @@ async function refusalOf(cluster: Cluster, id: number): Promise<string> {
   });
 }
 
-/** Servers 2 and 3 serve beside the restored server 1, which only server 2 reaches. */
-async function restoreBesideMajority(cleanup: Cleanup, copy: boolean) {
-  const site = await Site.of(cleanup, 3);
+/**
+ * Servers 2 and 3 serve beside the restored server 1, which only server 2 reaches. It serves if it
+ * `isAlone` in its member list, and otherwise waits for the other two.
+ */
+async function restoreBesideMajority(cleanup: Cleanup, { copy = false, isAlone = false }) {
+  const site = await Site.of(cleanup, 3, { peerSecret: 'the secret of all servers' });
+  const members = isAlone ? { 1: site.members[1]! } : site.members;
   const links = new PeerLinks(site);
   await links.start(site.ids);
   await site.untilUp();
@@ -27,18 +31,18 @@ async function restoreBesideMajority(cleanup: Cleanup, copy: boolean) {
   links.cut([1], [2, 3]);
   // The restore refuses to run while it reaches an old server.
   await site.stop();
-  await site.restore(1, file, { copy });
+  await site.restore(1, file, { copy, members });
   await links.start([2, 3]);
   await site.untilUp();
-  await links.start([1]);
+  await links.start([1], { members });
   links.heal();
   links.cut([1], [3]);
   return { site, links };
 }
 
-test('servers from before a restore stop serving for good when one of them meets the restored server', async () => {
+test('servers from before a restore stop serving for good when one of them meets the restored cluster', async () => {
   await using cleanup = new Cleanup();
-  const { site, links } = await restoreBesideMajority(cleanup, false);
+  const { site, links } = await restoreBesideMajority(cleanup, { isAlone: true });
   await site.log.untilLoggedBy('superseded', 2, 3);
   await until(() => site.leaderId !== 2 && site.leaderId !== 3);
   expect(site.log.messages('superseded')).toContainEqual(expect.stringMatching(/^server 3 .* server 2 at /));
@@ -53,11 +57,32 @@ test('servers from before a restore stop serving for good when one of them meets
   expect(await refusalOf(site, 2)).toContain('a restore');
 });
 
+test('a restore that has never served yields to the original cluster, also after a restart', async () => {
+  await using cleanup = new Cleanup();
+  const { site, links } = await restoreBesideMajority(cleanup, {});
+  await site.log.untilLoggedBy('restore_abandoned', 1);
+  await site.log.untilMessage('peer_dial_failed', 'To keep all writes, stop server 1');
+  await site.create('/later');
+  expect(site.log.events('superseded')).toEqual([]);
+
+  await site.stop();
+  site.log.clear();
+  await links.start([1]);
+  await site.log.untilMessage('restore_abandoned', 'the data directory shows');
+
+  await site.wipe([1]);
+  links.heal();
+  await links.start(site.ids, { initialClusterState: 'existing' });
+  await site.untilUp();
+  expect(await site.list()).toContain('/later');
+});
+
 test('a cluster that is restored with --copy does not stop the original cluster', async () => {
   await using cleanup = new Cleanup();
-  const { site } = await restoreBesideMajority(cleanup, true);
+  const { site } = await restoreBesideMajority(cleanup, { copy: true });
   await until(() => site.log.events('peer_dial_failed', 2).some((line) => line['code'] === 'OTHER_HISTORY'));
   await site.client({ endpoints: [site.members[2]!], discover: false }).create('/still-serving');
+  await site.log.untilMessage('peer_dial_failed', 'server 1 holds a copy');
   expect(site.log.events('superseded')).toEqual([]);
 });
 

@@ -130,6 +130,7 @@ function composeComponents(
   });
   const members: MemberComponents = composeMembers(core, {
     identity,
+    foreign,
     levels,
     protections,
     view,

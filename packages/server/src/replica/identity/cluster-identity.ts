@@ -81,6 +81,11 @@ export class ClusterIdentity implements HandshakeHooks {
     return this.#uuid.id;
   }
 
+  /** The UUID of the cluster from which this one was restored, if any. */
+  get parent(): string | undefined {
+    return this.#uuid.parent;
+  }
+
   /** Whether this server's log, or that of a peer of its cluster, has a member list. */
   get hasSeenList(): boolean {
     return this.#lists.exists;

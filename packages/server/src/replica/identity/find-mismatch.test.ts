@@ -85,10 +85,17 @@ describe('two servers have nothing to do with each other', () => {
   });
 });
 
-it('tells which of two histories is the restored one, and never to empty that', () => {
-  const restored = party(1, { history: Y, committed: { epoch: 65_538, counter: 1 } });
-  expect(findMismatch(party(2, { history: X }), restored)?.message).toMatch(
-    /1 has the restored data.*stop server 2, move/,
-  );
-  expect(findMismatch(restored, party(2, { serving: true }))?.message).toContain('run the restore on server 1 again');
+it.each<[string, Partial<ServerInfo>, Partial<ServerInfo>, RegExp]>([
+  ['an unfinished restore', { isRestoring: true }, {}, /lose the writes .* stop server 2, .* abandon .* server 1/],
+  ['an abandoned restore', { isRestoring: true }, { serving: true }, /keep all writes, stop server 1,/],
+  ['a member that waits for restored data', EMPTY, { serving: true }, /keep all writes, stop server 1,/],
+  ['a restore that serves', { serving: true }, { serving: true }, /stop server 2, .* Keep that directory/],
+  ['a finished restore without a leader', { membersZxid: { epoch: 65_538, counter: 1 } }, {}, /To join .* server 2/],
+  ['a restore of data without a UUID', { parent: undefined }, { history: undefined }, /1 has the restored data/],
+  ['a copy', { parent: undefined }, { serving: true }, /1 holds a copy .* neither needs a change of its data$/],
+])('the advice for %s says which server to change', (_, one, other, advice) => {
+  const restored = party(1, { history: Y, parent: X, committed: { epoch: 65_538, counter: 1 }, ...one });
+  const old = party(2, { history: X, ...other });
+  expect(findMismatch(restored, old)?.message).toMatch(advice);
+  expect(findMismatch(old, restored)?.message).toMatch(advice);
 });

@@ -148,21 +148,45 @@ function otherHistory(own: ServerInfo, theirs: ServerInfo): Mismatch {
 }
 
 /**
- * Tells the operator which server to fix. The epochs show which of the two was restored more
- * recently, even if it records no parent UUID.
+ * Whether the cluster of a restored server may have served clients. A member that has the UUID but
+ * no member list yet cannot tell, and does not report `isRestoring` either.
  */
+export function isRestoreFinished({ isRestoring, serving, logRecovered, membersZxid }: HandshakeInfo): boolean {
+  return !isRestoring && (serving || (logRecovered && membersZxid !== undefined));
+}
+
+/** The two ways to continue if the original cluster has served beside an unfinished restore. */
+export function abandonedRestoreAdvice(restored: ServerId): string {
+  return `To keep all writes, ${resyncSteps(restored)}; do the same on any other server with the restored data. To restore anyway and lose the original cluster's later writes, stop all servers and repeat the restore`;
+}
+
+function resyncSteps(id: ServerId): string {
+  return `stop server ${id}, move its data directory away, and start it with initialClusterState "existing"`;
+}
+
+/** Tells the operator which server to fix, and which writes that loses. */
 function adviceFor(own: ServerInfo, theirs: ServerInfo): string {
-  const restoresOf = ({ committed }: ServerInfo): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
-  if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) {
+  const restored = laterRestored(own, theirs);
+  if (restored === undefined) {
     return 'the data of one of them is from another cluster. If only a minority of the servers has the data that you need, stop all servers and run "zkl-server restore" with that data. Otherwise start the server that has the wrong data with an empty data directory, and keep its old directory in case data is missing';
   }
-  const [restored, old] = restoresOf(own) > restoresOf(theirs) ? [own, theirs] : [theirs, own];
-  // If the old servers are serving, they have granted new locks since the restore waited for the
-  // old ones to expire, so the restore must be repeated.
-  const steps = old.serving
-    ? `stop all servers, move the data directories of the other servers away, and run the restore on server ${restored.id} again`
-    : `stop server ${old.id}, move its data directory away, and start it again with initialClusterState "existing"`;
-  return `server ${restored.id} has the restored data, and server ${old.id} does not. To continue the restore, ${steps}`;
+  const old = restored === own ? theirs : own;
+  if (restored.parent === undefined && old.history !== undefined)
+    return `server ${restored.id} holds a copy or an import, which is a separate cluster. Give each cluster its own addresses; neither needs a change of its data`;
+  const found = `server ${restored.id} has the restored data, and server ${old.id} does not`;
+  if (isRestoreFinished(restored))
+    return `${found}. To join the restored cluster, ${resyncSteps(old.id)}. Keep that directory, since it may hold writes that the restored data lacks`;
+  if (old.serving) return `${found}, but is serving. ${abandonedRestoreAdvice(restored.id)}`;
+  return `${found}. To continue the restore and lose the writes that it lacks, ${resyncSteps(old.id)}. To abandon the restore, do that with server ${restored.id} instead`;
+}
+
+/** The server that was restored more recently. Without a parent UUID, the epochs show that. */
+function laterRestored(own: ServerInfo, theirs: ServerInfo): ServerInfo | undefined {
+  if (own.parent !== undefined && own.parent === theirs.history) return own;
+  if (theirs.parent !== undefined && theirs.parent === own.history) return theirs;
+  const restoresOf = ({ committed }: ServerInfo): number => Math.floor(committed.epoch / RESTORE_EPOCHS);
+  if (own.empty || theirs.empty || restoresOf(own) === restoresOf(theirs)) return undefined;
+  return restoresOf(own) > restoresOf(theirs) ? own : theirs;
 }
 
 /** Names a cluster UUID in a message. Eight hex digits are enough to tell two apart. */

@@ -22,7 +22,7 @@ export interface MemberComponents {
 /** Connects the membership components to the consensus node and the transport. */
 export function composeMembers(
   core: ReplicaCore,
-  dependencies: Pick<MembersControllerDependencies, 'levels' | 'protections' | 'agreeing'> & {
+  dependencies: Pick<MembersControllerDependencies, 'foreign' | 'levels' | 'protections' | 'agreeing'> & {
     readonly identity: ClusterIdentity;
     readonly view: ClusterView;
     readonly memory: AnnouncementMemory;

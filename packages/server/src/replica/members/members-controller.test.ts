@@ -23,6 +23,7 @@ function lead(input: object = {}) {
     agreeing: [] as ServerId[],
     silentMs: new Map<ServerId, number>(),
     isDeposed: false,
+    foreign: { isRestoreAbandoned: false },
     identity: { mismatchWith: () => undefined, hasConflict: false },
     respondsAtAddress: 'joiner',
     limits: { valueBytesMax: 100 },
@@ -57,6 +58,7 @@ function lead(input: object = {}) {
       probe: async () => facts.respondsAtAddress,
     },
     identity: facts.identity,
+    foreign: facts.foreign,
     incarnations: { stamp: (members: unknown) => members, refusalOf: () => undefined },
     protections: { refusalOf: () => facts.unprotected },
     levels: facts.levels,
@@ -108,6 +110,14 @@ it.each([
   facts.counting = counting;
   expect(await votersAfter(promotedAfterMs - 200)).toEqual([1]);
   expect(await votersAfter(200)).toEqual([1, 2, 3]);
+});
+
+it('never ends a restore whose original cluster has served since', async () => {
+  const { membership, facts, votersAfter } = lead();
+  membership.update({ zxid: { epoch: 1, counter: 0 }, list: memberListOf([[1]], [2, 3]), isCommitted: true });
+  facts.counting = [2, 3];
+  facts.foreign.isRestoreAbandoned = true;
+  expect(await votersAfter(10_000)).toEqual([1]);
 });
 
 it('confirms a repeated removal only as the current leader, and with the final list', async () => {

@@ -7,6 +7,7 @@ import { VERSION_WITH_MEMBERS, type RemoteIdentity } from '../../peer/handshake.
 import { NO_LEADER, type LeaderReply, type MemberRequest } from '../../peer/member-request.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { FeatureLevels } from '../levels/feature-levels.js';
+import type { ForeignData } from '../identity/foreign-data.js';
 import { levelNeededMessage } from '../levels/level-gate.js';
 import type { Protections } from '../protections.js';
 import { countingIds } from './counting-ids.js';
@@ -33,6 +34,7 @@ type Announcement = Extract<MemberRequest, { kind: 'announce' }>;
 /** What `MembersController` needs from the rest of the server. */
 export interface MembersControllerDependencies extends MemberStateSources {
   readonly identity: Pick<ClusterIdentity, 'mismatchWith' | 'hasConflict'>;
+  readonly foreign: Pick<ForeignData, 'isRestoreAbandoned'>;
   readonly protections: Pick<Protections, 'refusalOf'>;
   readonly levels: Pick<FeatureLevels, 'allMembers' | 'goal' | 'staysBelow'>;
   readonly incarnations: Pick<DataIncarnations, 'stamp' | 'refusalOf'>;
@@ -292,8 +294,9 @@ export class MembersController {
 
   /** After a restore, all members become voters in one change, without a comparison of digests. */
   #restoredVoters(): readonly ServerId[] {
-    const { membership, node, options } = this.#dependencies;
+    const { membership, node, options, foreign } = this.#dependencies;
     const { selfId, ids, voters } = membership;
+    if (foreign.isRestoreAbandoned) return voters;
     const counting = countingIds(node.status, selfId).filter((id) => ids.includes(id));
     const nowMs = performance.now();
     this.#majoritySinceMs = 2 * counting.length > ids.length ? (this.#majoritySinceMs ?? nowMs) : undefined;
