@@ -1,9 +1,9 @@
+import { library } from '@zkl/dev-tools/tsup';
 import { defineConfig } from 'tsup';
-import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../../tools/console/prebuild.js';
-import { library } from '../../tools/tsup.js';
+import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from './src/build/prebuild.js';
 
 export default defineConfig({
-  ...library({ index: 'src/index.ts', syntax: 'src/syntax.ts' }),
+  ...library(),
   esbuildPlugins: [prebuiltConsole(`./${PREBUILT_FILE}`)],
   onSuccess: () => prebuildConsole('dist'),
 });

@@ -1,9 +1,9 @@
 import { cp, rm } from 'node:fs/promises';
+import { library } from '@zkl/dev-tools/tsup';
 import { defineConfig } from 'tsup';
-import { library } from '../../tools/tsup.js';
 
 export default defineConfig({
-  ...library({ index: 'src/index.ts', lean: 'src/gen/lean.ts', 'lean-inspect': 'src/gen/lean-inspect.ts' }),
+  ...library(),
   // The public API, for clients in other languages. npm packs only files inside the package.
   async onSuccess() {
     await rm('proto', { recursive: true, force: true });

@@ -1,4 +1,4 @@
+import { library } from '@zkl/dev-tools/tsup';
 import { defineConfig } from 'tsup';
-import { library } from '../../tools/tsup.js';
 
-export default defineConfig(library({ index: 'src/index.ts' }));
+export default defineConfig(library());

@@ -1,10 +1,4 @@
+import { library } from '@zkl/dev-tools/tsup';
 import { defineConfig } from 'tsup';
-import { library } from '../../tools/tsup.js';
 
-export default defineConfig(
-  library({
-    index: 'src/index.ts',
-    simulation: 'src/simulation/index.ts',
-    'virtual-time': 'src/virtual-time/index.ts',
-  }),
-);
+export default defineConfig(library());

@@ -1,5 +1,5 @@
 import { fileURLToPath } from 'node:url';
-import { freshProgram } from '../../tools/fresh-program.mjs';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
 
 /**
  * Global setup of the tests that start processes. Bundles `zkl-server` and `zkl` with their

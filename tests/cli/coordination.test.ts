@@ -114,7 +114,7 @@ describe('transactions', () => {
   test('`txn` reads statements from arguments or standard input, and a failed one changes nothing', async () => {
     const [first] = (await one(['txn', 'create', '/t', 'x', ';', 'create', '/t/a', '--json'])).json();
     expect(first).toMatchObject({ ok: true, branch: 'then', committed: true });
-    expect((first?.results as { kind: string }[]).map(({ kind }) => kind)).toEqual(['created', 'created']);
+    expect((first!.results as { kind: string }[]).map(({ kind }) => kind)).toEqual(['created', 'created']);
     const lines = 'compare value /t = other\nset /t y\nelse\nget /t\nexists /t/none\n';
     const chosen = await one(['txn', '--json'], lines);
     expect(chosen.json()[0]).toMatchObject({
@@ -136,7 +136,7 @@ describe('transactions', () => {
   test("an ephemeral znode created by `txn` belongs to the shell's session", async () => {
     const run = await shell(['txn create /te ; create /te/me x -e', 'stat /te/me', 'session']);
     const [, stat, session] = run.json();
-    expect((stat?.stat as { ephemeralOwner: string }).ephemeralOwner).toBe(session?.id);
+    expect((stat!.stat as { ephemeralOwner: string }).ephemeralOwner).toBe(session?.id);
   });
 });
 

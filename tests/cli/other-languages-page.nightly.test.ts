@@ -4,10 +4,10 @@ import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { Project, readPage, ROOT, type Command } from './follow-page.js';
 

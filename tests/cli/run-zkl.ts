@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { openProcessCluster } from '@zkl/cli/cluster';
-import { freshProgram } from '../../tools/fresh-program.mjs';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const fromSource = ['--import', 'tsx', '--conditions', '@zkl/source'];

@@ -16,7 +16,7 @@ it('`status` shows all servers even if only one can be reached', async () => {
     const connection = { client: async () => client, settings: { endpoints: [] } };
     const context = { connection, output, timeoutMs: 500 } as unknown as Context;
     await sessionCommands.find(({ name }) => name === 'status')!.run(context, [], {});
-    const rows = (out.read() as string)
+    const rows = (out.read(out.readableLength) as string)
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line) as Record<string, unknown>);

@@ -7,7 +7,7 @@ import { freePort } from '../support/ports.js';
 import { endOf, NODE_ARGS, ServerProcess, zklServer } from '../support/server-process.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { Clients } from '../upgrade/clients.js';
-import { MixedCluster, type ServerProgram } from '../upgrade/mixed-cluster.js';
+import { startRelease, type ServerProgram } from '../upgrade/release-servers.js';
 import { thisRelease } from '../upgrade/programs.js';
 import { isInHistory, RELEASE_0_2, ReleaseSource } from '../upgrade/release-source.js';
 import { changeServer } from '../upgrade/trial.js';
@@ -31,7 +31,7 @@ describe.skipIf(!isInHistory(RELEASE_0_2.commit))('a cluster of release 0.2', ()
   test('a cluster of release 0.2 is upgraded, rolled back, upgraded and grown under load without a failed call', async () => {
     await using cleanup = new Cleanup();
     const current = thisRelease(NODE_ARGS[0]!);
-    const cluster = cleanup.use(await MixedCluster.start(old, SECRET));
+    const cluster = await startRelease(cleanup, old, SECRET);
     const { endpoints } = cluster;
     const open = () => createClient({ endpoints, timeoutMs: PATIENCE_MS });
     const client = cleanup.use(open());

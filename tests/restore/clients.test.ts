@@ -2,9 +2,9 @@
 import { createClient, type HistoryChange } from '@zkl/client-sdk';
 import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { describe, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { BuiltRelease } from '../upgrade/programs.js';
 import { isInHistory, RELEASE_0_1 } from '../upgrade/release-source.js';

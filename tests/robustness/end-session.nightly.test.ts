@@ -2,10 +2,10 @@
 import { createClient } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS } from '../support/until.js';
 
 const HOLDERS = 25;

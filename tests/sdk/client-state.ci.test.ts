@@ -1,7 +1,7 @@
 import { createClient, type ClientState } from '@zkl/client-sdk';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
 
 it.concurrent.each([true, false])('client.state shows whether the cluster serves (stream: %s)', async (stream) => {

@@ -1,7 +1,7 @@
 import { createClient, isZklError } from '@zkl/client-sdk';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { sequenceOf } from './support.js';
 
 it('a write whose responses are lost is applied once', async () => {

@@ -1,7 +1,7 @@
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { planCluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
 
 test('an idle session moves away from a leader that has lost its followers before the session expires', async () => {

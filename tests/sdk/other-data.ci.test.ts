@@ -1,9 +1,9 @@
 import { createClient, type HistoryChange, type NodeClientOptions, type WatchEvent } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { connect } from 'node:net';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { describe, expect, test } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
 import { failure, replaceData } from './support.js';
 

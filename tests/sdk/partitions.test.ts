@@ -2,11 +2,11 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { withResolvers } from '../../packages/client-sdk/src/base/signals/with-resolvers.js';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
 import { TestWorkers, untilRevoked, type Owned, type TestWorker } from './partition-workers.js';
 

@@ -1,8 +1,8 @@
 import { createClient, type Client } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { eventually, PATIENCE_MS, until } from '../support/until.js';
 import { startProgram } from './start-program.js';
 

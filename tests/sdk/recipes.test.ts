@@ -14,9 +14,9 @@ import { runOnce } from '@zkl/client-sdk/recipes/run-once';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { Cluster } from '../support/cluster.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { failure } from './support.js';
 

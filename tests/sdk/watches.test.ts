@@ -7,11 +7,11 @@ import {
   type WatchEvent,
   type WatchStep,
 } from '@zkl/client-sdk';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/stream/idle-stream.js';
 import { Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
-import { TcpProxy } from '../support/tcp-proxy.js';
 import { until } from '../support/until.js';
 import { failure } from './support.js';
 

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { temporaryDirectory, type Cleanup } from './cleanup.js';
 import { membersOf } from './ports.js';
-import { zklServer, type ServerProcess } from './server-process.js';
+import { ServerProcess } from './server-process.js';
 import { PATIENCE_MS, until } from './until.js';
 import { untilUp, type MemberState } from './up.js';
 
@@ -12,6 +12,8 @@ type Addresses = Readonly<Record<string, string>>;
 /** The servers of one cluster, each a separate `zkl-server` process with its own data directory. */
 export class ProcessCluster {
   readonly members: Addresses;
+  /** Flags that every server gets at every start. */
+  sharedFlags: readonly string[] = [];
   readonly #adminAddresses: Addresses;
   readonly #cleanup: Cleanup;
   readonly #directory: string;
@@ -29,12 +31,32 @@ export class ProcessCluster {
     return new ProcessCluster(cleanup, await temporaryDirectory(cleanup), await membersOf(size), await membersOf(size));
   }
 
+  get ids(): readonly number[] {
+    return Object.keys(this.members).map(Number);
+  }
+
+  get endpoints(): readonly string[] {
+    return Object.values(this.members);
+  }
+
   /** `flags` are added to those of every server. They may replace `--members`. */
   start(id: number, ...flags: string[]): ServerProcess {
+    return this.startProgram(
+      id,
+      process.env['ZKL_SERVER_PROGRAM']!,
+      '--admin-address',
+      this.#adminAddresses[id]!,
+      ...flags,
+    );
+  }
+
+  /** Starts the server program of any release, so it adds only flags that all releases have. */
+  startProgram(id: number, program: string, ...flags: string[]): ServerProcess {
     const members = Object.entries(this.members).map((member) => member.join('='));
     const list = flags.includes('--members') ? [] : ['--members', members.join(',')];
-    const own = ['--server-id', `${id}`, '--data-folder', this.path(id), '--admin-address', this.#adminAddresses[id]!];
-    const server = zklServer(this.#cleanup, ...own, ...list, ...flags);
+    const own = ['--server-id', `${id}`, '--data-folder', this.path(id)];
+    const command = [process.execPath, program, ...own, ...list, ...this.sharedFlags, ...flags];
+    const server = new ServerProcess(this.#cleanup, command, { ZKL_SERVER_PROGRAM: undefined });
     this.#running.set(id, server);
     return server;
   }
@@ -45,12 +67,12 @@ export class ProcessCluster {
     await untilUp(() => Promise.all(ids.map((id) => this.#stateOf(id))));
   }
 
-  /** Sends the signal to these servers, and waits until they have exited. */
-  async stop(ids: readonly number[], signal: 'SIGKILL' | 'SIGTERM' = 'SIGTERM'): Promise<void> {
+  /** Sends the signal to these servers, and resolves with their exit codes. */
+  async stop(ids: readonly number[], signal: 'SIGKILL' | 'SIGTERM' = 'SIGTERM'): Promise<(number | null)[]> {
     const servers = ids.flatMap((id) => this.#running.get(id) ?? []);
     for (const id of ids) this.#running.delete(id);
     for (const server of servers) server.child.kill(signal);
-    for (const server of servers) await server.ended;
+    return Promise.all(servers.map(({ ended }) => ended));
   }
 
   /** Kills these servers and deletes their data directories. */

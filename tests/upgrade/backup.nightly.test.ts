@@ -4,7 +4,7 @@ import { saveBackup } from '@zkl/client-sdk/backup';
 import { verifyBackup } from '@zkl/server/backup';
 import { expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { MixedCluster } from './mixed-cluster.js';
+import { startAs, startRelease } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, RELEASE_0_1 } from './release-source.js';
 
@@ -15,13 +15,12 @@ it.skipIf(!isInHistory(RELEASE_0_1.commit))(
     const file = join(await temporaryDirectory(cleanup), 'old.zklb');
     const release = await BuiltRelease.build(RELEASE_0_1);
     cleanup.add(() => release.remove());
-    await using cluster = await MixedCluster.start(release.server);
+    const cluster = await startRelease(cleanup, release.server);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     await client.create('/a', 'old');
     await expect(saveBackup(client, file)).rejects.toThrow(/UNIMPLEMENTED.*earlier release/);
-    await cluster.stop(2);
-    await cluster.spawn(2, thisRelease(process.env['ZKL_SERVER_PROGRAM']!));
-    await cluster.counts(2);
+    await cluster.stop([2]);
+    await startAs(cluster, 2, thisRelease(process.env['ZKL_SERVER_PROGRAM']!));
     expect(await saveBackup(client, file)).toMatchObject({ serverId: 2, history: undefined });
     expect(await verifyBackup(file)).toMatchObject([{ head: { level: 0 }, znodes: 2 }]);
   },

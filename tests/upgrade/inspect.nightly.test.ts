@@ -4,7 +4,7 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { MixedCluster } from './mixed-cluster.js';
+import { leaderOf, startAs, startRelease } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, RELEASE_0_2, RELEASE_0_3 } from './release-source.js';
 
@@ -14,12 +14,11 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
     await using cleanup = new Cleanup();
     const release = await BuiltRelease.build(RELEASE_0_2);
     cleanup.add(() => release.remove());
-    const cluster = cleanup.use(await MixedCluster.start(release.server));
-    const leader = await cluster.leader();
+    const cluster = await startRelease(cleanup, release.server);
+    const leader = await leaderOf(cluster);
     const upgraded = (leader % 3) + 1;
-    await cluster.stop(upgraded);
-    await cluster.spawn(upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
-    await cluster.counts(upgraded);
+    await cluster.stop([upgraded]);
+    await startAs(cluster, upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
     const clientOf = (id: number) =>
       cleanup.use(createClient({ endpoints: [cluster.endpoints[id - 1]!], discover: false, timeoutMs: PATIENCE_MS }));
     const [old, inspector] = [clientOf(leader), new Inspector(clientOf(upgraded))];
@@ -54,12 +53,11 @@ it.skipIf(!isInHistory(RELEASE_0_3.commit))(
     await using cleanup = new Cleanup();
     const release = await BuiltRelease.build(RELEASE_0_3);
     cleanup.add(() => release.remove());
-    const cluster = cleanup.use(await MixedCluster.start(release.server));
-    const leader = await cluster.leader();
+    const cluster = await startRelease(cleanup, release.server);
+    const leader = await leaderOf(cluster);
     const upgraded = (leader % 3) + 1;
-    await cluster.stop(upgraded);
-    await cluster.spawn(upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
-    await cluster.counts(upgraded);
+    await cluster.stop([upgraded]);
+    await startAs(cluster, upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
     const clientOf = (id: number) =>
       cleanup.use(createClient({ endpoints: [cluster.endpoints[id - 1]!], discover: false, timeoutMs: PATIENCE_MS }));
     const [old, inspector] = [clientOf(leader), new Inspector(clientOf(upgraded))];

@@ -5,7 +5,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { NODE_ARGS } from '../support/server-process.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { Clients } from './clients.js';
-import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
+import { hasEqualStates, startRelease, type ServerProgram } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, RELEASE_0_3 } from './release-source.js';
 import { changeServer } from './trial.js';
@@ -17,7 +17,7 @@ it.skipIf(!isInHistory(RELEASE_0_3.commit))(
     const built = await BuiltRelease.build(RELEASE_0_3);
     cleanup.add(() => built.remove());
     const [old, current] = [built.server, thisRelease(NODE_ARGS[0]!)];
-    const cluster = cleanup.use(await MixedCluster.start(old));
+    const cluster = await startRelease(cleanup, old);
     const { endpoints } = cluster;
     const open = () => createClient({ endpoints, timeoutMs: PATIENCE_MS });
     const client = cleanup.use(open());
@@ -37,7 +37,7 @@ it.skipIf(!isInHistory(RELEASE_0_3.commit))(
     await until('feature level 5', async () => (await client.cluster.level()).level === 5);
     await rollTo(current);
     expect(await clients.finish()).toMatchObject({ faults: [], resets: 0 });
-    expect(await cluster.equalStates()).toBe(true);
+    expect(await hasEqualStates(cluster)).toBe(true);
   },
   600_000,
 );

@@ -5,7 +5,8 @@ import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { buildFile } from '../build/build-program.js';
 import { until } from '../support/until.js';
-import type { MixedCluster, ServerProgram } from './mixed-cluster.js';
+import type { ProcessCluster } from '../support/process-cluster.js';
+import { leaderOf, startAs, type ServerProgram } from './release-servers.js';
 
 /**
  * An interval, from `beginMs` to `endMs`, during which a process was certain that it held the lock.
@@ -74,7 +75,7 @@ export class LockPrograms implements AsyncDisposable {
 
 /** The options of a lock trial. */
 export interface LockTrialOptions {
-  readonly cluster: MixedCluster;
+  readonly cluster: ProcessCluster;
   /** The program with which a killed server is restarted. */
   readonly server: ServerProgram;
   readonly programs: LockPrograms;
@@ -111,11 +112,10 @@ export async function contend(options: LockTrialOptions): Promise<readonly Held[
   try {
     for (let kill = 0; kill < kills; kill += 1) {
       await untilHeld(holdingsAfter);
-      const leader = await cluster.leader();
-      await cluster.kill(leader);
+      const leader = await leaderOf(cluster);
+      await cluster.stop([leader], 'SIGKILL');
       await untilHeld(holdingsAfter);
-      await cluster.spawn(leader, server);
-      await cluster.counts(leader);
+      await startAs(cluster, leader, server);
       const holder = (await held()).at(-1)!.pid;
       const slot = workers.findIndex(({ pid }) => pid === holder);
       await end(workers[slot]!);

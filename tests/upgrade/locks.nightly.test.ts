@@ -1,6 +1,7 @@
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
-import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startRelease, type ServerProgram } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, PREVIOUS_RELEASE, RELEASE_0_1 } from './release-source.js';
 
@@ -25,7 +26,8 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit)).each([RELEASE_0_1, PREVIOUS_RE
     it(
       'old and new clients never hold a lock at the same time while leaders and holders are killed',
       async () => {
-        await using cluster = await MixedCluster.start(now);
+        await using cleanup = new Cleanup();
+        const cluster = await startRelease(cleanup, now);
         const sdks = [last.sdkModule, programs.sdk, last.sdkModule, programs.sdk];
         const all = await contend({ cluster, server: now, programs, sdks, kills: 3, holdingsAfter: 100 });
         expect(faultsOf(all)).toEqual([]);
@@ -38,7 +40,8 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit)).each([RELEASE_0_1, PREVIOUS_RE
     it(
       "the mixed-release lock test detects two holders if a client treats every deleted queue entry as the holder's",
       async () => {
-        await using cluster = await MixedCluster.start(now);
+        await using cleanup = new Cleanup();
+        const cluster = await startRelease(cleanup, now);
         const sdks = [last.sdkModule, programs.sdk, programs.sdk];
         const faulty = { cluster, server: now, programs, sdks, isFaulty: true, kills: 0, holdingsAfter: 300 };
         let faults: readonly string[] = [];

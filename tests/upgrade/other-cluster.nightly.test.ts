@@ -2,7 +2,9 @@ import { createClient, type NodeClientOptions } from '@zkl/client-sdk';
 import { connect } from 'node:net';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { until } from '../support/until.js';
-import { MixedCluster } from './mixed-cluster.js';
+import { Cleanup } from '../support/cleanup.js';
+import type { ProcessCluster } from '../support/process-cluster.js';
+import { leaderOf, startRelease } from './release-servers.js';
 import { BuiltRelease } from './programs.js';
 import { isInHistory, RELEASE_0_1 } from './release-source.js';
 
@@ -13,30 +15,30 @@ const STARTED_WITHIN_MS = 300_000;
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
   `clusters of release ${RELEASE_0_1.name}, which have no cluster UUID`,
   () => {
+    const cleanup = new Cleanup();
     let release: BuiltRelease;
-    let inside: MixedCluster;
-    let outside: MixedCluster;
+    let inside: ProcessCluster;
+    let outside: ProcessCluster;
 
     beforeAll(async () => {
       release = await BuiltRelease.build(RELEASE_0_1);
-      inside = await MixedCluster.start(release.server);
-      outside = await MixedCluster.start(release.server);
+      inside = await startRelease(cleanup, release.server);
+      outside = await startRelease(cleanup, release.server);
     }, STARTED_WITHIN_MS);
 
     afterAll(async () => {
-      await inside[Symbol.asyncDispose]();
-      await outside[Symbol.asyncDispose]();
+      await cleanup[Symbol.asyncDispose]();
       await release.remove();
     });
 
-    const countOf = async ({ endpoints }: MixedCluster): Promise<number> => {
+    const countOf = async ({ endpoints }: ProcessCluster): Promise<number> => {
       await using client = createClient({ endpoints });
       return Number((await client.count('/')).count);
     };
     const portOf = (endpoint: string | undefined): number => Number(endpoint?.split(':')[1]);
 
     it('a client sends no write to member addresses of an old cluster that lead to another cluster', async () => {
-      const leader = await inside.leader();
+      const leader = await leaderOf(inside);
       const published = portOf(inside.endpoints[leader === 1 ? 1 : 0]);
       const before = await countOf(inside);
       // Both clusters have the same name. Only their member lists differ.
@@ -49,7 +51,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))(
     });
 
     it('a client reaches the leader of an old cluster at its advertised address, if that address is correct', async () => {
-      const leader = await inside.leader();
+      const leader = await leaderOf(inside);
       const other = inside.endpoints[leader === 1 ? 1 : 0]!;
       const ports = new Set<number>();
       const dial: NodeClientOptions['connect'] = ({ port }) => {

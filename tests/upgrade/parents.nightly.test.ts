@@ -5,7 +5,7 @@ import { expect, it } from 'vitest';
 import { connectTo, detailOf } from '../server/clients.js';
 import { Cleanup } from '../support/cleanup.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { MixedCluster } from './mixed-cluster.js';
+import { hasEqualStates, leaderOf, startAs, startRelease } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import { isInHistory, RELEASE_0_2 } from './release-source.js';
 
@@ -15,12 +15,11 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
     await using cleanup = new Cleanup();
     const release = await BuiltRelease.build(RELEASE_0_2);
     cleanup.add(() => release.remove());
-    const cluster = cleanup.use(await MixedCluster.start(release.server));
-    const leader = await cluster.leader();
+    const cluster = await startRelease(cleanup, release.server);
+    const leader = await leaderOf(cluster);
     const upgraded = (leader % 3) + 1;
-    await cluster.stop(upgraded);
-    await cluster.spawn(upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
-    await cluster.counts(upgraded);
+    await cluster.stop([upgraded]);
+    await startAs(cluster, upgraded, thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string));
     const clientOf = (id: number) =>
       cleanup.use(createClient({ endpoints: [cluster.endpoints[id - 1]!], discover: false, timeoutMs: PATIENCE_MS }));
     const znodesOf = (id: number) =>
@@ -39,7 +38,7 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
     const withId = { ...request, writeId: { clientId: 'c', requestId: 1n } };
     expect(await detailOf(znodesOf(upgraded).create(withId))).toMatchObject({ code: 'UNIMPLEMENTED' });
     expect(await old.exists('/f')).toBeUndefined();
-    await until(() => cluster.equalStates());
+    await until(() => hasEqualStates(cluster));
   },
   240_000,
 );

@@ -4,7 +4,7 @@ import { TestWorkers } from '../sdk/partition-workers.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
-import { MixedCluster } from './mixed-cluster.js';
+import { startRelease } from './release-servers.js';
 import { BuiltRelease } from './programs.js';
 import { isInHistory, RELEASE_0_2, RELEASE_0_3, ReleaseSource } from './release-source.js';
 
@@ -14,7 +14,7 @@ it.skipIf(!isInHistory(RELEASE_0_2.commit))(
     await using cleanup = new Cleanup();
     const release = await BuiltRelease.build(RELEASE_0_2);
     cleanup.add(() => release.remove());
-    const cluster = cleanup.use(await MixedCluster.start(release.server));
+    const cluster = await startRelease(cleanup, release.server);
     await using client = createClient({ endpoints: cluster.endpoints });
     await using group = new TestWorkers('/app/orders');
 

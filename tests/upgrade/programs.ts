@@ -1,6 +1,6 @@
 import { VERSION } from '@zkl/server';
 import type { Sdk } from './clients.js';
-import type { ServerProgram } from './mixed-cluster.js';
+import type { ServerProgram } from './release-servers.js';
 import { RELEASE_0_1, ReleaseSource, type Release } from './release-source.js';
 
 /** The server and the SDK of an earlier release, built from its source in git. */

@@ -92,8 +92,8 @@ export class ReleaseSource {
    */
   async addRecorder(): Promise<string> {
     const recorder = 'tests/upgrade/record';
-    const support = ['tests/support/ports.ts', 'tests/support/tcp-proxy.ts'];
-    for (const path of [recorder, ...support, 'packages/server/src/peer/test-frame-meaning.ts']) {
+    const support = ['tests/support/ports.ts', 'packages/dev-tools'];
+    for (const path of [recorder, ...support, 'packages/server/src/testing/test-frame-meaning.ts']) {
       await cp(join(root, path), join(this.folder, path), { recursive: true });
     }
     return `${recorder}/main.ts`;

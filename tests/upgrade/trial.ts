@@ -1,5 +1,14 @@
 import { Clients, type ClientsReport, type Sdk } from './clients.js';
-import { MixedCluster, type ServerProgram } from './mixed-cluster.js';
+import { Cleanup } from '../support/cleanup.js';
+import type { ProcessCluster } from '../support/process-cluster.js';
+import {
+  clusterUuidOf,
+  hasEqualStates,
+  leaderOf,
+  startAs,
+  startRelease,
+  type ServerProgram,
+} from './release-servers.js';
 
 /** The measurements of one server's restart as another release. */
 export interface Change {
@@ -38,22 +47,23 @@ export interface TrialOptions {
 /** Moves a cluster from release to release under load, one server at a time and the leader last. */
 export async function changeReleases({ releases, sdk, rate, onChange }: TrialOptions): Promise<TrialReport> {
   const [first, ...others] = releases as [ServerProgram, ...ServerProgram[]];
-  await using cluster = await MixedCluster.start(first);
+  await using cleanup = new Cleanup();
+  const cluster = await startRelease(cleanup, first);
   const clients = await Clients.start(sdk, cluster.endpoints, { rate });
   try {
     const changes: Change[] = [];
     const histories: string[] = [];
     for (const program of others) {
-      const leader = await cluster.leader();
+      const leader = await leaderOf(cluster);
       for (const serverId of [...cluster.ids.filter((id) => id !== leader), leader]) {
         const change = await changeServer(cluster, clients, serverId, program);
         changes.push(change);
         onChange?.(change);
       }
-      if (program.namesHistory) histories.push(await cluster.history());
+      if (program.namesHistory) histories.push(await clusterUuidOf(cluster));
     }
     const report = await clients.finish();
-    return { ...report, changes, histories, equalStates: await cluster.equalStates() };
+    return { ...report, changes, histories, equalStates: await hasEqualStates(cluster) };
   } finally {
     await clients.close();
   }
@@ -61,18 +71,17 @@ export async function changeReleases({ releases, sdk, rate, onChange }: TrialOpt
 
 /** Restarts one server as another release, and waits until it is in sync again. */
 export async function changeServer(
-  cluster: MixedCluster,
+  cluster: ProcessCluster,
   clients: Clients,
   serverId: number,
   program: ServerProgram,
 ): Promise<Change> {
-  const wasLeader = (await cluster.leader()) === serverId;
+  const wasLeader = (await leaderOf(cluster)) === serverId;
   clients.takeLongestGapMs();
   const startedMs = performance.now();
-  const exitCode = await cluster.stop(serverId);
+  const [exitCode = null] = await cluster.stop([serverId]);
   const stoppedMs = performance.now();
-  await cluster.spawn(serverId, program);
-  await cluster.counts(serverId);
+  await startAs(cluster, serverId, program);
   const [stopMs, startMs] = [stoppedMs - startedMs, performance.now() - stoppedMs];
   return { serverId, to: program.release, wasLeader, exitCode, gapMs: clients.takeLongestGapMs(), stopMs, startMs };
 }

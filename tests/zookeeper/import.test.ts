@@ -10,7 +10,7 @@ import {
   txn,
   writeDataDir,
   zxid,
-} from '../../packages/zookeeper/src/import/test-files.js';
+} from '../../packages/zookeeper/src/testing/test-files.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { endOf, zklServer } from '../support/server-process.js';
 import { NEVER_MS } from '../support/until.js';

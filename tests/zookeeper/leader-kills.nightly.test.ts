@@ -88,7 +88,7 @@ test(
       // The kill comes after a different number of writes each time, while all pipelines are full.
       const killAt = local.acknowledged + 2 * WRITES_IN_FLIGHT + kill;
       let killedEpoch = Infinity;
-      let killed: Promise<void> | undefined;
+      let killed: Promise<unknown> | undefined;
       await Promise.all([
         ...others.map((writer) => writer.write(() => writer.epoch > killedEpoch)),
         local.write(() => {

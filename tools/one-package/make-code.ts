@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { build, transform, type BuildOptions, type Metafile } from 'esbuild';
-import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../console/prebuild.js';
+import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
 import type { Entry } from './entries.js';
 
 const common = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;

@@ -5,7 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 
-const repository = new URL('../fresh-program.mjs', import.meta.url);
+const repository = new URL('../../packages/dev-tools/src/fresh-program.mjs', import.meta.url);
 
 if (existsSync(repository)) {
   const { freshProgram } = await import(repository.href);

@@ -6,7 +6,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 
-const repository = new URL('../fresh-program.mjs', import.meta.url);
+const repository = new URL('../../packages/dev-tools/src/fresh-program.mjs', import.meta.url);
 
 if (existsSync(repository)) {
   const { runFresh } = await import(repository.href);

@@ -50,6 +50,7 @@ function isDeclared(name: string, path: string, owner: Workspace, root: Workspac
   if (manifest.name === '@zkl/client-sdk' && IN_CLIENT_BUILD.includes(name)) return true;
   const isHelper = isTest(path) || isTestHelper(path) || BUNDLED.test(path);
   const isSource = folder.startsWith('packages/') && path.startsWith(`${folder}/src/`) && !isHelper;
+  if (name === '@zkl/dev-tools') return !isSource;
   const declared = isSource
     ? [manifest.dependencies, manifest.peerDependencies, manifest.private ? manifest.devDependencies : undefined]
     : [manifest.dependencies, manifest.peerDependencies, manifest.devDependencies, root?.manifest.devDependencies];

@@ -37,12 +37,6 @@ function shortReadme({ path, text }: SourceFile): Finding[] {
   ];
 }
 
-/** Tools that read a configuration ask for its default export. */
-function noDefaultExports(file: SourceFile): Finding[] {
-  if (!isCode(file.path) || /\.config\.[jt]s$|\/\.vitepress\//.test(file.path)) return [];
-  return findLines(file, /^export default\b|^export \{[^}]*\bas default\b/, 'a default export: export by name');
-}
-
 function noMachinePaths(file: SourceFile): Finding[] {
   if (isGenerated(file.path)) return [];
   return [
@@ -56,11 +50,4 @@ function noImpureCalls(file: SourceFile): Finding[] {
   return isPure(file.path) ? findLines(file, impure, 'pure code is given time and randomness as inputs') : [];
 }
 
-export const textRules = [
-  noUnfinishedWork,
-  noNarrowedTests,
-  shortReadme,
-  noDefaultExports,
-  noMachinePaths,
-  noImpureCalls,
-];
+export const textRules = [noUnfinishedWork, noNarrowedTests, shortReadme, noMachinePaths, noImpureCalls];

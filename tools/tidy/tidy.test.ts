@@ -16,7 +16,6 @@ describe('text rules', () => {
     ['packages/state-machine/src/tree.ts', 'const n = Math.random();'],
     ['packages/log-store/src/a.ts', '// TO' + 'DO: later'],
     ['packages/log-store/src/a.test.ts', 'it.on' + "ly('works', () => {});"],
-    ['packages/log-store/src/a.ts', 'export default 1;'],
     ['docs/tour.md', 'cd /wo' + 'rk/main'],
     ['.npmrc', 'registry=https://regis' + 'try.npmjs.org/'],
     ['README.md', 'x\n'.repeat(151)],
@@ -27,7 +26,6 @@ describe('text rules', () => {
   it.each([
     ['packages/consensus/src/core/core.test.ts', 'const now = Date.now();'],
     ['packages/server/src/clock.ts', 'const now = Date.now();'],
-    ['packages/cli/tsup.config.ts', 'export default 1;'],
     ['docs/tour.md', 'see https://example.org/wo' + 'rk/main'],
     ['README.md', 'x\n'.repeat(150)],
   ])('reports nothing in %s', (path, text) => {

@@ -9,7 +9,7 @@ import { existsSync } from 'node:fs';
 const inRepository = existsSync(new URL('../tsconfig.json', import.meta.url));
 
 if (inRepository) {
-  const { runFresh } = await import(new URL('../../../tools/fresh-program.mjs', import.meta.url).href);
+  const { runFresh } = await import('@zkl/dev-tools/fresh-program');
   await runFresh('packages/cli/src/bin/zkl.ts');
 } else {
   await import('../dist/bin/zkl.js');

@@ -4,7 +4,7 @@ import type { Disk, DiskFile } from './disk/disk.js';
 import { SEGMENT_HEADER_BYTES } from './base/format.js';
 import type { DiskOperation } from './disk/disk-operation.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { openAndRead, storeOn } from './test-store.js';
+import { openAndRead, storeOn } from './testing/test-store.js';
 
 /** A random source for `crash` that loses everything that is not durable. */
 const NOTHING_KEPT = (): number => 0;

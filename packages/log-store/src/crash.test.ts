@@ -4,7 +4,7 @@ import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import type { MemoryDisk } from './disk/memory-disk.js';
 import { check, type Step, trace } from './testing/test-crash.js';
-import { storeOn, TINY } from './test-store.js';
+import { storeOn, TINY } from './testing/test-store.js';
 
 /** Returns a scenario with appends, truncations, hard states, and saved and installed snapshots. */
 function scenario(): Step[] {

@@ -3,8 +3,8 @@ import { BlockMaker, type ComparableBlock } from '@zkl/consensus/testing';
 import { describe, expect, inject, it } from 'vitest';
 import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { Tally } from './test-tally.js';
-import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './test-store.js';
+import { Tally } from './testing/test-tally.js';
+import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
 /** `npm test` tries every ninth position: an odd stride still flips each of the eight bits. */
 const STRIDE = inject('isShortRun') ? 9 : 1;

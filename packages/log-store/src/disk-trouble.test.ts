@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import type { LogStoreError } from './base/errors.js';
 import type { DiskOperation } from './disk/disk-operation.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { DIRECTORY, openAndRead, readBlocks, storeOn } from './test-store.js';
+import { DIRECTORY, openAndRead, readBlocks, storeOn } from './testing/test-store.js';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
 

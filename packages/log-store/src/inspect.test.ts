@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import { inspectFolder } from './inspect.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { fillDirectory, DIRECTORY } from './test-store.js';
+import { fillDirectory, DIRECTORY } from './testing/test-store.js';
 
 async function filled(): Promise<MemoryDisk> {
   const device = new MemoryDisk();

@@ -12,7 +12,7 @@ import { MemoryDisk } from './disk/memory-disk.js';
 import { recordOf } from './log/record.js';
 import { RestoreTarget } from './restore-target.js';
 import { readStoppedFolder } from './directory/stopped-directory.js';
-import { DIRECTORY, storeOn } from './test-store.js';
+import { DIRECTORY, storeOn } from './testing/test-store.js';
 
 const IDENTITY = { clusterId: 'orders', serverId: 1 };
 

@@ -4,7 +4,7 @@ import type { LogFields, Logger } from '@zkl/server';
 import type { ServerDependencies } from '@zkl/server/testing';
 import { describe, expect, it } from 'vitest';
 import { startTestCluster, type TestCluster } from './index.js';
-import { load, whenEqual } from './test-load.js';
+import { load, whenEqual } from './testing/test-load.js';
 import { waitUntil } from './wait-until.js';
 
 type State =

@@ -14,7 +14,12 @@ import { decodeSlots } from '../../../packages/log-store/src/directory/hard-stat
 import { scanSegment } from '../../../packages/log-store/src/log/segment-scan.js';
 import { decodeSegmentHeader } from '../../../packages/log-store/src/log/segment-header.js';
 import * as snapshot from '../../../packages/log-store/src/snapshot/snapshot-format.js';
-import { fillDirectory, DIRECTORY, openAndRead, type Contents } from '../../../packages/log-store/src/test-store.js';
+import {
+  fillDirectory,
+  DIRECTORY,
+  openAndRead,
+  type Contents,
+} from '../../../packages/log-store/src/testing/test-store.js';
 import { recordsOf } from '../../../packages/server/src/bin/inspect-records.js';
 import { encodeCommand } from '@zkl/wire';
 import { command, u32, u53, zxid } from '../../../packages/wire/src/testing/arbitraries.js';

@@ -48,7 +48,10 @@ const firstRecord: FuzzTarget = {
     whenFirstRecord(stream as unknown as Socket, Buffer.from(input.subarray(0, 2)), () => (calls += 1));
     await nextTurn();
     if (calls === 0) return stream.destroyed ? 'too long' : 'waits';
-    must(calls === 1 && (stream.read() as Buffer).equals(input), 'the handshake gets other bytes than came');
+    must(
+      calls === 1 && (stream.read(stream.readableLength) as Buffer).equals(input),
+      'the handshake gets other bytes than came',
+    );
     return 'whole';
   },
 };

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { createClient } from '@zkl/client-sdk';
 import { createServer, type ZklServer } from '@zkl/server';
-import { meaningOf } from '../../../packages/server/src/peer/test-frame-meaning.js';
+import { TcpProxy, type Captured } from '@zkl/dev-tools/tcp-proxy';
+import { meaningOf } from '../../../packages/server/src/testing/test-frame-meaning.js';
 import { freePorts } from '../../support/ports.js';
-import { TcpProxy, type Captured } from '../../support/tcp-proxy.js';
 import { base64, writeList } from './text.js';
 
 const CLUSTER_ID = 'recorded';

@@ -7,7 +7,7 @@ import { aborted } from './own-session.js';
 function setUp() {
   const [out, error] = [new PassThrough(), new PassThrough()];
   const output = new Output({ json: false, colors: false, streams: { out, error } });
-  const read = (stream: PassThrough): string => String((stream.read() as Buffer | null) ?? '');
+  const read = (stream: PassThrough): string => String((stream.read(stream.readableLength) as Buffer | null) ?? '');
   return { jobs: new Jobs(() => output), output, read: () => read(out), readError: () => read(error) };
 }
 

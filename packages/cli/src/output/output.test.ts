@@ -74,7 +74,8 @@ test('tables have no colours of their own, and no empty columns', () => {
 describe('Output', () => {
   const outputOf = (json: boolean) => {
     const [out, error] = [new PassThrough(), new PassThrough()];
-    const read = () => [out, error].map((stream) => String((stream.read() as Buffer | null) ?? ''));
+    const read = () =>
+      [out, error].map((stream) => String((stream.read(stream.readableLength) as Buffer | null) ?? ''));
     return { output: new Output({ json, colors: true, streams: { out, error } }), read };
   };
 
@@ -105,7 +106,7 @@ describe('Output', () => {
     output.error({}, () => 'FULL  the disk has no space left');
     output.note('it is "a \\" value with many words" now');
     output.verbatim({}, () => '  billing: { tokens: [one, two] }');
-    expect(String(terminal.read()).split('\n')).toEqual([
+    expect(String(terminal.read(terminal.readableLength)).split('\n')).toEqual([
       ...[`${quiet('version')} 1  ${quiet('zxid')} 0x1`, '(0:1) linearizable'],
       ...['FULL  the disk has no', '      space left'],
       ...['it is', '"a \\" value with many words"', 'now'],
@@ -128,7 +129,7 @@ test('JSON results and errors escape what a terminal would interpret, and parse 
   const text = 'é\u001b\u007f\u009b2J\u061c\u200f\u2028\u202e\u2066\ufeff';
   output.answer({ [text]: text }, () => '');
   output.error({ message: text }, () => '');
-  const lines = String(out.read()).trimEnd().split('\n');
+  const lines = String(out.read(out.readableLength)).trimEnd().split('\n');
   expect(lines.join('')).toMatch(/^[ -~é]+$/);
   expect(lines.map((line): unknown => JSON.parse(line))).toEqual([
     { ok: true, [text]: text },

@@ -19,7 +19,8 @@ function setUp() {
     await setImmediate();
     await setImmediate();
   };
-  const shown = (): string => stripVTControlCharacters(String((screen.read() as Buffer | null) ?? ''));
+  const shown = (): string =>
+    stripVTControlCharacters(String((screen.read(screen.readableLength) as Buffer | null) ?? ''));
   return { lines, type, shown, interrupts: () => interrupts };
 }
 

@@ -1,8 +1,8 @@
 // @module-tag stepped-clock
 import { connect as connectTcp } from 'node:net';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { createClient, isZklError, type Client, type ClientOptions, type ZklError } from '../index.js';
-import { FrozenProxy } from '../testing/frozen-proxy.js';
 import { refusal, TestCluster } from '../testing/test-cluster.js';
 import { Code } from '@connectrpc/connect';
 
@@ -505,7 +505,7 @@ describe('deadlines and interruptions', () => {
   });
 
   it('leaves a server that is frozen, and one whose network swallows everything', async () => {
-    const proxy = await FrozenProxy.start(cluster.server(1).address);
+    await using proxy = await TcpProxy.start(cluster.server(1).address);
     const client = open({
       attemptTimeoutMs: 200,
       discover: false,
@@ -521,11 +521,10 @@ describe('deadlines and interruptions', () => {
     for (let i = 0; i < 5; i += 1) await client.register.write('2');
     expect(performance.now() - startedAt).toBeLessThan(2_000);
     expect((await client.register.read()).serverId).toBe(2);
-    proxy.close();
   });
 
   it('leaves a silent leader as soon as another server says who leads now, and not before', async () => {
-    const proxy = await FrozenProxy.start(cluster.server(1).address);
+    await using proxy = await TcpProxy.start(cluster.server(1).address);
     const others = [cluster.server(2).address, cluster.server(3).address];
     const client = open({ attemptTimeoutMs: 60_000, discover: false, endpoints: [proxy.address, ...others] });
     for (const endpoint of [proxy.address, ...others]) await client.cluster.status({ endpoint });
@@ -546,11 +545,10 @@ describe('deadlines and interruptions', () => {
     await written;
     expect(performance.now() - startedAt).toBeLessThan(5_000);
     expect((await client.register.read()).serverId).toBe(2);
-    proxy.close();
   });
 
   it('leaves a leader that falls silent between its last reply and the end of the request', async () => {
-    const proxy = await FrozenProxy.start(cluster.server(1).address);
+    await using proxy = await TcpProxy.start(cluster.server(1).address);
     const endpoints = [proxy.address, cluster.server(2).address, cluster.server(3).address];
     const client = open({ attemptTimeoutMs: 60_000, timeoutMs: 30_000, discover: false, endpoints });
     for (const endpoint of endpoints) await client.cluster.status({ endpoint });
@@ -565,7 +563,6 @@ describe('deadlines and interruptions', () => {
     await client.register.write('2');
     expect((await client.register.read()).serverId).toBe(2);
     end.open();
-    proxy.close();
   });
 
   it('waits for a server that is busy, and does not make it busier', async () => {

@@ -8,7 +8,7 @@ import type { NodeStatus } from './node-status.js';
 import { splitOperations } from './payload.js';
 import type { ProposalOutcome } from './pending-writes.js';
 import type { StateMachine } from './ports.js';
-import { TestClock } from './test-clock.js';
+import { TestClock } from '../testing/test-clock.js';
 
 /** A state machine that counts writes. `restore` throws if a snapshot has any extra bytes. */
 class Counter implements StateMachine<number> {

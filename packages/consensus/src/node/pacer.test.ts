@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Pacer } from './pacer.js';
-import { TestClock } from './test-clock.js';
+import { TestClock } from '../testing/test-clock.js';
 
 const MB = 1_000_000;
 

@@ -5,7 +5,7 @@ import { MemoryLogStore } from '../memory/memory-log-store.js';
 import { Pacer } from './pacer.js';
 import type { PeerTransport, SnapshotReader } from './ports.js';
 import { Snapshots } from './snapshots.js';
-import { TestClock } from './test-clock.js';
+import { TestClock } from '../testing/test-clock.js';
 
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
 

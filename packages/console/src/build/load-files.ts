@@ -1,6 +1,6 @@
 /**
  * Builds the page from its sources. Published packages contain the finished files in place of this
- * module: see `tools/console/prebuild.ts`.
+ * module: see `prebuild.ts`.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';

@@ -6,7 +6,7 @@ import { LogMap } from '../log/log-map.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
 import { recoverDirectory } from './recovery.js';
 import { scanDirectory } from './directory-scan.js';
-import { type Contents, fillDirectory, DIRECTORY, openAndRead, storeOn } from '../test-store.js';
+import { type Contents, fillDirectory, DIRECTORY, openAndRead, storeOn } from '../testing/test-store.js';
 
 const REASON = 'the others agree on another state';
 const QUIET = new Set(['read', 'list', 'size', 'close']);

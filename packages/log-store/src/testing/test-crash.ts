@@ -3,7 +3,7 @@ import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogStore, type LogWrite, 
 import { expect } from 'vitest';
 import type { DiskOperation } from '../disk/disk-operation.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
-import { openAndRead, storeOn } from '../test-store.js';
+import { openAndRead, storeOn } from './test-store.js';
 
 /**
  * Helpers for crash tests: they record a store's disk operations, and check what recovery finds.

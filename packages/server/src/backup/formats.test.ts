@@ -6,7 +6,7 @@ import { openingOf } from './frames.js';
 import { beginLog, type BackupHead } from './heads.js';
 import { loadBackup } from './load-backup.js';
 import { decodeLog } from './log-file.js';
-import { framesOf, recorded, RECORDED } from './test-frames.js';
+import { framesOf, recorded, RECORDED } from '../testing/test-frames.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
 const logHead = await beginLog(framesOf(LOG));

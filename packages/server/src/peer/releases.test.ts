@@ -8,7 +8,7 @@ import { decodeChallenge, decodeHello, decodeHelloVersions } from './handshake-c
 import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.js';
 import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
 import { PEER_MAGIC } from './peer-magic.js';
-import { meaningOf } from './test-frame-meaning.js';
+import { meaningOf } from '../testing/test-frame-meaning.js';
 
 const releases = new URL('../../testdata/releases/', import.meta.url);
 const chance = vi.hoisted((): { next: Buffer } => ({ next: Buffer.alloc(0) }));

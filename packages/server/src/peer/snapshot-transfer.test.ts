@@ -1,10 +1,10 @@
 // @module-tag stepped-clock
 import type { SnapshotReader } from '@zkl/consensus';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterEach, describe, expect, it } from 'vitest';
 import { PeerError } from './peer-error.js';
 import type { PeerLimits } from './peer-limits.js';
 import { TestCluster, until, type RecordedEvents } from '../testing/peer-cluster.js';
-import { TestProxy } from './test-proxy.js';
 
 const closers: (() => void | Promise<void>)[] = [];
 
@@ -45,13 +45,13 @@ class Source implements SnapshotReader {
 async function start(
   limits: PeerLimits = {},
   proxied = false,
-): Promise<{ cluster: TestCluster; to: RecordedEvents; proxy: TestProxy | undefined }> {
+): Promise<{ cluster: TestCluster; to: RecordedEvents; proxy: TcpProxy | undefined }> {
   const cluster = await TestCluster.open([1, 2], limits);
   closers.push(() => cluster.close());
-  let proxy: TestProxy | undefined;
+  let proxy: TcpProxy | undefined;
   if (proxied) {
-    const opened = await TestProxy.open(cluster.get(2).port.address.port);
-    closers.push(() => opened.close());
+    const opened = await TcpProxy.start(`127.0.0.1:${cluster.get(2).port.address.port}`);
+    closers.push(() => opened[Symbol.asyncDispose]());
     cluster.members.set(2, { host: '127.0.0.1', port: opened.port });
     proxy = opened;
   }

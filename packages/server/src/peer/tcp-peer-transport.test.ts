@@ -3,6 +3,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import type { Block, Message, ServerId } from '@zkl/consensus';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterEach, describe, expect, it, vi } from 'vitest';
 import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
 import { dialPeer, type Dialled } from './dial.js';
@@ -14,7 +15,6 @@ import { encodeMessage } from './message-codec.js';
 import { PeerError } from './peer-error.js';
 import { resolvePeerLimits, type PeerLimits } from './peer-limits.js';
 import { RecordedEvents, TestCluster, until } from '../testing/peer-cluster.js';
-import { TestProxy } from './test-proxy.js';
 
 const closers: (() => void | Promise<void>)[] = [];
 
@@ -29,11 +29,11 @@ async function open(ids: readonly ServerId[], limits: PeerLimits = {}): Promise<
 }
 
 /** Puts a wire before each server. */
-async function withProxies(cluster: TestCluster): Promise<Map<ServerId, TestProxy>> {
-  const proxies = new Map<ServerId, TestProxy>();
+async function withProxies(cluster: TestCluster): Promise<Map<ServerId, TcpProxy>> {
+  const proxies = new Map<ServerId, TcpProxy>();
   for (const [id, { port }] of cluster.members) {
-    const proxy = await TestProxy.open(port);
-    closers.push(() => proxy.close());
+    const proxy = await TcpProxy.start(`127.0.0.1:${port}`);
+    closers.push(() => proxy[Symbol.asyncDispose]());
     proxies.set(id, proxy);
     cluster.members.set(id, { host: '127.0.0.1', port: proxy.port });
   }
@@ -98,7 +98,7 @@ describe('a loss', () => {
     const cluster = await open([1, 2], { pingIntervalMs: 20, silentIntervalsMax: 3 });
     const proxies = await withProxies(cluster);
     const events = await cluster.start();
-    for (const proxy of proxies.values()) proxy.freeze();
+    for (const proxy of proxies.values()) proxy.fallSilent();
     await until(() => [1, 2].every((id) => events.get(id)!.log.length >= 2));
     expect(cluster.get(1).logger.of('peer_lost')[0]?.fields['code']).toBe('LINK_SILENT');
     // New connections pass: both are up again.
@@ -259,9 +259,9 @@ describe('two processes of one id', () => {
     const proxies = await withProxies(cluster);
     const events = await cluster.start();
     const ghost = cluster.get(2);
-    for (const proxy of proxies.values()) proxy.freeze();
+    for (const proxy of proxies.values()) proxy.fallSilent();
     const fresh = await cluster.add(2, { join: false });
-    proxies.get(2)!.target = fresh.port.address.port;
+    proxies.get(2)!.target = `127.0.0.1:${fresh.port.address.port}`;
     const freshEvents = new RecordedEvents();
     const beganMs = performance.now();
     await fresh.transport.start(freshEvents);

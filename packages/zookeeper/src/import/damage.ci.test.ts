@@ -3,8 +3,8 @@ import { ZXID_ZERO } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import type { DataFile } from './data-files.js';
 import { ImportError } from './import-error.js';
-import { encodeLog, encodeSnapshot, memoryFile, numbered, txn, zxid } from './test-files.js';
-import { replay } from './test-replay.js';
+import { encodeLog, encodeSnapshot, memoryFile, numbered, txn, zxid } from '../testing/test-files.js';
+import { replay } from '../testing/test-replay.js';
 
 const SESSION = zxid(7, 7);
 const TRANSACTIONS = numbered(zxid(1, 1), [

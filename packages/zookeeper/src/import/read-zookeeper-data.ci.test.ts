@@ -10,8 +10,16 @@ import { ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { sessionPassword } from './owners.js';
 import { readZooKeeperData, type ReadOptions, type ZooKeeperData } from './read-zookeeper-data.js';
-import { encodeLog, encodeSnapshot, numbered, txn, writeDataDir, zxid, type TestTransaction } from './test-files.js';
-import { dump, LIMITS, type DumpedZnode } from './test-replay.js';
+import {
+  encodeLog,
+  encodeSnapshot,
+  numbered,
+  txn,
+  writeDataDir,
+  zxid,
+  type TestTransaction,
+} from '../testing/test-files.js';
+import { dump, LIMITS, type DumpedZnode } from '../testing/test-replay.js';
 
 const RECORDED = fileURLToPath(new URL('../../testdata/zookeeper-3.8.0', import.meta.url));
 const SNAPSHOT = encodeSnapshot({

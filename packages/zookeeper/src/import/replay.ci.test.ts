@@ -7,9 +7,9 @@ import { DataTree } from './data-tree.js';
 import { CONTAINER_OWNER } from './owners.js';
 import { replayFiles } from './replay.js';
 import { decodeSnapshot } from './snapshot-file.js';
-import { encodeLog, encodeSnapshot, memoryFile, numbered, TIME_MS, txn, zxid } from './test-files.js';
-import type { TestSnapshot, TestTransaction, TestZnode } from './test-files.js';
-import { dump, LIMITS, replay } from './test-replay.js';
+import { encodeLog, encodeSnapshot, memoryFile, numbered, TIME_MS, txn, zxid } from '../testing/test-files.js';
+import type { TestSnapshot, TestTransaction, TestZnode } from '../testing/test-files.js';
+import { dump, LIMITS, replay } from '../testing/test-replay.js';
 import { treeDigest } from './tree-digest.js';
 
 const SESSION = zxid(0x0100_1234, 0x5678_0001);

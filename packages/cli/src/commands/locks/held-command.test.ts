@@ -24,7 +24,7 @@ test(
     });
     lost.abort();
     const pid = Math.abs(kill.mock.calls[0]![0]);
-    const report = String(error.read());
+    const report = String(error.read(error.readableLength));
     kill.mockRestore();
     process.kill(pid, 'SIGTERM');
     await expect(running).rejects.toMatchObject({ code: 'HOLD_LOST' });

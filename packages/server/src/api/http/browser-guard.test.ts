@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
 import { Membership } from '../../replica/membership.js';
-import { logList, memberListOf } from '../../replica/test-member-lists.js';
+import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { BrowserGuard } from './browser-guard.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 import type { RequestTarget } from './request-target.js';

@@ -22,7 +22,7 @@ import {
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { answerOne } from '../../coordination/request/answer-query.js';
-import { TestTree } from '../../coordination/watch/test-tree.js';
+import { TestTree } from '../../testing/test-tree.js';
 import { JSON_RESPONSE } from '../rpc/rpc-call.js';
 import { encodeMultiRead, encodePage } from './encode-in-steps.js';
 import { childrenMessage, resultMessage } from './reply-messages.js';

@@ -2,7 +2,7 @@ import { asCaller, encodeCommand, OPEN_ACL, type Acl, type Command, type WriteId
 import { describe, expect, it } from 'vitest';
 import type { Logger } from '../../base/logger.js';
 import { silentLogger } from '../../base/logger.js';
-import { TestTree } from '../watch/test-tree.js';
+import { TestTree } from '../../testing/test-tree.js';
 import { DataLimit } from './data-limit.js';
 
 const MIB = 1024 * 1024;

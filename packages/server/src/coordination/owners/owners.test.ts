@@ -2,12 +2,12 @@ import { PassThrough } from 'node:stream';
 import { CommandReader, encodeCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { clientMemory } from '../../options/memory.js';
-import { permitFor } from '../request/test-permit.js';
-import { TestTree } from '../watch/test-tree.js';
+import { permitFor } from '../../testing/test-permit.js';
+import { TestTree } from '../../testing/test-tree.js';
 import { Holding } from './holding.js';
 import type { Owner } from './owners.js';
 import { ReplicatedLimits } from './replicated-limits.js';
-import { testOwners } from './test-owners.js';
+import { testOwners } from '../../testing/test-owners.js';
 
 function fill(owner: Owner): number {
   while (owner.fits('watches', 1)) owner.add('watches', 1);

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { testOwners } from '../owners/test-owners.js';
+import { testOwners } from '../../testing/test-owners.js';
 import { Admission } from './admission.js';
 
 /** An admission for four requests and 100 bytes, with a stalled request of each of these sizes. */

@@ -4,7 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { rejected } from '../../base/failure.js';
 import { LevelGate } from '../../replica/levels/level-gate.js';
 import { admitWrite, type WriteRules } from './admit-write.js';
-import { permitFor } from './test-permit.js';
+import { permitFor } from '../../testing/test-permit.js';
 
 function rulesOf(level: number, writeBytesMax = 1_000): WriteRules {
   const levelGate = new LevelGate({ level: () => level, members: () => [] });

@@ -10,7 +10,7 @@ import {
   type Command,
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
-import { TestTree } from '../watch/test-tree.js';
+import { TestTree } from '../../testing/test-tree.js';
 import { answerCount, answerEach, answerOne, type SingleQuery } from './answer-query.js';
 
 const NO_DATA = new Uint8Array(0);

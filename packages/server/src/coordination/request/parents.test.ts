@@ -8,7 +8,7 @@ import type { Permit } from '../../security/auth/permit.js';
 import { growthOf } from '../leader/write-growth.js';
 import { admitWrite } from './admit-write.js';
 import { resultOfParents } from './parents.js';
-import { permitFor } from './test-permit.js';
+import { permitFor } from '../../testing/test-permit.js';
 
 const SESSION = { epoch: 1, counter: 2 };
 const WRITE_ID = { clientId: 'c'.repeat(22), requestId: 1, answeredThrough: 0 };

@@ -4,7 +4,7 @@ import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { ProposalGate } from '../leader/proposal-gate.js';
 import type { ProposalReply } from '../../base/proposal.js';
-import { TestTree, turns } from '../watch/test-tree.js';
+import { TestTree, turns } from '../../testing/test-tree.js';
 import { SessionEndings } from './session-endings.js';
 
 /** A log that is there from leader to leader, and applies what it takes in later turns. */

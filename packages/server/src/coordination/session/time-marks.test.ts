@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand, type WriteId } from '@zkl/wire';
-import { TestTree } from '../watch/test-tree.js';
+import { TestTree } from '../../testing/test-tree.js';
 import { MARK_PERIOD_MS, TimeMarks } from './time-marks.js';
 import { Timeline } from './timeline.js';
 

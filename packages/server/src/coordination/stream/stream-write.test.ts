@@ -1,7 +1,7 @@
 import { asCaller, ResultEncoder, type Result } from '@zkl/wire';
 import { expect, it } from 'vitest';
 import { StreamWrite } from './stream-write.js';
-import { testOwners } from '../owners/test-owners.js';
+import { testOwners } from '../../testing/test-owners.js';
 
 it('knows when an id went to another caller between two attempts of a write', () => {
   const forgotten: Result = { kind: 'error', code: 'CLIENT_FORGOTTEN', zxid: { epoch: 2, counter: 1 }, path: '/' };

@@ -7,7 +7,7 @@ import { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalReply } from '../../base/proposal.js';
 import { StreamWrite } from './stream-write.js';
 import { WritePipeline } from './write-pipeline.js';
-import { testOwners } from '../owners/test-owners.js';
+import { testOwners } from '../../testing/test-owners.js';
 
 const pipelines: WritePipeline[] = [];
 afterEach(() => {

@@ -1,8 +1,8 @@
 import { describe, expect, it, vi } from 'vitest';
-import { testOwners } from '../owners/test-owners.js';
-import { permitFor } from '../request/test-permit.js';
+import { testOwners } from '../../testing/test-owners.js';
+import { permitFor } from '../../testing/test-permit.js';
 import { openWatch } from './open-watch.js';
-import { RecordingSink, TestTree } from './test-tree.js';
+import { RecordingSink, TestTree } from '../../testing/test-tree.js';
 import type { WatchStart } from './watch-hub.js';
 import { ALL_TYPES } from './watch-spec.js';
 import type { Watcher } from './watcher.js';

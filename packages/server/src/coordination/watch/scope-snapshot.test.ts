@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { ScopeSnapshot } from './scope-snapshot.js';
-import { TestTree } from './test-tree.js';
+import { TestTree } from '../../testing/test-tree.js';
 import { ALL_TYPES } from './watch-spec.js';
 
 it('lists a parent before its child if both are recreated, the child with the same counter', () => {

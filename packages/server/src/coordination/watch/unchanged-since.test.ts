@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { RecordingSink, TestTree, turns } from './test-tree.js';
+import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
 import { ALL_TYPES } from './watch-spec.js';
 import type { Watcher } from './watcher.js';
 

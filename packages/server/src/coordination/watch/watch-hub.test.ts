@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest';
 import { until } from '../../testing/peer-cluster.js';
-import { RecordingSink, TestTree, turns } from './test-tree.js';
+import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
 import type { Watcher } from './watcher.js';
 
 const watchers: { tree: TestTree; watcher: Watcher }[] = [];

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../test-member-lists.js';
+import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { DigestComparator, type ResyncOrder, type ComparedPeer } from './digest-comparator.js';
 
 const RIGHT = 'aaaaaaaaaaaaaaaa';

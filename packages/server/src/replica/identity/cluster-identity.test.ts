@@ -9,7 +9,7 @@ import type { ServerOptions } from '../../options/resolve-options.js';
 import type { StatePoint } from '../../peer/digest-codec.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../test-member-lists.js';
+import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { ClusterIdentity } from './cluster-identity.js';
 import { levelInUuid } from './ids.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';

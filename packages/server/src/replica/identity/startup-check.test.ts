@@ -5,7 +5,7 @@ import { resolveOptions } from '../../options/resolve-options.js';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
-import { logList, memberListOf } from '../test-member-lists.js';
+import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import type { ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 import { ReportedLists } from './reported-lists.js';

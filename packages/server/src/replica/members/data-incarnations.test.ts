@@ -2,7 +2,7 @@ import { expect, it, vi } from 'vitest';
 import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
 import type { HandshakeInfo } from '../../peer/handshake-info.js';
 import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../test-member-lists.js';
+import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { DataIncarnations, isReplaced, type DataIncarnationsDependencies } from './data-incarnations.js';
 
 const [OLD, NEW] = ['00000000000000ff', '0000000000000001'];

@@ -4,7 +4,7 @@ import { silentLogger } from '../../base/logger.js';
 import { resolveOptions } from '../../options/resolve-options.js';
 import type { RemoteIdentity } from '../../peer/handshake.js';
 import { Membership } from '../membership.js';
-import { logList, memberListOf } from '../test-member-lists.js';
+import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';
 
 beforeEach(() => void vi.useFakeTimers());

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { memberListOf } from '../test-member-lists.js';
+import { memberListOf } from '../../testing/test-member-lists.js';
 import { planAnnouncement, planRemoval, type Applicant } from './plan-change.js';
 
 const LIST = { ...memberListOf([[1, 2, 3]], [4]), highestId: 6 };

@@ -9,7 +9,7 @@ export interface Captured {
 /**
  * A TCP proxy in front of a server that can lose responses: it forwards a request, drops the
  * response and closes the connection. The server has then acted, but the client cannot know that.
- * It can also capture the traffic.
+ * It can also capture, corrupt or stop the traffic.
  */
 export class TcpProxy implements AsyncDisposable {
   readonly #server: Server;
@@ -26,10 +26,19 @@ export class TcpProxy implements AsyncDisposable {
   muteAfter: string | undefined;
   /** If set, the traffic of each new connection is added to it. */
   captured: Captured[] | undefined;
+  /** The `host:port` to which new connections are forwarded. */
+  target: string;
+  /** Transforms the bytes that are sent to the target. */
+  onBytes: (bytes: Buffer) => Buffer = (bytes) => bytes;
+  #isFrozen = false;
 
   private constructor(target: string) {
-    const [host = '', port = ''] = target.split(':');
-    this.#server = createServer((client) => this.#join(client, connect(Number(port), host)));
+    this.target = target;
+    this.#server = createServer((client) => {
+      const [host = '', port = ''] = this.target.split(':');
+      this.#join(client, connect(Number(port), host));
+      if (this.#isFrozen) this.fallSilent();
+    });
   }
 
   static async start(target: string): Promise<TcpProxy> {
@@ -38,8 +47,12 @@ export class TcpProxy implements AsyncDisposable {
     return proxy;
   }
 
+  get port(): number {
+    return (this.#server.address() as AddressInfo).port;
+  }
+
   get address(): string {
-    return `127.0.0.1:${(this.#server.address() as AddressInfo).port}`;
+    return `127.0.0.1:${this.port}`;
   }
 
   /**
@@ -58,6 +71,12 @@ export class TcpProxy implements AsyncDisposable {
     for (const socket of this.#sockets) this.#silent.add(socket);
   }
 
+  /** Like `fallSilent`, but for new connections too, as if the server's process were stopped. */
+  freeze(): void {
+    this.#isFrozen = true;
+    this.fallSilent();
+  }
+
   #join(client: Socket, server: Socket): void {
     let established = false;
     for (const [socket, other] of [
@@ -65,7 +84,7 @@ export class TcpProxy implements AsyncDisposable {
       [server, client],
     ] as const) {
       this.#sockets.add(socket);
-      socket.on('error', () => other.destroy());
+      socket.on('error', () => undefined);
       socket.on('close', () => {
         this.#sockets.delete(socket);
         if (!this.#silent.delete(socket)) other.destroy();
@@ -79,7 +98,7 @@ export class TcpProxy implements AsyncDisposable {
     }
     client.on('data', (chunk) => {
       if (this.muteAfter !== undefined && chunk.includes(this.muteAfter)) this.muted = true;
-      if (!this.#silent.has(client)) server.write(chunk);
+      if (!this.#silent.has(client)) server.write(this.onBytes(chunk));
     });
     server.on('data', (chunk) => {
       if (this.#silent.has(server)) return;

@@ -1,11 +1,11 @@
-import { decodeControlMessage } from './control-codec.js';
-import { decodeDigestMessage } from './digest-codec.js';
-import { decodeForwardReplies, decodeForwards } from './forward-codec.js';
-import { FRAME } from './frame.js';
-import { FrameCursor } from './frame-cursor.js';
-import { decodeMessage } from './message-codec.js';
-import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from './snapshot-codec.js';
-import { decodeMoved, decodeTouch, decodeTouchAck } from './touch-codec.js';
+import { decodeControlMessage } from '../peer/control-codec.js';
+import { decodeDigestMessage } from '../peer/digest-codec.js';
+import { decodeForwardReplies, decodeForwards } from '../peer/forward-codec.js';
+import { FRAME } from '../peer/frame.js';
+import { FrameCursor } from '../peer/frame-cursor.js';
+import { decodeMessage } from '../peer/message-codec.js';
+import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from '../peer/snapshot-codec.js';
+import { decodeMoved, decodeTouch, decodeTouchAck } from '../peer/touch-codec.js';
 
 /**
  * Decodes a post-handshake frame into a plain value that tests compare with recorded fixtures.

@@ -5,10 +5,10 @@ import type { ImportedStat } from '@zkl/state-machine';
 import { OPEN_ACL, ZXID_ZERO, type Acl, type Zxid } from '@zkl/wire';
 import { JuteWriter } from '../jute.js';
 import { OP } from '../protocol.js';
-import { adler32 } from './adler32.js';
-import type { DataFile } from './data-files.js';
-import { hex } from './import-error.js';
-import { DIGEST_VERSION } from './transactions.js';
+import { adler32 } from '../import/adler32.js';
+import type { DataFile } from '../import/data-files.js';
+import { hex } from '../import/import-error.js';
+import { DIGEST_VERSION } from '../import/transactions.js';
 
 export const TIME_MS = Date.UTC(2024, 0, 1);
 

@@ -25,7 +25,7 @@ export class Tally {
 
   write(): void {
     if (process.env['ZKL_CRASH'] !== 'all') return;
-    const directory = fileURLToPath(new URL('../../../reports', import.meta.url));
+    const directory = fileURLToPath(new URL('../../../../reports', import.meta.url));
     mkdirSync(directory, { recursive: true });
     writeFileSync(
       `${directory}/${this.#name}.json`,

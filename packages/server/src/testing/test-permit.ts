@@ -1,11 +1,11 @@
-import { silentLogger } from '../../base/logger.js';
-import { AuditLog } from '../../security/audit-log.js';
-import { ANYONE } from '../../security/auth/caller.js';
-import type { Trust } from '../../security/auth/identify.js';
-import { Permit } from '../../security/auth/permit.js';
-import { Policy } from '../../security/auth/policy.js';
-import { Refusals } from '../../security/auth/refusals.js';
-import { readToken } from '../../security/auth/tokens.js';
+import { silentLogger } from '../base/logger.js';
+import { AuditLog } from '../security/audit-log.js';
+import { ANYONE } from '../security/auth/caller.js';
+import type { Trust } from '../security/auth/identify.js';
+import { Permit } from '../security/auth/permit.js';
+import { Policy } from '../security/auth/policy.js';
+import { Refusals } from '../security/auth/refusals.js';
+import { readToken } from '../security/auth/tokens.js';
 
 /** An anonymous client under an enforced policy that a unit test can change. */
 export interface TestPermit {

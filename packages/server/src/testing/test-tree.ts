@@ -1,12 +1,12 @@
 import { joinOperations, type Zxid } from '@zkl/consensus';
 import { ChangeHistory, ZnodeStateMachine, type ChangeHistoryOptions, type Result } from '@zkl/state-machine';
 import { encodeCommand, type Command } from '@zkl/wire';
-import type { SnapshotLimits } from './shared-snapshots.js';
-import type { EventBatch } from './shared-events.js';
-import type { SnapshotPiece, Watcher, WatchSink } from './watcher.js';
-import { EpochGaps } from '../rollback/epoch-gaps.js';
-import { WatchHub, type WatchStart } from './watch-hub.js';
-import { ALL_TYPES, type WatchScope } from './watch-spec.js';
+import type { SnapshotLimits } from '../coordination/watch/shared-snapshots.js';
+import type { EventBatch } from '../coordination/watch/shared-events.js';
+import type { SnapshotPiece, Watcher, WatchSink } from '../coordination/watch/watcher.js';
+import { EpochGaps } from '../coordination/rollback/epoch-gaps.js';
+import { WatchHub, type WatchStart } from '../coordination/watch/watch-hub.js';
+import { ALL_TYPES, type WatchScope } from '../coordination/watch/watch-spec.js';
 
 /** A test fixture: a state machine, its change history and a watch hub, driven manually. */
 export class TestTree {

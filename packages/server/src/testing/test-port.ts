@@ -1,8 +1,8 @@
 import { request as httpRequest } from 'node:http';
 import { connect as http2Connect, type ClientHttp2Session } from 'node:http2';
 import { connect, type Socket } from 'node:net';
-import { listenOnePort, type ConnectionRefusal, type OnePort, type OnePortOptions } from './one-port.js';
-import type { PortLimits } from '../../options/port-limits.js';
+import { listenOnePort, type ConnectionRefusal, type OnePort, type OnePortOptions } from '../api/port/one-port.js';
+import type { PortLimits } from '../options/port-limits.js';
 
 const closers: (() => void | Promise<void>)[] = [];
 

@@ -1,12 +1,16 @@
 /**
  * The build configurations: a library (ESM and CommonJS, each with its own types) and a command
  * (ESM). None minifies, so stack traces are readable without source maps, which would double the
- * size of the packages.
+ * size of the packages. This is JavaScript, because tsup leaves a configuration's imports to
+ * Node.js.
+ *
+ * @import { Options } from 'tsup'
  */
+import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
-import type { Options } from 'tsup';
 
-const common: Options = {
+/** @type {Options} */
+const common = {
   target: 'node20',
   platform: 'node',
   outDir: 'dist',
@@ -22,7 +26,14 @@ const dts = {
   compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true, noCheck: true },
 };
 
-export function library(entry: Record<string, string>): Options {
+/** Builds what the `exports` of the package in the current directory name. @returns {Options} */
+export function library() {
+  /** @type {Record<string, string>} */
+  const entry = {};
+  for (const target of Object.values(JSON.parse(readFileSync('package.json', 'utf8')).exports)) {
+    const source = target['@zkl/source'];
+    if (source !== undefined) entry[target.import.slice('./dist/'.length, -'.js'.length)] = source;
+  }
   return {
     ...common,
     entry,
@@ -37,10 +48,12 @@ export function library(entry: Record<string, string>): Options {
  * The configuration of the client, which has no dependencies: it contains the parts of `@zkl/wire`,
  * `@zkl/protocol` and `@bufbuild/protobuf` that it uses. They export no class that users of the
  * client see, so a second copy in a server or a test cluster does no harm.
+ *
+ * @returns {Options}
  */
-export function bundledLibrary(entry: Record<string, string>): Options {
+export function bundledLibrary() {
   return {
-    ...library(entry),
+    ...library(),
     esbuildOptions(options) {
       options.conditions = ['@zkl/source'];
     },
@@ -50,7 +63,7 @@ export function bundledLibrary(entry: Record<string, string>): Options {
 }
 
 /** `@bufbuild/protobuf` has its license notices only in file headers, which bundling removes. */
-async function writeProtobufLicenses(): Promise<void> {
+async function writeProtobufLicenses() {
   const index = import.meta.resolve('@bufbuild/protobuf');
   const notices = ['This package contains code of @bufbuild/protobuf, under these licenses.\n'];
   for (const file of ['index.js', 'wire/varint.js']) {
@@ -61,6 +74,7 @@ async function writeProtobufLicenses(): Promise<void> {
   await writeFile('dist/third-party-licenses.txt', notices.join('\n'));
 }
 
-export function commandLine(entry: Record<string, string>): Options {
+/** @param {Record<string, string>} entry @returns {Options} */
+export function commandLine(entry) {
   return { ...common, entry, format: ['esm'], splitting: true, dts: false };
 }
