@@ -41,8 +41,9 @@ export class SimulatedDisk {
   isFull = false;
   /** The number of errors that the current process has been given, including a full disk. */
   errorsGiven = 0;
-  /** The writes that wait while the disk hangs. Undefined if it does not. */
+  /** The operations that wait while the disk hangs. Undefined if it does not. */
   #hung: (() => void)[] | undefined;
+  #readsHang = false;
 
   constructor(host: DiskHost, times: DiskTimes) {
     this.#host = host;
@@ -65,8 +66,9 @@ export class SimulatedDisk {
     this.#hung = undefined;
   }
 
-  /** Lets no write complete until `heal`. Reads still work, as they do from the page cache. */
-  hang(): void {
+  /** Lets no write complete until `heal`, and with `readsHang` no read either. */
+  hang(readsHang: boolean): void {
+    this.#readsHang = readsHang;
     this.#hung ??= [];
   }
 
@@ -177,7 +179,7 @@ export class SimulatedDisk {
     let time = isRead ? readUnits : writeUnits + random.below(spreadUnits);
     if (!isRead && random.chance(stallRate)) time *= 20;
     const complete = (): void => this.#host.whenAwake(run);
-    if (isRead || this.#hung === undefined) queue.after(time, complete);
+    if (this.#hung === undefined || (isRead && !this.#readsHang)) queue.after(time, complete);
     else this.#hung.push(complete);
   }
 

@@ -32,6 +32,8 @@ export interface LivenessSettings {
   /** What happens once to a healthy leader, so that the majority must elect despite the faults. */
   readonly interruption: 'stop' | 'crash' | 'pause' | undefined;
   readonly interruptionAfter: number;
+  /** Whether a hung disk blocks reads too. Otherwise the page cache serves them. */
+  readonly readsHang: boolean;
 }
 
 /** Smaller clusters tolerate no fault, and larger ones take more CPU time. */
@@ -53,6 +55,7 @@ export function drawLiveness(seed: number): LivenessSettings {
     faultReturns: random.pick([0.1, 0.5, 1, 4]),
     interruption: random.pick(['stop', 'crash', 'pause', undefined] as const),
     interruptionAfter: random.pick([0.5, 3, 8]) * random.fraction(),
+    readsHang: random.chance(0.5),
   };
 }
 

@@ -51,7 +51,7 @@ export class WorldLiveness {
       crash: (server) => (random.chance(0.5) ? server.kill() : server.losePower()),
       restart: (server) => server.stop(),
       slowDownDisk: ({ disk }, writeUnits) => (disk.times = { ...disk.times, writeUnits }),
-      breakDisk,
+      breakDisk: (server, fault) => breakDisk(server, fault, liveness.readsHang),
     });
     const pauseMs = electionTimeoutMs * random.pick([0.3, 1]);
     this.#writer = startWriter(this.#makeClient(), pauseMs);
@@ -133,8 +133,8 @@ export class WorldLiveness {
   }
 }
 
-function breakDisk({ disk }: WorldServer, fault: DiskFault): void {
-  if (fault === 'hungDisk') disk.hang();
+function breakDisk({ disk }: WorldServer, fault: DiskFault, readsHang: boolean): void {
+  if (fault === 'hungDisk') disk.hang(readsHang);
   else if (fault === 'fullDisk') disk.full = true;
   else disk.writeErrors = Infinity;
 }
