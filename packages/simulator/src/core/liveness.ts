@@ -26,6 +26,7 @@ export class CoreLiveness {
   /** The longest time without a commit or a read that still counts as steady service. */
   readonly #gapMax: number;
   readonly #commits = new Progress();
+  readonly #epochs = new Progress();
   readonly #reads = new Progress();
   /** When each server was last seen not to serve. */
   readonly #unavailableAt = new Map<CoreServer, number>();
@@ -66,6 +67,9 @@ export class CoreLiveness {
     this.#reads.record(now, workload.readsServed);
     if (now - this.#commits.changedAt > this.#gapMax) yield ['majority-commits', 'no write commits'];
     if (now - this.#reads.changedAt > this.#gapMax) yield ['majority-serves', 'no linearizable read is served'];
+    const healthy = servers.filter((server) => this.#faults.isHealthy(server));
+    this.#epochs.record(now, Math.max(...healthy.map(({ disk }) => disk.current)));
+    if (this.#epochs.changedAt === now) yield ['leader-is-stable', 'leaders are still being elected'];
     // A faulty leader that has a quorum may stay, even if some healthy server cannot reach it.
     const hasFaultyLeader = servers.some(
       (server) => !this.#faults.isHealthy(server) && server.core !== undefined && isServingLeader(server.core.status),

@@ -40,6 +40,7 @@ export class PermanentFaults<V extends FaultyServer> {
   *start(): Events {
     const context = this.#context;
     const { servers, liveness, trace } = context;
+    if (liveness.movesLeader) yield* this.#moveLeader();
     this.#pickVictims();
     trace.line(0, `permanent faults begin: ${this.describe()}`);
     if (liveness.healthySync > 0) {
@@ -58,6 +59,15 @@ export class PermanentFaults<V extends FaultyServer> {
   describe(): string {
     const victims = [...this.#victims].map(([{ id }, faults]) => `${id} has ${faults.join(' and ')}`);
     return [...victims, ...(this.#context.liveness.healthySync > 0 ? ['all disks are slow'] : [])].join(', ');
+  }
+
+  *#moveLeader(): Events {
+    const leader = this.#context.servers.find(({ isLeading }) => isLeading);
+    if (leader === undefined) return;
+    leader.pause();
+    yield* this.#context.runFor(this.#units(2));
+    leader.resume();
+    yield* this.#context.runFor(this.#units(1));
   }
 
   #pickVictims(): void {

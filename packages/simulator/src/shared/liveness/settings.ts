@@ -34,6 +34,8 @@ export interface LivenessSettings {
   readonly interruptionAfter: number;
   /** Whether a hung disk blocks reads too. Otherwise the page cache serves them. */
   readonly readsHang: boolean;
+  /** Whether the leader is replaced first. Otherwise the highest id would nearly always lead. */
+  readonly movesLeader: boolean;
 }
 
 /** Smaller clusters tolerate no fault, and larger ones take more CPU time. */
@@ -56,6 +58,7 @@ export function drawLiveness(seed: number): LivenessSettings {
     interruption: random.pick(['stop', 'crash', 'pause', undefined] as const),
     interruptionAfter: random.pick([0.5, 3, 8]) * random.fraction(),
     readsHang: random.chance(0.5),
+    movesLeader: random.chance(0.5),
   };
 }
 

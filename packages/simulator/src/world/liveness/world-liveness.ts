@@ -31,6 +31,7 @@ export class WorldLiveness {
   readonly #clients: WorldClient[] = [];
   readonly #writer: Writer;
   readonly #writes = new Progress();
+  readonly #epochs = new Progress();
   /** One watcher may use any server, and each server has one that cannot leave it. */
   readonly #freeWatcher: Watcher;
   readonly #watchers: readonly Watcher[];
@@ -82,6 +83,8 @@ export class WorldLiveness {
   *#problems(now: number): Iterable<Problem> {
     this.#writes.record(now, this.#writer.zxid);
     if (now - this.#writes.changedAt > this.#gapMax) yield ['majority-commits', 'no write is acknowledged'];
+    this.#epochs.record(now, Math.floor(this.#writer.zxid / 2 ** 32));
+    if (this.#epochs.changedAt === now) yield ['leader-is-stable', 'leaders are still being elected'];
     yield* this.#watchProblems(now);
     yield* this.#lockProblems(now);
     yield* this.#diskProblems();
