@@ -1,5 +1,7 @@
 /** The exports that the Node.js entry and the browser entries have in common. */
-export type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './base/api/error-code.js';
+export type { ChangeType, CreateMode, ErrorCode, WatchScope } from '@zkl/wire';
+export type { ZnodeCalls } from './base/api/znode-calls.js';
+export type { ClientErrorCode, ErrorOutcome, KnownErrorCode, ZklErrorCode } from './base/api/error-code.js';
 export {
   AbortedError,
   BadArgumentsError,
@@ -17,7 +19,14 @@ export type { ZklErrorInit } from './base/api/zkl-error.js';
 export type { CallOptions, ReadOptions, VersionOptions } from './base/api/call-options.js';
 export type { ClientLogFields, ClientLogger, ClientOptions } from './base/api/client-options.js';
 export type { Credentials, Grant, Identity, SecurityStatus } from './base/api/credentials.js';
-export { bytesCodec, jsonCodec, textCodec, type Codec, type StandardSchema } from './client/typed-znode/codec.js';
+export {
+  bytesCodec,
+  jsonCodec,
+  textCodec,
+  type Codec,
+  type StandardResult,
+  type StandardSchema,
+} from './client/typed-znode/codec.js';
 export { TypedNode, type TypedValue, type UpdateOptions, type UpdateResult } from './client/typed-znode/typed-node.js';
 export type { TypedEvent } from './client/typed-znode/typed-watch.js';
 export type { HistoryChange } from './engine/cluster/histories.js';
@@ -90,12 +99,29 @@ export type {
   WriteResult,
 } from './base/api/results.js';
 
-// The recipes for the everyday jobs. Bundlers leave out those that an application does not use.
-export { fencedGet, fencedSet, type FencedValue } from './recipes/fencing.js';
-export { leaderTerms, type Holding, type LeaderTermsOptions } from './recipes/leader-election.js';
+// Bundlers leave out the recipes that an application does not use.
+export { Barrier } from './recipes/barrier.js';
+export { claim, type ClaimOptions } from './recipes/claim.js';
+export { AtomicValue, Counter } from './recipes/counter.js';
+export { DoubleBarrier } from './recipes/double-barrier.js';
+export { fencedGet, fencedSet, TokenGuard, type FencedValue } from './recipes/fencing.js';
+export { Group, type GroupView, type Member as GroupMember } from './recipes/group.js';
+export {
+  LeaderElection,
+  leaderTerms,
+  type LeaderElectionOptions,
+  type LeaderInfo,
+  type LeaderTermsOptions,
+} from './recipes/leader-election.js';
 export { liveValue, type LiveValue, type LiveValueOptions } from './recipes/live-value.js';
+export { Lock, type AcquireOptions, type Holding, type LockOptions } from './recipes/lock.js';
+export { MultiLock, type MultiHolding } from './recipes/multi-lock.js';
 export { onlyOne, type OnlyOneOptions } from './recipes/only-one.js';
-export { withPartitions, type OwnedPartition, type PartitionsOptions } from './recipes/partitions.js';
+export { withPartitions, type OwnedPartition, type PartitionOf, type PartitionsOptions } from './recipes/partitions.js';
+export { PersistentEphemeral } from './recipes/persistent-ephemeral.js';
+export { enqueue, Queue, type QueueItem } from './recipes/queue.js';
+export { ReadWriteLock } from './recipes/read-write-lock.js';
 export { runOnce, type RunOnceOptions, type RunOnceResult } from './recipes/run-once.js';
+export { Semaphore } from './recipes/semaphore.js';
 export { ServiceDirectory, type Instance, type ServiceView } from './recipes/service-discovery.js';
 export { withLock, type Held, type TryLockOptions, type WithLockOptions } from './recipes/with-lock.js';

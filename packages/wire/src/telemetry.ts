@@ -17,13 +17,13 @@ export interface TelemetryTracer {
   startSpan(name: string, options?: { kind?: number }, context?: unknown): TelemetrySpan;
 }
 
-interface InstrumentOptions {
+export interface InstrumentOptions {
   description?: string;
   unit?: string;
   advice?: { explicitBucketBoundaries?: number[] };
 }
 
-type BatchCallback = (result: {
+export type BatchCallback = (result: {
   observe(instrument: unknown, value: number, attributes?: TelemetryAttributes): void;
 }) => void | Promise<void>;
 

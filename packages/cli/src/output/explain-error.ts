@@ -178,8 +178,7 @@ function effectOf({ outcome, zxid }: ZklError): string {
 const hints: Readonly<Record<string, string>> = {
   BAD_ARGUMENTS: 'See `help` for the usage of the command.',
   NODE_EXISTS: 'Update the znode with `set`, or choose another path.',
-  BAD_VERSION:
-    'The znode has a different version than expected. Check it with `stat`, then retry with the current version.',
+  BAD_VERSION: 'The znode has changed. Read it again with `get`, then retry with its current mzxid or version.',
   NOT_EMPTY: 'Delete its children first (`ls` lists them), or delete the whole subtree with `rm -r` or `delete -R`.',
   SESSION_EXPIRED: 'Its ephemeral znodes and locks are gone. The next command that needs a session opens a new one.',
   NO_AUTH:

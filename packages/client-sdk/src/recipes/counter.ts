@@ -1,12 +1,3 @@
-/**
- * A counter and an atomic value, each stored in one znode.
- *
- * Guarantees: every update is applied exactly once, to the result of the previous update. Reads are
- * linearizable.
- *
- * Not guaranteed: throughput under contention. Updates use compare-and-set, so one succeeds at a
- * time and the others retry. This is not meant for thousands of updates per second.
- */
 import type { Calls } from '../client/api/calls.js';
 import type { ReadCallOptions } from '../base/api/call-options.js';
 import { type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
@@ -16,15 +7,20 @@ import { isZklError } from '../base/api/zkl-error.js';
 const integers: Codec<bigint> = {
   encode: (value) => String(value),
   decode: (data) => {
-    const text = new TextDecoder().decode(data ?? new Uint8Array(0));
+    const text = new TextDecoder().decode(data ?? new Uint8Array(0)).trim();
     if (!/^-?\d+$/.test(text)) throw new TypeError('not an integer');
     return BigInt(text);
   },
 };
 
 /**
- * An integer of any size, initially 0, at a path whose parent must exist. The header of
- * `recipes/counter.ts` lists its guarantees.
+ * An integer of any size, initially 0, at a path whose parent must exist.
+ *
+ * Guarantees: every update is applied exactly once, to the result of the previous update. Reads are
+ * linearizable.
+ *
+ * Not guaranteed: throughput under contention. Updates use compare-and-set, so one succeeds at a
+ * time and the others retry. This is not meant for thousands of updates per second.
  */
 export class Counter {
   readonly #node: TypedNode<bigint>;
@@ -51,8 +47,8 @@ export class Counter {
 }
 
 /**
- * A value of any type, at a path whose parent must exist. The header of `recipes/counter.ts` lists
- * its guarantees.
+ * A value of any type, at a path whose parent must exist. It has the guarantees of
+ * {@link Counter}.
  */
 export class AtomicValue<T> {
   readonly #node: TypedNode<T>;
@@ -90,7 +86,7 @@ export class AtomicValue<T> {
   async compareAndSet(seen: Pick<TypedValue<T>, 'stat'> | undefined, value: T): Promise<boolean> {
     try {
       if (seen === undefined) await this.#node.create(value);
-      else await this.#node.set(value, { version: seen.stat.version });
+      else await this.#node.set(value, { mzxid: seen.stat.mzxid });
       return true;
     } catch (error) {
       if (isZklError(error, 'BAD_VERSION') || isZklError(error, 'NODE_EXISTS') || isZklError(error, 'NO_NODE'))

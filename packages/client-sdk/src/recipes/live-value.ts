@@ -1,24 +1,17 @@
-/**
- * A typed value, such as a configuration or feature flags, that is kept up to date in memory.
- *
- * Guarantees: `value` is always valid. It is the znode's last valid value, or the default while the
- * znode does not exist. Changes arrive in order. During an outage the last value stays.
- *
- * Not guaranteed: that all processes see a change at the same moment, or that they agree while the
- * znode is invalid: a process that starts then has the default.
- */
 import type { Client } from '../client/api/client.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import type { Watch } from '../base/api/watch.js';
 import { isZklError, type ZklError } from '../base/api/zkl-error.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
+import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
-import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
+import { convert, encodeEdit, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { internalsOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
+import { protect } from './internal/protected-value.js';
 import { closedError } from './internal/until-aborted.js';
 
 /** The delay before a watch that failed is started again, in milliseconds. */
@@ -43,7 +36,10 @@ export interface LiveValueOptions<T> {
 
 /** The result of {@link liveValue}. It keeps the process alive until it or its client is closed. */
 export interface LiveValue<T> extends AsyncDisposable {
-  /** The last valid value, or the default. Reading it sends no request. */
+  /**
+   * The last valid value, or the default. Reading it sends no request. Its objects and arrays are
+   * frozen, and its dates, maps, sets and bytes are copies.
+   */
   readonly value: T;
   /** Whether changes are being received: see `Mirror.isCurrent`. */
   readonly isCurrent: boolean;
@@ -56,7 +52,9 @@ export interface LiveValue<T> extends AsyncDisposable {
   onChange(callback: (value: T, previous: T) => void): () => void;
   /**
    * Validates and writes a value, and creates missing parents. While `isCurrent`, `value` shows the
-   * write when this resolves.
+   * write when this resolves. JSON fields that are as in `value`, or that the schema lacks, keep
+   * the data from which `value` was read; the others are stored as given. The last writer wins: use
+   * `client.node(path, schema).update()` to keep concurrent changes.
    *
    * @throws {@link ZklError} `INVALID_VALUE`, and the common errors.
    */
@@ -65,24 +63,55 @@ export interface LiveValue<T> extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+/** A value, and the data from which it was decoded. The default has no data. */
+interface Decoded<T> {
+  readonly read: () => T;
+  readonly data: Uint8Array | null | undefined;
+}
+
+/**
+ * Follows the value of a znode without validating it. With `jsonCodec()`, the value has the type of
+ * the default, unless that is null, undefined or empty. See the other signature for the guarantees.
+ */
+export function liveValue<T, C>(
+  client: Client,
+  path: string,
+  options: Omit<LiveValueOptions<unknown>, 'schema' | 'default'> & { readonly schema: Codec<C>; readonly default: T } &
+    // Only a codec of `unknown` matches: the first test excludes `any`.
+    (0 extends 1 & C ? never : unknown extends C ? unknown : never),
+): Promise<LiveValue<[T] extends [null | undefined | never[] | Record<string, never>] ? unknown : T>>;
 /**
  * Follows the value of a znode, which does not have to exist. Resolves once it has been read, and
  * waits for as long as the cluster is unavailable.
  *
+ * Guarantees: `value` is always valid. It is the znode's last valid value, or the default while the
+ * znode does not exist. Changes arrive in order. During an outage the last value stays.
+ *
+ * Not guaranteed: that all processes see a change at the same moment, or that they agree while the
+ * znode is invalid: a process that starts then has the default.
+ *
  * @throws the reason of `options.signal`; {@link ZklError} `BAD_ARGUMENTS`, `CLIENT_CLOSED`, and
  *   refusals such as `NO_AUTH`.
  */
+export function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>>;
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
   checkClient('liveValue', client, 'watch');
   const { signal, onError, waitMs } = resolveOptions(path, options);
   const codec = toCodec(options.schema);
-  const node = client.node(path, codec);
-  const decode = (data: Uint8Array | null) => convert(path, 'The data cannot be decoded', () => codec.decode(data));
+  requirePath(path);
+  const decode = (data: Uint8Array | null): Promise<Decoded<T>> =>
+    convert(path, 'The data cannot be decoded', async () => {
+      const value = await codec.decode(data);
+      return value === undefined ? fallback : { read: protect(value), data };
+    });
+  const fallback: Decoded<T> = { read: protect(options.default), data: undefined };
+  let current = fallback;
   const callbacks = new Set<(value: T, previous: T) => void>();
   const closing = new AbortController();
   const loaded = withResolvers<void>();
   const { wake, next } = createNotifier();
   let [zxid, isStarting] = [-1n, true];
+  let encoding: Promise<unknown> = Promise.resolve();
   let watch: Watch | undefined;
 
   function report(err: ZklError): void {
@@ -92,11 +121,12 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     internalsOf(client).diagnostics?.alert({ event: 'live_value_failed', path, err }, what);
   }
 
-  function apply({ value = options.default, error }: TypedEvent<T>): void {
+  function apply({ value = fallback, error }: TypedEvent<Decoded<T>>): void {
     if (error !== undefined) return report(error);
-    const previous = live.value;
-    [live.value, live.error] = [value, undefined];
-    if (value !== previous) for (const callback of [...callbacks]) detached(() => callback(value, previous));
+    const previous = current;
+    [current, live.error] = [value, undefined];
+    if (value === previous || value.read() === previous.read()) return;
+    for (const callback of [...callbacks]) detached(() => callback(value.read(), previous.read()));
   }
 
   /** Watches the znode until the application stops it, and then rejects with the reason. */
@@ -123,8 +153,10 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   }
 
   const close = (): Promise<void> => Promise.resolve(closing.abort());
-  const live: LiveValue<T> & { value: T; error: ZklError | undefined } = {
-    value: options.default,
+  const live: LiveValue<T> & { error: ZklError | undefined } = {
+    get value() {
+      return current.read();
+    },
     error: undefined,
     get isCurrent() {
       return zxid >= 0n && watch?.isCurrent === true;
@@ -135,7 +167,11 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
       return () => callbacks.delete(own);
     },
     async set(value, call) {
-      const written = await node.put(value, call);
+      const edit = { value: protect(value)(), data: current.data, default: fallback.read(), changes: 'input' } as const;
+      // Encoding takes a varying time, and writes must be sent in the order of the calls.
+      const encoded = encoding.then(() => encodeEdit(path, codec, edit));
+      encoding = encoded.catch(() => undefined);
+      const written = await client.put(path, await encoded, call);
       while (zxid < written.zxid && watch?.isCurrent === true) await next();
     },
     close,

@@ -1,4 +1,4 @@
-import { type CallOptions, type Client, isZklError } from '@zkl/client-sdk';
+import { type Client, type ConditionalWriteOptions, isZklError } from '@zkl/client-sdk';
 import { showName } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
@@ -6,7 +6,7 @@ import type { CommandSpec } from '../../framework/command.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { ephemeralWarnings } from './ephemeral-warnings.js';
 import { attribution } from './register-commands.js';
-import { ifVersion } from './tree-commands.js';
+import { conditionOptions, toCondition } from './tree-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
 
 type Options = Readonly<Record<string, unknown>>;
@@ -21,10 +21,10 @@ export const deleteCommands: readonly CommandSpec[] = [
       'A znode that has children can be deleted only with -R. The whole subtree is then deleted ' +
       'atomically at one zxid, so readers never see a partly deleted subtree. That includes the ' +
       'ephemeral znodes of other clients, and therefore their locks.',
-    examples: ['delete /app/config', 'delete /app/config --if-version 1', 'delete -R /app'],
+    examples: ['delete /app/config', 'delete /app/config --if-mzxid 1:5', 'delete -R /app'],
     argTypes: ['unresolvedZnode'],
     isWrite: true,
-    options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ifVersion],
+    options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ...conditionOptions],
     run: (context, args, options) => remove(context, 'delete', args, options),
   },
   {
@@ -57,7 +57,7 @@ async function remove(context: Context, command: string, typed: readonly string[
   let paths = recursive ? all.filter((path) => !isCovered(path)) : all;
   const client = await context.connection.client();
   const warnings = recursive && !output.json ? await ephemeralWarnings(client, paths, context.signal) : [];
-  const call = { ...callOptions(context), version: options.ifVersion as number | undefined };
+  const call = { ...callOptions(context), ...toCondition(options) };
   while (paths.length > 0) {
     try {
       const { result, elapsedMs } = await timed(() => send(client, paths, recursive, call));
@@ -83,12 +83,12 @@ async function send(
   client: Client,
   paths: readonly string[],
   recursive: boolean,
-  { version, ...call }: CallOptions & { readonly version: number | undefined },
+  { mzxid, version, ...call }: ConditionalWriteOptions,
 ): Promise<{ readonly zxid: bigint; readonly counts: readonly number[] }> {
   const method = recursive ? 'deleteRecursive' : 'delete';
   // A single call may delete more data than a transaction may.
   if (paths.length === 1) {
-    const result = { deleted: 1, ...(await client[method](paths[0] ?? '', { ...call, version })) };
+    const result = { deleted: 1, ...(await client[method](paths[0] ?? '', { ...call, mzxid, version })) };
     return { ...result, counts: [result.deleted] };
   }
   const transaction = client.transaction();

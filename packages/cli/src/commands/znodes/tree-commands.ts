@@ -1,3 +1,4 @@
+import type { ConditionalWriteOptions } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { briefStat, fullStat, jsonStat } from '../../output/stat.js';
@@ -10,12 +11,24 @@ import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../fr
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 import { showChanges } from './watch-commands.js';
 
-/** The `--if-version` option of conditional writes. */
-export const ifVersion: OptionSpec = {
-  flags: '--if-version <n>',
-  summary: 'fail with BAD_VERSION unless the znode has this version',
-  parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
-};
+/** The options of conditional writes. */
+export const conditionOptions: readonly OptionSpec[] = [
+  {
+    flags: '--if-mzxid <zxid>',
+    summary: 'fail with BAD_VERSION unless the znode was last written at this zxid',
+    parse: parsers.zxid,
+  },
+  {
+    flags: '--if-version <n>',
+    summary: 'fail with BAD_VERSION unless the znode has this version',
+    parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
+  },
+];
+
+/** Converts the values of {@link conditionOptions} to options of the SDK. */
+export function toCondition(options: Readonly<Record<string, unknown>>): ConditionalWriteOptions {
+  return { mzxid: options.ifMzxid as bigint | undefined, version: options.ifVersion as number | undefined };
+}
 
 function missingData(): UsageError {
   return new UsageError("missing required argument 'data'", 'Pass the data after the path, or use --from-file.');
@@ -165,19 +178,20 @@ export const treeCommands: readonly CommandSpec[] = [
     args: '<path> [data]',
     summary: "replace a znode's data",
     teaches:
-      'With --if-version the write is rejected unless the znode still has that version. This ' +
-      'lets you read, modify and write without overwriting a concurrent change. With ' +
+      'With --if-mzxid the write is rejected unless the znode was last written at that zxid, which ' +
+      '`get` shows. This lets you read, modify and write without overwriting a concurrent change. ' +
+      '--if-version is weaker, because versions restart when a znode is created again. With ' +
       '--from-zxid an earlier value is restored: see `history`.',
     examples: [
       'set /app/config "a=2"',
-      'set /app/config "a=2" --if-version 0',
+      'set /app/config "a=2" --if-mzxid 1:5',
       'set /app/config --from-file config.yaml',
       'set /app/config --from-zxid 1:5',
     ],
     argTypes: ['znode'],
     isWrite: true,
     options: [
-      ifVersion,
+      ...conditionOptions,
       fromFile,
       { flags: '--from-zxid <zxid>', summary: 'restore the data that the znode had at this zxid', parse: parsers.zxid },
     ],
@@ -189,8 +203,8 @@ export const treeCommands: readonly CommandSpec[] = [
         throw new UsageError('the data is given twice', 'Pass either the data or --from-zxid.');
       const client = await context.connection.client();
       const data = given ?? (await client.get(path, { at, ...callOptions(context) })).data;
-      const version = options.ifVersion as number | undefined;
-      const { result, elapsedMs } = await timed(() => client.set(path, data, { version, ...callOptions(context) }));
+      const call = { ...toCondition(options), ...callOptions(context) };
+      const { result, elapsedMs } = await timed(() => client.set(path, data, call));
       const facts = { ...attribution(result), version: result.stat.version, elapsedMs };
       const object = { command: 'set', path, stat: jsonStat(result.stat) };
       await answer(context, facts, object, () => [`${context.output.style.good('set')} ${showName(path)}`]);

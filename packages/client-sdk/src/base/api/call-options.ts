@@ -35,7 +35,8 @@ export interface ReadOptions {
 export interface VersionOptions {
   /**
    * The version that the znode must have; otherwise the call rejects with `BAD_VERSION`. If omitted
-   * or -1, any version matches.
+   * or -1, any version matches. Versions restart at 0 when a znode is created again, so use `mzxid`
+   * to write on what you have read.
    */
   readonly version?: number | undefined;
 }
@@ -82,7 +83,14 @@ export interface CreateOptions extends CallOptions, CreateModeOptions {
 }
 
 /** Options of {@link Calls.set} and {@link Calls.delete}. */
-export interface ConditionalWriteOptions extends CallOptions, VersionOptions {}
+export interface ConditionalWriteOptions extends CallOptions, VersionOptions {
+  /**
+   * The `stat.mzxid` that you read. The call rejects with `BAD_VERSION` if the znode has been set
+   * since, or deleted and created again. It is sent as a transaction, whose size limit also applies
+   * to the subtree of a `deleteRecursive`. Default: no condition.
+   */
+  readonly mzxid?: bigint | undefined;
+}
 
 /** Options of reads. */
 export interface ReadCallOptions extends CallOptions, ReadOptions {}

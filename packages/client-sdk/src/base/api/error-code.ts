@@ -61,7 +61,7 @@ export const SERVER_ERROR_CODES = [
  * The codes that only the client generates. `CONNECTION_LOSS`, `BAD_ARGUMENTS` and
  * `MESSAGE_TOO_LARGE` can come from either the client or a server.
  */
-type ClientErrorCode =
+export type ClientErrorCode =
   | 'TIMEOUT'
   | 'ABORTED'
   | 'CLIENT_CLOSED'

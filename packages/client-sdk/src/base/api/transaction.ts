@@ -91,7 +91,7 @@ export interface TransactionResult extends WriteResult {
  * import { createClient } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
- * const transaction = client.transaction().check('/config', 3).create('/config/new', 'x');
+ * const transaction = client.transaction().check('/config').create('/config/new', 'x');
  * const { results } = await transaction.commit();
  *
  * const { branch } = await client

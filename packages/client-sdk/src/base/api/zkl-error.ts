@@ -5,6 +5,7 @@ import type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './error-code.js
  * and CommonJS, or two versions), whereas `instanceof` only recognises errors of one copy.
  */
 const brand = Symbol.for('@zkl/client-sdk/ZklError');
+const waitBrand = Symbol.for('@zkl/client-sdk/waitTimeout');
 
 /** The constructor argument of {@link ZklError}. */
 export interface ZklErrorInit {
@@ -33,8 +34,9 @@ export interface ZklErrorInit {
  * import { createClient, isZklError } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
+ * const { stat } = await client.get('/config');
  * try {
- *   await client.set('/config', 'on', { version: 3 });
+ *   await client.set('/config', 'on', { mzxid: stat.mzxid });
  * } catch (error) {
  *   if (isZklError(error, 'BAD_VERSION')) console.log('somebody else was faster', error.path);
  *   else throw error;
@@ -117,8 +119,17 @@ export class BadArgumentsError extends ZklError {}
  * before its deadline.
  */
 export class NoQuorumError extends ZklError {}
-/** {@link ZklErrorCode} `TIMEOUT`: the deadline passed while the client waited for a response. */
-export class TimeoutError extends ZklError {}
+/**
+ * {@link ZklErrorCode} `TIMEOUT`: the deadline passed while the client waited for a response.
+ *
+ * `instanceof TimeoutError` is also true if a recipe's wait timed out, such as that for a lock.
+ * That error has the same fields, but is a `DOMException`, with the numeric `code` of one.
+ */
+export class TimeoutError extends ZklError {
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    return super[Symbol.hasInstance](value) || (this === TimeoutError && waitBrand in Object(value));
+  }
+}
 /**
  * {@link ZklErrorCode} `ABORTED`: the caller's signal was aborted. The signal's reason is the
  * `cause`.
@@ -147,6 +158,12 @@ const classes: ReadonlyMap<string, typeof ZklError> = new Map<KnownErrorCode, ty
 export function makeError(init: ZklErrorInit): ZklError {
   const ErrorClass = classes.get(init.code) ?? ZklError;
   return new ErrorClass(init);
+}
+
+/** Creates the error of a wait that timed out: see {@link TimeoutError}. @internal */
+export function waitTimeout(message: string, path?: string): DOMException {
+  const error = Object.defineProperty(new DOMException(message, 'TimeoutError'), waitBrand, { value: true });
+  return Object.assign(error, { outcome: 'rejected', retryable: true, path, attempts: 0 });
 }
 
 /** Replaces an error's stack by the callers of `below`, where the engine can do so. @internal */

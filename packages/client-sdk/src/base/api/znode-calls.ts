@@ -105,7 +105,7 @@ export interface ZnodeCalls {
   /** Reads one page of {@link Calls.children}. */
   listChildren(path: string, options?: ChildrenOptions): Promise<ChildrenPage>;
   /**
-   * Deletes a znode and all its descendants atomically, at one zxid. The option `version` applies
+   * Deletes a znode and all its descendants atomically, at one zxid. `mzxid` and `version` apply
    * to the znode at `path`.
    *
    * @throws {@link ZklError} `NO_NODE`, `BAD_VERSION`, `TOO_MANY_NODES` (more than 100,000 by

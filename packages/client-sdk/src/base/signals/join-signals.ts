@@ -1,3 +1,4 @@
+import { waitTimeout } from '../api/zkl-error.js';
 import { onAbort } from './on-abort.js';
 
 /** The longest delay that `setTimeout` supports. Longer timeouts use a chain of timers. */
@@ -54,7 +55,7 @@ export class JoinedSignal implements Disposable {
       this.#leave.push(onAbort(signal, () => this.#abort(signal.reason)));
       if (this.signal.aborted) return;
     }
-    const reason = typeof onTimeout === 'string' ? () => new DOMException(onTimeout, 'TimeoutError') : onTimeout;
+    const reason = typeof onTimeout === 'string' ? () => waitTimeout(onTimeout) : onTimeout;
     if (timeoutMs < Number.POSITIVE_INFINITY) this.#leave.push(after(timeoutMs, () => this.#abort(reason())));
   }
 

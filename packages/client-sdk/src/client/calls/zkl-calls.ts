@@ -21,6 +21,7 @@ import type {
   DataInput,
   ReadCallOptions,
 } from '../../base/api/call-options.js';
+import { writeIfUnchanged } from './write-if-unchanged.js';
 import { multiRead } from './multi-read.js';
 import type { MultiReadItem, MultiReadResult } from '../../base/api/multi-read.js';
 import type {
@@ -116,17 +117,12 @@ export abstract class ZklCalls implements Calls {
 
   set(path: string, data: DataInput, options: ConditionalWriteOptions = {}): Promise<SetResult> {
     return attempt(() => {
-      checkCallOptions('set', options, ['version']);
+      checkCallOptions('set', options, ['version', 'mzxid']);
       requirePath(path);
       const expectedVersion = requireVersion(options.version);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
-      return this.caller.write(
-        { kind: 'set', path: this.caller.rooted(path), data: bytes ?? null, expectedVersion },
-        path,
-        bytes?.byteLength ?? 0,
-        toSetResult,
-        options,
-      );
+      const command = { kind: 'set', path: this.caller.rooted(path), data: bytes ?? null, expectedVersion } as const;
+      return writeIfUnchanged(this.caller, command, path, toSetResult, options);
     });
   }
 
@@ -142,26 +138,21 @@ export abstract class ZklCalls implements Calls {
 
   delete(path: string, options: ConditionalWriteOptions = {}): Promise<WriteResult> {
     return attempt(() => {
-      checkCallOptions('delete', options, ['version']);
+      checkCallOptions('delete', options, ['version', 'mzxid']);
       requirePath(path);
       const expectedVersion = requireVersion(options.version);
-      return this.caller.write(
-        { kind: 'delete', path: this.caller.rooted(path), expectedVersion },
-        path,
-        0,
-        toDeleteResult,
-        options,
-      );
+      const command = { kind: 'delete', path: this.caller.rooted(path), expectedVersion } as const;
+      return writeIfUnchanged(this.caller, command, path, toDeleteResult, options);
     });
   }
 
   deleteRecursive(path: string, options: ConditionalWriteOptions = {}): Promise<DeleteRecursiveResult> {
     return attempt(() => {
-      checkCallOptions('deleteRecursive', options, ['version']);
+      checkCallOptions('deleteRecursive', options, ['version', 'mzxid']);
       requirePath(path);
       const expectedVersion = requireVersion(options.version);
       const command = { kind: 'deleteRecursive', path: this.caller.rooted(path), expectedVersion } as const;
-      return this.caller.write(command, path, 0, toDeleteRecursiveResult, options);
+      return writeIfUnchanged(this.caller, command, path, toDeleteRecursiveResult, options);
     });
   }
 

@@ -2,6 +2,8 @@ import type { DataInput } from '../../base/api/call-options.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
+import { rewriteJson, type Edit } from './json-rewrite.js';
+import { jsonText } from './json-text.js';
 
 /** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {
@@ -27,9 +29,19 @@ export interface StandardSchema<T = unknown> {
   };
 }
 
-type StandardResult<T> =
+/** What a {@link StandardSchema} returns: its output, or what is wrong with the input. */
+export type StandardResult<T> =
   | { readonly value: T; readonly issues?: undefined }
-  | { readonly issues: readonly { readonly message: string }[] };
+  | {
+      readonly issues: readonly {
+        readonly message: string;
+        readonly path?: readonly (PropertyKey | { readonly key: PropertyKey })[] | undefined;
+      }[];
+    };
+
+/** The key of a JSON codec's {@link Rewrite}. All copies of this package share it. */
+const REWRITE = Symbol.for('@zkl/client-sdk/rewrite');
+type Rewrite = (edit: Edit) => Promise<string>;
 
 /** Stores text as UTF-8. Null data is read as `''`. */
 export const textCodec: Codec<string> = { encode: (value) => value, decode: decodeText };
@@ -38,28 +50,53 @@ export const textCodec: Codec<string> = { encode: (value) => value, decode: deco
 export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (data) => data ?? new Uint8Array(0) };
 
 /**
- * Stores values as JSON in UTF-8.
+ * Stores values as JSON in UTF-8. It also reads UTF-8 and UTF-16 with a byte-order mark.
  *
  * @param schema - Validates values on write and on read. A written value is stored as given. A read
  *   returns the schema's output, with its defaults and transformations applied (such as a string to
- *   a date). Default: no validation.
+ *   a date), so edit a value with {@link TypedNode.update}. Default: no validation.
  */
 export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
-  const read = async (value: unknown): Promise<T> => {
+  const read = async (text: string): Promise<T> => {
+    const value: unknown = JSON.parse(text);
     if (schema === undefined) return value as T;
     const result = await schema['~standard'].validate(value);
     if (result.issues === undefined) return result.value;
-    throw new TypeError(result.issues.map(({ message }) => message).join('; '));
+    const problems = result.issues.map(({ message, path = [] }) => {
+      const field = Array.from(path, (step) => String(typeof step === 'object' ? step.key : step)).join('.');
+      return field === '' ? message : `${field}: ${message}`;
+    });
+    throw new TypeError(problems.join('; '));
   };
-  return {
+  const codec: Codec<T> = {
     encode: async (value) => {
       const text = JSON.stringify(value) as string | undefined;
       if (text === undefined) throw new TypeError('The value has no JSON representation');
-      if (schema !== undefined) await read(JSON.parse(text));
+      if (schema !== undefined) await read(text);
       return text;
     },
-    decode: (data) => read(JSON.parse(decodeText(data))),
+    decode: (data) => read(jsonText(data)),
   };
+  // Not enumerable, so that `{ ...jsonCodec(), encode }` always uses its own `encode`.
+  return Object.defineProperty(codec, REWRITE, {
+    value: (edit: Edit) => rewriteJson(read, schema !== undefined, edit),
+  });
+}
+
+/** Whether {@link encodeEdit} makes use of the stored data. */
+export function keepsFields<T>(codec: Codec<T>): codec is Codec<T> & { readonly [REWRITE]: Rewrite } {
+  return REWRITE in codec;
+}
+
+/**
+ * Encodes a value that was derived from stored data. JSON keeps what the caller has not changed.
+ *
+ * @throws {@link ZklError} `INVALID_VALUE`
+ */
+export function encodeEdit<T>(path: string, codec: Codec<T>, edit: Edit & { readonly value: T }): Promise<DataInput> {
+  return convert(path, 'The value cannot be encoded', () =>
+    keepsFields(codec) ? codec[REWRITE](edit) : codec.encode(edit.value),
+  );
 }
 
 /**

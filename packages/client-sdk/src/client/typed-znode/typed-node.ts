@@ -2,11 +2,20 @@ import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
 import type { CreateOptions } from '../../base/api/call-options.js';
-import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../../base/api/results.js';
-import { isZklError } from '../../base/api/zkl-error.js';
+import type {
+  CreateResult,
+  GetResult,
+  PutResult,
+  ReadResult,
+  SetResult,
+  Stat,
+  WriteResult,
+} from '../../base/api/results.js';
+import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { flag } from '../../base/options/validate.js';
-import { convert, type Codec } from './codec.js';
+import { flag, zxid as requireZxid } from '../../base/options/validate.js';
+import { refusalText } from '../../transport/errors/refusal-text.js';
+import { convert, encodeEdit, keepsFields, type Codec } from './codec.js';
 import { TypedWatch, type TypedEvent } from './typed-watch.js';
 
 /** The result of {@link TypedNode.get}. */
@@ -72,9 +81,21 @@ export class TypedNode<T> {
     return { value: await this.#decode(data), stat, zxid, serverId, leaderId };
   }
 
-  /** Replaces the value. */
+  /**
+   * Replaces the value. With `mzxid`, the value counts as an edit of the one that was read: JSON
+   * fields that are unchanged, or that the schema lacks, keep their stored value.
+   */
   async set(value: T, options: ConditionalWriteOptions = {}): Promise<SetResult> {
-    return this.#calls.set(this.path, await this.#encode(value), options);
+    if (options?.mzxid === undefined || !keepsFields(this.#codec))
+      return this.#calls.set(this.path, await this.#encode(value), options);
+    const call = sharedDeadline(options);
+    const { data, stat } = await this.#calls.get(this.path, call());
+    if (stat.mzxid !== requireZxid('mzxid', options.mzxid)) {
+      const text = refusalText('BAD_VERSION', this.path, { told: '', address: '' });
+      throw makeError({ ...text, code: 'BAD_VERSION', outcome: 'rejected', path: this.path });
+    }
+    const edited = await encodeEdit(this.path, this.#codec, { value, data, changes: 'input' });
+    return this.#calls.set(this.path, edited, { ...options, ...call() });
   }
 
   /** Replaces the value, or creates the znode with its missing parents. */
@@ -87,6 +108,10 @@ export class TypedNode<T> {
    * `fn`, and writes only if the znode has not changed meanwhile. Otherwise it retries, so
    * concurrent updates are never lost. `fn` may be called several times, and should have no side
    * effects.
+   *
+   * In JSON, only what `fn` changed is written. Other fields keep their stored value, also those
+   * that the schema transforms or lacks. A change that the schema would convert again when it is
+   * read, as from seconds to milliseconds, is refused with `INVALID_VALUE`.
    *
    * `timeoutMs` and `signal` apply to all attempts together.
    */
@@ -103,24 +128,24 @@ export class TypedNode<T> {
     options: UpdateOptions = {},
   ): Promise<UpdateResult<T>> {
     checkCallOptions('update', options, ['create']);
-    const { signal, timeoutMs } = options;
     const isCreated = flag('create', options.create, false);
-    const endsAtMs = timeoutMs === undefined ? undefined : performance.now() + timeoutMs;
+    const call = sharedDeadline(options);
     for (;;) {
-      const remainingMs = endsAtMs === undefined ? undefined : Math.max(1, Math.floor(endsAtMs - performance.now()));
-      const call = { signal, timeoutMs: remainingMs };
-      const before = await this.#read(call, isCreated);
-      const value = await fn(before?.value as never, before?.stat as never);
+      const attempt = call();
+      const before = await this.#read(attempt, isCreated);
+      const mzxid = before?.stat.mzxid;
+      const value = await fn((before && (await this.#decode(before.data))) as never, before?.stat as never);
+      const data = await encodeEdit(this.path, this.#codec, { value, data: before?.data, changes: 'output' });
       try {
         const { zxid, stat, serverId, leaderId } =
           before === undefined
-            ? await this.create(value, call)
-            : await this.set(value, { ...call, version: before.stat.version });
+            ? await this.#calls.create(this.path, data, attempt)
+            : await this.#calls.set(this.path, data, { ...attempt, mzxid });
         return { value, stat, zxid, serverId, leaderId };
       } catch (error) {
         const isRaced = isZklError(error, 'BAD_VERSION') || (isCreated && isLostRace(error, before !== undefined));
         // Stop at the deadline, in case other writers keep winning the race.
-        if (!isRaced || (endsAtMs !== undefined && performance.now() >= endsAtMs)) throw error;
+        if (!isRaced || call().timeoutMs === 1) throw error;
       }
     }
   }
@@ -136,9 +161,9 @@ export class TypedNode<T> {
     return new TypedWatch(watch, (data) => this.#decode(data));
   }
 
-  async #read(call: CallOptions, mayBeAbsent: boolean): Promise<TypedValue<T> | undefined> {
+  async #read(call: CallOptions, mayBeAbsent: boolean): Promise<GetResult | undefined> {
     try {
-      return await this.get(call);
+      return await this.#calls.get(this.path, call);
     } catch (error) {
       if (mayBeAbsent && isZklError(error, 'NO_NODE')) return undefined;
       throw error;
@@ -152,6 +177,13 @@ export class TypedNode<T> {
   #decode(data: Uint8Array | null): Promise<T> {
     return convert(this.path, 'The data cannot be decoded', () => this.#codec.decode(data));
   }
+}
+
+/** Gives each of several calls the time that is left of one timeout, and 1 ms after its end. */
+function sharedDeadline({ signal, timeoutMs }: CallOptions): () => CallOptions {
+  if (timeoutMs === undefined) return () => ({ signal });
+  const endsAtMs = performance.now() + timeoutMs;
+  return () => ({ signal, timeoutMs: Math.max(1, Math.floor(endsAtMs - performance.now())) });
 }
 
 /** Whether another client created or deleted the znode after we read it. */

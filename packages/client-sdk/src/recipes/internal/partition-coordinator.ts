@@ -42,7 +42,7 @@ async function rebalance(session: Session, mirror: Mirror, current: Assignment):
   const next = formatAssignment(assignPartitions(candidatesOf(mirror.path, workersIn(mirror), current), current));
   if (next === stored.text()) return;
   try {
-    await session.set(mirror.path, next, { ...PATIENTLY, version: stored.stat.version });
+    await session.set(mirror.path, next, { ...PATIENTLY, mzxid: stored.stat.mzxid });
   } catch (error) {
     // The mirror is behind, and its next change causes another attempt.
     if (!isZklError(error, 'BAD_VERSION') && !isZklError(error, 'NO_NODE')) throw error;

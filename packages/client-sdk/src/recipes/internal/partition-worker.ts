@@ -1,5 +1,5 @@
 import type { Session } from '../../client/api/session.js';
-import { isZklError } from '../../base/api/zkl-error.js';
+import { isZklError, waitTimeout } from '../../base/api/zkl-error.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
@@ -56,7 +56,7 @@ export class PartitionWorker<P> {
   #failing: readonly string[] = [];
   #penalty = { factor: 1, endsAtMs: -Infinity };
   /** This worker's znode, and the version that its own writes have given it. */
-  readonly #znode = { path: '', version: 0 };
+  readonly #znode = { path: '', czxid: 0n, version: 0 };
   #failure: { readonly error: unknown } | undefined;
 
   constructor(session: Session, settings: WorkerSettings<P>) {
@@ -88,6 +88,7 @@ export class PartitionWorker<P> {
     const terms = { folder, prefix: WORKER_PREFIX, data: this.#record(), waitsFor };
     const entry = await Contender.join(session, terms, signal);
     this.#znode.path = entry.path;
+    this.#znode.czxid = entry.czxid;
     const onRemoved = (failure?: Error): void => {
       if (failure !== undefined && !this.#isTransient(failure)) this.#fail(failure);
       else this.#end(failure ?? new Error(`The worker's znode ${entry.path} was deleted`));
@@ -231,8 +232,14 @@ export class PartitionWorker<P> {
 
   #publish(failing: readonly string[]): void {
     this.#failing = failing;
-    const options = { ...PATIENTLY, version: this.#znode.version++ };
-    this.#session.set(this.#znode.path, this.#record(), options).catch((error: unknown) => this.#end(error));
+    const { path, czxid } = this.#znode;
+    // If the group was deleted and created again, another worker may have this name and version.
+    this.#session
+      .transaction()
+      .when(path, { czxid })
+      .set(path, this.#record(), { version: this.#znode.version++ })
+      .commit(PATIENTLY)
+      .catch((error: unknown) => this.#end(error));
   }
 
   /** Calls `onError` without waiting for it, so that a slow one does not delay a handover. */
@@ -257,7 +264,7 @@ export class PartitionWorker<P> {
       const message =
         `The handler of partition ${String(partition)} of ${path} is still running ${timeoutMs} ms ` +
         'after its signal was aborted. Make it return when the signal is aborted';
-      this.#report(new DOMException(message, 'TimeoutError'), partition);
+      this.#report(waitTimeout(message), partition);
     };
     let timer: ReturnType<typeof setTimeout> | undefined;
     const unsubscribe = onAbort(signal, () => (timer = setTimeout(report, timeoutMs)));

@@ -1,5 +1,5 @@
 import { checkCallOptions } from '../../base/options/call-arguments.js';
-import { isZklError, makeError, type ZklError, recaptureStack } from '../../base/api/zkl-error.js';
+import { isZklError, makeError, type ZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
@@ -65,7 +65,7 @@ export function limitOf(call: string, path: string, options: CallOptions, via: o
     // A request that is merely on its way when a short wait ends is not the cluster's fault.
     const cause = internalsOf(via).stalledBy?.(Math.min(500, Math.max(100, timeoutMs / 2)));
     const why = cause instanceof Error ? `, because the cluster did not serve the request. ${cause.message}` : '';
-    timeout = new DOMException(`Timed out after ${timeoutMs} ms while waiting for ${path}${why}`, 'TimeoutError');
+    timeout = waitTimeout(`Timed out after ${timeoutMs} ms while waiting for ${path}${why}`, path);
     return cause === undefined ? timeout : Object.assign(timeout, { cause });
   });
   const release = (): void => {

@@ -19,20 +19,20 @@ describe('the command of a write', () => {
   const persistent = { mode: 'persistent', sequential: false } as const;
 
   it.each([
-    [setCommand('/a b', encodeText("it's"), 3), "zkl set '/a b' 'it'\\''s' --if-version 3"],
-    [setCommand('/a\\', encodeText(';id;'), 0), "zkl set '/a'\\\\'' ';id;' --if-version 0"],
-    [setCommand('/a', encodeText(''), 0), "zkl set /a '' --if-version 0"],
-    [setCommand('/a', encodeText('a\n'), 0), 'zkl set /a --from-file FILE --if-version 0'],
-    [setCommand('/a', encodeText('-1'), 0), 'zkl set /a --from-file FILE --if-version 0'],
-    [setCommand('/a', Uint8Array.of(255), 0), 'zkl set /a --from-file FILE --if-version 0'],
-    [setCommand('/a', null, 2, 0x1_0000_0005n), 'zkl set /a --from-zxid 0x100000005 --if-version 2'],
+    [setCommand('/a b', encodeText("it's"), 3n), "zkl set '/a b' 'it'\\''s' --if-mzxid 0x3"],
+    [setCommand('/a\\', encodeText(';id;'), 0n), "zkl set '/a'\\\\'' ';id;' --if-mzxid 0x0"],
+    [setCommand('/a', encodeText(''), 0n), "zkl set /a '' --if-mzxid 0x0"],
+    [setCommand('/a', encodeText('a\n'), 0n), 'zkl set /a --from-file FILE --if-mzxid 0x0'],
+    [setCommand('/a', encodeText('-1'), 0n), 'zkl set /a --from-file FILE --if-mzxid 0x0'],
+    [setCommand('/a', Uint8Array.of(255), 0n), 'zkl set /a --from-file FILE --if-mzxid 0x0'],
+    [setCommand('/a', null, 2n, 0x1_0000_0005n), 'zkl set /a --from-zxid 0x100000005 --if-mzxid 0x2'],
     [createCommand('/a', null, persistent), 'zkl create /a'],
     [createCommand('/a', null, { ...persistent, mode: 'container' }), 'zkl create /a --container'],
     [
       createCommand('/a', encodeText('x'), { mode: 'ttl', ttlMs: 1_500, sequential: true }),
       'zkl create /a x --sequential --ttl 1500ms',
     ],
-    [deleteCommand('/a', 1, true), 'zkl delete -R /a --if-version 1'],
+    [deleteCommand('/a', 1n, true), 'zkl delete -R /a --if-mzxid 0x1'],
     [quotaCommand('/a', { countHard: 0, bytesSoft: 5 }), 'zkl quota set /a --count-hard 0 --bytes-soft 5'],
     [quotaCommand('/a', null), 'zkl quota remove /a'],
   ])('%s', (actual, expected) => {

@@ -36,9 +36,9 @@ function command(...words: string[]): string {
 }
 
 /** @param fromZxid - The zxid of the earlier version that is restored, if any. */
-export function setCommand(path: string, data: Uint8Array | null, version: number, fromZxid?: bigint): string {
+export function setCommand(path: string, data: Uint8Array | null, mzxid: bigint, fromZxid?: bigint): string {
   const source = fromZxid === undefined ? dataArguments(data) : ['--from-zxid', hex(fromZxid)];
-  return command('set', path, ...source, '--if-version', String(version));
+  return command('set', path, ...source, '--if-mzxid', hex(mzxid));
 }
 
 export function createCommand(path: string, data: Uint8Array | null, settings: CreateSettings): string {
@@ -51,8 +51,8 @@ export function createCommand(path: string, data: Uint8Array | null, settings: C
   return command('create', path, ...dataArguments(data), ...flags);
 }
 
-export function deleteCommand(path: string, version: number, isRecursive: boolean): string {
-  return command('delete', ...(isRecursive ? ['-R'] : []), path, '--if-version', String(version));
+export function deleteCommand(path: string, mzxid: bigint, isRecursive: boolean): string {
+  return command('delete', ...(isRecursive ? ['-R'] : []), path, '--if-mzxid', hex(mzxid));
 }
 
 const QUOTA_FLAGS = [

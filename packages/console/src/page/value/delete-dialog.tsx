@@ -55,7 +55,7 @@ export function DeleteDialog({ path, znode, onDeleted, onClose }: DeleteDialogPr
     <ConfirmDialog
       title={`Delete ${escapeControls(path)}`}
       verb="Delete"
-      command={deleteCommand(path, reviewed.version, isRecursive)}
+      command={deleteCommand(path, reviewed.mzxid, isRecursive)}
       isDanger
       isDisabled={isRecursive && typed !== name}
       onConfirm={remove}

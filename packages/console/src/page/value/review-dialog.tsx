@@ -73,7 +73,7 @@ function commandOf(path: string, reviewed: Znode | undefined, proposal: Proposal
   return setCommand(
     path,
     proposal.data,
-    reviewed.stat.version,
+    reviewed.stat.mzxid,
     proposal.source === 'history' ? proposal.zxid : undefined,
   );
 }

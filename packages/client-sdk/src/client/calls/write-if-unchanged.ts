@@ -1,0 +1,50 @@
+import { ERROR_CODES, type ErrorCode, type Reply, type TransactionOperation } from '@zkl/wire';
+import type { ConditionalWriteOptions } from '../../base/api/call-options.js';
+import { makeError } from '../../base/api/zkl-error.js';
+import { zxid } from '../../base/options/validate.js';
+import { toBigint, toZxid } from '../../base/zxid.js';
+import type { Caller } from '../../engine/caller.js';
+import { expectKind } from '../../engine/codec/results.js';
+import type { Origin } from '../../engine/shared/operation.js';
+import { refusalText } from '../../transport/errors/refusal-text.js';
+
+type ConditionalCommand = Extract<TransactionOperation, { kind: 'set' | 'delete' | 'deleteRecursive' }>;
+
+/**
+ * Sends a set or a delete. Commands can only compare versions, so with the option `mzxid` it
+ * travels in a transaction. Its result and its errors are still those of the plain command.
+ */
+export function writeIfUnchanged<T>(
+  caller: Caller,
+  command: ConditionalCommand,
+  path: string,
+  toResult: (reply: Reply, origin: Origin) => T,
+  options: ConditionalWriteOptions,
+): Promise<T> {
+  const bytes = command.kind === 'set' ? (command.data?.byteLength ?? 0) : 0;
+  if (options.mzxid === undefined) return caller.write(command, path, bytes, toResult, options);
+  const operand = toZxid(zxid('mzxid', options.mzxid));
+  const transaction = {
+    kind: 'transaction',
+    compares: [{ path: command.path, operator: '=', target: 'mzxid', operand }],
+    then: [command],
+    // This tells a missing znode from a changed one.
+    else: [{ kind: 'check', path: command.path, expectedVersion: -1 }],
+  } as const;
+  return caller
+    .write(
+      transaction,
+      path,
+      bytes,
+      (reply, origin) => [expectKind(reply, 'transaction'), { ...origin }] as const,
+      options,
+    )
+    .then(([{ branch, results, zxid: at }, origin]) => {
+      const [step] = results;
+      if (branch === 'then' && step !== undefined && step.kind !== 'error') return toResult(step as Reply, origin);
+      const code: ErrorCode = step?.kind === 'error' ? step.code : 'BAD_VERSION';
+      const text = refusalText(code, path, { told: '', address: `server ${origin.serverId}` });
+      const { retryable } = ERROR_CODES[code];
+      throw makeError({ ...text, code, outcome: 'rejected', retryable, path, zxid: toBigint(at) });
+    });
+}
