@@ -79,7 +79,7 @@ describe('passing a lock to the next waiter', () => {
   it('a lock waiter waits for the holder if the queue entry directly before its own is missing', async () => {
     const path = '/gap';
     const first = await new Lock(a, path).acquire();
-    expect(await new Lock(b, path).tryAcquire()).toBeUndefined();
+    await b.delete((await b.create(`${path}/lock-`, null, { mode: 'ephemeralSequential' })).path);
     const looking = counted(c);
     let isHeld = false;
     const third = new Lock(looking.session, path).acquire().finally(() => (isHeld = true));

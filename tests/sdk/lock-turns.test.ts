@@ -117,7 +117,8 @@ it.each(['_c_1234-lock-', 'lock-1-', 'write-'])(
   async (prefix) => {
     const path = `/foreign${prefix}`;
     const first = await hold(path);
-    const foreign = await client.create(`${path}/${prefix}`, null, { sequential: true });
+    await using other = await client.session();
+    const foreign = await other.create(`${path}/${prefix}`, null, { mode: 'ephemeralSequential' });
     const waiter = await enqueue(path);
     await first.release();
     expect(await waiter.isHolding()).toBe(false);
@@ -129,7 +130,8 @@ it.each(['_c_1234-lock-', 'lock-1-', 'write-'])(
 it('a lock keeps its order when another kind of client adds a queue entry between two waiters', async () => {
   const first = await hold('/between');
   const second = await enqueue('/between');
-  const foreign = await client.create('/between/lock-1-', null, { sequential: true });
+  await using other = await client.session();
+  const foreign = await other.create('/between/lock-1-', null, { mode: 'ephemeralSequential' });
   const third = await enqueue('/between');
   await first.release();
   await (await second.held).release();
@@ -177,7 +179,8 @@ it('a lock waiter counts against limits.watchesMax while it waits', async () => 
   await using cleanup = new Cleanup();
   const { baseUrl } = await startServer(cleanup, { limits: { watchesMax: 1 } });
   await using own = createClient({ endpoints: [baseUrl] });
-  await own.transaction().create('/limit').create('/limit/lock-', null, { sequential: true }).commit();
+  await using holder = await own.session();
+  await holder.transaction().create('/limit').create('/limit/lock-', null, { mode: 'ephemeralSequential' }).commit();
   const abort = new AbortController();
   const waiter = await enqueue(
     '/limit',

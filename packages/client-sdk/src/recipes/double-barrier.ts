@@ -1,3 +1,14 @@
+import type { Session } from '../client/api/session.js';
+import { joinSignals } from '../base/signals/join-signals.js';
+import type { WatchEvent } from '../base/api/watch.js';
+import { Contender } from './internal/contender.js';
+import type { AcquireOptions } from './internal/holding.js';
+import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { countContenders, readFront } from './internal/queue-front.js';
+import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
+
+export type { AcquireOptions } from './internal/holding.js';
+
 /**
  * A double barrier: a fixed number of participants start together and finish together.
  *
@@ -8,17 +19,6 @@
  * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
  * must then take its place. The path can be reused only after all participants have left.
  */
-import type { Session } from '../client/api/session.js';
-import { joinSignals } from '../base/signals/join-signals.js';
-import type { WatchEvent } from '../base/api/watch.js';
-import { Contender } from './internal/contender.js';
-import type { AcquireOptions } from './internal/holding.js';
-import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
-import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
-
-export type { AcquireOptions } from './internal/holding.js';
-
-/** A double barrier at a path. The header of `recipes/double-barrier.ts` lists its guarantees. */
 export class DoubleBarrier {
   readonly path: string;
   readonly size: number;
@@ -60,10 +60,8 @@ export class DoubleBarrier {
     if (own === undefined) return;
     this.#own = undefined;
     const call = { ...PATIENTLY, signal: either.signal };
-    const isOver = async (): Promise<boolean> => {
-      const stat = await this.#session.exists(this.#members, call);
-      return stat === undefined || stat.numChildren === 0;
-    };
+    const isOver = async (): Promise<boolean> =>
+      (await readFront(this.#session, this.#members, call)).first === undefined;
     try {
       const options = { scope: 'children', types: ['deleted'], signal: either.signal } as const;
       const watch = this.#session.watch(this.#members, options);
@@ -90,7 +88,10 @@ export class DoubleBarrier {
     const open = `${this.path}/open`;
     const call = { ...PATIENTLY, signal };
     const { stat } = await this.#session.get(this.#members, call);
-    if (stat.numChildren >= this.size)
+    if (
+      stat.numChildren >= this.size &&
+      (await untilAborted(countContenders(this.#session, this.#members), signal)) >= this.size
+    )
       return (await this.#session.create(open, null, { ...call, ifAbsent: true })).stat.czxid;
     const there = await this.#session.exists(open, call);
     if (there !== undefined) return there.czxid;

@@ -1,18 +1,6 @@
-/**
- * Fencing token checks, for resources that a lock or a leadership protects.
- *
- * A holder's process or machine can pause for longer than the session timeout, and then continue
- * without knowing that another client now holds the lock. No client library can prevent this. The
- * protected resource must therefore reject any fencing token that is lower than the highest one it
- * has seen. Fencing tokens are zxids, and increase from each holder of a lock to the next.
- *
- * A holder must present its token with its first access, even if that is a read. Otherwise the
- * previous holder can still write between that read and the first write, and its update is lost.
- * See "Protect a resource" in docs/locks.md.
- */
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
-import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
+import { makeError, type ZklError } from '../base/api/zkl-error.js';
 import type { StepResult, Transaction } from '../base/api/transaction.js';
 import type { GetResult } from '../base/api/results.js';
 import { badArguments, show } from '../base/options/validate.js';
@@ -77,7 +65,17 @@ export class TokenGuard {
  * znodes are updated in one transaction. If the new data depend on the old, read them with
  * {@link fencedGet}: after a plain `get`, the previous holder can still write.
  *
- * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
+ * A holder's process or machine can pause for longer than the session timeout, and then continue
+ * without knowing that another client now holds the lock. No client library can prevent this. The
+ * protected resource must therefore reject any fencing token that is lower than the highest one it
+ * has seen. Fencing tokens are zxids, and increase from each holder of a lock to the next.
+ *
+ * A holder must present its token with its first access, even if that is a read. Otherwise the
+ * previous holder can still write between that read and the first write, and its update is lost.
+ * See "Protect a resource" in docs/locks.md.
+ *
+ * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), `INVALID_VALUE` (its child
+ *   `token` is not a token), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
   await withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data));
@@ -91,7 +89,8 @@ export type FencedValue = Pick<GetResult, 'data' | 'stat' | 'text'>;
  * From then on no earlier holder can change the znode with {@link fencedSet}, so the result stays
  * true. This call is a write, and needs the grant `write`.
  *
- * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), and the common errors.
+ * @throws {@link ZklError} `BAD_VERSION`, `NO_NODE` (`path` must exist), `INVALID_VALUE` (its child
+ *   `token` is not a token), and the common errors.
  */
 export async function fencedGet(calls: Calls, path: string, token: bigint): Promise<FencedValue> {
   const result = await withToken(calls, path, requireToken(token), (transaction) => transaction.get(path));
@@ -109,26 +108,55 @@ async function withToken(
 ): Promise<StepResult | undefined> {
   const tokenPath = `${path}/token`;
   for (;;) {
-    const seen = await readToken(calls, tokenPath);
-    if (seen !== undefined && token < seen.token) throw staleError(token, seen.token, path);
+    const { answers, zxid } = await calls.multiRead([{ get: tokenPath }]);
+    const [found] = answers;
+    if (found.kind === 'failed' && found.error.code !== 'NO_NODE') throw found.error;
+    const seen = found.kind === 'node' ? found.node : undefined;
+    const text = nextTokenText(path, seen, token, zxid);
     const transaction = addStep(calls.transaction());
-    if (seen === undefined) transaction.create(tokenPath, String(token));
-    else transaction.set(tokenPath, String(token), { version: seen.version });
-    try {
-      return (await transaction.commit()).results[0];
-    } catch (error) {
-      const isRaced = isZklError(error, 'BAD_VERSION') || isZklError(error, 'NODE_EXISTS');
-      if (!isRaced || error.path !== tokenPath) throw error;
-    }
+    if (seen === undefined) transaction.when(tokenPath, { exists: false }).create(tokenPath, text);
+    else transaction.when(tokenPath, { mzxid: seen.stat.mzxid }).set(tokenPath, text);
+    const { branch, results } = await transaction.commit();
+    if (branch === 'then') return results[0];
   }
 }
 
-async function readToken(calls: Calls, path: string): Promise<{ token: bigint; version: number } | undefined> {
-  try {
-    const node = await calls.get(path);
-    return { token: BigInt(node.text()), version: node.stat.version };
-  } catch (error) {
-    if (isZklError(error, 'NO_NODE')) return undefined;
-    throw error;
+/**
+ * Checks a token against the stored one, and returns the text to store.
+ *
+ * A cluster issues a token before it stores it, so a token above its own znode's mzxid was copied
+ * from another cluster. Any token that was issued here after the copy replaces it. Two prefixes,
+ * which older clients read as part of the number, keep that safe:
+ *
+ * - `+`: the token was not issued here, because the lock is elsewhere. No lower one replaces it.
+ * - `0`: a copied token has been replaced, so the other cluster's holders are stale.
+ *
+ * @param zxid - The cluster's position now, which none of its tokens exceeds.
+ */
+function nextTokenText(path: string, seen: GetResult | undefined, token: bigint, zxid: bigint): string {
+  const isExternal = token > zxid;
+  const plain = `${isExternal ? '+' : ''}${token}`;
+  if (seen === undefined) return plain;
+  const text = seen.text().trim();
+  if (!/^([+-]?\d+)?$/.test(text)) {
+    const message = `${path}/token holds other data than a fencing token, so nothing was written`;
+    throw makeError({ code: 'INVALID_VALUE', message, outcome: 'rejected', path, hint: 'Rename that child' });
   }
+  const highest = BigInt(text);
+  const hasMoved = /^0\d/.test(text);
+  if (hasMoved && isExternal) throw otherClusterError(token, path);
+  if (token >= highest) return hasMoved ? `0${token}` : plain;
+  if (highest <= seen.stat.mzxid || isExternal) throw staleError(token, highest, path);
+  if (token > seen.stat.mzxid && !text.startsWith('+')) return `0${token}`;
+  throw otherClusterError(token, path);
+}
+
+function otherClusterError(token: bigint, path: string): ZklError {
+  return makeError({
+    code: 'BAD_VERSION',
+    message: `The fencing token ${token} is out of date, or from another cluster than the stored one`,
+    outcome: 'rejected',
+    hint: `Release the lock or resign, and acquire it again. If that fails too, stop all holders and delete ${path}/token`,
+    path,
+  });
 }

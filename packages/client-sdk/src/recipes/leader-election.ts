@@ -1,20 +1,7 @@
-/**
- * Leader election: at most one of the candidates is the leader at any time.
- *
- * Guarantees: the same as for `lock`. At most one leader has a `signal` that is not aborted.
- * Candidates become leader in the order in which they joined, and the end of a term wakes only one
- * candidate. The fencing token increases from term to term.
- *
- * Not guaranteed: that there is always a leader. If the leader dies, the next candidate takes over
- * only after the leader's session has timed out. As with `lock`, resources that the leader writes
- * to should check the fencing token: if a proxy cuts the connection of a session with
- * `endsWithConnection`, the next term can start before the old leader's `signal` is aborted.
- */
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import type { CallOptions } from '../base/api/call-options.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
@@ -22,7 +9,7 @@ import type { AcquireOptions, Holding } from './internal/holding.js';
 import { isPassing, openPatiently, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
-import { queueOf } from './internal/places.js';
+import { readFront, type Entry } from './internal/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
@@ -32,8 +19,6 @@ export type { AcquireOptions, Holding } from './internal/holding.js';
  * the session is left to expire.
  */
 const CLOSE_MS = 1_000;
-/** The number of candidates that are listed to find the leader, which is the first in the queue. */
-const FIRST = 64;
 
 /** The current leader. */
 export interface LeaderInfo {
@@ -58,7 +43,16 @@ export interface LeaderTermsOptions extends LeaderElectionOptions {
 
 /**
  * An election at a path, on behalf of one session. To resign, release the {@link Holding} that
- * `lead` resolves with. The header of `recipes/leader-election.ts` lists its guarantees.
+ * `lead` resolves with.
+ *
+ * Guarantees: the same as for `Lock`. At most one leader has a `signal` that is not aborted.
+ * Candidates become leader in the order in which they joined, and the end of a term wakes only one
+ * candidate. The fencing token increases from term to term.
+ *
+ * Not guaranteed: that there is always a leader. If the leader dies, the next candidate takes over
+ * only after the leader's session has timed out. As with `Lock`, resources that the leader writes
+ * to should check the fencing token: if a proxy cuts the connection of a session with
+ * `endsWithConnection`, the next term can start before the old leader's `signal` is aborted.
  *
  * @example
  * ```ts
@@ -91,22 +85,9 @@ export class LeaderElection {
   }
 
   /** Resolves with the current leader, or with undefined if there is no candidate. */
-  leader(): Promise<LeaderInfo | undefined> {
-    return this.#leader({});
-  }
-
-  async #leader(call: CallOptions): Promise<LeaderInfo | undefined> {
-    try {
-      const options = { ...call, withData: true, withStat: true, pageSize: FIRST };
-      const { children } = await this.#session.listChildren(this.path, options);
-      const [first] = queueOf(children.map(({ name }) => name));
-      const child = children.find(({ name }) => name === first?.name);
-      if (child?.stat === undefined) return undefined;
-      return { data: decodeText(child.data ?? null), token: child.stat.czxid };
-    } catch (error) {
-      if (isZklError(error, 'NO_NODE')) return undefined;
-      throw error;
-    }
+  async leader(): Promise<LeaderInfo | undefined> {
+    const { first } = await readFront(this.#session, this.path, { withData: true });
+    return first && toLeader(first);
   }
 
   /** Yields the current leader and then each new one; undefined while there is no candidate. */
@@ -115,19 +96,9 @@ export class LeaderElection {
   ): AsyncGenerator<LeaderInfo | undefined, void, undefined> {
     onlyKnown('leaders', options, ['signal']);
     this.#session.signal.throwIfAborted();
-    const types = ['created', 'deleted'] as const;
-    const watch = this.#session.watch(this.path, { scope: 'children', types, ...options });
-    const call = { ...PATIENTLY, ...options };
     try {
-      await watch.ready();
-      let told = await this.#leader(call);
-      yield told;
-      for await (const _ of watch) {
-        const leader = await this.#leader(call);
-        if (leader?.token === told?.token) continue;
-        told = leader;
-        yield told;
-      }
+      for await (const entry of leadingEntries(this.#session, this.path, options.signal))
+        yield entry && toLeader(entry);
     } catch (error) {
       // Like any loop over a watch, finish without an error if the application stopped it.
       if (!isAborted(options.signal) && this.#session.state !== 'closed') throw error;
@@ -135,12 +106,39 @@ export class LeaderElection {
   }
 }
 
+/** Yields the queue entry of the current leader, and then that of each new one. */
+async function* leadingEntries(
+  session: Session,
+  path: string,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<Entry | undefined, void, undefined> {
+  const watch = session.watch(path, { scope: 'children', types: ['created', 'deleted'], signal });
+  const options = { ...PATIENTLY, signal, withData: true };
+  try {
+    await watch.ready();
+    let known = (await readFront(session, path, options)).first;
+    yield known;
+    for await (const event of watch) {
+      // Other candidates come and go without changing the leader.
+      if (known !== undefined && event.type !== 'reset' && !event.path.endsWith(`/${known.name}`)) continue;
+      const { first } = await readFront(session, path, options);
+      if (first?.stat.czxid !== known?.stat.czxid) yield (known = first);
+    }
+  } finally {
+    watch.close();
+  }
+}
+
+function toLeader({ data, stat }: Entry): LeaderInfo {
+  return { data: decodeText(data ?? null), token: stat.czxid };
+}
+
 /**
  * Takes part in an election for as long as it is iterated, and yields a term each time this
  * candidate becomes the leader. When the loop body finishes, the candidate resigns and joins the
  * election again. The function opens its own sessions, so it continues after a session expires,
  * however long the cluster is unavailable. It finishes without an error when its signal is aborted
- * or the client is closed.
+ * or the client is closed. It has the guarantees of {@link LeaderElection}.
  */
 export function leaderTerms(
   client: Pick<Client, 'session'>,

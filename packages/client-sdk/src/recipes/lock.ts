@@ -6,17 +6,6 @@
  * other contender waits for the entries ahead of its own. Releasing the lock deletes the entry,
  * and so does the expiry of the holder's session. `contender.ts` implements the queue; this file
  * adds the public API and re-entrancy.
- *
- * Guarantees: at most one holder has a `signal` that is not aborted, even across lost connections,
- * server failures and elections. Waiters acquire the lock in order of arrival. A release or an
- * expiry wakes only one waiter. A waiter whose session expires leaves the queue. The fencing token
- * increases from holder to holder.
- *
- * Not guaranteed: that a holder stops in time if it does not check its `signal`, for example after
- * a long pause of its process. Resources that the holder writes to should check the fencing token
- * (see `fencing.ts`). The lock is lost when its session expires or is closed. If another client
- * deletes the holder's znode, or a proxy cuts the connection of a session with
- * `endsWithConnection`, the next holder can start before the `signal` is aborted.
  */
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
@@ -38,8 +27,18 @@ export interface LockOptions {
 }
 
 /**
- * A distributed lock at a path, held on behalf of a session. The header of `recipes/lock.ts` lists
- * its guarantees.
+ * A distributed lock at a path, held on behalf of a session.
+ *
+ * Guarantees: at most one holder has a `signal` that is not aborted, even across lost connections,
+ * server failures and elections. Waiters acquire the lock in order of arrival. A release or an
+ * expiry wakes only one waiter. A waiter whose session expires leaves the queue. The fencing token
+ * increases from holder to holder.
+ *
+ * Not guaranteed: that a holder stops in time if it does not check its `signal`, for example after
+ * a long pause of its process. Resources that the holder writes to should check the fencing token
+ * (see `fencedSet`). The lock is lost when its session expires or is closed. If another client
+ * deletes the holder's znode, or a proxy cuts the connection of a session with
+ * `endsWithConnection`, the next holder can start before the `signal` is aborted.
  *
  * @example
  * ```ts
@@ -81,7 +80,7 @@ export class Lock {
     return this.#enter() ?? this.#remember((await untilFirst(this.#session, this.#terms, options)).hold());
   }
 
-  /** Acquires the lock if it is free. Otherwise resolves with undefined, without waiting. */
+  /** Acquires the lock if it is free. Otherwise resolves with undefined, without queueing. */
   async tryAcquire(): Promise<Holding | undefined> {
     const again = this.#enter();
     if (again !== undefined) return again;

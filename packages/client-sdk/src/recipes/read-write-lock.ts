@@ -1,13 +1,3 @@
-/**
- * A read-write lock: many readers, or one writer.
- *
- * Guarantees: the same as for `lock`. Requests are served in order of arrival, so neither readers
- * nor writers starve: a reader that arrives after a waiting writer waits for that writer. A release
- * wakes only the next writer, or all readers ahead of that writer.
- *
- * Not guaranteed: the same as for `lock`. The lock is not re-entrant, and a read lock cannot be
- * upgraded to a write lock.
- */
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './internal/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
@@ -17,7 +7,16 @@ export type { AcquireOptions, Holding } from './internal/holding.js';
 const READ = 'read-';
 const WRITE = 'write-';
 
-/** A read-write lock at a path. The header of `recipes/read-write-lock.ts` lists its guarantees. */
+/**
+ * A read-write lock at a path: many readers, or one writer.
+ *
+ * Guarantees: the same as for `Lock`. Requests are served in order of arrival, so neither readers
+ * nor writers starve: a reader that arrives after a waiting writer waits for that writer. A release
+ * wakes only the next writer, or all readers ahead of that writer.
+ *
+ * Not guaranteed: the same as for `Lock`. The lock is not re-entrant, and a read lock cannot be
+ * upgraded to a write lock.
+ */
 export class ReadWriteLock {
   readonly path: string;
   readonly #session: Session;

@@ -1,13 +1,3 @@
-/**
- * A counting semaphore: up to `permits` holders at a time.
- *
- * Guarantees: if all clients use the same `permits`, no more than that many holders have a `signal`
- * that is not aborted. Waiters are served in order of arrival. Releasing a permit wakes one waiter.
- *
- * Not guaranteed: the same as for `lock`. Fencing tokens increase in the order in which permits
- * were granted, but a resource that accepts several holders at once cannot simply reject all tokens
- * below the highest.
- */
 import { badArguments } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
@@ -15,11 +5,21 @@ import { Contender } from './internal/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
+import { countContenders } from './internal/queue-front.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
-/** A counting semaphore at a path. The header of `recipes/semaphore.ts` lists its guarantees. */
+/**
+ * A counting semaphore at a path: up to `permits` holders at a time.
+ *
+ * Guarantees: if all clients use the same `permits`, no more than that many holders have a `signal`
+ * that is not aborted. Waiters are served in order of arrival. Releasing a permit wakes one waiter.
+ *
+ * Not guaranteed: the same as for `Lock`. Fencing tokens increase in the order in which permits
+ * were granted, but a resource that accepts several holders at once cannot simply reject all tokens
+ * below the highest.
+ */
 export class Semaphore {
   readonly path: string;
   readonly permits: number;
@@ -64,6 +64,7 @@ export class Semaphore {
       const [found] = answers;
       if (found.kind === 'failed') throw found.error;
       if ((found.stat?.numChildren ?? 0) < this.permits) return;
+      if ((await untilAborted(countContenders(this.#session, folder), signal)) < this.permits) return;
       const options = { scope: 'children', types: ['deleted'], from: zxid, signal: either.signal } as const;
       const watch = this.#session.watch(folder, options);
       for await (const _ of watch) break;

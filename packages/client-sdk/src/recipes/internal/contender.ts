@@ -7,6 +7,7 @@ import { SessionHolding, type AcquireOptions, type Holding } from './holding.js'
 import { observedHolding, observedWait } from './observed-locks.js';
 import { giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
 import { PlacesAhead, type Ahead } from './places.js';
+import { readFront, type Front } from './queue-front.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
 import { limitIfAny, untilAborted, closedError } from './until-aborted.js';
 
@@ -88,19 +89,36 @@ export class Contender implements OwnZnode {
    * name is known, so that it does not block other contenders.
    *
    * @param mayAwaitTurn - The entry is one of an exclusive lock, and `untilFree` will be called.
+   * @param seen - Join only if the queue is still as in this read; otherwise return undefined.
    */
+  static join(
+    session: Session,
+    terms: QueueTerms,
+    signal: AbortSignal | undefined,
+    mayAwaitTurn?: boolean,
+  ): Promise<Contender>;
+  static join(
+    session: Session,
+    terms: QueueTerms,
+    signal: AbortSignal | undefined,
+    mayAwaitTurn: false,
+    seen: Front | undefined,
+  ): Promise<Contender | undefined>;
   static async join(
     session: Session,
     terms: QueueTerms,
     signal: AbortSignal | undefined,
     mayAwaitTurn = false,
-  ): Promise<Contender> {
+    seen?: Front,
+  ): Promise<Contender | undefined> {
     signal?.throwIfAborted();
-    const joining = takePlace(session, terms, mayAwaitTurn).then((own) => new Contender(session, terms, own));
+    const joining = takePlace(session, terms, mayAwaitTurn, seen).then(
+      (own) => own && new Contender(session, terms, own),
+    );
     try {
       return await untilAborted(joining, signal);
     } catch (error) {
-      joining.then((late) => late.leave()).catch(() => undefined);
+      joining.then((late) => late?.leave()).catch(() => undefined);
       throw error;
     }
   }
@@ -238,13 +256,36 @@ async function queue(session: Session, terms: QueueTerms, options: AcquireOption
   }
 }
 
-/** Joins a queue, and leaves it again unless no entry blocks ours. */
+/**
+ * Joins a queue only if no entry would block ours. A caller that joined and left again would make
+ * later callers give up too, although nobody holds the lock.
+ */
+async function joinIfFree(
+  session: Session,
+  terms: QueueTerms,
+  signal: AbortSignal | undefined,
+): Promise<Contender | undefined> {
+  for (let racesLost = 0; ; racesLost += 1) {
+    signal?.throwIfAborted();
+    const front = await untilAborted(readFront(session, terms.folder, PATIENTLY, terms.waitsFor), signal);
+    session.signal.throwIfAborted();
+    if (front.first !== undefined) return undefined;
+    // Readers and unrelated children can defeat the condition for ever while the lock is available,
+    // so it is dropped in the end, and sooner if there are such children.
+    const racesMax = (front.parent?.numChildren ?? 0) === 0 ? 8 : 2;
+    const contender = await Contender.join(session, terms, signal, false, racesLost < racesMax ? front : undefined);
+    if (contender !== undefined) return contender;
+  }
+}
+
+/** Acquires without waiting. Mutual exclusion rests on the check after the join alone. */
 export async function holdIfFree(
   session: Session,
   terms: QueueTerms,
   signal?: AbortSignal,
 ): Promise<Holding | undefined> {
-  const contender = await Contender.join(session, terms, signal);
+  const contender = await joinIfFree(session, terms, signal);
+  if (contender === undefined) return undefined;
   let holding: Holding | undefined;
   try {
     if (await untilAborted(contender.isFree(), signal)) holding = contender.hold();

@@ -1,13 +1,13 @@
-import type { ChildrenPage } from '../../base/api/results.js';
+import type { Child, ChildrenPage } from '../../base/api/results.js';
 import type { Session } from '../../client/api/session.js';
 import { PATIENTLY, type OwnZnode } from './own-znode.js';
 
 /** The number of digits at the end of a sequential znode's name. */
 const SUFFIX_CHARS = 10;
 /** The page size for listing a queue. Most queues fit into one page. */
-const LOOK = 64;
+export const LOOK = 64;
 /** The first character that sorts after all digits. */
-const AFTER_DIGITS = ':';
+export const AFTER_DIGITS = ':';
 
 /** One queue entry: a sequential znode. */
 export interface Place {
@@ -26,6 +26,23 @@ export function placeOf(name: string): Place | undefined {
 /** The queue entries among `names`, sorted by sequence number. */
 export function queueOf(names: readonly string[]): readonly Place[] {
   return names.flatMap((name) => placeOf(name) ?? []).sort((a, b) => a.number - b.number);
+}
+
+/**
+ * The queue entry of a child that was listed with its stat, if it is a contender. Only an ephemeral
+ * znode is one: an application's `INV-0000000001` would never leave the queue. Any prefix counts,
+ * so that the locks of other libraries exclude ours.
+ */
+export function contenderOf({ name, stat }: Child): Place | undefined {
+  return stat?.ephemeralOwner === 0n ? undefined : placeOf(name);
+}
+
+/**
+ * Whether a listing may jump over all names that continue this prefix with a digit. After a prefix
+ * of only hexadecimal digits, or none, those would include kazoo's entries.
+ */
+export function canSkip({ prefix }: Place): boolean {
+  return /[^\da-f]/.test(prefix);
 }
 
 /** What is known about the entries ahead of our own. */
@@ -89,7 +106,7 @@ export class PlacesAhead {
   /** Whether the entry at `path` exists and is older than ours. */
   async isThere(path: string): Promise<boolean> {
     const stat = await this.#session.exists(path, this.#options);
-    return stat !== undefined && stat.czxid < this.#own.czxid;
+    return stat !== undefined && stat.ephemeralOwner !== 0n && stat.czxid < this.#own.czxid;
   }
 
   /** Reads the queue. Undefined if our entry has been deleted. */
@@ -99,8 +116,8 @@ export class PlacesAhead {
     // entries with our prefix.
     const reads = [
       { exists: path },
-      { children: this.#folder, pageSize: LOOK },
-      { children: this.#folder, pageSize: LOOK, startAfter: prefix + AFTER_DIGITS },
+      { children: this.#folder, withStat: true, pageSize: LOOK },
+      { children: this.#folder, withStat: true, pageSize: LOOK, startAfter: prefix + AFTER_DIGITS },
     ] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
     const [own, first, others] = answers;
@@ -127,14 +144,17 @@ export class PlacesAhead {
       last = later(last, this.#lastOf(page));
       const end = page.children.at(-1);
       if (!page.more || end === undefined) return last;
-      const place = placeOf(end.name);
-      if (place === undefined) {
-        page = await this.#page(end.name);
+      const place = contenderOf(end);
+      if (place === undefined || !canSkip(place)) {
+        page = await this.#page(end.name, 1_000);
         continue;
       }
       if (this.#blocks(place)) {
-        const near = this.#lastOf(await this.#page(place.prefix + digits(this.#own.number - LOOK - 1)));
-        if (near?.prefix !== place.prefix) return this.#lastOfAll();
+        const nearby = await this.#page(place.prefix + digits(this.#own.number - LOOK - 1));
+        // Other children among the entries can push our predecessor off this page.
+        const isCut = nearby.more && (nearby.children.at(-1)?.name ?? '') < place.prefix + digits(this.#own.number - 1);
+        const near = this.#lastOf(nearby);
+        if (isCut || near?.prefix !== place.prefix) return this.#lastOfAll();
         last = later(last, near);
       }
       page = place.prefix === this.#own.prefix ? others : await this.#page(place.prefix + AFTER_DIGITS);
@@ -153,7 +173,7 @@ export class PlacesAhead {
   }
 
   #page(startAfter: string | undefined, pageSize = LOOK): Promise<ChildrenPage> {
-    return this.#session.listChildren(this.#folder, { ...this.#options, startAfter, pageSize });
+    return this.#session.listChildren(this.#folder, { ...this.#options, withStat: true, startAfter, pageSize });
   }
 
   #lastOf(page: ChildrenPage): Place | undefined {
@@ -161,7 +181,10 @@ export class PlacesAhead {
   }
 
   #before({ children }: ChildrenPage): readonly Place[] {
-    return queueOf(children.map(({ name }) => name)).filter(({ number }) => number < this.#own.number);
+    return children
+      .flatMap((child) => contenderOf(child) ?? [])
+      .filter(({ number }) => number < this.#own.number)
+      .sort((a, b) => a.number - b.number);
   }
 
   #blocks({ number, prefix }: Place): boolean {

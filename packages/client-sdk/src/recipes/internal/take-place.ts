@@ -4,6 +4,7 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
 import { placeOf, type Place } from './places.js';
+import type { Front } from './queue-front.js';
 
 /** Describes the queue entry to create. */
 export interface PlaceTerms {
@@ -52,8 +53,14 @@ const SEQUENTIAL = { mode: 'ephemeralSequential' } as const;
  * path in it.
  *
  * @param mayAwaitTurn - The caller will wait until the entry is the first.
+ * @param seen - Join only if no child has come or gone since this read; otherwise return undefined.
  */
-export async function takePlace(session: Session, terms: PlaceTerms, mayAwaitTurn: boolean): Promise<OwnPlace> {
+export async function takePlace(
+  session: Session,
+  terms: PlaceTerms,
+  mayAwaitTurn: boolean,
+  seen?: Front,
+): Promise<OwnPlace | undefined> {
   const { folder } = terms;
   const parent = folder.slice(0, folder.lastIndexOf('/'));
   const known: Known = knownBy.get(session) ?? {
@@ -64,13 +71,15 @@ export async function takePlace(session: Session, terms: PlaceTerms, mayAwaitTur
   };
   knownBy.set(session, known);
   const { parents, folders, busy } = known;
-  let missing = parents.has(parent) ? [] : await missingAbove(session, folder);
+  let missing = parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
   for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
     try {
-      const joined = joining(session, terms, isRecent ? undefined : missing).commit(PATIENTLY);
+      const isThere = seen === undefined ? isRecent : seen.parent !== undefined;
+      const joined = joining(session, terms, isThere ? undefined : missing, seen).commit(PATIENTLY);
       // Asking is wasted on a free lock, so a session that finds its locks free does not ask.
       const turn = mayAwaitTurn && (!known.wasFree || busy.has(folder)) ? awaitTurn(session) : undefined;
       const result = await joined;
+      if (seen !== undefined && result.branch === 'else') return undefined;
       for (const each of [parents, folders, busy]) if (each.size === KNOWN_MAX) each.clear();
       parents.add(parent);
       if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
@@ -117,17 +126,23 @@ async function missingAbove(session: Session, folder: string): Promise<string[]>
  * @param missing - The ancestors to create. Undefined if the parent znode is expected to exist,
  *   which halves the size of the transaction.
  */
-function joining(session: Session, terms: PlaceTerms, missing: readonly string[] | undefined): Transaction {
+function joining(
+  session: Session,
+  terms: PlaceTerms,
+  missing: readonly string[] | undefined,
+  seen: Front | undefined,
+): Transaction {
   const { folder, prefix, data = null } = terms;
   const path = `${folder}/${prefix}`;
   const steps = session.transaction();
   if (missing !== undefined) {
     steps.when(folder, { exists: false });
     for (const above of missing) steps.create(above, null, { mode: 'container', ifAbsent: true });
-    steps
-      .create(folder, terms.folderData ?? null, { mode: 'container' })
-      .create(path, data, SEQUENTIAL)
-      .otherwise();
+    steps.create(folder, terms.folderData ?? null, { mode: 'container' }).create(path, data, SEQUENTIAL);
+    if (seen !== undefined) return steps;
+    steps.otherwise();
+  } else if (seen?.parent !== undefined) {
+    steps.when(folder, { czxid: seen.parent.czxid }).when(folder, { cversion: seen.parent.cversion });
   }
   return steps.exists(folder).create(path, data, SEQUENTIAL);
 }

@@ -119,7 +119,11 @@ export class LockTurns {
     if (waiters === undefined) return;
     const page = this.#tree.children(lock, { startAfter: '', limit: 1 });
     const first = page.kind === 'error' ? undefined : page.children[0];
-    if (first !== undefined) this.#notify(waiters.get(first.name), true);
+    if (first === undefined) return;
+    if (waiters.has(first.name)) return this.#notify(waiters.get(first.name), true);
+    // A persistent znode with the name of an entry is no contender, and will never leave.
+    const found = this.#tree.exists(`${lock}/${first.name}`);
+    if (found.kind === 'exists' && found.stat?.ephemeralOwner.counter === 0) this.#giveUp(waiters);
   }
 
   #giveUp(waiters: ReadonlyMap<string, TurnWaiter>): void {

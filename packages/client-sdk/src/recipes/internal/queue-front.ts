@@ -1,0 +1,68 @@
+/** Reads of a queue by a client that has no entry in it. */
+import type { ChildrenOptions } from '../../base/api/call-options.js';
+import type { Child, Stat } from '../../base/api/results.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import type { Session } from '../../client/api/session.js';
+import { PATIENTLY } from './own-znode.js';
+import { AFTER_DIGITS, canSkip, contenderOf, LOOK, type Place } from './places.js';
+
+/** The queue entry of a contender. */
+export interface Entry extends Place, Child {
+  readonly stat: Stat;
+}
+
+/** The front of a queue. */
+export interface Front {
+  readonly first: Entry | undefined;
+  /** The parent znode when the listing began. Undefined if it is missing. */
+  readonly parent: Stat | undefined;
+}
+
+/**
+ * Finds the oldest contender, at a cost that does not depend on the length of the queue.
+ *
+ * @param counts - Whether to consider entries with this name prefix. Default: all.
+ */
+export async function readFront(
+  session: Session,
+  folder: string,
+  options: ChildrenOptions,
+  counts: (prefix: string) => boolean = () => true,
+): Promise<Front> {
+  let first: Entry | undefined;
+  let parent: Stat | undefined;
+  try {
+    for (let next: ChildrenOptions = { pageSize: LOOK }; ;) {
+      const { children, more, stat } = await session.listChildren(folder, { ...options, ...next, withStat: true });
+      parent ??= stat;
+      // A name can also end in a number that the parent has not issued, such as a timestamp.
+      const issued = ((stat.cversion >>> 0) + stat.numChildren) / 2;
+      let place: Place | undefined;
+      for (const child of children) {
+        place = contenderOf(child);
+        if (place !== undefined && place.number < (first?.number ?? issued) && counts(place.prefix))
+          first = { ...child, ...place, stat: child.stat! };
+      }
+      if (!more) return { first, parent };
+      next =
+        place !== undefined && canSkip(place)
+          ? { startAfter: place.prefix + AFTER_DIGITS, pageSize: LOOK }
+          : { startAfter: children.at(-1)?.name };
+    }
+  } catch (error) {
+    if (isZklError(error, 'NO_NODE')) return { first: undefined, parent: undefined };
+    throw error;
+  }
+}
+
+/** The number of contenders among the children of a znode, which need not exist. */
+export async function countContenders(session: Session, folder: string): Promise<number> {
+  let count = 0;
+  try {
+    for await (const child of session.children(folder, { ...PATIENTLY, withStat: true }))
+      if (contenderOf(child) !== undefined) count += 1;
+  } catch (error) {
+    if (!isZklError(error, 'NO_NODE')) throw error;
+  }
+  return count;
+}

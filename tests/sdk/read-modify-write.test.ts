@@ -1,0 +1,132 @@
+import { AtomicValue, fencedGet, fencedSet, jsonCodec, liveValue, withLock } from '@zkl/client-sdk';
+import { startTestCluster } from '@zkl/testing';
+import { afterAll, describe, expect, expectTypeOf, it } from 'vitest';
+import { z } from 'zod';
+import { PATIENCE_MS } from '../support/until.js';
+import { failure } from './support.js';
+
+const cluster = await startTestCluster({ servers: 1 });
+const client = cluster.client({ timeoutMs: PATIENCE_MS });
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+const textOf = async (path: string): Promise<string> => (await client.get(path)).text();
+const recreate = (path: string, data: string) => client.transaction().delete(path).create(path, data).commit();
+
+describe('a znode that was created again', () => {
+  it.each(['set', 'delete', 'deleteRecursive'] as const)('fails the mzxid condition of %s', async (call) => {
+    const path = `/${call}`;
+    const write = (mzxid: bigint) =>
+      call === 'set' ? client.set(path, 'x', { mzxid }) : client[call](path, { mzxid });
+    expect(await failure(write(1n))).toMatchObject({ code: 'NO_NODE', path });
+    expect(await failure(write('1' as never))).toMatchObject({ code: 'BAD_ARGUMENTS' });
+    const { stat } = await client.create(path, 'old');
+    const { zxid } = await recreate(path, 'new');
+    expect(await failure(write(stat.mzxid))).toMatchObject({ code: 'BAD_VERSION', outcome: 'rejected', path });
+    expect(await textOf(path)).toBe('new');
+    const written = await write(zxid);
+    expect(written.zxid).toBeGreaterThan(zxid);
+    expect((await client.exists(path))?.mzxid).toBe(call === 'set' ? written.zxid : undefined);
+  });
+
+  it('is noticed by update and compareAndSet', async () => {
+    await client.create('/number', '1');
+    const number = new AtomicValue(client, '/number', z.number());
+    const seen = await number.get();
+    await recreate('/number', '10');
+    expect(await number.compareAndSet(seen, 2)).toBe(false);
+    await number.update(async (value = 0) => {
+      if (value === 10) await recreate('/number', '100');
+      return value + 1;
+    });
+    expect(await textOf('/number')).toBe('101');
+  });
+});
+
+describe('a schema that converts one field and lacks another', () => {
+  const schema = z.object({ delay: z.number().transform((seconds) => seconds * 1_000), n: z.number() });
+  const options = { schema, default: { delay: 1_000, n: 0 } };
+
+  it('leaves both as they are stored in every kind of edit', async () => {
+    await client.put('/edited', '{"delay":2,"n":0,"zone":"a"}');
+    const node = client.node('/edited', schema);
+    await node.update((value) => ({ ...value, n: value.n + 1 }));
+    const { value, stat } = await node.get();
+    await node.set({ ...value, n: value.n + 1 }, { mzxid: stat.mzxid });
+    await using live = await liveValue(client, '/edited', options);
+    await live.set({ ...live.value, n: live.value.n + 1 });
+    expect(await textOf('/edited')).toBe('{"delay":2,"n":3,"zone":"a"}');
+  });
+
+  it("does not let a live value store its default as the schema's input", async () => {
+    await using live = await liveValue(client, '/unset', options);
+    expect((await failure(live.set({ ...live.value, n: 1 }))).code).toBe('INVALID_VALUE');
+    await Promise.all([live.set({ delay: 2, n: 1 }), live.set({ delay: 3, n: 1 })]);
+    expect(live.value).toEqual({ delay: 3_000, n: 1 });
+  });
+});
+
+describe('a live value', () => {
+  it('cannot be changed by those who read it', async () => {
+    await client.put('/shared', '{"hosts":["a"],"since":5}');
+    const fallback = { hosts: [], since: new Date(0) };
+    const schema = z.object({ hosts: z.array(z.string()), since: z.coerce.date() });
+    await using live = await liveValue(client, '/shared', { schema, default: fallback });
+    expect(() => live.value.hosts.pop()).toThrow(TypeError);
+    live.value.since.setTime(6);
+    expect(live.value).toEqual({ hosts: ['a'], since: new Date(5) });
+    expect(Object.isFrozen(fallback)).toBe(false);
+  });
+
+  it('has the type of its default if its codec has none', async () => {
+    await using flags = await liveValue(client, '/none', { schema: jsonCodec(), default: { beta: false } });
+    await using open = await liveValue(client, '/none', { schema: jsonCodec(), default: null });
+    await using typed = await liveValue(client, '/none', { schema: jsonCodec<{ a?: number }>(), default: {} });
+    expectTypeOf(flags.value.beta).toEqualTypeOf<boolean>();
+    expectTypeOf(open.value).toBeUnknown();
+    expectTypeOf(typed.value.a).toEqualTypeOf<number | undefined>();
+    expect(flags.value).toBe(flags.value);
+  });
+});
+
+describe('a fenced znode', () => {
+  const nextToken = () => withLock(client, '/lock', ({ token }) => token);
+  const foreign = 900n << 32n;
+
+  it('accepts the holders of the cluster that it has moved to, and no earlier ones', async () => {
+    const early = await nextToken();
+    await client.put('/moved/token', String(foreign));
+    expect((await failure(fencedGet(client, '/moved', early))).message).toContain('acquire it again');
+    const [first, second] = [await nextToken(), await nextToken()];
+    await fencedSet(client, '/moved', 'first', first);
+    await fencedSet(client, '/moved', 'second', second);
+    for (const stale of [early, first, foreign])
+      expect((await failure(fencedSet(client, '/moved', 'stale', stale))).code).toBe('BAD_VERSION');
+    expect([await textOf('/moved'), BigInt(await textOf('/moved/token'))]).toEqual(['second', second]);
+  });
+
+  it('stays protected by a lock in another cluster', async () => {
+    await client.create('/remote');
+    await fencedSet(client, '/remote', 'a', foreign);
+    for (const stale of [foreign - 1n, await nextToken()])
+      expect((await failure(fencedSet(client, '/remote', 'b', stale))).code).toBe('BAD_VERSION');
+    await fencedSet(client, '/remote', 'c', foreign + 1n);
+    expect(BigInt(await textOf('/remote/token'))).toBe(foreign + 1n);
+  });
+
+  it('notices a token that was deleted and stored again after its check', async () => {
+    await client.put('/raced/token', '1');
+    const writing = failure(fencedSet(client, '/raced', 'stale', 2n));
+    await recreate('/raced/token', '3');
+    expect((await writing).code).toBe('BAD_VERSION');
+  });
+
+  it("neither overwrites nor prints an application's own child named token", async () => {
+    await client.put('/service/token', 'secret');
+    const { code, message } = await failure(fencedSet(client, '/service', 'x', 1n));
+    expect([code, message.includes('secret'), await textOf('/service/token')]).toEqual([
+      'INVALID_VALUE',
+      false,
+      'secret',
+    ]);
+  });
+});
