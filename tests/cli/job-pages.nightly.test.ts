@@ -1,12 +1,12 @@
 // Runs the programs and commands of the quick start, and of the page for each job.
-import { runInThisContext } from 'node:vm';
 import { createClient, withLock, type Client } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { blocksOf, Project, readPage } from './follow-page.js';
+import { blockOf, compile } from '../simulation/load-program.js';
+import { Project, readPage } from './follow-page.js';
 
 test('the quick start does what it says', async () => {
   await using cleanup = new Cleanup();
@@ -34,10 +34,11 @@ test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holde
     cleanup,
     'CREATE TABLE accounts (id int, balance int, token bigint NOT NULL DEFAULT 0)\nINSERT INTO accounts VALUES (1, 100)\n',
   );
-  const { text } = blocksOf(await readPage('docs/locks.md')).find((block) => block.text.startsWith('// deposit.mjs'))!;
   type Deposit = (client: Client, db: Database, id: number, amount: number) => Promise<void>;
-  const source = `(withLock) => ${text.slice(text.indexOf('function deposit'))}`;
-  const deposit = (runInThisContext(source) as (lock: typeof withLock) => Deposit)(withLock);
+  const deposit = (await compile(
+    blockOf('docs/locks.md', '// deposit.ts'),
+    'deposit',
+  )(() => ({ withLock }))) as Deposit;
 
   /** Starts a deposit, and pauses it between its read and its write. */
   async function startPaused() {

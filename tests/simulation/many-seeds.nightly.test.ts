@@ -65,7 +65,7 @@ test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md loses no deposi
     'CREATE TABLE accounts (id int, balance int, token bigint)\nINSERT INTO accounts VALUES (1, 0, 0)\n',
   );
   type Deposit = (client: sdk.Client, db: Database, id: number, amount: number) => Promise<void>;
-  const deposit = (await compile(blockOf('docs/locks.md', '// deposit.mjs'), 'deposit')(load)) as Deposit;
+  const deposit = (await compile(blockOf('docs/locks.md', '// deposit.ts'), 'deposit')(load)) as Deposit;
   const scenario: Scenario = async (sim) => {
     await sim.outside(() => db.query('UPDATE accounts SET balance = 0, token = 0'));
     let deposits = 0;

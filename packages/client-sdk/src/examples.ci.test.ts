@@ -7,18 +7,33 @@ import { expect, it } from 'vitest';
 const source = dirname(fileURLToPath(import.meta.url));
 const root = join(source, '../../..');
 
+const JOB_PAGES = [
+  'quick-start',
+  'locks',
+  'leader',
+  'scheduled-jobs',
+  'live-configuration',
+  'service-discovery',
+  'partitions',
+];
+/** The part of the package `pg` that an example uses. */
+const PG = `declare module 'pg' {
+  interface Pool { query(text: string, values: unknown[]): Promise<{ rowCount: number | null; rows: any[] }> }
+}`;
+
 /** Every example: of the exports' comments, the package's page, and the guide. */
 async function findExamples(): Promise<ReadonlyMap<string, string>> {
   const files = (await readdir(source, { recursive: true })).filter((file) => /(?<!\.test)\.ts$/.test(file));
   const paths = [
     ...files.map((file) => join(source, file)),
     join(source, '../README.md'),
-    ...['client', 'browsers', 'recipes', 'reference/client'].map((page) => join(root, `docs/${page}.md`)),
+    join(root, 'README.md'),
+    ...[...JOB_PAGES, 'client', 'browsers', 'recipes', 'reference/client'].map((page) => join(root, `docs/${page}.md`)),
   ];
-  const examples = new Map<string, string>();
+  const examples = new Map([[join(source, 'pg.d.ts'), PG]]);
   for (const path of paths) {
     const text = await readFile(path, 'utf8');
-    for (const [, prefix = '', code = ''] of text.matchAll(/^( *\* )?```ts\n([\s\S]*?)^\1```/gm)) {
+    for (const [, prefix = '', code = ''] of text.matchAll(/^( *\* )?```[jt]s\n([\s\S]*?)^\1```/gm)) {
       const lines = code.split('\n').map((line) => line.slice(Math.min(prefix.length, line.length)));
       examples.set(join(source, `example-${examples.size}.ts`), [`// ${path}`, ...lines, 'export {};'].join('\n'));
     }
@@ -26,7 +41,7 @@ async function findExamples(): Promise<ReadonlyMap<string, string>> {
   return examples;
 }
 
-it('examples compile', async () => {
+async function compile(): Promise<ts.Program> {
   const examples = await findExamples();
   expect(examples.size).toBeGreaterThanOrEqual(5);
   const { config } = ts.readConfigFile(join(root, 'tsconfig.base.json'), (path) => ts.sys.readFile(path)) as {
@@ -41,10 +56,44 @@ it('examples compile', async () => {
     const example = examples.get(path);
     return example === undefined ? disk.getSourceFile(path, target) : ts.createSourceFile(path, example, target);
   };
-  const program = ts.createProgram([...examples.keys()], options, host);
+  return ts.createProgram([...examples.keys()], options, host);
+}
+
+const program = await compile();
+
+it('examples compile as strict TypeScript', () => {
   const problems = ts.getPreEmitDiagnostics(program).map(({ file, messageText }) => {
     const where = file === undefined ? '' : file.text.split('\n', 1)[0];
     return `${where}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`;
   });
   expect(problems).toEqual([]);
+});
+
+it('the root exports every type that its signatures name', () => {
+  const checker = program.getTypeChecker();
+  const resolve = (symbol: ts.Symbol) =>
+    symbol.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(symbol) : symbol;
+  const entry = checker.getSymbolAtLocation(program.getSourceFile(join(source, 'index.ts'))!)!;
+  const exported = checker.getExportsOfModule(entry).map(resolve);
+  const reached = new Set(exported);
+  const visit = (node: ts.Node): void => {
+    const isPrivate = ts.isClassElement(node) && node.name !== undefined && ts.isPrivateIdentifier(node.name);
+    if (ts.isBlock(node) || isPrivate || ts.getJSDocTags(node).some(({ tagName }) => tagName.text === 'internal'))
+      return;
+    const name = ts.isTypeReferenceNode(node)
+      ? node.typeName
+      : ts.isExpressionWithTypeArguments(node)
+        ? node.expression
+        : undefined;
+    const named = name && checker.getSymbolAtLocation(name);
+    const symbol = named && resolve(named);
+    const isOwn = symbol?.declarations?.[0]?.getSourceFile().fileName.includes('node_modules') === false;
+    if (isOwn && !(symbol.flags & ts.SymbolFlags.TypeParameter)) reached.add(symbol);
+    node.forEachChild(visit);
+  };
+  for (const symbol of reached) symbol.declarations?.forEach(visit);
+  const missing = [...reached].slice(new Set(exported).size);
+  expect(missing.map(({ name, declarations }) => `${name} of ${declarations?.[0]?.getSourceFile().fileName}`)).toEqual(
+    [],
+  );
 });
