@@ -7,7 +7,9 @@ import {
   ByteWriter,
   OPEN_ACL,
   SUPER_AUTH_ID,
+  type ClientCommand,
   type Command,
+  type CommandTags,
   type Reply,
   type WriteId,
 } from '@zkl/wire';
@@ -214,28 +216,20 @@ describe('a session stream', () => {
     },
   );
 
-  it('a session stream rejects internal commands from a client, and keeps working', async () => {
+  it('a session stream rejects writes for another session, and keeps working', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup);
     const transport = connectTo(cleanup, baseUrl);
     const other = await openSession(createClient(SessionService, transport), 10_000);
     const stream = await streamTo(cleanup, baseUrl);
     const session = { epoch: Number(other.id >> 32n), counter: Number(other.id & 0xffff_ffffn) };
-    const id = new Uint8Array(16);
     stream.write(
-      { command: { kind: 'sessionsExpire', sessions: [session] } },
-      { command: { kind: 'raiseLevel', level: 1, limits: { valueBytesMax: 1, sessionsMax: 1 }, history: { id } } },
-      { command: { kind: 'setLimits', valueBytesMax: 1 } },
-      { command: { kind: 'planLevel', plan: 'hold' } },
-      { command: { kind: 'nameHistory', id } },
-      { command: { kind: 'reap', nodes: [] } },
       { command: { kind: 'create', path: '/x', data: null, mode: 'ephemeral' }, tags: { session } },
       { command: { kind: 'sessionClose' }, tags: { session } },
       { command: { kind: 'sessionOpen', timeoutMs: 1, secretHash: new Uint8Array(32) } },
       { command: create('/fine') },
     );
-    expect(kinds(await stream.nextReplies(10))).toEqual([
-      ...Array.from({ length: 6 }, () => 'BAD_ARGUMENTS'),
+    expect(kinds(await stream.nextReplies(4))).toEqual([
       'AUTH_FAILED',
       'AUTH_FAILED',
       // As with the `Open` RPC, a timeout that is out of bounds is clamped instead of rejected.
@@ -244,20 +238,30 @@ describe('a session stream', () => {
     ]);
   });
 
-  it('a session stream rejects the commands of the ZooKeeper front end, even for its own session', async () => {
+  it('a session stream rejects every kind that is not for clients, even for its own session', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl } = await startServer(cleanup, { zookeeper: { enabled: true } });
     const own = await openSession(createClient(SessionService, connectTo(cleanup, baseUrl)), 10_000);
     const stream = await streamTo(cleanup, baseUrl, { session: own.ref, attachment: 1n });
     const session = { epoch: Number(own.id >> 32n), counter: Number(own.id & 0xffff_ffffn) };
     const tags = { session, guard: { attachment: 0, authIds: [SUPER_AUTH_ID] } };
-    stream.write(
-      { command: create('/guarded'), tags },
-      { command: { kind: 'setAcl', path: '/', acl: OPEN_ACL, expectedVersion: -1 }, tags },
-      { command: { kind: 'sessionAttach' }, tags: { session } },
-      { command: create('/fine'), tags: { session } },
-    );
-    expect(kinds(await stream.nextReplies(4))).toEqual(['BAD_ARGUMENTS', 'BAD_ARGUMENTS', 'BAD_ARGUMENTS', 'created']);
+    const [id, limits] = [new Uint8Array(16), { valueBytesMax: 1, sessionsMax: 1 }];
+    type Kind = Exclude<Command, ClientCommand>['kind'] | 'guarded';
+    const writes = Object.values({
+      guarded: { command: create('/guarded'), tags },
+      setAcl: { command: { kind: 'setAcl', path: '/', acl: OPEN_ACL, expectedVersion: -1 }, tags },
+      sessionAttach: { command: { kind: 'sessionAttach' }, tags: { session } },
+      sessionsExpire: { command: { kind: 'sessionsExpire', sessions: [session] } },
+      sessionsCheckpoint: { command: { kind: 'sessionsCheckpoint', checkpoints: [{ session, idleMs: 1 }] } },
+      raiseLevel: { command: { kind: 'raiseLevel', level: 1, limits, history: { id } } },
+      setLimits: { command: { kind: 'setLimits', ...limits } },
+      planLevel: { command: { kind: 'planLevel', plan: 'hold' } },
+      nameHistory: { command: { kind: 'nameHistory', id } },
+      reap: { command: { kind: 'reap', nodes: [] } },
+    } satisfies Record<Kind, { command: Command; tags?: CommandTags }>);
+    stream.write(...writes, { command: create('/fine'), tags: { session } });
+    const refusals = writes.map(() => ({ kind: 'refused', code: 'BAD_ARGUMENTS' }));
+    expect(await stream.nextReplies(writes.length + 1)).toMatchObject([...refusals, { kind: 'created' }]);
   });
 
   it('a session stream rejects an unknown kind of write before it reaches the log, and keeps working', async () => {

@@ -24,7 +24,7 @@ import { UnaryRequests } from './api/services/unary-requests.js';
 import { ZooKeeperPort, type ZooKeeperModule } from './api/zookeeper/zookeeper-port.js';
 import { rejected } from './base/failure.js';
 import type { ServerMetrics } from './metrics/metrics.js';
-import { messageBytesMax, valueBytesPossible, writeBytesMax } from './options/message-sizes.js';
+import { messageBytesMax, valueBytesPossible } from './options/message-sizes.js';
 import type { ServerContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
 
@@ -128,7 +128,6 @@ function serviceDependencies(
     ...layers.coordination.streams,
     levelGate,
     serverId: options.serverId,
-    writeBytesMax: writeBytesMax(options.limits),
     requestTimeoutMs: options.timing.requestTimeoutMs,
     onRequestEnd: (method, code, durationMs) => metrics?.onRequestEnd(method, code, durationMs),
   });

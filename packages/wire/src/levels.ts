@@ -1,5 +1,4 @@
-import * as k from './command-layout.js';
-import { KIND_NAME_HISTORY, KIND_PLAN_LEVEL, KIND_RAISE_LEVEL, KIND_SET_LIMITS } from './rule-commands.js';
+import { KINDS_BY_NUMBER } from './command-kinds.js';
 
 /**
  * The release that introduced each *feature level*. During a rolling upgrade, all servers must
@@ -60,33 +59,9 @@ export const LEVEL_WITHOUT_POLICY = 1;
 export const LEVEL_MAX = LEVEL_RELEASES.length - 1;
 
 /**
- * The command kinds that each level adds. Kinds that are valid only inside a transaction are
- * malformed as standalone commands at every level.
- */
-const KINDS_OF_LEVELS: readonly (readonly number[])[] = [
-  [
-    ...[k.KIND_CREATE, k.KIND_SET, k.KIND_DELETE, k.KIND_DELETE_RECURSIVE, k.KIND_TRANSACTION, k.KIND_SET_QUOTA],
-    ...[k.KIND_REAP, k.KIND_CHECK, k.KIND_CHECK_ABSENT, k.KIND_GET, k.KIND_EXISTS],
-    ...[k.KIND_REGISTER_WRITE, k.KIND_REGISTER_GUESS],
-    ...[k.KIND_SESSION_OPEN, k.KIND_SESSION_CLOSE, k.KIND_SESSIONS_EXPIRE],
-    ...[KIND_RAISE_LEVEL, KIND_PLAN_LEVEL, KIND_NAME_HISTORY],
-  ],
-  [KIND_SET_LIMITS],
-  [k.KIND_AS],
-  [k.KIND_CREATE_WITH_PARENTS, k.KIND_PUT],
-  [k.KIND_GUARDED, k.KIND_SET_ACL, k.KIND_SESSION_ATTACH],
-  [k.KIND_SESSIONS_CHECKPOINT, k.KIND_ADVANCE_SEQUENCE],
-];
-
-const LEVEL_OF_KIND: readonly (number | undefined)[] = Array.from({ length: k.KIND_MASK + 1 }, (_, kind) => {
-  const level = KINDS_OF_LEVELS.findIndex((kinds) => kinds.includes(kind));
-  return level < 0 ? undefined : level;
-});
-
-/**
  * Returns the feature level that a cluster needs before its log may contain this kind of command.
  * Returns undefined for a kind that this release does not know, and so must not propose.
  */
 export function levelOfKind(kind: number): number | undefined {
-  return LEVEL_OF_KIND[kind];
+  return KINDS_BY_NUMBER[kind]?.level;
 }

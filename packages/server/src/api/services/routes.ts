@@ -62,7 +62,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
   router.service(HistoryService, historyService(unary, dependencies.memory));
   router.service(RegisterService, registerService(unary));
   const session = {
-    ...sessionService({ unary, timeouts: options.timing, toucher }),
+    ...sessionService({ unary, toucher }),
     ...attachService(unary, streams),
   };
   router.service(SessionService, session, { shutdownSignal });

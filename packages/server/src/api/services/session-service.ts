@@ -9,17 +9,13 @@ import {
 } from '@zkl/protocol';
 import { SECRET_HASH_BYTES, type Command } from '@zkl/wire';
 import { badArguments, rejected, type Failure } from '../../base/failure.js';
-import { grantedTimeoutMs, type SessionTimeouts } from '../../coordination/session/granted-timeout.js';
 import type { SessionToucher } from '../../coordination/session/session-toucher.js';
-import type { Permit } from '../../security/auth/permit.js';
-import { permitOf } from '../rpc/rpc-call.js';
 import type { UnaryRequests } from './unary-requests.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 
 /** Dependencies of SessionService's unary methods. */
 export interface SessionServiceDependencies {
   readonly unary: UnaryRequests;
-  readonly timeouts: SessionTimeouts;
   readonly toucher: SessionToucher;
 }
 
@@ -27,16 +23,12 @@ export interface SessionServiceDependencies {
 export function sessionService(
   dependencies: SessionServiceDependencies,
 ): Pick<ServiceImpl<typeof SessionService>, 'open' | 'keepAlive' | 'close'> {
-  const { unary, timeouts, toucher } = dependencies;
+  const { unary, toucher } = dependencies;
   return {
     open: (request, context) =>
-      unary.write(context, openCommand(timeouts, request, permitOf(context)), request.writeId, (result, header) =>
+      unary.write(context, openCommand(request), request.writeId, (result, header) =>
         result.kind === 'sessionOpened'
-          ? create(OpenResponseSchema, {
-              header,
-              sessionId: zxidToBigint(result.session),
-              timeoutMs: permitOf(context)?.reportedTimeoutMs(result.timeoutMs) ?? result.timeoutMs,
-            })
+          ? create(OpenResponseSchema, { header, sessionId: zxidToBigint(result.session), timeoutMs: result.timeoutMs })
           : undefined,
       ),
     keepAlive: (request, context) =>
@@ -60,13 +52,9 @@ export function sessionService(
   };
 }
 
-function openCommand(
-  timeouts: SessionTimeouts,
-  { timeoutMs, secretHash }: OpenRequest,
-  permit: Permit | undefined,
-): Command | Failure {
+function openCommand({ timeoutMs, secretHash }: OpenRequest): Command | Failure {
   if (secretHash.byteLength !== SECRET_HASH_BYTES) {
     return badArguments(`secret_hash must have ${SECRET_HASH_BYTES} bytes: the SHA-256 hash of the session secret.`);
   }
-  return { kind: 'sessionOpen', timeoutMs: grantedTimeoutMs(timeoutMs, timeouts, permit), secretHash };
+  return { kind: 'sessionOpen', timeoutMs, secretHash };
 }

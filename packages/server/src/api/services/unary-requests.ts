@@ -25,12 +25,12 @@ import { toConnectError } from '../rpc/connect-error.js';
 import type { Client, Owners } from '../../coordination/owners/owners.js';
 import type { ReplicatedLimits } from '../../coordination/owners/replicated-limits.js';
 import type { Admission } from '../../coordination/request/admission.js';
-import { admitWrite, type PrepareWrite, type WriteRules } from '../../coordination/request/admit-write.js';
+import { admitWrite, type WriteRules } from '../../coordination/request/admit-write.js';
 import { deadlineOf, type GiveUp } from '../../coordination/request/deadline.js';
 import { rejected, type Failure } from '../../base/failure.js';
-import { resultOfParents } from '../../coordination/request/parents.js';
 import { noLeader } from '../../coordination/request/leader-wait.js';
 import { awaitRead, type ReadPathDependencies } from '../../coordination/request/read-path.js';
+import { WriteCompletion } from '../../coordination/request/write-completion.js';
 import {
   submitWrite,
   type WritePathDependencies,
@@ -124,7 +124,7 @@ export class UnaryRequests {
   }
 
   get writeBytesMax(): number {
-    return this.#dependencies.writeBytesMax;
+    return this.#dependencies.limits.writeBytesMax;
   }
 
   /** The id of the current leader, or 0 if none is known. */
@@ -155,18 +155,13 @@ export class UnaryRequests {
       if (credentials !== undefined && !isSession(credentials.session)) return end(NO_SESSION);
       const client = this.clientOf(context);
       const { permit, owner } = client;
-      const { replicatedLimits } = this.#dependencies;
-      const isOpen = command.kind === 'sessionOpen';
-      const flagged = isOpen ? { ...command, timeoutMs: replicatedLimits.opening(owner, command.timeoutMs) } : command;
-      const encoded = encodeCommand(flagged, { writeId, session: credentials?.session });
-      const prepare: PrepareWrite = (reader, bytes) => replicatedLimits.clientIdFailure(reader, client) ?? bytes;
-      const operation = admitWrite(this.#dependencies, encoded, permit, undefined, prepare);
+      const encoded = encodeCommand(command, { writeId, session: credentials?.session });
+      const operation = admitWrite(this.#dependencies, encoded, client);
       if ('code' in operation) return end(operation);
       const mayBeRetriedAsCreate = command.kind === 'createWithParents' && writeId !== undefined;
       const refusal = mayBeRetriedAsCreate ? this.#dependencies.levelGate.refusalOfParentsField() : undefined;
       if (refusal !== undefined) return end(refusal);
-      const hasParents = command.kind === 'put' || command.kind === 'createWithParents';
-      const audited = hasParents ? encoded : operation;
+      const completion = new WriteCompletion(this.#dependencies.replicatedLimits, client, encoded, operation);
       const request = { operation, hasWriteId: writeId !== undefined, deadlineMs: this.#deadline(context) };
       return admitted(
         this.#dependencies,
@@ -174,14 +169,8 @@ export class UnaryRequests {
         end,
         (settle) => {
           const onReply = (reply: WriteReply): void => {
-            if (reply.kind === 'failure') {
-              permit?.auditWrite(audited, reply.failure.code);
-              return settle(reply.failure);
-            }
-            const result = hasParents ? resultOfParents(encoded, reply.result) : reply.result;
-            permit?.auditWrite(audited, result);
-            const limited = isOpen ? replicatedLimits.onOpenResult(client, result) : undefined;
-            if (result.kind === 'error') return settle(limited ?? failureOfResult(result));
+            const result = completion.finishReply(reply);
+            if ('code' in result) return settle(result);
             return settle(undefined, respond(result, this.header(result.zxid)) ?? reusedWriteId(result.zxid));
           };
           const giveUp =
@@ -190,9 +179,7 @@ export class UnaryRequests {
               : this.#submitFor(credentials, request, { method: context.method.name, permit }, onReply);
           if (permit === undefined) return giveUp;
           return (why) => {
-            // Audit a cancelled write too. Otherwise a caller could avoid the audit log by not
-            // waiting for the response.
-            if (why === 'cancelled') permit.auditWrite(audited, 'OUTCOME_UNKNOWN');
+            if (why === 'cancelled') completion.audit('OUTCOME_UNKNOWN');
             giveUp(why);
           };
         },
@@ -389,9 +376,4 @@ export class UnaryRequests {
  */
 function isFailure(reply: unknown): reply is Failure {
   return typeof reply === 'object' && reply !== null && !('$typeName' in reply) && 'code' in reply;
-}
-
-function failureOfResult(result: Extract<Result, { kind: 'error' }>): Failure {
-  const { outcome, retryable } = ERROR_CODES[result.code];
-  return { code: result.code, outcome, retryable, path: result.path, zxid: result.zxid };
 }

@@ -1,24 +1,16 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import type { ChangeTail, OrderingBarriers, ReadSteps } from '@zkl/state-machine';
-import {
-  encodeCommand,
-  ERROR_CODES_EDITION,
-  KIND_MASK,
-  KIND_SESSION_OPEN,
-  type Acl,
-  type AuthId,
-  type Result,
-  type SingleReply,
-} from '@zkl/wire';
+import { encodeCommand, ERROR_CODES_EDITION, type Acl, type AuthId, type Result, type SingleReply } from '@zkl/wire';
 import type { ConnectRequest, Link, LinkEvents, LinkQuery } from '@zkl/zookeeper';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { Holding } from '../../coordination/owners/holding.js';
-import type { Owner } from '../../coordination/owners/owners.js';
+import type { Client, Owner } from '../../coordination/owners/owners.js';
 import { answerCount, answerOne } from '../../coordination/request/answer-query.js';
-import { submitWrite } from '../../coordination/request/write-path.js';
+import { WriteCompletion } from '../../coordination/request/write-completion.js';
+import type { WriteReply, WriteRequest } from '../../coordination/request/write-path.js';
 import { grantedTimeoutMs } from '../../coordination/session/granted-timeout.js';
 import { secretHashOf, type AccessVerdict } from '../../coordination/session/session-access.js';
-import { SessionStream } from '../../coordination/stream/session-stream.js';
+import type { SessionStream } from '../../coordination/stream/session-stream.js';
 import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';
 import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.js';
 import type { StreamPort } from '../../coordination/stream/stream-output.js';
@@ -26,9 +18,12 @@ import type { Permit } from '../../security/auth/permit.js';
 import { ADMIN, EXISTS, READ } from '../../security/auth/rights.js';
 import type { SessionTokens } from './session-tokens.js';
 
+type SharedWithStreams = 'state' | 'slices' | 'readBarrier' | 'access' | 'attachments' | 'limits' | 'replicatedLimits';
+
 /** What all ZooKeeper connections of a server share. */
-export interface LinkDependencies extends Pick<Link, 'protects'> {
-  readonly streams: SessionStreamDependencies;
+export interface LinkDependencies extends Pick<Link, 'protects'>, Pick<SessionStreamDependencies, SharedWithStreams> {
+  readonly openStream: (port: StreamPort, permit: Permit | undefined) => SessionStream;
+  readonly submitWrite: (request: WriteRequest, done: (reply: WriteReply) => void) => void;
   readonly barriers: OrderingBarriers;
   readonly tokens: SessionTokens;
   /** Calls back when sessions can be opened, or with the reason why they cannot. */
@@ -104,7 +99,7 @@ export class ZooKeeperLink implements Link {
   }
 
   attach(request: ConnectRequest): void {
-    const { state, readBarrier } = this.#dependencies.streams;
+    const { state, readBarrier } = this.#dependencies;
     const { session, lastSeen } = request;
     const refusal =
       this.#permit?.check({ method: session ? 'Attach' : 'Open', need: 'write somewhere' }) ?? this.#identify();
@@ -139,21 +134,21 @@ export class ZooKeeperLink implements Link {
   }
 
   read({ query, path, startAfter, pageSize = CHILDREN_PAGE }: LinkQuery): SingleReply {
-    const { state } = this.#dependencies.streams;
+    const { state } = this.#dependencies;
     const single = { query, path, startAfter, pageSize, flags: 0 };
     return answerOne(state, single, state.appliedZxid, 0, this.#permit);
   }
 
   count(path: string): ReadSteps<SingleReply> {
-    return answerCount(this.#dependencies.streams.state, path, 0, this.#permit);
+    return answerCount(this.#dependencies.state, path, 0, this.#permit);
   }
 
   childCount(path: string): number {
-    return this.#dependencies.streams.state.childCount(path);
+    return this.#dependencies.state.childCount(path);
   }
 
   followChanges(): ChangeTail {
-    return this.#dependencies.streams.state.followChanges();
+    return this.#dependencies.state.followChanges();
   }
 
   countRequest(isFailure: boolean, nowMs: number): void {
@@ -161,23 +156,23 @@ export class ZooKeeperLink implements Link {
   }
 
   get isSliceSpent(): boolean {
-    return this.#dependencies.streams.slices.isSpent;
+    return this.#dependencies.slices.isSpent;
   }
 
   chargeSlice(ms: number): void {
-    this.#dependencies.streams.slices.charge(ms);
+    this.#dependencies.slices.charge(ms);
   }
 
   awaitSlice(resume: () => void, hasBegun: boolean): void {
-    this.#dependencies.streams.slices.wait(this.owner, resume, hasBegun);
+    this.#dependencies.slices.wait(this.owner, resume, hasBegun);
   }
 
   aclOf(path: string): Acl | undefined {
-    return this.#dependencies.streams.state.aclOf(path);
+    return this.#dependencies.state.aclOf(path);
   }
 
   ephemerals(): readonly string[] {
-    return this.#session === undefined ? [] : this.#dependencies.streams.state.ephemerals(this.#session);
+    return this.#session === undefined ? [] : this.#dependencies.state.ephemerals(this.#session);
   }
 
   maySee(path: string, children: boolean): boolean {
@@ -200,7 +195,7 @@ export class ZooKeeperLink implements Link {
     if (failure === undefined) this.#dependencies.tokens.set(this.#session!, hash);
     const limited = failure === undefined ? this.#identify() : undefined;
     if (limited !== undefined) this.#fail(limited);
-    const { clients } = this.#dependencies.streams.attachments;
+    const { clients } = this.#dependencies.attachments;
     const listed = this.#session && clients.get(this.#session);
     if (listed !== undefined) clients.set(this.#session!, { ...listed, caller: this.#permit.callerName });
     return failure === undefined;
@@ -212,14 +207,17 @@ export class ZooKeeperLink implements Link {
     queueMicrotask(() => this.#stream?.end());
   }
 
+  get #client(): Client {
+    return { owner: this.owner, permit: this.#permit };
+  }
+
   #identify(): Failure | undefined {
     const watches = this.#watches;
     this.#countWatches(-watches);
     const failure = this.#holding.identify(this.#permit);
     this.#countWatches(watches);
     if (failure !== undefined || this.#session === undefined) return failure;
-    const client = { owner: this.owner, permit: this.#permit };
-    const refusal = this.#dependencies.streams.replicatedLimits.identify(this.#session, client, this.#isInReserve);
+    const refusal = this.#dependencies.replicatedLimits.identify(this.#session, this.#client, this.#isInReserve);
     // Left to expire, the session would use up the share of the other callers at this address.
     if (refusal) this.#write(encodeCommand({ kind: 'sessionClose' }, { session: this.#session }), () => undefined);
     return refusal;
@@ -231,9 +229,9 @@ export class ZooKeeperLink implements Link {
   }
 
   #open({ secret, timeoutMs: askedMs }: ConnectRequest): void {
-    const { limits, replicatedLimits, state } = this.#dependencies.streams;
+    const { state } = this.#dependencies;
     this.#isInReserve = state.sessionCount >= state.rules.limits.sessionsMax;
-    const timeoutMs = replicatedLimits.opening(this.owner, grantedTimeoutMs(askedMs, limits, this.#permit));
+    const timeoutMs = grantedTimeoutMs(this.#dependencies, this.#client, askedMs);
     this.#write(encodeCommand({ kind: 'sessionOpen', timeoutMs, secretHash: secretHashOf(secret, true) }), (result) => {
       if (result.kind === 'sessionOpened') this.#begin(result.session, secret, 0, result.zxid);
     });
@@ -252,7 +250,7 @@ export class ZooKeeperLink implements Link {
       });
     };
     const call = { method: 'Attach', permit: this.#permit };
-    this.#dependencies.streams.access.check(credentials, performance.now() + CONNECT_MS, onVerdict, call);
+    this.#dependencies.access.check(credentials, performance.now() + CONNECT_MS, onVerdict, call);
   }
 
   #checkToken(method: string, session: Zxid): Failure | undefined {
@@ -262,14 +260,10 @@ export class ZooKeeperLink implements Link {
   #write(operation: Uint8Array, done: (result: Result) => void): void {
     if (this.#isClosed) return;
     const request = { operation, hasWriteId: false, deadlineMs: performance.now() + CONNECT_MS };
-    submitWrite(this.#dependencies.streams, request, (reply) => {
-      this.#permit?.auditWrite(operation, reply.kind === 'result' ? reply.result : reply.failure.code);
-      if (reply.kind === 'failure') return this.#fail(reply.failure);
-      const { result } = reply;
-      const isOpen = (operation[0]! & KIND_MASK) === KIND_SESSION_OPEN;
-      const client = { owner: this.owner, permit: this.#permit };
-      const limited = isOpen ? this.#dependencies.streams.replicatedLimits.onOpenResult(client, result) : undefined;
-      if (result.kind === 'error') return this.#fail(limited ?? rejected(result.code));
+    const completion = new WriteCompletion(this.#dependencies.replicatedLimits, this.#client, operation);
+    this.#dependencies.submitWrite(request, (reply) => {
+      const result = completion.finishReply(reply);
+      if ('code' in result) return this.#fail(result);
       return this.#isClosed ? undefined : done(result);
     });
   }
@@ -297,7 +291,7 @@ export class ZooKeeperLink implements Link {
       },
     };
     this.#session = session;
-    this.#stream = new SessionStream(this.#dependencies.streams, port, permit);
+    this.#stream = this.#dependencies.openStream(port, permit);
     this.#stream.whenWantsMore(() => events.onWantsMore());
     const history = new Uint8Array(0);
     const credentials = { session, secret, lastSeen, history, isZooKeeper: true };

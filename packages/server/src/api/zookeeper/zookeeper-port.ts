@@ -10,6 +10,8 @@ import { rejected, shownPath, type Failure } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import type { Coordination } from '../../coordination/coordination.js';
 import { HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
+import { submitWrite } from '../../coordination/request/write-path.js';
+import { SessionStream } from '../../coordination/stream/session-stream.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { LogThrottle } from '../../replica/identity/log-throttle.js';
 import type { Replica } from '../../replica/replica.js';
@@ -82,7 +84,9 @@ export class ZooKeeperPort {
     const { logger, accessControl, replica, coordination, partialRequests } = this.#dependencies;
     const { state, view } = replica;
     const shared: LinkDependencies = {
-      streams: coordination.streams,
+      ...coordination.streams,
+      openStream: (port, permit) => new SessionStream(coordination.streams, port, permit),
+      submitWrite: (request, done) => submitWrite(coordination.streams, request, done),
       barriers: replica.digested.barriers,
       tokens: new SessionTokens(replica),
       whenAvailable: (done) => this.#whenAvailable(done, WAITS_MAX),
@@ -97,7 +101,7 @@ export class ZooKeeperPort {
         return state.appliedZxid;
       },
       get isServing() {
-        return view.closed === undefined && (view.serving || view.graceLeftMs(shared.streams.leaderGraceMs) > 0);
+        return view.closed === undefined && (view.serving || view.graceLeftMs(coordination.streams.leaderGraceMs) > 0);
       },
       get frameBytesMax() {
         return state.rules.limits.valueBytesMax + FRAME_EXTRA_BYTES;

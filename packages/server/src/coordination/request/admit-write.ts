@@ -1,8 +1,11 @@
 import {
   CommandReader,
   createsParents,
+  decodeCommand,
+  encodeCommand,
   KIND_ADVANCE_SEQUENCE,
   KIND_MASK,
+  KIND_SESSION_OPEN,
   LEVEL_OF_LONG_PATHS,
   levelOfKind,
   SHORT_PATH_BYTES_MAX,
@@ -10,23 +13,23 @@ import {
 import { rejected, type Failure } from '../../base/failure.js';
 import { writeTooLargeMessage } from '../../options/message-sizes.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
-import type { Permit } from '../../security/auth/permit.js';
 import { CallerStamper } from '../../security/auth/caller-stamper.js';
+import type { Client } from '../owners/owners.js';
+import type { ReplicatedLimits } from '../owners/replicated-limits.js';
+import { grantedTimeoutMs, type SessionTimeouts } from '../session/granted-timeout.js';
 import { admitParents } from './parents.js';
 
 /** The server state and limits against which `admitWrite` checks a write. */
 export interface WriteRules {
   readonly state: { readonly rules: { readonly level: number } };
   readonly levelGate: Pick<LevelGate, 'refusal'>;
-  /** Size limit of one write as it is stored in the log, including the caller's name. */
-  readonly writeBytesMax: number;
+  readonly replicatedLimits: Pick<ReplicatedLimits, 'clientIdFailure' | 'opening'>;
+  /** `writeBytesMax` applies to a write as it is stored in the log, including the caller's name. */
+  readonly limits: SessionTimeouts & { readonly writeBytesMax: number };
 }
 
-/**
- * A protocol-specific check of a well-formed command, which `reader` has just parsed. Returns the
- * command, possibly rewritten, or the failure that rejects it.
- */
-export type PrepareWrite = (reader: CommandReader, command: Uint8Array) => Uint8Array | Failure;
+/** A protocol-specific check of a well-formed command, which `reader` has just parsed. */
+export type CheckWrite = (reader: CommandReader) => Failure | undefined;
 
 const PATH_TOO_LONG = `A path may have at most ${SHORT_PATH_BYTES_MAX} bytes until the cluster is at feature level ${LEVEL_OF_LONG_PATHS}: see "zkl level".`;
 
@@ -40,21 +43,22 @@ const reader = new CommandReader();
  * The caller's grants are checked before the feature level and the size, because those errors
  * describe the cluster (its members, their releases, its limits), which an unauthorised caller must
  * not learn. An accepted write is returned without a copy unless the caller's name must be added,
- * or `admitParents` rewrites it.
+ * it opens a session, or `admitParents` rewrites it. `WriteCompletion` takes its outcome.
  *
- * @param permit - Undefined on a server without access control.
  * @param stamper - A connection that pipelines writes must pass the same one for all of them.
  */
 export function admitWrite(
   rules: WriteRules,
   command: Uint8Array,
-  permit: Permit | undefined,
-  stamper: CallerStamper | undefined = permit && new CallerStamper(permit),
-  prepare?: PrepareWrite,
+  client: Client,
+  stamper: CallerStamper | undefined = client.permit && new CallerStamper(client.permit),
+  check?: CheckWrite,
 ): Uint8Array | Failure {
   if (!reader.read(command, 0, command.length)) return tooLarge(rules, command) ?? unreadable(rules, command[0]);
-  const prepared = prepare?.(reader, command) ?? command;
-  if ('code' in prepared) return prepared;
+  const refusal = check?.(reader) ?? rules.replicatedLimits.clientIdFailure(reader, client);
+  if (refusal !== undefined) return refusal;
+  const prepared = reader.kind === KIND_SESSION_OPEN ? withGrantedTimeout(rules, command, client) : command;
+  const { permit } = client;
   const failure = permit?.checkCommand(reader);
   if (failure !== undefined) return failure;
   if (
@@ -65,14 +69,21 @@ export function admitWrite(
     return rejected('BAD_ARGUMENTS', { message: PATH_TOO_LONG });
   const levelFailure = rules.levelGate.refusal(reader.advancesSequence ? KIND_ADVANCE_SEQUENCE : command[0]);
   const logged = createsParents(reader.kind)
-    ? admitParents(reader, prepared, permit?.requiredDepth(reader) ?? 0, levelFailure, rules.writeBytesMax)
+    ? admitParents(reader, prepared, permit?.requiredDepth(reader) ?? 0, levelFailure, rules.limits.writeBytesMax)
     : (levelFailure ?? prepared);
   if ('code' in logged) return logged;
   const named = stamper?.named(logged, rules.state.rules.level) ?? logged;
   return tooLarge(rules, named) ?? named;
 }
 
-function tooLarge({ writeBytesMax }: WriteRules, { length }: Uint8Array): Failure | undefined {
+function withGrantedTimeout(rules: WriteRules, bytes: Uint8Array, client: Client): Uint8Array {
+  const decoded = decodeCommand(bytes);
+  if (decoded?.command.kind !== 'sessionOpen') return bytes;
+  const timeoutMs = grantedTimeoutMs(rules, client, decoded.command.timeoutMs);
+  return encodeCommand({ ...decoded.command, timeoutMs }, decoded);
+}
+
+function tooLarge({ limits: { writeBytesMax } }: WriteRules, { length }: Uint8Array): Failure | undefined {
   if (length <= writeBytesMax) return undefined;
   return rejected('MESSAGE_TOO_LARGE', { message: writeTooLargeMessage(length, writeBytesMax) });
 }

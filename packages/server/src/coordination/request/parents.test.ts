@@ -3,11 +3,11 @@ import { CREATE_MODES, decodeCommand, encodeCommand, type Command, type CommandT
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import type { Failure } from '../../base/failure.js';
-import { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { growthOf } from '../leader/write-growth.js';
 import { admitWrite } from './admit-write.js';
 import { resultOfParents } from './parents.js';
+import { CLIENT, rulesOf } from '../../testing/test-admit.js';
 import { permitFor } from '../../testing/test-permit.js';
 
 const SESSION = { epoch: 1, counter: 2 };
@@ -27,10 +27,8 @@ class Replica {
   }
 
   write(command: Command, permit?: Permit, tags: CommandTags = {}): Result | Failure {
-    const levelGate = new LevelGate({ level: () => this.level, members: () => [] });
-    const rules = { state: { rules: { level: this.level } }, levelGate, writeBytesMax: 10_000 };
     const request = encodeCommand(command, tags);
-    const logged = admitWrite(rules, request, permit);
+    const logged = admitWrite(rulesOf(this.level, 10_000), request, { ...CLIENT, permit });
     if ('code' in logged) return logged;
     const payload = Buffer.concat([Buffer.alloc(4), logged]);
     payload.writeUInt32LE(logged.length);
@@ -159,9 +157,7 @@ it('counts only the missing parents towards the data size limit', () => {
   const create = (path: string): Command => ({ kind: 'create', path, data: null, mode: 'persistent' });
   replica.write(put('/a/bb', 10));
   expect(growth(put('/a/bb', 4))).toBe(-6);
-  const levelGate = new LevelGate({ level: () => 2, members: () => [] });
-  const rules = { state: { rules: { level: 2 } }, levelGate, writeBytesMax: 10_000 };
-  const fallback = admitWrite(rules, encodeCommand(put('/a/bb', 4)), undefined) as Uint8Array;
+  const fallback = admitWrite(rulesOf(2, 10_000), encodeCommand(put('/a/bb', 4)), CLIENT) as Uint8Array;
   expect(growth(decodeCommand(fallback)!.command)).toBe(0);
   expect(growth(put('/a/c', 0))).toBe(growth(create('/a/c')));
   expect(growth(put('/a/bb/c/dd/e', 0))).toBe(2 * growth(create('/c')) + growth(create('/dd')));

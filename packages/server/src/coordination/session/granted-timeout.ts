@@ -1,4 +1,5 @@
-import type { Permit } from '../../security/auth/permit.js';
+import type { Client } from '../owners/owners.js';
+import type { ReplicatedLimits } from '../owners/replicated-limits.js';
 
 /** The range of session timeouts that this server grants. */
 export interface SessionTimeouts {
@@ -10,15 +11,16 @@ export interface SessionTimeouts {
 const TIMEOUT_DEFAULT_MS = 10_000;
 
 /**
- * Returns the timeout to store for a new session: the requested one, clamped to the server's limits
- * and marked for the caller (`session-mark.ts`). 0 requests the default.
+ * Returns the timeout for a `sessionOpen`: the requested one (0 for the default), clamped to the
+ * server's limits, and marked for the caller (`session-mark.ts`) and for the reserve of sessions.
+ * Call it once for each open, because it counts the open as in flight.
  */
 export function grantedTimeoutMs(
+  { limits, replicatedLimits }: { limits: SessionTimeouts; replicatedLimits: Pick<ReplicatedLimits, 'opening'> },
+  { owner, permit }: Client,
   askedMs: number,
-  { minSessionTimeoutMs, maxSessionTimeoutMs }: SessionTimeouts,
-  permit: Permit | undefined,
 ): number {
   const wantedMs = askedMs === 0 ? TIMEOUT_DEFAULT_MS : askedMs;
-  const grantedMs = Math.min(maxSessionTimeoutMs, Math.max(minSessionTimeoutMs, wantedMs));
-  return permit?.storedTimeoutMs(grantedMs) ?? grantedMs;
+  const grantedMs = Math.min(limits.maxSessionTimeoutMs, Math.max(limits.minSessionTimeoutMs, wantedMs));
+  return replicatedLimits.opening(owner, permit?.storedTimeoutMs(grantedMs) ?? grantedMs);
 }

@@ -1,4 +1,5 @@
 import * as w from '@zkl/wire';
+import { COMMAND_KINDS } from '@zkl/wire/internal';
 import { Durations } from '../../base/durations.js';
 
 /**
@@ -8,21 +9,11 @@ const QUERIES = w.KIND_MASK + 1;
 const CLASSES = QUERIES + 16;
 const OTHER = 0;
 
+const CLIENT_KINDS = Object.entries(COMMAND_KINDS).filter(([, { sender }]) => sender === 'client');
 const NAMES: Readonly<Record<number, string>> = {
   [OTHER]: 'other',
-  [w.KIND_CREATE]: 'create',
-  [w.KIND_CREATE_WITH_PARENTS]: 'createWithParents',
-  [w.KIND_PUT]: 'put',
-  [w.KIND_SET]: 'set',
-  [w.KIND_DELETE]: 'delete',
-  [w.KIND_DELETE_RECURSIVE]: 'deleteRecursive',
-  [w.KIND_TRANSACTION]: 'transaction',
-  [w.KIND_SET_QUOTA]: 'setQuota',
+  ...Object.fromEntries(CLIENT_KINDS.map(([name, { number }]) => [number, name])),
   [w.KIND_GUARDED]: 'guardedWrite',
-  [w.KIND_REGISTER_WRITE]: 'registerWrite',
-  [w.KIND_REGISTER_GUESS]: 'registerGuess',
-  [w.KIND_SESSION_OPEN]: 'sessionOpen',
-  [w.KIND_SESSION_CLOSE]: 'sessionClose',
   [QUERIES + w.QUERY_GET]: 'get',
   [QUERIES + w.QUERY_EXISTS]: 'exists',
   [QUERIES + w.QUERY_CHILDREN]: 'children',

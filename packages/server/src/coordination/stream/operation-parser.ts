@@ -6,7 +6,6 @@ import {
   HAS_WRITE_ID,
   IS_ORDERED,
   KIND_MASK,
-  KIND_SESSION_OPEN,
   OperationReader,
 } from '@zkl/wire';
 import { rejected } from '../../base/failure.js';
@@ -14,9 +13,9 @@ import { CallerStamper } from '../../security/auth/caller-stamper.js';
 import { CLASS_NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { Client } from '../owners/owners.js';
-import { admitWrite, type PrepareWrite, type WriteRules } from '../request/admit-write.js';
-import { grantedTimeoutMs } from '../session/granted-timeout.js';
-import { commandFailure, withTimeout } from './check-write.js';
+import { admitWrite, type CheckWrite } from '../request/admit-write.js';
+import { WriteCompletion } from '../request/write-completion.js';
+import { commandFailure } from './check-write.js';
 import { countedKind } from './operation-counts.js';
 import type { OperationQueue } from './operation-queue.js';
 import type { StreamAttachment } from './stream-attachment.js';
@@ -50,15 +49,12 @@ export class OperationParser {
   readonly #stream: ParserStream;
   readonly #permit: Permit | undefined;
   readonly #stamper: CallerStamper | undefined;
-  readonly #writeRules: WriteRules;
 
   constructor(dependencies: SessionStreamDependencies, permit: Permit | undefined, stream: ParserStream) {
     this.#dependencies = dependencies;
     this.#stream = stream;
     this.#permit = permit;
     this.#stamper = permit && new CallerStamper(permit);
-    const { state, levelGate, limits } = dependencies;
-    this.#writeRules = { state, levelGate, writeBytesMax: limits.writeBytesMax };
   }
 
   /** True if the client's name is no longer the one that its writes are stamped with. */
@@ -103,7 +99,8 @@ export class OperationParser {
 
   #write({ bytes, bodyStart, bodyEnd }: OperationReader, counted: number, ticket: OperationsTicket): StreamOperation {
     const command = bytes.subarray(bodyStart, bodyEnd);
-    const admitted = admitWrite(this.#writeRules, command, this.#permit, this.#stamper, this.#prepareWrite);
+    const { client } = this.#stream;
+    const admitted = admitWrite(this.#dependencies, command, client, this.#stamper, this.#checkWrite);
     if ('code' in admitted) {
       if (admitted.code === 'TOO_MANY_CLIENTS') this.#stream.output.explain(admitted);
       return { kind: 'refused', code: admitted.code, path: admitted.path, counted, ticket };
@@ -111,16 +108,8 @@ export class OperationParser {
     const tag = command[0]!;
     const write = new StreamWrite(admitted, (tag & HAS_WRITE_ID) !== 0, (tag & IS_ORDERED) !== 0, ticket);
     write.counted = counted;
-    if (createsParents(tag & KIND_MASK)) {
-      write.parentsRequest = command;
-      if (admitted !== command) ticket.queuedBytes += admitted.length;
-    }
-    if ((tag & KIND_MASK) === KIND_SESSION_OPEN)
-      write.onResult = (result) => {
-        const failure = this.#dependencies.replicatedLimits.onOpenResult(this.#stream.client, result);
-        if (failure !== undefined) this.#stream.output.explain(failure);
-      };
-    if (this.#permit?.auditsWrites === true) write.auditedFor = this.#permit;
+    write.completion = new WriteCompletion(this.#dependencies.replicatedLimits, client, command, admitted);
+    if (createsParents(tag & KIND_MASK) && admitted !== command) ticket.queuedBytes += admitted.length;
     this.#stream.pipeline.submit(write);
     return write;
   }
@@ -129,13 +118,8 @@ export class OperationParser {
    * Extra validation for writes on a stream. Stream clients encode log commands themselves, so they
    * could forge commands that only a server may create. For unary calls, the server encodes them.
    */
-  readonly #prepareWrite: PrepareWrite = (reader, command) => {
+  readonly #checkWrite: CheckWrite = (reader) => {
     const code = commandFailure(reader, this.#stream.attachment.session, this.#stream.port.acceptsGuardedWrites);
-    const { replicatedLimits, limits } = this.#dependencies;
-    const { client } = this.#stream;
-    const failure = code === undefined ? replicatedLimits.clientIdFailure(reader, client) : rejected(code);
-    if (failure !== undefined || reader.kind !== KIND_SESSION_OPEN) return failure ?? command;
-    const grantedMs = grantedTimeoutMs(reader.timeoutMs, limits, this.#permit);
-    return withTimeout(command, replicatedLimits.opening(client.owner, grantedMs));
+    return code && rejected(code);
   };
 }

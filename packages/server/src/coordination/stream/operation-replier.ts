@@ -97,12 +97,13 @@ export class OperationReplier {
       this.#stream.onCallerChanged();
       return false;
     }
-    const result = operation.resultFor(this.#stream.permit);
+    const { result, completion } = operation;
     if (result === undefined) {
       this.#refuse(operation);
       return true;
     }
     if (!this.#hasApplied(operation.zxid!)) return false;
+    if (completion?.limitFailure !== undefined) this.#stream.output.explain(completion.limitFailure);
     this.repliedCode = operation.resultCode;
     this.#lastResult = result;
     if (ArrayBuffer.isView(result)) appendEncodedResult(result, this.#stream.output.replies);

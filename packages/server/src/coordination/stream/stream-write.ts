@@ -1,8 +1,7 @@
 import type { Zxid } from '@zkl/consensus';
-import { decodeResult, KIND_AS, KIND_MASK, KIND_SESSION_OPEN, tagOf, type ErrorCode, type Result } from '@zkl/wire';
-import type { Permit } from '../../security/auth/permit.js';
+import { decodeResult, KIND_AS, type ErrorCode, type Result } from '@zkl/wire';
 import type { Owner } from '../owners/owners.js';
-import { resultOfParents } from '../request/parents.js';
+import type { WriteCompletion } from '../request/write-completion.js';
 
 /**
  * Tracks one client message for flow control. Its `bytes` count against the limits until `left`,
@@ -22,8 +21,6 @@ export class StreamWrite {
   readonly kind = 'write';
   /** The encoded command, exactly as it will be appended to the log. */
   readonly operation: Uint8Array;
-  /** For a write that creates parents: the client's command, which `operation` may replace. */
-  parentsRequest: Uint8Array | undefined;
   readonly hasWriteId: boolean;
   readonly ordered: boolean;
   readonly ticket: OperationsTicket;
@@ -41,11 +38,7 @@ export class StreamWrite {
   resultCode: ErrorCode | undefined;
   /** True if an attempt ended without a result, so that the write may have been applied. */
   mayBeApplied = false;
-  /**
-   * The permit of the client that sent the write. Set only until the audit log entry is written.
-   */
-  auditedFor: Permit | undefined;
-  onResult: ((result: Result) => void) | undefined;
+  completion: WriteCompletion | undefined;
 
   constructor(operation: Uint8Array, hasWriteId: boolean, ordered: boolean, ticket: OperationsTicket) {
     this.operation = operation;
@@ -65,34 +58,17 @@ export class StreamWrite {
 
   /** Stores the result. `encoded` is its encoding, if the write was forwarded to the leader. */
   setResult(result: Result, encoded: Uint8Array | undefined): void {
-    const own = this.parentsRequest === undefined ? result : resultOfParents(this.parentsRequest, result);
+    const own = this.completion?.finish(result) ?? result;
     this.result = own === result ? (encoded ?? result) : own;
     if (own.kind === 'error') this.resultCode = own.code;
-    this.onResult?.(own);
-  }
-
-  /** Returns the result to send. That of a new session has the timeout that clients receive. */
-  resultFor(permit: Permit | undefined): Result | Uint8Array | undefined {
-    if (permit === undefined || (tagOf(this.operation) & KIND_MASK) !== KIND_SESSION_OPEN) return this.result;
-    const result = this.#decoded();
-    if (result?.kind !== 'sessionOpened') return this.result;
-    return { ...result, timeoutMs: permit.reportedTimeoutMs(result.timeoutMs) };
   }
 
   #decoded(): Result | undefined {
     return ArrayBuffer.isView(this.result) ? decodeResult(this.result) : this.result;
   }
 
-  /**
-   * Writes the audit log entry, at most once. Called when the write completes, whether or not the
-   * client reads the reply, or when the stream closes first.
-   */
+  /** Audits the write unless it has a result. Called when it ends, or its stream closes first. */
   audit(): void {
-    if (this.auditedFor === undefined) return;
-    this.auditedFor.auditWrite(
-      this.parentsRequest ?? this.operation,
-      this.#decoded() ?? this.failure ?? 'OUTCOME_UNKNOWN',
-    );
-    this.auditedFor = undefined;
+    this.completion?.audit(this.failure ?? 'OUTCOME_UNKNOWN');
   }
 }

@@ -1,6 +1,7 @@
 // The rights that each kind of call requires. A call that has no entry here is denied.
 import { REGISTER_PATH } from '@zkl/state-machine';
 import * as w from '@zkl/wire';
+import { COMMAND_KINDS, type KindName } from '@zkl/wire/internal';
 import { ADMIN, EXISTS, READ, WRITE } from './rights.js';
 
 /** A requirement that does not depend on a path. These strings appear in error messages. */
@@ -71,36 +72,40 @@ export function needsGrant(path: string): boolean {
  * space in the log and in the deduplication table, which all callers share, so it needs `write
  * somewhere`.
  */
-export const KIND_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requirement>([
-  [w.KIND_CREATE, { method: 'Create', rights: WRITE }],
-  [w.KIND_CREATE_WITH_PARENTS, { method: 'CreateWithParents', rights: WRITE }],
-  [w.KIND_PUT, { method: 'Put', rights: WRITE }],
-  [w.KIND_SET, { method: 'Set', rights: WRITE }],
-  [w.KIND_DELETE, { method: 'Delete', rights: WRITE }],
-  [w.KIND_DELETE_RECURSIVE, { method: 'DeleteRecursive', rights: WRITE }],
-  [w.KIND_SET_ACL, { method: 'SetAcl', rights: WRITE }],
-  [w.KIND_SET_QUOTA, { method: 'SetQuota', rights: ADMIN }],
-  [w.KIND_TRANSACTION, { method: 'Transact', need: 'write somewhere' }],
-  [w.KIND_ADVANCE_SEQUENCE, { method: 'AdvanceSequence', rights: WRITE }],
-  [w.KIND_CHECK, { method: 'Check', rights: READ }],
-  [w.KIND_CHECK_ABSENT, { method: 'CheckAbsent', rights: READ }],
-  [w.KIND_GET, { method: 'Get', rights: READ }],
-  [w.KIND_EXISTS, { method: 'Exists', rights: EXISTS }],
-  [w.KIND_REGISTER_WRITE, { method: 'Write', rights: WRITE, path: REGISTER_PATH }],
-  [w.KIND_REGISTER_GUESS, { method: 'Guess', need: 'write somewhere', rights: READ, path: REGISTER_PATH }],
-  [w.KIND_SESSION_OPEN, { method: 'Open', need: 'write somewhere' }],
-  [w.KIND_SESSION_CLOSE, { method: 'Close' }],
-  [w.KIND_SET_LIMITS, { method: 'SetLimits', need: 'operate' }],
-  [w.KIND_PLAN_LEVEL, { method: 'PlanLevel', need: 'operate' }],
-  [w.KIND_AS, { method: 'As', need: 'to be a server' }],
-  [w.KIND_GUARDED, { method: 'Guarded', need: 'to be a server' }],
-  [w.KIND_SESSION_ATTACH, { method: 'Attach', need: 'to be a server' }],
-  [w.KIND_REAP, { method: 'Reap', need: 'to be a server' }],
-  [w.KIND_SESSIONS_EXPIRE, { method: 'Expire', need: 'to be a server' }],
-  [w.KIND_SESSIONS_CHECKPOINT, { method: 'Checkpoint', need: 'to be a server' }],
-  [w.KIND_RAISE_LEVEL, { method: 'RaiseLevel', need: 'to be a server' }],
-  [w.KIND_NAME_HISTORY, { method: 'NameHistory', need: 'to be a server' }],
-]);
+const NEEDS_BY_KIND: Readonly<Record<KindName, Requirement>> = {
+  create: { method: 'Create', rights: WRITE },
+  createWithParents: { method: 'CreateWithParents', rights: WRITE },
+  put: { method: 'Put', rights: WRITE },
+  set: { method: 'Set', rights: WRITE },
+  delete: { method: 'Delete', rights: WRITE },
+  deleteRecursive: { method: 'DeleteRecursive', rights: WRITE },
+  setAcl: { method: 'SetAcl', rights: WRITE },
+  setQuota: { method: 'SetQuota', rights: ADMIN },
+  transaction: { method: 'Transact', need: 'write somewhere' },
+  advanceSequence: { method: 'AdvanceSequence', rights: WRITE },
+  check: { method: 'Check', rights: READ },
+  checkAbsent: { method: 'CheckAbsent', rights: READ },
+  get: { method: 'Get', rights: READ },
+  exists: { method: 'Exists', rights: EXISTS },
+  registerWrite: { method: 'Write', rights: WRITE, path: REGISTER_PATH },
+  registerGuess: { method: 'Guess', need: 'write somewhere', rights: READ, path: REGISTER_PATH },
+  sessionOpen: { method: 'Open', need: 'write somewhere' },
+  sessionClose: { method: 'Close' },
+  setLimits: { method: 'SetLimits', need: 'operate' },
+  planLevel: { method: 'PlanLevel', need: 'operate' },
+  as: { method: 'As', need: 'to be a server' },
+  guarded: { method: 'Guarded', need: 'to be a server' },
+  sessionAttach: { method: 'Attach', need: 'to be a server' },
+  reap: { method: 'Reap', need: 'to be a server' },
+  sessionsExpire: { method: 'Expire', need: 'to be a server' },
+  sessionsCheckpoint: { method: 'Checkpoint', need: 'to be a server' },
+  raiseLevel: { method: 'RaiseLevel', need: 'to be a server' },
+  nameHistory: { method: 'NameHistory', need: 'to be a server' },
+};
+
+export const KIND_NEEDS: ReadonlyMap<number, Requirement> = new Map(
+  Object.entries(COMMAND_KINDS).map(([name, { number }]) => [number, NEEDS_BY_KIND[name as KindName]]),
+);
 
 export const QUERY_NEEDS: ReadonlyMap<number, Requirement> = new Map<number, Requirement>([
   [w.QUERY_GET, { method: 'Get', rights: READ }],

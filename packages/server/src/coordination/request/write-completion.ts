@@ -1,0 +1,58 @@
+import { createsParents, ERROR_CODES, KIND_MASK, KIND_SESSION_OPEN, type ErrorCode, type Result } from '@zkl/wire';
+import type { Failure } from '../../base/failure.js';
+import type { Client } from '../owners/owners.js';
+import type { ReplicatedLimits } from '../owners/replicated-limits.js';
+import { resultOfParents } from './parents.js';
+import type { WriteReply } from './write-path.js';
+
+/**
+ * Completes a client's write, whatever protocol it arrived by: audits it once, charges a new
+ * session to its owner, and removes the effects of `admitWrite`'s rewriting from the result.
+ */
+export class WriteCompletion {
+  /** Set by `finish` if the limit on sessions refused the write. It explains the error result. */
+  limitFailure: Failure | undefined;
+  readonly #limits: ReplicatedLimits;
+  readonly #client: Client;
+  readonly #kind: number;
+  readonly #command: Uint8Array;
+  #isAudited = false;
+
+  /** @param logged - What `admitWrite` returned for the client's `command`. */
+  constructor(limits: ReplicatedLimits, client: Client, command: Uint8Array, logged = command) {
+    this.#limits = limits;
+    this.#client = client;
+    this.#kind = command[0]! & KIND_MASK;
+    // Keep a second copy in memory only if the log may have a transaction in the command's place.
+    this.#command = createsParents(this.#kind) ? command : logged;
+  }
+
+  /** Takes the state machine's result, and returns the one to send to the client. */
+  finish(applied: Result): Result {
+    const result = createsParents(this.#kind) ? resultOfParents(this.#command, applied) : applied;
+    this.audit(result);
+    if (this.#kind !== KIND_SESSION_OPEN) return result;
+    this.limitFailure = this.#limits.onOpenResult(this.#client, result);
+    const { permit } = this.#client;
+    if (result.kind !== 'sessionOpened' || permit === undefined) return result;
+    return { ...result, timeoutMs: permit.reportedTimeoutMs(result.timeoutMs) };
+  }
+
+  /** Like `finish`, for a reply of `submitWrite`. An error result becomes a failure. */
+  finishReply(reply: WriteReply): Exclude<Result, { kind: 'error' }> | Failure {
+    if (reply.kind === 'failure') {
+      this.audit(reply.failure.code);
+      return reply.failure;
+    }
+    const result = this.finish(reply.result);
+    if (result.kind !== 'error') return result;
+    const { outcome, retryable } = ERROR_CODES[result.code];
+    return this.limitFailure ?? { code: result.code, outcome, retryable, path: result.path, zxid: result.zxid };
+  }
+
+  /** Call it for an abandoned write, or a caller could avoid the audit log by disconnecting. */
+  audit(outcome: Result | ErrorCode): void {
+    if (!this.#isAudited) this.#client.permit?.auditWrite(this.#command, outcome);
+    this.#isAudited = true;
+  }
+}

@@ -1,0 +1,18 @@
+import { ZnodeStateMachine } from '@zkl/state-machine';
+import type { Client } from '../coordination/owners/owners.js';
+import { ReplicatedLimits } from '../coordination/owners/replicated-limits.js';
+import type { WriteRules } from '../coordination/request/admit-write.js';
+import { LevelGate } from '../replica/levels/level-gate.js';
+import { testOwners } from './test-owners.js';
+
+const replicatedLimits = new ReplicatedLimits(new ZnodeStateMachine());
+
+/** A client of a server without access control. */
+export const CLIENT: Client = { permit: undefined, owner: testOwners({}).ownerAt('a') };
+
+/** The rules of an empty server at this feature level. */
+export function rulesOf(level: number, writeBytesMax = 1_000): WriteRules {
+  const levelGate = new LevelGate({ level: () => level, members: () => [] });
+  const limits = { writeBytesMax, minSessionTimeoutMs: 1_000, maxSessionTimeoutMs: 60_000 };
+  return { state: { rules: { level } }, levelGate, replicatedLimits, limits };
+}

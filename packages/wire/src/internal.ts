@@ -1,0 +1,2 @@
+// Shared by zkl's own packages. Any release may change these exports.
+export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './command-kinds.js';
