@@ -58,6 +58,7 @@ export class ZklSession extends ZklCalls implements Session {
   readonly #feed = new StateFeed<SessionState>('suspended');
   readonly #controller = new AbortController();
   readonly #onEnd: () => void;
+  #isIdle = false;
   #attachment = 0n;
   #attachingSinceMs = 0;
   /** How long the session is trusted after losing its stream; 0 means until its timeout. */
@@ -87,6 +88,18 @@ export class ZklSession extends ZklCalls implements Session {
   /** For use by recipes: see `OperationPipeline.awaitTurn`. */
   awaitTurn(): Turn | undefined {
     return this.caller.pipeline.awaitTurn();
+  }
+
+  /** For use by recipes: an idle session holds nothing, so it lets the process exit. */
+  setIdle(isIdle: boolean): void {
+    this.#isIdle = isIdle;
+    this.#refTimers();
+    this.caller.pipeline.keepAlive();
+  }
+
+  #refTimers(): void {
+    for (const timer of [this.#pingTimer, this.#expiryTimer] as ({ ref?(): void; unref?(): void } | undefined)[])
+      timer?.[this.#isIdle ? 'unref' : 'ref']?.();
   }
 
   get state(): SessionState {
@@ -189,6 +202,7 @@ export class ZklSession extends ZklCalls implements Session {
       onUnsupported: () => this.caller.turnToRequests(),
       silenceMs: () => this.timeoutMs / 3,
       isWaiting: () => this.#expiry.isWaiting,
+      isIdle: () => this.#isIdle,
     };
   }
 
@@ -199,6 +213,7 @@ export class ZklSession extends ZklCalls implements Session {
 
   #armPing(): void {
     this.#pingTimer = setTimeout(this.#onPingTimer, pingDelayMs(this.timeoutMs, Date.now()));
+    this.#refTimers();
   }
 
   readonly #onPingTimer = (): void => {
@@ -227,6 +242,7 @@ export class ZklSession extends ZklCalls implements Session {
     if (this.#isOver) return;
     const leftMs = Math.ceil(this.#expiry.expiresAtMs - this.#clock.nowMs());
     this.#expiryTimer = setTimeout(() => this.#onExpiryTimer(), Math.min(LOOK_MS, Math.max(1, leftMs)));
+    this.#refTimers();
   }
 
   #onExpiryTimer(): void {

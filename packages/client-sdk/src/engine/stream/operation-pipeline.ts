@@ -115,7 +115,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#callers = new PendingCalls({
       onDue: (operation) => this.afterInput(() => this.#onDue(operation)),
       onAborted: (operation, signal) => this.#leaveOne(operation, () => abortedError(operation, signal)),
-      onNeed: () => this.#keepAlive(),
+      onNeed: () => this.keepAlive(),
     });
   }
 
@@ -184,7 +184,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     this.#preferLeader();
     this.#watches.add(watch);
-    this.#keepAlive();
+    this.keepAlive();
   }
 
   readonly #preferLeader = (): void => preferLeaderForWatch(this.#options, () => this.reroute());
@@ -192,7 +192,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Unregisters a watch. */
   removeWatch(watch: StreamWatch): void {
     this.#watches.remove(watch);
-    this.#keepAlive();
+    this.keepAlive();
   }
 
   /** Sends a session heartbeat. Returns false if no stream is open. */
@@ -337,7 +337,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       this.#turns = new StreamTurns((operation, onReply) => this.#control(operation, onReply), this.#preferLeader);
     }
     for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
-    this.#keepAlive();
+    this.keepAlive();
     this.#options.session?.onAttached(welcome.endsWithConnectionMs);
     this.#putWatches();
   }
@@ -620,8 +620,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (!this.#moving && !this.#connection.isWellPlaced) this.#moving = true;
   }
 
-  #keepAlive(): void {
-    this.#connection.open?.keepAlive(this.#isNeeded());
+  /** Decides again whether the stream keeps the process alive. */
+  keepAlive(): void {
+    const isIdle = this.#callers.count === 0 && this.#options.session?.isIdle?.() === true;
+    this.#connection.open?.keepAlive(this.#isNeeded() && !isIdle);
   }
 
   #isNeeded(): boolean {

@@ -31,4 +31,6 @@ export interface PipelineSession {
   silenceMs(): number;
   /** Whether a pong is awaited. */
   isWaiting(): boolean;
+  /** An idle session does not keep the process alive. */
+  isIdle?(): boolean;
 }

@@ -9,7 +9,7 @@ import type { ZklSession } from '../../client/session/zkl-session.js';
 const PAUSE_MS = 250;
 
 /** The members for recipes of a client or session. An application's wrapper may lack them. */
-export function internalsOf(calls: object): Partial<Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy'>> {
+export function internalsOf(calls: object): Partial<Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy' | 'setIdle'>> {
   return calls;
 }
 

@@ -3,11 +3,16 @@ import type { Session } from '../../client/api/session.js';
 import { internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';
 import { untilAborted } from './until-aborted.js';
 
-/**
- * How long the shared session stays open after its last use, in milliseconds. The process cannot
- * exit during this time.
- */
-const IDLE_MS = 1_000;
+/** How long the shared session stays open after its last use, in milliseconds. */
+const IDLE_MS = 60_000;
+/** The same for a session that keeps the process alive, such as one that is still opening. */
+const SHORT_IDLE_MS = 1_000;
+
+/** Closes the idle sessions of a process that has nothing else to do, so that none expires. */
+const idle = new Set<() => void>();
+function closeIdle(): void {
+  for (const close of idle) close();
+}
 
 /**
  * The session that all `withLock` and `runOnce` calls on one client share. It is opened for the
@@ -19,6 +24,7 @@ class SharedSession {
   #session: Promise<Session> | undefined;
   /** Stops the attempts to open the session, which would keep the process alive. */
   #opening: AbortController | undefined;
+  #open: Session | undefined;
   #users = 0;
   #idle: ReturnType<typeof setTimeout> | undefined;
 
@@ -30,11 +36,27 @@ class SharedSession {
   /** Registers a user of the session. Returns a function that unregisters it. */
   join(): () => void {
     this.#users += 1;
-    clearTimeout(this.#idle);
+    this.#wake();
     return () => {
       this.#users -= 1;
-      if (this.#users === 0) this.#idle = setTimeout(() => this.#close(), IDLE_MS);
+      if (this.#users === 0) this.#rest();
     };
+  }
+
+  #rest(): void {
+    const session = internalsOf(this.#open?.state === 'connected' ? this.#open : {});
+    this.#idle = setTimeout(this.#close, session.setIdle ? IDLE_MS : SHORT_IDLE_MS);
+    if (session.setIdle === undefined) return;
+    session.setIdle(true);
+    (this.#idle as { unref?: () => void }).unref?.();
+    if (idle.add(this.#close).size === 1) globalThis.process?.on?.('beforeExit', closeIdle);
+  }
+
+  #wake(): void {
+    clearTimeout(this.#idle);
+    if (!idle.delete(this.#close)) return;
+    internalsOf(this.#open ?? {}).setIdle?.(false);
+    if (idle.size === 0) globalThis.process?.off?.('beforeExit', closeIdle);
   }
 
   /** Returns the current session, or opens a new one if it has ended. */
@@ -47,15 +69,16 @@ class SharedSession {
       const { signal } = (this.#opening = new AbortController());
       this.#session = openPatiently(this.#client, { endsWithConnection: this.#endsWithConnection, signal });
     }
-    return this.#session!;
+    return (this.#open = await this.#session!);
   }
 
-  #close(): void {
+  readonly #close = (): void => {
+    this.#wake();
     const session = this.#session;
     this.#session = undefined;
     this.#opening?.abort();
     session?.then((open) => open.close()).catch(() => undefined);
-  }
+  };
 }
 
 /** The shared sessions by client: index 0 without `endsWithConnection`, and index 1 with it. */
