@@ -15,7 +15,7 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { connect, type Socket } from 'node:net';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { failure } from './support.js';
@@ -401,50 +401,7 @@ describe('membership and service discovery', () => {
     await two.close();
     await until(() => view.instances().length === 1);
   });
-
-  it('a service view keeps updating after a callback throws, and the error becomes an unhandled rejection', async () => {
-    const services = new ServiceDirectory<number>(client, '/services');
-    const thrown = new Error('the callback failed');
-    await using view = await services.follow('throws');
-    const stop = view.onChange(() => {
-      stop();
-      throw thrown;
-    });
-    const unhandled = collectUnhandledRejections();
-    await using one = services.announce('throws', '1', 1);
-    await Promise.all([one.ready, until(() => unhandled.length > 0)]);
-    await using two = services.announce('throws', '2', 2);
-    await Promise.all([two.ready, until(() => view.instances().length === 2)]);
-    expect(unhandled).toEqual([thrown]);
-  });
-
-  it('a group view keeps updating after a callback throws, and the error becomes an unhandled rejection', async () => {
-    const group = new Group(client, '/group-throws');
-    const thrown = new Error('the callback failed');
-    await using view = await group.follow();
-    const stop = view.onChange(() => {
-      stop();
-      throw thrown;
-    });
-    const unhandled = collectUnhandledRejections();
-    await group.join(a, 'a');
-    await group.join(b, 'b');
-    await until(() => view.members().length === 2 && unhandled.length > 0);
-    expect(unhandled).toEqual([thrown]);
-  });
 });
-
-/** Collects unhandled rejections until the test ends, so that they do not fail the run. */
-function collectUnhandledRejections(): readonly unknown[] {
-  const others = process.listeners('unhandledRejection');
-  const unhandled: unknown[] = [];
-  process.removeAllListeners('unhandledRejection').on('unhandledRejection', (reason) => unhandled.push(reason));
-  onTestFinished(() => {
-    process.removeAllListeners('unhandledRejection');
-    for (const other of others) process.on('unhandledRejection', other);
-  });
-  return unhandled;
-}
 
 describe('runOnce', () => {
   it('runOnce runs a job once per slot, however many sessions request it', async () => {

@@ -14,10 +14,9 @@ afterEach(() => {
 it('loads the clock and withLock where getBuiltinModule throws, as in an edge route', async () => {
   vi.spyOn(process, 'getBuiltinModule').mockImplementation(refuse);
   const { SteadyClock } = await import('./client/session/steady-clock.js');
-  const { insideLock } = await import('./recipes/internal/enclosing-locks.js');
+  const { drainOf } = await import('./recipes/internal/lasting.js');
   expect(new SteadyClock().nowMs()).toBeGreaterThan(0);
-  const lock = { client: {}, path: '/a', held: new AbortController() };
-  expect(await insideLock(lock, () => Promise.resolve('ran'))).toBe('ran');
+  expect(await drainOf({}).run({ name: 'A function' }, () => Promise.resolve('ran'))).toBe('ran');
 });
 
 it('creates a client and a clock without the host name and the uptime, as in Deno', async () => {

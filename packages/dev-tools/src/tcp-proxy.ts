@@ -77,6 +77,12 @@ export class TcpProxy implements AsyncDisposable {
     this.fallSilent();
   }
 
+  /** Ends `freeze`. The old connections have lost data, so they are closed. */
+  thaw(): void {
+    this.#isFrozen = false;
+    this.cut();
+  }
+
   #join(client: Socket, server: Socket): void {
     let established = false;
     for (const [socket, other] of [

@@ -6,8 +6,6 @@ import type { Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { currentLock, Locked, OnlyOne, WhileLeading, ZKL_CLIENT, ZklModule } from './index.js';
-import { LockedCalls } from './locked-calls.js';
-import { Shutdown } from './shutdown.js';
 
 let cluster: TestCluster;
 let client: Client;
@@ -151,31 +149,10 @@ describe('@Locked', () => {
     const running = guarded.run('e', () => work().then(() => guarded.run('f', () => 'done')));
     await started;
     const waiting = guarded.run('e', token);
-    // Keep the grace period from passing on a busy machine.
-    vi.spyOn(app.get(LockedCalls), 'abort').mockReturnValue();
     const closing = app.close();
     await expect(waiting).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
     finish();
     expect(await running).toBe('done');
     await closing;
-  });
-
-  it('aborts a call that outlasts shutdown, and closes the client only after it has returned', async () => {
-    const [calls, close] = [new LockedCalls(), vi.fn(() => Promise.resolve())];
-    const { work, started, finish } = blocked();
-    const running = calls.run(client, '/locks/g', work, {});
-    const signal = await started;
-    // Only the two waits of the shutdown are shortened, each of which passes `false` to its
-    // callback.
-    const real = setTimeout;
-    const shortened = (callback: (value: unknown) => void, ms: number, value: unknown) =>
-      real(callback, value === false ? 0 : ms, value);
-    vi.spyOn(globalThis, 'setTimeout').mockImplementation(shortened as typeof setTimeout);
-    vi.spyOn(Logger.prototype, 'warn').mockReturnValue();
-    await new Shutdown(calls, { close }).onApplicationShutdown();
-    expect([signal.aborted, await entriesOf('g'), close.mock.calls.length]).toEqual([true, 1, 0]);
-    finish();
-    await expect(running).rejects.toMatchObject({ code: 'LOCK_LOST' });
-    await expect.poll(() => close).toHaveBeenCalledOnce();
   });
 });

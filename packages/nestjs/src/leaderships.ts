@@ -2,6 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Logger, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { MetadataScanner, type DiscoveryService } from '@nestjs/core';
 import type { Client } from '@zkl/client-sdk';
+import { diagnosticsOf, Drain, drainOf } from '@zkl/client-sdk/internal';
 import { leaderTerms, type Holding } from '@zkl/client-sdk/recipes/leader-election';
 import { checkOnRead, onAbort } from '@zkl/client-sdk/signals';
 import { LEADERSHIP } from './while-leading.js';
@@ -12,20 +13,18 @@ import type { AnyMethod } from './wrap-method.js';
  * takes over.
  */
 const PAUSE_MS = 1_000;
-/** How long application shutdown waits for aborted methods to return. */
-const STOP_MS = 5_000;
 
 /** Runs the elections of all `@WhileLeading` methods, from application bootstrap to shutdown. */
 export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #client: Client;
   readonly #discovery: DiscoveryService;
   readonly #logger = new Logger('ZklModule');
-  readonly #stop = new AbortController();
-  readonly #led: Promise<void>[] = [];
-  #stopped: Promise<void> | undefined;
+  /** The elections stop before the client does, while their providers still exist. */
+  readonly #drain: Drain;
 
   constructor(client: Client, discovery: DiscoveryService) {
     this.#client = client;
+    this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
     this.#discovery = discovery;
   }
 
@@ -47,13 +46,15 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
     for (const instance of instances) {
       this.#stopWith(instance);
       for (const { name, method } of electionsOf(instance)) {
-        this.#led.push(this.#lead(name, (signal) => method.call(instance, signal)));
+        const task = { name: `The method with @WhileLeading for ${name}` };
+        if (this.#drain.closing.aborted) return;
+        void this.#drain.run(task, () => this.#lead(name, (signal) => method.call(instance, signal)));
       }
     }
   }
 
   onModuleDestroy(): Promise<void> {
-    return (this.#stopped ??= this.#stopAll());
+    return this.#drain.close();
   }
 
   /**
@@ -70,16 +71,8 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
     });
   }
 
-  async #stopAll(): Promise<void> {
-    this.#stop.abort();
-    const late = delay(STOP_MS, 'late' as const, { ref: false });
-    if ((await Promise.race([Promise.all(this.#led), late])) === 'late') {
-      this.#logger.warn(`A method with @WhileLeading has not stopped ${STOP_MS} ms after its signal was aborted`);
-    }
-  }
-
   async #lead(name: string, run: (signal: AbortSignal) => unknown): Promise<void> {
-    const { signal } = this.#stop;
+    const signal = this.#drain.closing;
     const path = `/leaders/${encodeURIComponent(name)}`;
     while (!signal.aborted) {
       try {
@@ -98,7 +91,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
   /** Runs the method for one term, and keeps the leadership after the method has returned. */
   async #serve(term: Holding, run: (signal: AbortSignal) => unknown): Promise<void> {
     const controller = new AbortController();
-    const leave = [term.signal, this.#stop.signal].map((signal) =>
+    const leave = [term.signal, this.#drain.closing].map((signal) =>
       onAbort(signal, () => controller.abort(signal.reason)),
     );
     try {

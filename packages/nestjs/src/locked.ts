@@ -45,7 +45,7 @@ export function Locked<A extends never[]>(
         const lock = typeof name === 'function' ? name(...(args as A)) : name;
         const client = clientOf(this, called);
         // A test may provide `ZKL_CLIENT` without the module, and then has no shutdown to track.
-        const locked = this[calls] ?? new LockedCalls();
+        const locked = this[calls] ?? new LockedCalls(client, false);
         return locked.run(client, `/locks/${encodeURIComponent(lock)}`, () => method.apply(this, args), options);
       },
   );

@@ -1,4 +1,4 @@
-import { Global, Module } from '@nestjs/common';
+import { Global, Logger, Module } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { ZKL_CLIENT } from './client.js';
@@ -6,7 +6,6 @@ import { ClusterHealth } from './health.js';
 import { Leaderships } from './leaderships.js';
 import { LockedCalls } from './locked-calls.js';
 import { configurable, type ZklModuleOptions } from './options.js';
-import { Shutdown } from './shutdown.js';
 
 /**
  * Provides a zkl client to the whole application. Import it once, in the root module.
@@ -29,14 +28,13 @@ Module({
     {
       provide: ZKL_CLIENT,
       inject: [options],
-      useFactory: (given: ZklModuleOptions) => ('client' in given ? given.client : createClient(given)),
+      useFactory: (given: ZklModuleOptions) =>
+        'client' in given ? given.client : createClient({ ...given, logger: given.logger ?? new Logger('ZklModule') }),
     },
-    LockedCalls,
     {
-      provide: Shutdown,
-      inject: [options, ZKL_CLIENT, LockedCalls],
-      useFactory: (given: ZklModuleOptions, client: Client, calls: LockedCalls) =>
-        new Shutdown(calls, 'client' in given ? undefined : client),
+      provide: LockedCalls,
+      inject: [options, ZKL_CLIENT],
+      useFactory: (given: ZklModuleOptions, client: Client) => new LockedCalls(client, !('client' in given)),
     },
     {
       provide: Leaderships,

@@ -8,11 +8,12 @@
  * Not guaranteed: that each firing completes. If the chosen machine dies, that firing is lost, and
  * the next one runs elsewhere. For work that must be done, use `runOnce` from @zkl/client-sdk.
  * Runs of different firings can overlap, because node-cron's `noOverlap` applies to one process
- * only. To prevent that, take a lock in the job.
+ * only. To prevent that, take a lock in the job. That also makes `client.close()` wait for it.
  */
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';
 import type { RunCoordinator } from 'node-cron';
+import { drainOf } from '@zkl/client-sdk/internal';
 
 /** Options of {@link zklCoordinator}. */
 export interface CoordinatorOptions {
@@ -49,7 +50,11 @@ export function zklCoordinator(client: Pick<Client, 'create'>, options: Coordina
   return {
     // The key is the task's name, a colon, and the scheduled time. There is deliberately no
     // `onComplete`: if it released the key, a machine with a slow clock would run the job again.
-    shouldRun: (key, ttlMs) => claim(client, `${path}/${nameOf(key)}`, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs }),
+    async shouldRun(key, ttlMs) {
+      // A process that is shutting down leaves the firing to the others.
+      drainOf(client).closing.throwIfAborted();
+      return claim(client, `${path}/${nameOf(key)}`, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs });
+    },
   };
 }
 

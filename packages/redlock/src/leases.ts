@@ -14,6 +14,7 @@
 import { isZklError, type CallOptions, type Client, type GetResult, type Transaction } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
+import { drainOf } from '@zkl/client-sdk/internal';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;
@@ -69,7 +70,9 @@ export class Leases {
   async take(resources: readonly string[], durationMs: number, waitMs: number): Promise<FreshLease> {
     const batches = batchesOf(resources);
     const endsAt = performance.now() + waitMs;
+    const stop = drainOf(this.#client).waitSignal();
     for (;;) {
+      stop.throwIfAborted();
       const since = Date.now();
       const { token, taken } = await this.#tryTake(batches, ttlOf(durationMs));
       if (taken === undefined) return { resources, token, since };
@@ -77,7 +80,7 @@ export class Leases {
       if (leftMs <= 0) {
         throw new Taken(`Another client holds the lock on "${resources.find((name) => pathOf(name) === taken)}".`);
       }
-      await this.#untilFree(taken, leftMs);
+      await this.#untilFree(taken, leftMs, stop);
     }
   }
 
@@ -218,7 +221,7 @@ export class Leases {
   }
 
   /** Waits until the resource is released, its lease is overdue, or `waitMs` has passed. */
-  async #untilFree(path: string, waitMs: number): Promise<void> {
+  async #untilFree(path: string, waitMs: number, stop: AbortSignal): Promise<void> {
     const node = await this.#read(path);
     if (node === undefined) return;
     const { czxid, mzxid } = node.stat;
@@ -227,7 +230,7 @@ export class Leases {
       await this.#remove(path, { mzxid });
       return;
     }
-    using limit = joinSignals([], Math.min(overMs, waitMs));
+    using limit = joinSignals([stop], Math.min(overMs, waitMs));
     for await (const _ of this.#client.watch(path, { types: ['deleted'], from: node.zxid, signal: limit.signal }))
       return;
   }

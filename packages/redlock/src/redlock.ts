@@ -6,6 +6,8 @@ import { Leases, Taken, type FreshLease } from './leases.js';
 import { Lock } from './lock.js';
 import { oneClient } from './one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
+import { drainOf } from '@zkl/client-sdk/internal';
+import { emitGuarded } from './emit-guarded.js';
 
 interface Executed<T> extends ExecutionResult {
   readonly value: T;
@@ -13,6 +15,9 @@ interface Executed<T> extends ExecutionResult {
 
 /** The exact text of redlock's error, because applications may match on it. */
 const NO_QUORUM = 'The operation was unable to achieve a quorum during its retry window.';
+
+/** A routine is reported if it still runs this long after its signal was aborted. */
+const STUCK_MS = 10_000;
 
 type Routine<T> = (signal: RedlockAbortSignal) => Promise<T>;
 
@@ -54,7 +59,7 @@ export class Redlock extends EventEmitter {
     this.#leases = new Leases(this.#client);
   }
 
-  /** Closes the client. */
+  /** Closes the client, which first waits for the running functions of `using`. */
   async quit(): Promise<void> {
     await this.#client.close();
   }
@@ -112,7 +117,8 @@ export class Redlock extends EventEmitter {
   /**
    * Runs a function under a lock, and keeps extending the lock until the function has finished.
    *
-   * @param routine - Receives a signal that is aborted if the lock is lost. It should stop then.
+   * @param routine - Receives a signal that is aborted if the lock is lost or the client is
+   *   closing. It should stop then.
    * @returns The result of the function.
    */
   using<T>(
@@ -139,11 +145,24 @@ export class Redlock extends EventEmitter {
       );
     }
     const lock = await this.acquire(resources, duration, given);
-    const kept = new KeptLock(lock, duration, Math.max(threshold, duration / 2));
+    const drain = drainOf(this.#client);
+    const kept = new KeptLock(lock, duration, Math.max(threshold, duration / 2), drain.workSignal());
+    const task = {
+      name: `The function of using for ${resources.join(', ')}`,
+      stop: { signal: kept.signal, withinMs: STUCK_MS },
+    };
     try {
-      return await routine(kept.signal);
+      return await drain.run(task, async () => {
+        try {
+          return await routine(kept.signal);
+        } finally {
+          // A lease outlives its client, so the client must stay open for the release.
+          await kept.release();
+        }
+      });
     } finally {
-      await kept.release();
+      // The client started to close before the routine could start.
+      if (!kept.isReleased) await kept.release();
     }
   }
 
@@ -163,7 +182,7 @@ export class Redlock extends EventEmitter {
     } catch (thrown) {
       const error = thrown instanceof Taken ? new ResourceLockedError(thrown.message) : (thrown as Error);
       stats.votesAgainst.set(this.#client, error);
-      this.emit('error', error);
+      emitGuarded(this, this.#client, 'error', error);
       throw new ExecutionError(`${NO_QUORUM} ${error.message}`, attempts, error);
     }
   }

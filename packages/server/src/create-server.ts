@@ -4,14 +4,15 @@ import { createProcessLogger, silentLogger, type Logger } from './base/logger.js
 import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';
+import { adaptLogger, type ApplicationLogger } from './base/application-logger.js';
 
 /** Options of `createServer`. docs/reference/options.md lists them. */
 export interface CreateServerOptions extends ServerOptionsInput {
   /**
-   * Where log lines go: a pino logger, or one of your own. `false` writes none. Default: JSON lines
-   * on standard output.
+   * Where log lines go: `console`, or a logger of pino, winston or NestJS. `false` writes none.
+   * Default: JSON lines on standard output.
    */
-  readonly logger?: Logger | false | undefined;
+  readonly logger?: ApplicationLogger | false | undefined;
   /** A tracer and a meter of OpenTelemetry: see docs/operating/telemetry.md. Default: none. */
   readonly telemetry?: Telemetry | undefined;
 }
@@ -42,9 +43,8 @@ export async function createServer(options: OrHostname<CreateServerOptions>): Pr
       'the option telemetryModule works only with the zkl-server command: pass telemetry: { tracer, meter } instead',
     );
   }
-  return ZklServer.start(resolved, logger === false ? silentLogger : (logger ?? processLogger(resolved)), {
-    telemetry,
-  });
+  const log = logger === false ? silentLogger : logger ? adaptLogger(logger) : processLogger(resolved);
+  return ZklServer.start(resolved, log, { telemetry });
 }
 
 function processLogger(options: {

@@ -1,4 +1,5 @@
 export { createServer, type CreateServerOptions } from './create-server.js';
+export type { ApplicationLogger } from './base/application-logger.js';
 export type { EmbeddedClientOptions } from './embedded-clients.js';
 export { EXIT_CODES, ServerError, type ServerErrorCode } from './base/server-error.js';
 export {

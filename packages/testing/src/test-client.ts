@@ -1,5 +1,6 @@
 import { createClient, type Client, type NodeClientOptions, type Session } from '@zkl/client-sdk';
 import type { MemoryNetwork, Party } from './memory-network.js';
+import { drainOf } from '@zkl/client-sdk/internal';
 
 /** Reports each session that the client opens, including those that recipes keep to themselves. */
 export function onSession(client: Client, callback: (session: Session) => void): void {
@@ -43,11 +44,17 @@ export class TestClient {
     this.#unblock = undefined;
   }
 
+  /** Closes the client without waiting for the application's running functions. */
+  close(): Promise<void> {
+    drainOf(this.client).abandon();
+    return this.client.close();
+  }
+
   /** Resets the connections, and closes the client. Resolves with the ids of its sessions. */
   async crash(): Promise<bigint[]> {
     this.#isCrashed = true;
     this.#network.reset(this.#party);
-    await this.client.close();
+    await this.close();
     return [...this.#sessions].map(({ id }) => id);
   }
 }

@@ -308,7 +308,7 @@ export class TestCluster implements AsyncDisposable {
     this.#stopWarning();
     this.heal();
     for (const server of this.servers) if (server.state === 'paused') server.resume();
-    await Promise.all([...this.#clients.keys()].map((client) => client.close()));
+    await Promise.all([...this.#clients.values()].map((client) => client.close()));
     await Promise.all(this.servers.filter(({ state }) => state !== 'down').map((server) => server.kill()));
     this.#relays.close();
     this.#network.close();

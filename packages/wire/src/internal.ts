@@ -1,2 +1,4 @@
 // Shared by zkl's own packages. Any release may change these exports.
 export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './command-kinds.js';
+export { callGuarded } from './call-guarded.js';
+export { LOGGERS_HINT, toLogWriter, type LogWriter } from './log-writer.js';

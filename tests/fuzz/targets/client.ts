@@ -136,7 +136,6 @@ class Script {
       return {
         send: () => true,
         defer: (callback: () => void) => callback(),
-        keepAlive: () => undefined,
         close: () => (this.closed = true),
       };
     },

@@ -2,6 +2,7 @@ import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { makeError } from '../base/api/zkl-error.js';
 import type { ClientState } from './api/client.js';
 import { Presence } from './presence.js';
+import { Diagnostics } from '../engine/shared/diagnostics.js';
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
@@ -21,7 +22,7 @@ function start() {
     });
     return new Promise((_, reject) => setTimeout(() => reject(error), answer === undefined ? 5_000 : 10));
   };
-  const presence = new Presence(ask, () => cluster.isLed);
+  const presence = new Presence(ask, () => cluster.isLed, new Diagnostics(false, 1, undefined));
   return { cluster, presence };
 }
 
@@ -60,6 +61,7 @@ it('tells that the cluster is away, and that it is back, once each', async () =>
   }
   presence.close();
   expect(presence.state).toBe('closed');
+  await Promise.resolve();
   const back = ['suspended', 'connected'];
   expect(states).toEqual(['connected', ...back, ...back, ...back, 'closed']);
   const { asked } = cluster;

@@ -1,6 +1,8 @@
 import { isZklError } from '../base/api/zkl-error.js';
 import { StateFeed } from './session/state-feed.js';
 import type { ClientState } from './api/client.js';
+import { backgroundTimeout, ProcessHold } from '../base/process-hold.js';
+import type { Diagnostics } from '../engine/shared/diagnostics.js';
 
 /** The delay between a successful poll and the next, in milliseconds. */
 const ASK_EVERY_MS = 2_000;
@@ -20,7 +22,9 @@ const RETRY_MS = 250;
 export class Presence {
   readonly #ask: () => Promise<unknown>;
   readonly #isLed: () => boolean;
-  readonly #feed = new StateFeed<ClientState>('connecting');
+  readonly #feed: StateFeed<ClientState>;
+  /** Keeps the process alive for a listener that waits for the result of the first poll. */
+  readonly #hold = new ProcessHold();
   #isAsking = false;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -28,7 +32,8 @@ export class Presence {
    * @param ask - Resolves once a majority has responded, and rejects on timeout.
    * @param isLed - Whether earlier calls have found a leader that is believed to be healthy.
    */
-  constructor(ask: () => Promise<unknown>, isLed: () => boolean) {
+  constructor(ask: () => Promise<unknown>, isLed: () => boolean, diagnostics: Diagnostics) {
+    this.#feed = new StateFeed<ClientState>('connecting', diagnostics);
     this.#ask = ask;
     this.#isLed = isLed;
   }
@@ -42,17 +47,24 @@ export class Presence {
   get states(): AsyncIterable<ClientState> {
     this.#begin();
     this.#believeCalls();
+    this.#holdIfConnecting();
     return this.#feed;
   }
 
   subscribe(callback: (state: ClientState) => void): () => void {
     this.#begin();
+    this.#holdIfConnecting();
     return this.#feed.subscribe(callback);
   }
 
   close(): void {
     clearTimeout(this.#timer);
+    this.#hold.set(false);
     this.#feed.end('closed');
+  }
+
+  #holdIfConnecting(): void {
+    if (this.#feed.state === 'connecting') this.#hold.set(true);
   }
 
   #begin(): void {
@@ -67,15 +79,14 @@ export class Presence {
   }
 
   async #look(): Promise<void> {
-    const late = setTimeout(() => this.#feed.set('suspended'), LATE_MS);
-    unref(late);
+    const late = backgroundTimeout(() => this.#feed.set('suspended'), LATE_MS);
     const state = await this.#ask().then(() => 'connected' as const, stateOf);
     clearTimeout(late);
+    this.#hold.set(false);
     // The client was closed during the poll.
     if (this.#feed.state === 'closed') return;
     if (state !== undefined) this.#feed.set(state);
-    this.#timer = setTimeout(() => void this.#look(), state === 'connected' ? ASK_EVERY_MS : RETRY_MS);
-    unref(this.#timer);
+    this.#timer = backgroundTimeout(() => void this.#look(), state === 'connected' ? ASK_EVERY_MS : RETRY_MS);
   }
 }
 
@@ -84,9 +95,4 @@ function stateOf(error: unknown): 'connected' | 'suspended' | undefined {
   if (!isZklError(error) || error.code === 'CLIENT_OVERLOADED') return undefined;
   // A non-retryable error, such as NO_AUTH, still shows that the cluster responds.
   return error.retryable || error.code === 'PROTOCOL' ? 'suspended' : 'connected';
-}
-
-/** Keeps a timer from holding the process open. Browser timers have no `unref`. */
-function unref(timer: ReturnType<typeof setTimeout>): void {
-  (timer as { unref?: () => void }).unref?.();
 }

@@ -25,6 +25,8 @@ import { ClusterAccess } from '../engine/cluster-access.js';
 import { Presence } from './presence.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
+import { closedError } from '../engine/shared/drain.js';
+import { Listeners } from '../engine/shared/listeners.js';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to
@@ -40,13 +42,14 @@ export class ZklClient extends ZklCalls implements Client {
   readonly #clusterAccess: ClusterAccess;
   readonly #sessions = new Set<ZklSession>();
   readonly #presence: Presence;
-  readonly #onHistoryCallbacks = new Set<(change: HistoryChange) => void>();
+  readonly #historyListeners: Listeners<[HistoryChange]>;
   /** The caller that polls the cluster's availability. */
   #asker: Caller | undefined;
-  #closed: Promise<void> | undefined;
+  #mayOpenSessions = true;
 
   constructor(options: ResolvedOptions, open: OpenChannel) {
     super();
+    this.#historyListeners = new Listeners(options.diagnostics, 'onHistory');
     this.#clusterAccess = new ClusterAccess(options, open);
     this.#clusterAccess.histories.onChange = (change) => this.#onHistory(change);
     this.caller = new Caller(this.#clusterAccess);
@@ -57,6 +60,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.#presence = new Presence(
       () => this.#askMajority({ timeoutMs }),
       () => this.#clusterAccess.router.leaderId !== 0,
+      options.diagnostics,
     );
   }
 
@@ -73,15 +77,13 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   onHistory(callback: (change: HistoryChange) => void): () => void {
-    // Wrap the callback so that the same function can be registered twice.
-    const own = (change: HistoryChange): void => callback(change);
-    this.#onHistoryCallbacks.add(own);
-    return () => this.#onHistoryCallbacks.delete(own);
+    return this.#historyListeners.add(callback);
   }
 
   async session(options: SessionOptions = {}): Promise<Session> {
+    if (!this.#mayOpenSessions) throw closedError();
     const session = await openSession(this.caller, options, (ended) => this.#sessions.delete(ended));
-    if (this.#closed === undefined) this.#sessions.add(session);
+    if (this.#mayOpenSessions) this.#sessions.add(session);
     else session.abandon();
     return session;
   }
@@ -99,8 +101,9 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   close(): Promise<void> {
-    this.#closed ??= this.#close();
-    return this.#closed;
+    this.#presence.close();
+    this.#asker?.end(undefined, true);
+    return this.drain.close({ release: () => this.#release(), onOverdue: () => this.#onOverdue() });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -113,7 +116,7 @@ export class ZklClient extends ZklCalls implements Client {
     for (const session of [...this.#sessions]) session.onHistory(change.kind);
     this.caller.onHistory(change.kind);
     this.#asker?.onHistory(change.kind);
-    for (const callback of [...this.#onHistoryCallbacks]) callback(change);
+    this.#historyListeners.emitSoon(change);
   }
 
   #pin(serverId: number | undefined): void {
@@ -128,7 +131,7 @@ export class ZklClient extends ZklCalls implements Client {
    */
   #askMajority(options: CallOptions): Promise<void> {
     const path = this.caller.rooted('/');
-    this.#asker ??= new Caller(this.#clusterAccess);
+    this.#asker ??= new Caller(this.#clusterAccess, undefined, true);
     return this.#asker.read({ kind: 'exists', path }, undefined, () => undefined, options);
   }
 
@@ -137,12 +140,26 @@ export class ZklClient extends ZklCalls implements Client {
     return this.#clusterAccess.read({ method, route, result: toServerInfo }, options);
   }
 
-  async #close(): Promise<void> {
-    this.#presence.close();
+  async #release(): Promise<void> {
     this.caller.end(undefined, true);
-    this.#asker?.end(undefined, true);
-    await Promise.all([...this.#sessions].map((session) => session.close({ timeoutMs: SESSIONS_CLOSE_MS })));
-    for (const session of [...this.#sessions]) session.abandon();
+    await this.#closeSessions([...this.#sessions]);
     this.#clusterAccess.close();
+  }
+
+  /** Lets the process exit, but keeps the locks and the calls that a late function may rely on. */
+  #onOverdue(): Promise<void> {
+    this.caller.endWatches();
+    for (const session of this.#sessions) session.setIdle(true);
+    return this.#closeSessions([...this.#sessions].filter(({ holdings }) => holdings === 0));
+  }
+
+  async #closeSessions(sessions: readonly ZklSession[]): Promise<void> {
+    this.#mayOpenSessions = false;
+    // A deadline for each call would not do: a session may already be closing with a longer one.
+    const timer = setTimeout(() => {
+      for (const session of sessions) session.abandon();
+    }, SESSIONS_CLOSE_MS);
+    await Promise.allSettled(sessions.map((session) => session.close()));
+    clearTimeout(timer);
   }
 }

@@ -17,12 +17,15 @@ import { problemError } from './shared/diagnostics.js';
 export class Caller {
   readonly clusterAccess: ClusterAccess;
   readonly #session: PipelineSession | undefined;
+  readonly #isBackground: boolean;
   #pipeline: OperationPipeline;
   #watchPipeline: OperationPipeline | undefined;
   #ended: ZklError | undefined;
   #isClosed = false;
 
-  constructor(clusterAccess: ClusterAccess, session?: PipelineSession) {
+  /** @param isBackground - The owner decides whether the process stays alive, not the calls. */
+  constructor(clusterAccess: ClusterAccess, session?: PipelineSession, isBackground = session !== undefined) {
+    this.#isBackground = isBackground;
     this.clusterAccess = clusterAccess;
     this.#session = session;
     this.#pipeline = this.#openPipeline();
@@ -38,7 +41,7 @@ export class Caller {
    */
   get watchPipeline(): OperationPipeline {
     if (!this.clusterAccess.byRequests) return this.#pipeline;
-    return (this.#watchPipeline ??= new OperationPipeline(this.clusterAccess.pipelineDependencies(undefined, true)));
+    return (this.#watchPipeline ??= this.#openPipeline(true));
   }
 
   /** The chroot: the prefix of every path on the server. */
@@ -88,6 +91,13 @@ export class Caller {
     }
   }
 
+  /** Finishes the loops over the watches, as closing does. Calls continue. */
+  endWatches(): void {
+    this.#isClosed = true;
+    this.#pipeline.endWatches();
+    this.#watchPipeline?.endWatches();
+  }
+
   /** See {@link OperationPipeline.onHistory}. */
   onHistory(kind: HistoryChange['kind']): void {
     this.#pipeline.onHistory(kind);
@@ -130,8 +140,12 @@ export class Caller {
     );
   }
 
-  #openPipeline(): OperationPipeline {
-    return new OperationPipeline(this.clusterAccess.pipelineDependencies(this.#session, false));
+  #openPipeline(isForWatches = false): OperationPipeline {
+    const dependencies = this.clusterAccess.pipelineDependencies(
+      isForWatches ? undefined : this.#session,
+      isForWatches,
+    );
+    return new OperationPipeline({ ...dependencies, isBackground: this.#isBackground });
   }
 
   /**

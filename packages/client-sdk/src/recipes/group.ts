@@ -30,7 +30,7 @@ export interface GroupView extends AsyncDisposable {
   readonly isCurrent: boolean;
   /**
    * Calls `callback` when the group changes. Returns a function that unsubscribes. An exception of
-   * the callback becomes an unhandled rejection, and the view stays up to date.
+   * the callback goes to the client's logger, and the view stays up to date.
    */
   onChange(callback: (members: readonly Member[]) => void): () => void;
   close(): Promise<void>;
@@ -100,8 +100,7 @@ function viewOf(mirror: Mirror, path: string): GroupView {
     get isCurrent() {
       return mirror.isCurrent;
     },
-    // The promise takes an exception of the callback, which would otherwise stop the mirror.
-    onChange: (callback) => mirror.onChange(() => void new Promise((resolve) => resolve(callback(members())))),
+    onChange: (callback) => mirror.onChange(() => callback(members())),
     close: () => mirror.close(),
     [Symbol.asyncDispose]: () => mirror.close(),
   };

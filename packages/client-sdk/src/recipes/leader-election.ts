@@ -1,24 +1,19 @@
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
-import { isZklError } from '../base/api/zkl-error.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
-import { isPassing, openPatiently, retryPause } from './internal/lasting.js';
+import { drainOf, isPassing, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { readFront, type Entry } from './internal/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
+import { withLoopTasks, type StartBody } from './internal/loop-tasks.js';
+import { renewedSessions } from './internal/renewed-sessions.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
-
-/**
- * How long `leaderTerms` waits for its session to close, in milliseconds. If closing takes longer,
- * the session is left to expire.
- */
-const CLOSE_MS = 1_000;
 
 /** The current leader. */
 export interface LeaderInfo {
@@ -35,7 +30,7 @@ export interface LeaderElectionOptions {
 
 /** Options of {@link leaderTerms}. */
 export interface LeaderTermsOptions extends LeaderElectionOptions {
-  /** The timeout of the sessions that `leaderTerms` opens, in milliseconds. Default: 10,000. */
+  /** The timeout of the candidate's sessions, in milliseconds. Default: that of the client. */
   readonly sessionTimeoutMs?: number | undefined;
   /** Stops the iteration. */
   readonly signal?: AbortSignal | undefined;
@@ -138,7 +133,8 @@ function toLeader({ data, stat }: Entry): LeaderInfo {
  * candidate becomes the leader. When the loop body finishes, the candidate resigns and joins the
  * election again. The function opens its own sessions, so it continues after a session expires,
  * however long the cluster is unavailable. It finishes without an error when its signal is aborted
- * or the client is closed. It has the guarantees of {@link LeaderElection}.
+ * or the client is closed. Closing aborts the term's signal, and waits for the loop body. It has
+ * the guarantees of {@link LeaderElection}.
  */
 export function leaderTerms(
   client: Pick<Client, 'session'>,
@@ -150,34 +146,36 @@ export function leaderTerms(
   if (typeof options === 'function')
     throw badArguments('leaderTerms takes no callback', 'Write: for await (const term of leaderTerms(client, path))');
   onlyKnown('leaderTerms', options, ['data', 'sessionTimeoutMs', 'signal']);
-  return terms(client, requirePath(path), options);
+  requirePath(path);
+  return withLoopTasks((startBody) => terms(client, path, options, startBody));
 }
 
 async function* terms(
   client: Pick<Client, 'session'>,
   path: string,
   { data, sessionTimeoutMs, signal }: LeaderTermsOptions,
+  startBody: StartBody,
 ): AsyncGenerator<Holding, void, undefined> {
   const pauseAfter = retryPause(client, signal);
-  while (!isAborted(signal)) {
-    let session: Session | undefined;
+  // Closing a session also deletes any queue entry that was not released.
+  for await (const { session, stop } of renewedSessions(client, path, sessionTimeoutMs, signal)) {
     try {
-      session = await openPatiently(client, { timeoutMs: sessionTimeoutMs, signal });
       const election = new LeaderElection(session, path, { data });
       while (!session.signal.aborted) {
-        const term = await election.lead({ signal });
-        yield term;
-        await untilAborted(term.release(), signal);
+        const term = await election.lead({ signal: stop });
+        const task = { name: `The term of ${path}`, path, stop: { signal: term.signal, withinMs: session.timeoutMs } };
+        const finishBody = startBody(drainOf(session), task);
+        try {
+          yield term;
+        } finally {
+          finishBody();
+        }
+        await untilAborted(term.release(), stop);
       }
     } catch (error) {
-      if (isAborted(signal) || isZklError(error, 'CLIENT_CLOSED')) return;
-      if (session?.signal.aborted !== true) {
-        if (!isPassing(error)) throw error;
-        await pauseAfter(error);
-      }
-    } finally {
-      // Closing the session also deletes any queue entry that was not released.
-      await session?.close({ timeoutMs: CLOSE_MS });
+      if (stop.aborted || session.signal.aborted) continue;
+      if (!isPassing(error)) throw error;
+      await pauseAfter(error);
     }
   }
 }

@@ -2,17 +2,18 @@ import type { Client } from '../client/api/client.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import type { Watch } from '../base/api/watch.js';
 import { isZklError, type ZklError } from '../base/api/zkl-error.js';
-import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
+import { badArguments, onlyKnown, wholeNumber } from '../base/options/validate.js';
 import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { convert, encodeEdit, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
-import { internalsOf, pause } from './internal/lasting.js';
+import { diagnosticsOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
 import { protect } from './internal/protected-value.js';
-import { closedError } from './internal/until-aborted.js';
+import { closedError } from '../engine/shared/drain.js';
+import { Listeners } from '../engine/shared/listeners.js';
 
 /** The delay before a watch that failed is started again, in milliseconds. */
 const REWATCH_MS = 1_000;
@@ -47,7 +48,7 @@ export interface LiveValue<T> extends AsyncDisposable {
   readonly error: ZklError | undefined;
   /**
    * Calls `callback` after each valid change. Returns a function that unsubscribes. An exception of
-   * the callback becomes an unhandled rejection, and the value stays up to date.
+   * the callback goes to the client's logger, and the value stays up to date.
    */
   onChange(callback: (value: T, previous: T) => void): () => void;
   /**
@@ -96,7 +97,9 @@ export function liveValue<T, C>(
 export function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>>;
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
   checkClient('liveValue', client, 'watch');
-  const { signal, onError, waitMs } = resolveOptions(path, options);
+  const { signal, waitMs } = resolveOptions(path, options);
+  const diagnostics = diagnosticsOf(client);
+  const onError = options.onError === undefined ? undefined : diagnostics.guard('onError', options.onError, path);
   const codec = toCodec(options.schema);
   requirePath(path);
   const decode = (data: Uint8Array | null): Promise<Decoded<T>> =>
@@ -106,7 +109,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     });
   const fallback: Decoded<T> = { read: protect(options.default), data: undefined };
   let current = fallback;
-  const callbacks = new Set<(value: T, previous: T) => void>();
+  const listeners = new Listeners<[value: T, previous: T]>(diagnostics, 'onChange', path);
   const closing = new AbortController();
   const loaded = withResolvers<void>();
   const { wake, next } = createNotifier();
@@ -116,9 +119,9 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
 
   function report(err: ZklError): void {
     live.error = err;
-    if (onError !== undefined) return detached(() => onError(err));
+    if (onError !== undefined) return onError(err);
     const what = `The live value ${path} keeps its previous value`;
-    internalsOf(client).diagnostics?.alert({ event: 'live_value_failed', path, err }, what);
+    diagnostics.report({ event: 'live_value_failed', path, err }, what);
   }
 
   function apply({ value = fallback, error }: TypedEvent<Decoded<T>>): void {
@@ -126,7 +129,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     const previous = current;
     [current, live.error] = [value, undefined];
     if (value === previous || value.read() === previous.read()) return;
-    for (const callback of [...callbacks]) detached(() => callback(value.read(), previous.read()));
+    listeners.emit(value.read(), previous.read());
   }
 
   /** Watches the znode until the application stops it, and then rejects with the reason. */
@@ -161,11 +164,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     get isCurrent() {
       return zxid >= 0n && watch?.isCurrent === true;
     },
-    onChange(callback) {
-      const own = (value: T, previous: T): void => callback(value, previous);
-      callbacks.add(own);
-      return () => callbacks.delete(own);
-    },
+    onChange: (callback) => listeners.add(callback),
     async set(value, call) {
       const edit = { value: protect(value)(), data: current.data, default: fallback.read(), changes: 'input' } as const;
       // Encoding takes a varying time, and writes must be sent in the order of the calls.
@@ -187,14 +186,12 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
 function resolveOptions<T>(
   path: string,
   options: LiveValueOptions<T>,
-): Pick<LiveValueOptions<T>, 'signal' | 'onError'> & { readonly waitMs: number } {
+): Pick<LiveValueOptions<T>, 'signal'> & { readonly waitMs: number } {
   if (typeof options !== 'object' || options === null || !('default' in options))
     throw badArguments('liveValue needs a schema and a default', 'Pass { schema, default } after the path', path);
   onlyKnown('liveValue', options, ['schema', 'default', 'defaultAfterMs', 'onError', 'signal']);
-  const { signal, onError } = options;
+  const { signal } = options;
   checkCallOptions('liveValue', { signal }, []);
-  if (onError !== undefined && typeof onError !== 'function')
-    throw badArguments(`Invalid onError: ${show(onError)}`, 'Pass a function');
   const waitMs = wholeNumber('defaultAfterMs', options.defaultAfterMs, 0, TIMEOUT_MS_MAX, Infinity);
   return { ...options, waitMs };
 }
@@ -207,9 +204,4 @@ function createNotifier(): { readonly wake: () => void; readonly next: () => Pro
     changed = withResolvers<void>();
   };
   return { wake, next: () => changed.promise };
-}
-
-/** Calls the application's function. Its exception becomes an unhandled rejection. */
-function detached(callback: () => void): void {
-  void new Promise((resolve) => resolve(callback()));
 }

@@ -11,7 +11,7 @@ import { checkCallOptions } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './internal/contender.js';
-import type { AcquireOptions, Holding } from './internal/holding.js';
+import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -103,7 +103,7 @@ export class Lock {
    */
   #enter(): Holding | undefined {
     const held = this.#held;
-    if (held === undefined || held.holding.signal.aborted) return undefined;
+    if (held === undefined || SessionHolding.endOf(held.holding) !== undefined) return undefined;
     held.count += 1;
     const { holding } = held;
     let released: Promise<void> | undefined;

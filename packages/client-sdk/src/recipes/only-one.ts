@@ -16,6 +16,7 @@ import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { reasonOf } from './internal/until-aborted.js';
+import { drainOf } from './internal/lasting.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {
@@ -80,11 +81,14 @@ export function onlyOne<This, A extends unknown[], T>(
     throw badArguments(`Invalid function for the job ${show(name)}: ${show(fn)}`, 'Pass a function');
   const { quietMs, path = '/only-one', timeoutMs, signal } = options;
   const turns = new Turns(calls, `${path}/${name}`, wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
-  return async function (...args) {
-    const isMine = await turns.take({ timeoutMs, signal }).catch((error: unknown) => {
-      throw reasonOf(error, signal);
+  return function (...args) {
+    // The claim is a part of the task: once it is won, no other machine runs the job.
+    return drainOf(calls).run({ name: `The job ${name}`, path: `${path}/${name}` }, async () => {
+      const isMine = await turns.take({ timeoutMs, signal }).catch((error: unknown) => {
+        throw reasonOf(error, signal);
+      });
+      return isMine ? fn.apply(this, args) : undefined;
     });
-    return isMine ? fn.apply(this, args) : undefined;
   };
 }
 

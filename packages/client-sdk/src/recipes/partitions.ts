@@ -23,12 +23,11 @@
  * another client deletes a lock's znode, the next owner can start before the `signal` is aborted.
  */
 import type { Client } from '../client/api/client.js';
-import type { Session } from '../client/api/session.js';
-import { isZklError } from '../base/api/zkl-error.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { findPathProblem, requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
-import { openPatiently } from './internal/lasting.js';
+import { renewedSessions } from './internal/renewed-sessions.js';
+import { bindContext } from '../base/async-context.js';
 import { PartitionWorker, type WorkerSettings } from './internal/partition-worker.js';
 
 /** A worker needs up to two watches per partition, and a session may have 10,000 by default. */
@@ -36,8 +35,6 @@ const PARTITIONS_MAX = 4_096;
 /** With this limit, the names of all partitions fit into one znode of the default maximum size. */
 const NAME_BYTES_MAX = 120;
 const DELAY_MS_MAX = 3_600_000;
-/** How long to wait for a session to close. If closing takes longer, it is left to expire. */
-const CLOSE_MS = 1_000;
 const OPTIONS = ['signal', 'onError', 'data', 'sessionTimeoutMs', 'rebalanceDelayMs', 'retryDelayMs'];
 const runningOf = new WeakMap<object, WorkerSettings<unknown>['running']>();
 
@@ -65,14 +62,15 @@ export interface PartitionsOptions<P> {
    * timeout after its signal was aborted. If it throws or rejects, the worker stops with that
    * error. A promise that it returns is awaited before the worker finishes or joins again.
    *
-   * Default: an error of a handler stops the worker, unless the handler's signal was aborted.
+   * Default: an error of a handler stops the worker, unless the handler's signal was aborted. The
+   * other reports go to the client's logger.
    */
   readonly onError?: ((error: unknown, partition: P) => unknown) | undefined;
   /** Identifies this worker in `zkl locks`, for example by its host name. Default: none. */
   readonly data?: string | undefined;
   /**
    * The timeout of the worker's sessions in milliseconds, and so how long the partitions of a
-   * crashed worker have no owner. Default: 10,000.
+   * crashed worker have no owner. Default: that of the client.
    */
   readonly sessionTimeoutMs?: number | undefined;
   /**
@@ -124,25 +122,11 @@ export async function withPartitions<const L extends number | readonly string[]>
   const running = runningOf.get(client) ?? new Set();
   const settings = { ...settingsOf(path, partitions, handler, options), running };
   runningOf.set(client, running.add(settings));
-  await work(client, settings, options).finally(() => running.delete(settings));
-}
-
-async function work<P>(client: Pick<Client, 'session'>, settings: WorkerSettings<P>, options: PartitionsOptions<P>) {
-  const { signal, sessionTimeoutMs } = options;
-  const isStopped = (): boolean => signal?.aborted === true;
-  while (!isStopped()) {
-    let session: Session;
-    try {
-      session = await openPatiently(client, { timeoutMs: sessionTimeoutMs, signal });
-    } catch (error) {
-      if (isStopped() || isZklError(error, 'CLIENT_CLOSED')) return;
-      throw error;
-    }
-    try {
-      await new PartitionWorker(session, settings).run(signal);
-    } finally {
-      await session.close({ timeoutMs: CLOSE_MS });
-    }
+  try {
+    for await (const { session, stop } of renewedSessions(client, path, options.sessionTimeoutMs, options.signal))
+      await new PartitionWorker(session, settings).run(stop);
+  } finally {
+    running.delete(settings);
   }
 }
 
@@ -170,7 +154,15 @@ function settingsOf<P>(
   wholeNumber('sessionTimeoutMs', options.sessionTimeoutMs, 1, 86_400_000, 0);
   const rebalanceDelayMs = wholeNumber('rebalanceDelayMs', options.rebalanceDelayMs, 0, DELAY_MS_MAX, 100);
   const retryDelayMs = wholeNumber('retryDelayMs', options.retryDelayMs, 0, DELAY_MS_MAX, 1_000);
-  return { path, partitions: byName, handler, onError, data, rebalanceDelayMs, retryDelayMs };
+  return {
+    path,
+    partitions: byName,
+    handler,
+    onError: onError && bindContext(onError),
+    data,
+    rebalanceDelayMs,
+    retryDelayMs,
+  };
 }
 
 function listOf(partitions: unknown): readonly unknown[] {

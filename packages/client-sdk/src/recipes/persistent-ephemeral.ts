@@ -14,10 +14,11 @@ import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
-import { deferred } from './internal/deferred.js';
-import { isPassing, openPatiently, pause, retryPause } from './internal/lasting.js';
+import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal/lasting.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
+import { renewedSessions } from './internal/renewed-sessions.js';
+import { closedError } from '../engine/shared/drain.js';
 
 /**
  * An ephemeral znode that is recreated after its session expires. The header of
@@ -27,8 +28,8 @@ export class PersistentEphemeral implements AsyncDisposable {
   readonly path: string;
   /**
    * Resolves when the znode has been created for the first time. Rejects if this object is closed
-   * first, or with the error that prevents the creation. After such an error the object keeps
-   * retrying.
+   * first, or with the error that prevents the creation. Such an error also goes to the client's
+   * logger, and the object keeps retrying.
    */
   readonly ready: Promise<void>;
   readonly #client: Pick<Client, 'session'>;
@@ -39,11 +40,13 @@ export class PersistentEphemeral implements AsyncDisposable {
   #session: Session | undefined;
   /** The znode that this object created most recently. */
   #own: OwnZnode | undefined;
+  /** The last error that was reported, so that retries do not repeat it. */
+  #reported: string | undefined;
   readonly #made = withResolvers<void>();
 
   /**
    * @param path - The path of the znode. Missing ancestors are created.
-   * @param timeoutMs - The session timeout, in milliseconds. Default: 10,000.
+   * @param timeoutMs - The session timeout, in milliseconds. Default: that of the client.
    */
   constructor(client: Pick<Client, 'session'>, path: string, data = '', timeoutMs?: number) {
     this.#client = client;
@@ -84,22 +87,35 @@ export class PersistentEphemeral implements AsyncDisposable {
   }
 
   async #keep(): Promise<void> {
-    const { signal } = this.#closing;
+    using stopping = joinSignals([this.#closing.signal, drainOf(this.#client).closing]);
+    const { signal } = stopping;
     const pauseAfter = retryPause(this.#client, signal);
-    while (!signal.aborted) {
+    for (;;) {
       try {
-        const session = await openPatiently(this.#client, { timeoutMs: this.#timeoutMs, signal });
-        await using _ = deferred(() => session.close());
-        this.#session = session;
-        using either = joinSignals([signal, session.signal]);
-        await this.#keepIn(session, either.signal);
+        for await (const { session, stop } of renewedSessions(this.#client, this.path, this.#timeoutMs, signal)) {
+          this.#session = session;
+          using either = joinSignals([stop, session.signal]);
+          await this.#keepIn(session, either.signal);
+        }
+        return this.#made.reject(closedError());
       } catch (error) {
-        if (isZklError(error, 'CLIENT_CLOSED')) return this.#made.reject(error);
         const hasEnded = signal.aborted || isZklError(error, 'ABORTED') || isZklError(error, 'SESSION_EXPIRED');
-        if (!hasEnded && !isPassing(error)) this.#made.reject(error);
-        await (hasEnded ? pause(signal) : pauseAfter(error));
+        if (!hasEnded && !isPassing(error)) this.#fail(error);
+        await (!hasEnded && isPassing(error) ? pauseAfter(error) : pause(signal));
       }
     }
+  }
+
+  #fail(err: unknown): void {
+    this.#made.reject(err);
+    const kind = isZklError(err) ? err.code : String(err);
+    if (kind === this.#reported) return;
+    this.#reported = kind;
+    const { path } = this;
+    diagnosticsOf(this.#client).report(
+      { event: 'recipe_failed', path, err },
+      `The client cannot create ${path}, and keeps trying`,
+    );
   }
 
   /**
@@ -121,6 +137,7 @@ export class PersistentEphemeral implements AsyncDisposable {
       if (stat.ephemeralOwner !== session.id) return;
       this.#own = { path: this.path, czxid: stat.czxid };
       this.#made.resolve();
+      this.#reported = undefined;
       // `set` was called while the create was in flight.
       if (data !== this.#data) await this.set(this.#data);
     } catch (error) {

@@ -15,11 +15,13 @@ import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { deferred } from './internal/deferred.js';
 import { lostError, untilFirst, type QueueTerms } from './internal/contender.js';
-import type { AcquireOptions, Holding } from './internal/holding.js';
+import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { SessionUse } from './internal/shared-session.js';
+import { drainOf } from './internal/lasting.js';
+import { mayBeInside, type Task } from '../engine/shared/drain.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -47,7 +49,8 @@ const KEEP_MS = 7 * 86_400_000;
  * @param key - The name of the job, without a slash.
  * @param slot - The time slot, such as `2026-01-31` or the number of the hour, without a slash.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted when another process may
- *   take over the job.
+ *   take over the job, or the client is closing. A closing client still records the success, unless
+ *   `fn` has read that `signal.aborted` is true: it may then have returned before its work was done.
  * @throws any error of `fn`; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` if the success could
  *   not be recorded; and the common errors.
  *
@@ -75,22 +78,41 @@ export async function runOnce<T>(
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
   const done = `${path}/${key}/done/${slot}`;
   const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-' };
-  const use = 'session' in via ? new SessionUse(via, false) : undefined;
+  const use = 'session' in via ? new SessionUse(via, terms.folder, false) : undefined;
   try {
-    using limit = limitOf('runOnce', terms.folder, acquire, use ?? via);
+    using limit = limitOf('runOnce', terms.folder, acquire, use ?? via, drainOf(via).waitSignal());
     const { signal } = limit;
     const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, terms, done, signal);
     const turn = await (use?.retry(signal, attempt) ?? attempt(via as Session));
     if (turn === undefined) return { ran: false };
-    const { held } = turn;
+    const { session, entry, held } = turn;
     await using _ = deferred(() => held.release());
-    const value = await fn(held);
-    held.signal.throwIfAborted();
-    await record(turn.session, turn.entry, done, keepMs);
-    return { ran: true, value };
+    const stop = { signal: held.signal, withinMs: session.timeoutMs };
+    const task: Task = { name: `The job ${key} for ${slot}`, path: terms.folder, stop };
+    return await drainOf(session).run(task, async () => {
+      const hasSeenAbort = observeAbort(held.signal, task);
+      const value = await fn(held);
+      // Repeating a finished job is allowed, but recording an unfinished one would lose it.
+      if (hasSeenAbort() || SessionHolding.endOf(held) !== undefined) throw held.signal.reason;
+      await record(session, entry, done, keepMs);
+      return { ran: true, value };
+    });
   } finally {
     use?.leave();
   }
+}
+
+/** Returns a function that says whether the task has read `signal.aborted` as true. */
+function observeAbort(signal: AbortSignal, task: Task): () => boolean {
+  const original = Object.getOwnPropertyDescriptor(signal, 'aborted')!;
+  let hasSeen = false;
+  const get = (): boolean => {
+    const isAborted = original.get!() as boolean;
+    hasSeen ||= isAborted && mayBeInside(task);
+    return isAborted;
+  };
+  Object.defineProperty(signal, 'aborted', { get });
+  return () => hasSeen;
 }
 
 /** The lock of a slot that is not done yet. */

@@ -9,8 +9,11 @@
  */
 import type { Calls } from '../client/api/calls.js';
 import type { Client } from '../client/api/client.js';
-import { jsonCodec, toCodec, type StandardSchema } from '../client/typed-znode/codec.js';
+import { jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
+import { diagnosticsOf } from './internal/lasting.js';
+import { Listeners } from '../engine/shared/listeners.js';
+import type { MirrorNode } from '../base/api/mirror.js';
 
 /** An instance of a service. */
 export interface Instance<T> {
@@ -22,7 +25,7 @@ export interface Instance<T> {
 export interface ServiceView<T> extends AsyncDisposable {
   /**
    * Returns the instances, sorted by id. Instances whose data fails to decode or validate are
-   * omitted.
+   * omitted, and reported to the client's logger.
    */
   instances(): readonly Instance<T>[];
   /** False while the view shows the last known instances: see `Mirror.isCurrent`. */
@@ -55,47 +58,47 @@ export interface ServiceView<T> extends AsyncDisposable {
 export class ServiceDirectory<T> {
   readonly path: string;
   readonly #client: Client;
-  readonly #schema: StandardSchema<T> | undefined;
+  readonly #codec: Codec<T>;
 
   /** @param schema - Validates the values that instances announce. Default: no validation. */
   constructor(client: Client, path: string, schema?: StandardSchema<T>) {
     this.#client = client;
     this.path = path;
-    this.#schema = schema;
+    this.#codec = schema === undefined ? jsonCodec<T>() : toCodec(schema);
   }
 
   /** Announces an instance until the result is closed or this process exits. */
   announce(service: string, id: string, value: T): PersistentEphemeral {
-    return new PersistentEphemeral(this.#client, `${this.path}/${service}/${id}`, JSON.stringify(value));
+    const path = `${this.path}/${service}/${id}`;
+    const data = JSON.stringify(value);
+    // Only the announcing process can correct a value that every view will omit.
+    void this.#decode(path, new TextEncoder().encode(data));
+    return new PersistentEphemeral(this.#client, path, data);
   }
 
   /** Opens a view of a service's instances that is kept up to date. */
   async follow(service: string, calls: Calls = this.#client): Promise<ServiceView<T>> {
     const path = `${this.path}/${service}`;
-    const codec = this.#schema === undefined ? jsonCodec<T>() : toCodec(this.#schema);
     const mirror = await calls.mirror(path);
     let instances: readonly Instance<T>[] = [];
     let next = 0;
-    const callbacks = new Set<(instances: readonly Instance<T>[]) => void>();
+    const listeners = new Listeners<[readonly Instance<T>[]]>(diagnosticsOf(calls), 'onChange', path);
+    // A mirror replaces the object of a znode that changes, so invalid data are reported once.
+    const invalid = new WeakSet<MirrorNode>();
     const read = async (): Promise<void> => {
       const all = await Promise.all(
         mirror.children(path).map(async (id) => {
-          try {
-            return [{ id, value: await codec.decode(mirror.get(`${path}/${id}`)?.data ?? null) }];
-          } catch {
-            return [];
-          }
+          const node = mirror.get(`${path}/${id}`)!;
+          const decoded = invalid.has(node) ? undefined : await this.#decode(node.path, node.data);
+          if (decoded === undefined) invalid.add(node);
+          return decoded === undefined ? [] : [{ id, ...decoded }];
         }),
       );
       instances = all.flat();
     };
     let reading = read();
     mirror.onChange(() => {
-      reading = reading.then(read);
-      // Outside the chain of reads, which a callback that throws would otherwise end for good.
-      void reading.then(() => {
-        for (const callback of [...callbacks]) callback(instances);
-      });
+      reading = reading.then(read).then(() => listeners.emit(instances));
     });
     await reading;
     const close = () => mirror.close();
@@ -106,13 +109,22 @@ export class ServiceDirectory<T> {
       },
       pickRandom: () => instances[Math.floor(Math.random() * instances.length)],
       pickNext: () => instances[(next = (next + 1) % Math.max(1, instances.length))],
-      onChange: (callback) => {
-        const own = (all: readonly Instance<T>[]): void => callback(all);
-        callbacks.add(own);
-        return () => callbacks.delete(own);
-      },
+      onChange: (callback) => listeners.add(callback),
       close,
       [Symbol.asyncDispose]: close,
     };
+  }
+
+  /** Reports invalid data, and then resolves with undefined. */
+  async #decode(path: string, data: Uint8Array | null): Promise<{ readonly value: T } | undefined> {
+    try {
+      return { value: await this.#codec.decode(data) };
+    } catch (err) {
+      diagnosticsOf(this.#client).report(
+        { event: 'invalid_data', path, err },
+        `The instance ${path} is invalid, so views omit it`,
+      );
+      return undefined;
+    }
   }
 }

@@ -13,14 +13,13 @@ import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
 import { deferred } from './internal/deferred.js';
 import { holdIfFree, lostError, untilFirst } from './internal/contender.js';
-import { insideLock, isInsideLock } from './internal/enclosing-locks.js';
-import type { AcquireOptions, Holding } from './internal/holding.js';
-import { internalsOf } from './internal/lasting.js';
+import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
+import { diagnosticsOf, drainOf } from './internal/lasting.js';
 import { limitOf } from './internal/until-aborted.js';
 import { SessionUse } from './internal/shared-session.js';
-import { TIMEOUT_MS_DEFAULT } from '../engine/shared/resolve-options.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
+import { enclosingTasks, type Task } from '../engine/shared/drain.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -28,8 +27,7 @@ export type { AcquireOptions } from './internal/holding.js';
 export interface WithLockOptions extends AcquireOptions {
   /**
    * Frees the lock within milliseconds if this process is killed, instead of after the session
-   * timeout of ten seconds. For the trade-off see the session option `endsWithConnection`. Default:
-   * false.
+   * timeout. For the trade-off see the session option `endsWithConnection`. Default: false.
    */
   readonly endsWithConnection?: boolean | undefined;
 }
@@ -58,7 +56,8 @@ export function withLock<T>(
  * Acquires a lock, calls a function, and releases the lock.
  *
  * @param path - The path of the lock. A `Lock` with the same path is the same lock.
- * @param fn - Receives the fencing `token`, and a `signal` that is aborted if the lock is lost.
+ * @param fn - Receives the fencing `token`, and a `signal` that is aborted if the lock is lost or
+ *   the client is closing.
  * @param options - `signal` and `timeoutMs` limit the wait for the lock, not the function.
  * @returns The result of the function.
  * @throws {@link ZklError} `LOCK_LOST` after the function has finished, if the lock was lost
@@ -95,20 +94,27 @@ export async function withLock<T>(
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
-  if (!ifAvailable && options.timeoutMs === undefined && isInsideLock(client, path))
+  if (!ifAvailable && options.timeoutMs === undefined && enclosingTasks().some((task) => task.blocks?.(client, path)))
     throw badArguments(
       `withLock was called for ${path} inside a function that holds this lock, and would wait for itself`,
       'Call the inner function directly, or pass timeoutMs if the outer function does not await this call',
       path,
     );
-  const requestMs = internalsOf(client).diagnostics?.timeoutMs ?? TIMEOUT_MS_DEFAULT;
+  const requestMs = diagnosticsOf(client).timeoutMs;
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
-  const use = new SessionUse(client, flag('endsWithConnection', options.endsWithConnection, false));
+  const use = new SessionUse(client, path, flag('endsWithConnection', options.endsWithConnection, false));
   try {
-    const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
+    const held = await acquire(use, path, ifAvailable, { signal, timeoutMs }, drainOf(client).waitSignal());
     if (held === undefined) return undefined;
     await using _ = deferred(() => held.release());
-    return await insideLock({ client, path, held }, () => run(path, fn, held));
+    const session = use.session!;
+    const task: Task = {
+      name: `The function of withLock for ${path}`,
+      path,
+      stop: { signal: held.signal, withinMs: session.timeoutMs },
+      blocks: (via, at) => via === client && at === path && SessionHolding.endOf(held) === undefined,
+    };
+    return await drainOf(session).run(task, () => run(path, fn, held));
   } finally {
     use.leave();
   }
@@ -119,8 +125,9 @@ async function acquire(
   path: string,
   ifAvailable: boolean,
   options: AcquireOptions,
+  stop: AbortSignal,
 ): Promise<Holding | undefined> {
-  using limit = limitOf('withLock', path, options, use);
+  using limit = limitOf('withLock', path, options, use, stop);
   const { signal } = limit;
   const terms = { folder: path, prefix: 'lock-' };
   if (ifAvailable) return await use.retry(signal, (session) => holdIfFree(session, terms, signal));
@@ -134,6 +141,7 @@ async function run<T>(path: string, fn: (held: Held) => T | Promise<T>, held: He
   } catch (error) {
     throw held.signal.aborted ? lostError(path, error) : error;
   }
-  if (held.signal.aborted) throw lostError(path, held.signal.reason);
+  const end = SessionHolding.endOf(held);
+  if (end !== undefined) throw lostError(path, end.reason);
   return result;
 }

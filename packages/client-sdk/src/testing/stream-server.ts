@@ -124,7 +124,6 @@ export class StreamServer {
         return true;
       },
       defer: (callback) => void setImmediate(callback),
-      keepAlive: () => undefined,
       close,
     };
   }

@@ -3,6 +3,7 @@ import type { Client } from '@zkl/client-sdk';
 import { Leases, Taken, type FreshLease } from '../leases.js';
 import { oneClient } from '../one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from '../settings.js';
+import { emitGuarded } from '../emit-guarded.js';
 
 /** The options of redlock 4. */
 export type Options = Partial<Omit<Settings, 'automaticExtensionThreshold'>>;
@@ -189,7 +190,7 @@ export class Redlock extends EventEmitter {
     try {
       return await run();
     } catch (error) {
-      if (!(error instanceof Taken)) this.emit('clientError', error);
+      if (!(error instanceof Taken)) emitGuarded(this, this.servers[0]!, 'clientError', error);
       throw new LockError(`${failure} ${(error as Error).message}`, 1, error);
     }
   }

@@ -3,6 +3,7 @@ import type { CreateServerOptions } from '../create-server.js';
 import { resolveOptions } from '../options/resolve-options.js';
 import type { ServerDependencies } from '../server-dependencies.js';
 import { ZklServer } from '../zkl-server.js';
+import { adaptLogger } from '../base/application-logger.js';
 
 export type { CreateServerOptions } from '../create-server.js';
 export { refusalOf, type CallAnswer, type RpcCalls } from '../api/rpc/rpc-calls.js';
@@ -27,7 +28,7 @@ export async function createServerIn(
   options: CreateServerOptions,
 ): Promise<ZklServer> {
   const { logger, ...input } = options;
-  const chosen = logger === undefined || logger === false ? silentLogger : logger;
+  const chosen = logger === undefined || logger === false ? silentLogger : adaptLogger(logger);
   const settled = resolveOptions(input);
   return ZklServer.start(dependencies.settle?.(settled) ?? settled, chosen, dependencies);
 }

@@ -272,10 +272,6 @@ class SimulatedStream implements ChannelStream {
     this.#hooks.defer(callback);
   }
 
-  keepAlive(): void {
-    // There is no event loop to keep alive: a simulated process lives until it is killed.
-  }
-
   close(): void {
     if (this.#isOver) return;
     this.#isOver = true;

@@ -85,7 +85,11 @@ export class Application implements Target {
       void (process.isAlive && run.scheduler.record(() => `${this.name} ${text}`, { mark: isBad ? '*' : undefined }));
     const client = createClient({
       name: this.name,
-      logger: false,
+      // The client survives a listener that throws, but the run must not hide its failed assertion.
+      logger: {
+        info: () => undefined,
+        warn: ({ event, err }) => event === 'callback_failed' && isAssertion(err) && process.crash(err),
+      },
       ...options,
       endpoints: run.cluster.endpoints,
       connect: ({ host, port }) => {

@@ -9,6 +9,11 @@ export interface ClientLogFields {
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
    * - `live_value_failed`: a live value has invalid data, or cannot be watched.
+   * - `callback_failed`: a listener or a handler of the application threw or rejected.
+   * - `invalid_data`: a recipe ignores a znode whose data are invalid.
+   * - `recipe_failed`: a recipe or a mirror met an error in the background.
+   * - `still_running`: a function has not returned in time after its signal was aborted.
+   * - `waits_for_itself`: this process runs the same recipe twice, as after a hot reload.
    */
   readonly event: string;
   /** The cause, under the name at which pino expects an error. */
@@ -42,6 +47,18 @@ export interface ClientOptions {
    * servers who the leader is, and switches as soon as they report a new one.
    */
   readonly attemptTimeoutMs?: number | undefined;
+  /**
+   * The default timeout of all sessions, including those of recipes, in milliseconds: 1 to
+   * 86,400,000. Default: 10,000. A lock outlasts an outage or a blocked event loop of about half
+   * this time, and the lock of a killed process is freed after it. The server clamps the value to
+   * its own range (500 to 120,000 by default).
+   */
+  readonly sessionTimeoutMs?: number | undefined;
+  /**
+   * How long {@link Client.close} waits for running functions, terms and partition handlers, in
+   * milliseconds: 0 to 3,600,000. Default: 5,000.
+   */
+  readonly drainTimeoutMs?: number | undefined;
   /**
    * Pins the client to the server with this id; see {@link Client.connect}. Default: the client
    * chooses a server.
@@ -110,9 +127,13 @@ export interface ClientOptions {
   /** The bearer token for servers that have an access policy. Default: none. */
   readonly credentials?: Credentials | undefined;
   /**
-   * Receives lost and restored connections, expired sessions and lost locks, each with its cause.
-   * `false` reports nothing. Default: only `still_waiting` and `live_value_failed` are reported, as
-   * process warnings (in browsers, on the console).
+   * `console`, or a logger of pino, winston or NestJS. It receives the events that
+   * {@link ClientLogFields} lists, each with its cause. `false` reports nothing. Default: failures
+   * that would otherwise go unnoticed become process warnings (in browsers, on the console).
    */
-  readonly logger?: ClientLogger | false | undefined;
+  readonly logger?:
+    | ClientLogger
+    | { readonly log: CallableFunction; readonly warn: CallableFunction }
+    | false
+    | undefined;
 }

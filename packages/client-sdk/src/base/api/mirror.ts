@@ -76,8 +76,8 @@ export interface Mirror extends AsyncDisposable {
    */
   reached(zxid: bigint): Promise<void>;
   /**
-   * Calls `callback` after each update has been applied. Returns a function that unsubscribes. If
-   * the callback throws, the mirror stops, and `signal` is aborted with the exception.
+   * Calls `callback` after each update has been applied. Returns a function that unsubscribes. An
+   * exception of the callback goes to the client's logger, and the mirror stays up to date.
    */
   onChange(callback: (change: MirrorChange) => void): () => void;
   /** Aborted when the mirror stops being updated. The signal's `reason` gives the cause. */

@@ -30,6 +30,8 @@ describe('a connection string', () => {
       endpoints: [{ address: 'h:1', url: 'http://h:1' }],
       name: '',
       diagnostics: expect.objectContaining({ hasLogger: false }) as unknown,
+      drain: expect.objectContaining({ timeoutMs: 5_000 }) as unknown,
+      sessionTimeoutMs: 10_000,
       timeoutMs: 10_000,
       attemptTimeoutMs: 2_000,
       server: undefined,

@@ -11,6 +11,8 @@ const QUERY = new Map<string, Kind>(
   Object.entries({
     timeoutMs: 'number',
     attemptTimeoutMs: 'number',
+    sessionTimeoutMs: 'number',
+    drainTimeoutMs: 'number',
     server: 'number',
     discover: 'boolean',
     leaderAfterCalls: 'number',

@@ -21,7 +21,7 @@ import type { Session, SessionOptions } from './session.js';
  * - `connected`: a majority of the servers is responding.
  * - `suspended`: no majority has responded for at least a second. Calls wait until their deadlines.
  *   Watches and sessions resume when the cluster is available again.
- * - `closed`: the client was closed. This state is final.
+ * - `closed`: `close` was called. This state is final.
  */
 export type ClientState = 'connecting' | 'connected' | 'suspended' | 'closed';
 
@@ -158,9 +158,13 @@ export interface Client extends Calls, AsyncDisposable {
    */
   connect(options?: ConnectOptions): Promise<ServerInfo>;
   /**
-   * Closes the client. Pending and later calls reject with `CLIENT_CLOSED`. Writes that were
-   * already sent may still be applied, so first await those whose outcome matters. Closing a closed
-   * client has no effect.
+   * Closes the client. It aborts the signals of all recipes, waits up to `drainTimeoutMs` for their
+   * running functions, terms and partition handlers, and only then releases their locks. Calls work
+   * until then. A function that runs longer keeps its lock until it returns or the process exits.
+   * Inside such a function, `close` waits only for the others (except in browsers).
+   *
+   * Afterwards, pending and later calls reject with `CLIENT_CLOSED`. Writes that were already sent
+   * may still be applied, so first await those whose outcome matters. It can be called repeatedly.
    */
   close(): Promise<void>;
 }

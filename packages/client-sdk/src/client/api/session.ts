@@ -4,9 +4,10 @@ import type { CallOptions } from '../../base/api/call-options.js';
 /** Options of {@link Client.session}. */
 export interface SessionOptions extends CallOptions {
   /**
-   * The session timeout in milliseconds: 1 to 86,400,000. Default: 10,000. The session expires if
-   * the cluster receives no heartbeat for this long. The server clamps the value to its own range
-   * (500 to 120,000 by default). Unlike in other calls, `timeoutMs` is not the call's deadline.
+   * The session timeout in milliseconds: 1 to 86,400,000. Default: the client's `sessionTimeoutMs`.
+   * The session expires if the cluster receives no heartbeat for this long. The server clamps the
+   * value to its own range (500 to 120,000 by default). Unlike in other calls, `timeoutMs` is not
+   * the call's deadline.
    */
   readonly timeoutMs?: number | undefined;
   /**

@@ -64,6 +64,7 @@ import {
 import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
+import type { Drain } from '../../engine/shared/drain.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 
@@ -79,6 +80,16 @@ export abstract class ZklCalls implements Calls {
   /** The client's reports, for use by recipes. */
   get diagnostics(): Diagnostics {
     return this.caller.clusterAccess.options.diagnostics;
+  }
+
+  /** The client's running functions, for use by recipes. */
+  get drain(): Drain {
+    return this.caller.clusterAccess.options.drain;
+  }
+
+  /** For use by recipes: see `ResolvedOptions.namespace`. */
+  get namespace(): string | undefined {
+    return this.caller.clusterAccess.options.namespace;
   }
 
   /** Why calls make no progress now, if they do not; for use by recipes. */

@@ -8,7 +8,6 @@ import { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';
 
 const SECRET_BYTES = 32;
-const TIMEOUT_MS_DEFAULT = 10_000;
 
 /**
  * Implements {@link Client.session}. The client generates the session's secret, and sends it only
@@ -21,7 +20,8 @@ export async function openSession(
 ): Promise<ZklSession> {
   checkCallOptions('session', options, ['endsWithConnection']);
   const endsWithConnection = flag('endsWithConnection', options.endsWithConnection, false);
-  const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, TIMEOUT_MS_DEFAULT);
+  const { sessionTimeoutMs } = caller.clusterAccess.options;
+  const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, sessionTimeoutMs);
   const secret = globalThis.crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
   const secretHash = new Uint8Array(await globalThis.crypto.subtle.digest('SHA-256', secret));
   // Measure from before the first attempt, which may be the one that gets applied.

@@ -1,15 +1,21 @@
+import { withResolvers } from '../../base/signals/with-resolvers.js';
+import type { Diagnostics } from '../../engine/shared/diagnostics.js';
+import { Listeners } from '../../engine/shared/listeners.js';
+
 /**
  * Publishes a state that changes until it reaches a final value. Callbacks receive every change in
  * order. Iterators receive the current state and then always the latest one, so a slow iterator
  * skips states and needs no buffer.
  */
 export class StateFeed<S> implements AsyncIterable<S> {
-  readonly #callbacks = new Set<(state: S) => void>();
+  readonly #listeners: Listeners<[S]>;
+  #changed = withResolvers<void>();
   #state: S;
   #changes = 0;
   #ended = false;
 
-  constructor(state: S) {
+  constructor(state: S, diagnostics: Diagnostics) {
+    this.#listeners = new Listeners(diagnostics, 'onState');
     this.#state = state;
   }
 
@@ -21,27 +27,22 @@ export class StateFeed<S> implements AsyncIterable<S> {
     if (this.#ended || state === this.#state) return;
     this.#state = state;
     this.#changes += 1;
-    for (const callback of [...this.#callbacks]) callback(state);
+    this.#listeners.emitSoon(state);
+    this.#changed.resolve();
+    this.#changed = withResolvers<void>();
   }
 
   /** Sets the final state. */
   end(state: S): void {
     this.set(state);
     this.#ended = true;
-    const callbacks = [...this.#callbacks];
-    this.#callbacks.clear();
     // Wake iterators even if the state did not change, so that they finish.
-    for (const callback of callbacks) if (this.#wakers.has(callback)) callback(state);
+    this.#changed.resolve();
   }
-
-  readonly #wakers = new Set<(state: S) => void>();
 
   /** Calls `callback` on every later change. Returns a function that unsubscribes. */
   subscribe(callback: (state: S) => void): () => void {
-    // Wrap the callback so that the same function can be registered twice.
-    const own = (state: S): void => callback(state);
-    if (!this.#ended) this.#callbacks.add(own);
-    return () => this.#callbacks.delete(own);
+    return this.#listeners.add(callback);
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<S, void, undefined> {
@@ -50,20 +51,8 @@ export class StateFeed<S> implements AsyncIterable<S> {
       yield this.#state;
       if (seen !== this.#changes) continue;
       if (this.#ended) return;
-      await this.#change();
+      await this.#changed.promise;
       if (seen === this.#changes) return;
     }
-  }
-
-  #change(): Promise<void> {
-    return new Promise((resolve) => {
-      const waker = (): void => {
-        this.#callbacks.delete(waker);
-        this.#wakers.delete(waker);
-        resolve();
-      };
-      this.#callbacks.add(waker);
-      this.#wakers.add(waker);
-    });
   }
 }

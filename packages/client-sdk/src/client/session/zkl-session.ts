@@ -22,6 +22,7 @@ import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';
 import { StateFeed } from './state-feed.js';
 import type { SteadyClock } from './steady-clock.js';
+import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
 
 /** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);
@@ -51,14 +52,21 @@ export interface ZklSessionInit {
 export class ZklSession extends ZklCalls implements Session {
   readonly id: bigint;
   readonly timeoutMs: number;
+  /** For use by recipes: the number of locks, permits and claims that the session holds. */
+  holdings = 0;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
   readonly #clock: SteadyClock;
   readonly #expiry: ExpiryClock;
-  readonly #feed = new StateFeed<SessionState>('suspended');
+  readonly #feed: StateFeed<SessionState>;
+  readonly #hold = new ProcessHold();
   readonly #controller = new AbortController();
   readonly #onEnd: () => void;
   #isIdle = false;
+  #closed: Promise<void> | undefined;
+  /** When the expiry timer is due. A late timer shows that the event loop was blocked. */
+  #lookAtMs = Infinity;
+  #blocked: { readonly forMs: number; readonly untilMs: number } | undefined;
   #attachment = 0n;
   #attachingSinceMs = 0;
   /** How long the session is trusted after losing its stream; 0 means until its timeout. */
@@ -69,6 +77,8 @@ export class ZklSession extends ZklCalls implements Session {
   constructor(clusterAccess: ClusterAccess, init: ZklSessionInit) {
     super();
     this.#clusterAccess = clusterAccess;
+    this.#feed = new StateFeed<SessionState>('suspended', clusterAccess.options.diagnostics);
+    this.#hold.set(true);
     this.id = toBigint(init.id);
     this.timeoutMs = init.timeoutMs;
     this.#onEnd = init.onEnd;
@@ -90,16 +100,11 @@ export class ZklSession extends ZklCalls implements Session {
     return this.caller.pipeline.awaitTurn();
   }
 
-  /** For use by recipes: an idle session holds nothing, so it lets the process exit. */
+  /** An idle session lets the process exit, and its outages are not reported. */
   setIdle(isIdle: boolean): void {
+    if (this.#isOver) return;
     this.#isIdle = isIdle;
-    this.#refTimers();
-    this.caller.pipeline.keepAlive();
-  }
-
-  #refTimers(): void {
-    for (const timer of [this.#pingTimer, this.#expiryTimer] as ({ ref?(): void; unref?(): void } | undefined)[])
-      timer?.[this.#isIdle ? 'unref' : 'ref']?.();
+    this.#hold.set(!isIdle);
   }
 
   get state(): SessionState {
@@ -125,7 +130,12 @@ export class ZklSession extends ZklCalls implements Session {
   }
 
   async close(options: CallOptions = {}): Promise<void> {
-    if (this.#isOver) return;
+    if (!this.#isOver) this.#closed = this.#closeOnce(options);
+    await this.#closed;
+  }
+
+  async #closeOnce(options: CallOptions): Promise<void> {
+    this.#hold.set(true);
     const timeoutMs = Math.max(1, Math.floor(Math.min(this.remainingMs, this.#clusterAccess.options.timeoutMs)));
     // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
@@ -212,8 +222,7 @@ export class ZklSession extends ZklCalls implements Session {
   }
 
   #armPing(): void {
-    this.#pingTimer = setTimeout(this.#onPingTimer, pingDelayMs(this.timeoutMs, Date.now()));
-    this.#refTimers();
+    this.#pingTimer = backgroundTimeout(this.#onPingTimer, pingDelayMs(this.timeoutMs, Date.now()));
   }
 
   readonly #onPingTimer = (): void => {
@@ -241,8 +250,25 @@ export class ZklSession extends ZklCalls implements Session {
     clearTimeout(this.#expiryTimer);
     if (this.#isOver) return;
     const leftMs = Math.ceil(this.#expiry.expiresAtMs - this.#clock.nowMs());
-    this.#expiryTimer = setTimeout(() => this.#onExpiryTimer(), Math.min(LOOK_MS, Math.max(1, leftMs)));
-    this.#refTimers();
+    const delayMs = Math.min(LOOK_MS, this.timeoutMs / 4, Math.max(1, leftMs));
+    this.#noteBlocked();
+    this.#lookAtMs = this.#clock.nowMs() + delayMs;
+    this.#expiryTimer = backgroundTimeout(() => this.#onExpiryTimer(), delayMs);
+  }
+
+  /** Remembers a delay of the expiry timer that was long enough to cost a heartbeat. */
+  #noteBlocked(): void {
+    const untilMs = this.#clock.nowMs();
+    const forMs = Math.floor(untilMs - this.#lookAtMs);
+    if (forMs >= this.timeoutMs / 3) this.#blocked = { forMs, untilMs };
+  }
+
+  /** The end of an expiry's message, if this process was the likely cause. */
+  #explainBlocked(): string {
+    this.#noteBlocked();
+    const blocked = this.#blocked;
+    if (blocked === undefined || this.#clock.nowMs() - blocked.untilMs > this.timeoutMs) return '';
+    return `. The event loop was blocked, or the process paused, for at least ${blocked.forMs} ms: split synchronous work, or raise sessionTimeoutMs`;
   }
 
   #onExpiryTimer(): void {
@@ -259,10 +285,10 @@ export class ZklSession extends ZklCalls implements Session {
   /** @param what - The end of the error message, after "The session 0x...". */
   #expire(code: string, what: string): void {
     if (this.#isOver) return;
-    const err = this.#error(code, what, this.caller.stalledBy(0));
+    const err = this.#error(code, what + this.#explainBlocked(), this.caller.stalledBy(0));
     this.#finish('expired', err);
     this.#release();
-    this.diagnostics.log({ event: 'session_expired', err }, 'A session has expired');
+    if (!this.#isIdle) this.diagnostics.log({ event: 'session_expired', err }, 'A session has expired');
   }
 
   #finish(state: 'expired' | 'closed', error: ZklError): void {
@@ -282,6 +308,7 @@ export class ZklSession extends ZklCalls implements Session {
   #release(): void {
     const reason = this.#controller.signal.reason as ZklError;
     this.caller.end(reason, this.#feed.state === 'closed');
+    this.#hold.set(false);
     this.#onEnd();
   }
 }

@@ -7,6 +7,9 @@ import type { Stat } from '../../base/api/results.js';
 import type { Mirror, MirrorChange, MirrorNode, MirrorOptions } from '../../base/api/mirror.js';
 import type { ChangeEvent, WatchStep } from '../../base/api/watch.js';
 import { ZklWatch } from './zkl-watch.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import type { Diagnostics } from '../../engine/shared/diagnostics.js';
+import { Listeners } from '../../engine/shared/listeners.js';
 
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {
@@ -32,7 +35,8 @@ class WatchedMirror implements Mirror {
   readonly path: string;
   readonly #nodes = new Map<string, MirrorNode>();
   readonly #childrenOf = new Map<string, Set<string>>();
-  readonly #callbacks = new Set<(change: MirrorChange) => void>();
+  readonly #listeners: Listeners<[MirrorChange]>;
+  readonly #diagnostics: Diagnostics;
   readonly #waiting = new Set<Waiting>();
   readonly #closing = new AbortController();
   readonly #ending: JoinedSignal;
@@ -45,6 +49,8 @@ class WatchedMirror implements Mirror {
 
   constructor(caller: Caller, path: string, signal: AbortSignal | undefined) {
     this.path = path;
+    this.#diagnostics = caller.clusterAccess.options.diagnostics;
+    this.#listeners = new Listeners(this.#diagnostics, 'onChange', path);
     this.#ending = joinSignals([signal, this.#closing.signal]);
     const options = { scope: 'subtree', snapshot: true, data: true, stat: true, signal: this.#ending.signal } as const;
     const watch = (this.#watch = new ZklWatch(caller, path, options));
@@ -89,9 +95,7 @@ class WatchedMirror implements Mirror {
   }
 
   onChange(callback: (change: MirrorChange) => void): () => void {
-    const own = (change: MirrorChange): void => callback(change);
-    this.#callbacks.add(own);
-    return () => this.#callbacks.delete(own);
+    return this.#listeners.add(callback);
   }
 
   async close(): Promise<void> {
@@ -109,6 +113,13 @@ class WatchedMirror implements Mirror {
       this.#end(watch.endedBy);
     } catch (error) {
       this.#end(error);
+      // Before the first state, `mirror()` rejects. A session reports its own expiry.
+      if (this.#zxid === undefined || isZklError(error, 'SESSION_EXPIRED')) return;
+      const { path } = this;
+      this.#diagnostics.report(
+        { event: 'recipe_failed', path, err: error },
+        `The view of ${path} is no longer updated`,
+      );
     }
   }
 
@@ -136,7 +147,7 @@ class WatchedMirror implements Mirror {
       if (isOfOther) this.#giveUpWaiting(step.zxid);
     }
     this.#zxid = step.zxid;
-    if (paths.length > 0) for (const callback of [...this.#callbacks]) callback({ zxid: step.zxid, paths });
+    if (paths.length > 0) this.#listeners.emit({ zxid: step.zxid, paths });
     for (const waiting of this.#waiting) {
       if (waiting.zxid > step.zxid) continue;
       this.#waiting.delete(waiting);

@@ -26,6 +26,7 @@ import { WatchBatches } from './watch-batches.js';
 import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
 import type { StreamWatch } from '../../engine/stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
+import { bindContext } from '../../base/async-context.js';
 
 const OPTION_NAMES = [
   'scope',
@@ -152,7 +153,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       if (typeof listener !== 'function')
         throw badArguments(`Invalid listener: ${show(listener)}`, 'Pass a function', this.#path);
       this.#consume();
-      this.#callout = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
+      this.#callout = new ListenerDelivery(this.#buffer, eventsOf, bindContext(listener), this);
       this.#start();
       return this.#callout.over;
     });

@@ -1,6 +1,7 @@
 import type { Endpoint } from './endpoint.js';
 import type { Histories } from './histories.js';
 import type { ClusterView, Router } from './router.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
 
 /** The delay between learning of an election and fetching the members, in milliseconds. */
 const AFTER_ELECTION_MS = 2_000;
@@ -64,10 +65,9 @@ export class Discovery {
     // A stream announces a new member list only once, so an idle client cannot wait for the next
     // reply if this request is skipped or fails.
     clearTimeout(this.#retry);
-    this.#retry = setTimeout(() => {
+    this.#retry = backgroundTimeout(() => {
       if (this.#router.endpoints.includes(endpoint)) this.afterReply(endpoint, membersZxid, 2 * retryMs);
     }, retryMs);
-    (this.#retry as { unref?: () => void }).unref?.();
   }
 
   /**
@@ -111,12 +111,11 @@ export class Discovery {
       this.#scheduled.endpoint = endpoint;
       return;
     }
-    const timer = setTimeout(() => {
+    const timer = backgroundTimeout(() => {
       this.#scheduled = undefined;
       const { epoch, endpoints } = this.#router;
       if (this.#epoch !== epoch && endpoints.includes(scheduled.endpoint)) void this.#list(scheduled.endpoint, epoch);
     }, AFTER_ELECTION_MS);
-    (timer as { unref?: () => void }).unref?.();
     const scheduled = (this.#scheduled = { timer, endpoint });
   }
 

@@ -14,6 +14,7 @@ import {
   type KnownHistory,
   type ToldHistory,
 } from './told-history.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
 
 /** How long a server may take to report its cluster UUID, in milliseconds. */
 const ASK_TIMEOUT_MS = 2_000;
@@ -205,7 +206,7 @@ export class Histories {
         cancel();
         end({ kind: 'slow' });
       };
-      const timer = setTimeout(giveUp, timeoutMs);
+      const timer = backgroundTimeout(giveUp, timeoutMs);
       this.#questions.add(giveUp);
       const request = create(ListMembersRequestSchema);
       const { listMembers } = ClusterService.method;

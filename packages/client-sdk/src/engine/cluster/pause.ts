@@ -1,3 +1,5 @@
+import { backgroundTimeout } from '../../base/process-hold.js';
+
 /** A backoff timer that a call with a short deadline can cut short. */
 export class Pause {
   readonly #onOver: () => void;
@@ -11,7 +13,7 @@ export class Pause {
   begin(forMs: number): void {
     clearTimeout(this.#timer);
     this.#endsAtMs = performance.now() + forMs;
-    this.#timer = setTimeout(this.#onOver, forMs);
+    this.#timer = backgroundTimeout(this.#onOver, forMs);
   }
 
   /** Shortens the backoff to at most `ms`. Call it only while the timer is running. */

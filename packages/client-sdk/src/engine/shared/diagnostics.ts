@@ -1,10 +1,12 @@
 /**
  * Watches and recipes wait for as long as the cluster is unavailable, so a wrong address would look
- * like a lock that is never free. This file reports such waits, and the losses of connections,
- * sessions and locks, to the application's logger or as process warnings.
+ * like a lock that is never free. This file reports such waits, and every other failure that has no
+ * caller to reject, to the application's logger or as process warnings.
  */
 
-import type { ClientLogFields, ClientLogger } from '../../base/api/client-options.js';
+import { callGuarded, LOGGERS_HINT, toLogWriter, type LogWriter } from '@zkl/wire/internal';
+import { bindContext } from '../../base/async-context.js';
+import type { ClientLogFields } from '../../base/api/client-options.js';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { failureError, historyOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
@@ -14,17 +16,23 @@ export type DefaultWarning = (message: string, event: string) => void;
 
 /** How long a recipe's failure counts as current, in milliseconds. Recipes retry sooner. */
 const RETRIED_CURRENT_MS = 2_000;
+/** A default warning is not repeated within this time, in milliseconds. */
+const WARNING_QUIET_MS = 60_000;
+/** The most distinct default warnings within that time. */
+const WARNINGS_MAX = 100;
 
 /** The error that describes a failure of a stream. */
 export function problemError({ failure, address }: Problem): ZklError {
   return failureError(historyOfRead(undefined), failure, address);
 }
 
-/** The reports of one client. No method throws. */
+/** The reports of one client. Reporting never throws. */
 export class Diagnostics {
   /** The client's `timeoutMs`, after which a failing wait is reported. */
   readonly timeoutMs: number;
-  readonly #logger: ClientLogger | undefined;
+  readonly #logger: LogWriter | undefined;
+  /** The recent default warnings, oldest first, with their times. */
+  readonly #warnedAtMs = new Map<string, number>();
   readonly #defaultWarning: DefaultWarning | undefined;
   /** The streams that are needed and not served, each with the time of its first failure. */
   readonly #failing = new Map<object, number>();
@@ -34,13 +42,14 @@ export class Diagnostics {
 
   /** @throws {@link BadArgumentsError} if `logger` is invalid. */
   constructor(logger: unknown, timeoutMs: number, defaultWarning: DefaultWarning | undefined) {
-    const { info, warn } = Object(logger) as Partial<Record<keyof ClientLogger, unknown>>;
-    const isLogger = typeof info === 'function' && typeof warn === 'function';
-    if (!isLogger && logger !== undefined && logger !== false)
-      throw badArguments(`Invalid logger: ${show(logger)}`, 'Pass console, a pino logger, or false');
+    const write = toLogWriter(logger, (error, message) =>
+      this.#warnOnce('logger_failed', 'logger', withCause(`The logger failed to write "${message}"`, error)),
+    );
+    if (write === undefined && logger !== undefined && logger !== false)
+      throw badArguments(`Invalid logger: ${show(logger)}`, LOGGERS_HINT);
     this.timeoutMs = timeoutMs;
-    this.#logger = isLogger ? (logger as ClientLogger) : undefined;
-    this.#defaultWarning = logger === undefined ? defaultWarning : undefined;
+    this.#logger = write && bindContext(write);
+    this.#defaultWarning = logger === false ? undefined : defaultWarning;
   }
 
   get hasLogger(): boolean {
@@ -58,10 +67,29 @@ export class Diagnostics {
     this.#write('warn', fields, withCause(what, fields.err));
   }
 
-  /** Like `log`, but emits the default warning if the application has configured no logger. */
-  alert(fields: ClientLogFields, what: string): void {
-    this.log(fields, what);
-    this.#defaultWarning?.(withCause(what, fields.err), fields.event);
+  /**
+   * Reports a failure that must not be missed: to the logger, or else as one default warning.
+   *
+   * @param key - Warnings with the same key count as repetitions.
+   */
+  report(fields: ClientLogFields, what: string, key = what): void {
+    if (this.hasLogger) this.log(fields, what);
+    else this.#warnOnce(fields.event, key, withCause(what, fields.err));
+  }
+
+  /**
+   * Wraps a callback of the application. It runs in the current async context, and its exception or
+   * rejection is reported and has no other effect.
+   *
+   * @param name - The method or option that takes the callback.
+   * @throws {@link BadArgumentsError} if it is not a function.
+   */
+  guard<A extends unknown[]>(name: string, callback: (...values: A) => unknown, path?: string): (...values: A) => void {
+    if (typeof callback !== 'function') throw badArguments(`Invalid ${name}: ${show(callback)}`, 'Pass a function');
+    const what = `The ${name} callback${path === undefined ? '' : ` for ${path}`} failed`;
+    const onFailure = (err: unknown): void =>
+      this.report({ event: 'callback_failed', err, ...(path && { path }) }, what);
+    return bindContext((...values: A) => callGuarded(() => callback(...values), onFailure));
   }
 
   /**
@@ -116,18 +144,29 @@ export class Diagnostics {
   #reportLongWait(err: unknown, sinceMs: number): void {
     if (this.#outage !== undefined) this.#outage.isReportedAsLong = true;
     const seconds = Math.round((performance.now() - sinceMs) / 100) / 10;
-    this.alert({ event: 'still_waiting', err }, `The client has waited for zkl for ${seconds} s, and keeps trying`);
+    this.report(
+      { event: 'still_waiting', err },
+      `The client has waited for zkl for ${seconds} s, and keeps trying`,
+      'outage',
+    );
   }
 
-  #write(level: keyof ClientLogger, fields: ClientLogFields, message: string): void {
-    try {
-      this.#logger?.[level](fields, message);
-    } catch {
-      // A broken logger must not interrupt a reconnect or the expiry of a session.
-    }
+  #write(level: 'info' | 'warn', fields: ClientLogFields, message: string): void {
+    const logger = this.#logger;
+    // A logger that calls back into the client must not interrupt a reconnect or an expiry.
+    if (logger !== undefined) queueMicrotask(() => logger(level, fields, message));
+  }
+
+  #warnOnce(event: string, key: string, message: string): void {
+    const nowMs = performance.now();
+    for (const [old, atMs] of this.#warnedAtMs) if (nowMs - atMs >= WARNING_QUIET_MS) this.#warnedAtMs.delete(old);
+    if (this.#warnedAtMs.has(key) || this.#warnedAtMs.size >= WARNINGS_MAX) return;
+    this.#warnedAtMs.set(key, nowMs);
+    this.#defaultWarning?.(message, event);
   }
 }
 
 function withCause(what: string, cause: unknown): string {
-  return cause instanceof Error ? `${what}. ${cause.message}` : what;
+  const text: unknown = typeof cause === 'string' ? cause : (cause as Error | undefined)?.message;
+  return typeof text === 'string' ? `${what}. ${text}` : what;
 }

@@ -3,6 +3,7 @@
  * with a clear message, and the rest of the client can trust its configuration.
  */
 
+import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { requireEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.js';
 import { TokenSource } from '../../transport/credentials/token-source.js';
 import type { ClientObserver } from './client-observer.js';
@@ -12,6 +13,7 @@ import { parseConnectionString } from '../../base/options/connection-string.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
 import { Diagnostics, type DefaultWarning } from './diagnostics.js';
+import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from './drain.js';
 
 /** The maximum number of configured endpoints. */
 const ENDPOINTS_MAX = 64;
@@ -36,6 +38,7 @@ export interface ResolvedOptions {
   readonly endpoints: readonly EndpointAddress[];
   readonly timeoutMs: number;
   readonly attemptTimeoutMs: number;
+  readonly sessionTimeoutMs: number;
   readonly server: number | undefined;
   readonly discover: boolean;
   readonly leaderAfterCalls: number;
@@ -52,6 +55,9 @@ export interface ResolvedOptions {
   readonly tokens: TokenSource | undefined;
   readonly bounds: ClientBounds;
   readonly diagnostics: Diagnostics;
+  readonly drain: Drain;
+  /** Equal for the clients of this process that see the same znodes. Undefined if unknown. */
+  readonly namespace?: string | undefined;
   readonly observer?: ClientObserver | undefined;
 }
 
@@ -60,6 +66,8 @@ const NAMES = [
   'endpoints',
   'timeoutMs',
   'attemptTimeoutMs',
+  'sessionTimeoutMs',
+  'drainTimeoutMs',
   'server',
   'discover',
   'leaderAfterCalls',
@@ -117,10 +125,19 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
     throw badArguments(`Invalid name: ${show(name)}`, `Pass at most ${NAME_LENGTH_MAX} characters`);
   const busyCalls = endpoints[0]?.url.startsWith('https:') === true ? TLS_BUSY_CALLS : 0;
   const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, TIMEOUT_MS_DEFAULT);
+  const diagnostics = new Diagnostics(options.logger, timeoutMs, surroundings.defaultWarning);
+  const drainTimeoutMs = wholeNumber(
+    'drainTimeoutMs',
+    options.drainTimeoutMs,
+    0,
+    TIMEOUT_MS_MAX,
+    DRAIN_TIMEOUT_MS_DEFAULT,
+  );
   return {
     endpoints,
     timeoutMs,
     attemptTimeoutMs: wholeNumber('attemptTimeoutMs', options.attemptTimeoutMs, 10, TIMEOUT_MS_MAX, 2_000),
+    sessionTimeoutMs: wholeNumber('sessionTimeoutMs', options.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 10_000),
     server,
     discover,
     leaderAfterCalls: wholeNumber('leaderAfterCalls', options.leaderAfterCalls, 0, 1_000_000, busyCalls),
@@ -135,7 +152,8 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
     name,
     tokens: options.credentials === undefined ? undefined : new TokenSource(options.credentials, endpoints),
     bounds: CLIENT_BOUNDS,
-    diagnostics: new Diagnostics(options.logger, timeoutMs, surroundings.defaultWarning),
+    diagnostics,
+    drain: new Drain(diagnostics, drainTimeoutMs),
   };
 }
 

@@ -53,11 +53,6 @@ export class AttachStream implements SessionStream {
     this.defer(() => this.defer(callback));
   }
 
-  /** See {@link ChannelStream.keepAlive}. */
-  keepAlive(on: boolean): void {
-    this.#stream.keepAlive(on);
-  }
-
   close(): void {
     this.#ended = true;
     this.#stream.close();

@@ -17,11 +17,14 @@ interface Lane {
 export class Deadlines {
   readonly #lanes = new Map<number, Lane>();
   readonly #onDue: (operation: Operation) => void;
+  readonly #isBackground: boolean;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #armedForMs = Number.POSITIVE_INFINITY;
   #count = 0;
 
-  constructor(onDue: (operation: Operation) => void) {
+  /** @param isBackground - Pending operations do not keep the process alive. */
+  constructor(onDue: (operation: Operation) => void, isBackground = false) {
+    this.#isBackground = isBackground;
     this.#onDue = onDue;
   }
 
@@ -69,13 +72,13 @@ export class Deadlines {
     clearTimeout(this.#timer);
     this.#armedForMs = atMs;
     this.#timer = setTimeout(() => this.#onTimer(), Math.ceil(atMs - nowMs) + COARSENESS_MS);
-    if (this.#count === 0) this.#keepAlive(false);
+    this.#keepAlive(this.#count > 0);
   }
 
   /** The timer outlives the last operation for reuse, but must not keep an idle process alive. */
   #keepAlive(on: boolean): void {
     const timer = this.#timer as { ref?: () => void; unref?: () => void } | undefined;
-    if (on) timer?.ref?.();
+    if (on && !this.#isBackground) timer?.ref?.();
     else timer?.unref?.();
   }
 

@@ -52,7 +52,6 @@ export class ExchangeStream implements SessionStream {
   #isOpen = false;
   /** Cancels the request in flight. */
   #cancel: (() => void) | undefined;
-  #keepRequestAlive: ((on: boolean) => void) | undefined;
   #isHeard = false;
   #isStaying = false;
   #isOver = false;
@@ -96,10 +95,6 @@ export class ExchangeStream implements SessionStream {
     setTimeout(callback, 0);
   }
 
-  keepAlive(on: boolean): void {
-    this.#keepRequestAlive?.(on);
-  }
-
   /** Cancels the request in flight, so that another one can be sent. */
   breakOff(): void {
     this.#cancel?.();
@@ -141,7 +136,6 @@ export class ExchangeStream implements SessionStream {
       onDrain: () => undefined,
       onEnd,
     });
-    this.#keepRequestAlive = (on) => stream.keepAlive(on);
     stream.send(toBinary(ExchangeRequestSchema, request));
     stream.end?.();
     return () => stream.close();
@@ -173,7 +167,6 @@ export class ExchangeStream implements SessionStream {
 
   #onRequestEnd(end: StreamEnd): void {
     this.#cancel = undefined;
-    this.#keepRequestAlive = undefined;
     if (this.#isOver) return;
     // If all replies have arrived, the request is complete however its stream was closed.
     const isWhole = end.kind === 'lost' && this.#isHeard && !this.#isStaying && this.#dependencies.isAnswered();

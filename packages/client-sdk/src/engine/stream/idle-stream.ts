@@ -1,4 +1,5 @@
 import type { Endpoint } from '../cluster/endpoint.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
 
 /** In milliseconds. Only tests change these. */
 export const IDLE_DELAYS = {
@@ -32,9 +33,7 @@ export class IdleStream {
   }
 
   #lookIn(ms: number): void {
-    this.#timer = setTimeout(() => this.#look(), ms);
-    // The stream keeps the process alive while it is needed.
-    (this.#timer as { unref?: () => void }).unref?.();
+    this.#timer = backgroundTimeout(() => this.#look(), ms);
   }
 
   #look(): void {

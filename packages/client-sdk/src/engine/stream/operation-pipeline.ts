@@ -44,6 +44,7 @@ import { WatchRequests } from './watch-requests.js';
 import type { StreamWatch } from './wire-watch.js';
 import { sizesOf, valueError } from './write-sizes.js';
 import type { Rounds } from '../cluster/rounds.js';
+import { ProcessHold } from '../../base/process-hold.js';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
@@ -65,6 +66,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   readonly #connection: StreamConnection;
   readonly #identity = new WriteIdentity();
   readonly #seenHere = new SeenZxid();
+  readonly #hold = new ProcessHold();
   readonly #queue: OperationQueue;
   readonly #writer: OperationWriter;
   readonly #callers: PendingCalls;
@@ -112,11 +114,13 @@ export class OperationPipeline implements StreamConnectionEvents {
       session: session?.id,
       seen: options.options.monotonicReads ? seen : undefined,
     });
-    this.#callers = new PendingCalls({
-      onDue: (operation) => this.afterInput(() => this.#onDue(operation)),
-      onAborted: (operation, signal) => this.#leaveOne(operation, () => abortedError(operation, signal)),
-      onNeed: () => this.keepAlive(),
-    });
+    this.#callers = new PendingCalls(
+      {
+        onDue: (operation) => this.afterInput(() => this.#onDue(operation)),
+        onAborted: (operation, signal) => this.#leaveOne(operation, () => abortedError(operation, signal)),
+      },
+      options.isBackground,
+    );
   }
 
   /** Whether a stream is currently open. */
@@ -184,7 +188,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     this.#preferLeader();
     this.#watches.add(watch);
-    this.keepAlive();
+    this.#holdForWatches();
   }
 
   readonly #preferLeader = (): void => preferLeaderForWatch(this.#options, () => this.reroute());
@@ -192,7 +196,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Unregisters a watch. */
   removeWatch(watch: StreamWatch): void {
     this.#watches.remove(watch);
-    this.keepAlive();
+    this.#holdForWatches();
   }
 
   /** Sends a session heartbeat. Returns false if no stream is open. */
@@ -247,7 +251,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     this.#endTurns();
     this.#watchRequests?.close();
+    this.endWatches(error);
+  }
+
+  /** Ends the current watches. Calls continue. */
+  endWatches(error: (operation: Operation) => unknown = closedError): void {
     this.#watches.end(error(noOperation()));
+    this.#holdForWatches();
   }
 
   // From call to stream.
@@ -337,7 +347,6 @@ export class OperationPipeline implements StreamConnectionEvents {
       this.#turns = new StreamTurns((operation, onReply) => this.#control(operation, onReply), this.#preferLeader);
     }
     for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
-    this.keepAlive();
     this.#options.session?.onAttached(welcome.endsWithConnectionMs);
     this.#putWatches();
   }
@@ -433,7 +442,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (detail.code === 'NO_AUTH' || detail.code === 'CREDENTIALS_REFUSED') {
       // A session keeps retrying until it expires, in case the policy gets fixed.
       if (this.#options.session !== undefined) return false;
-      this.#watches.end(errorOf(noOperation()));
+      this.endWatches(errorOf);
     }
     this.#giveUpWaiting(errorOf);
     return false;
@@ -446,8 +455,9 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   onRetry({ problem, pauses }: Pick<Rounds, 'problem' | 'pauses'>): void {
-    const { options, router } = this.#options;
-    if (problem === undefined || !this.isWanted()) return options.diagnostics.onIdle(this);
+    const { options, router, session } = this.#options;
+    if (problem === undefined || !this.isWanted() || session?.isIdle?.() === true)
+      return options.diagnostics.onIdle(this);
     // A new client is not reported for one endpoint that is down, but after it has tried them all.
     const event = router.epoch > 0 ? 'connection_lost' : pauses > 0 ? 'connection_failed' : undefined;
     options.diagnostics.onFailure(this, problem, event);
@@ -620,10 +630,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (!this.#moving && !this.#connection.isWellPlaced) this.#moving = true;
   }
 
-  /** Decides again whether the stream keeps the process alive. */
-  keepAlive(): void {
-    const isIdle = this.#callers.count === 0 && this.#options.session?.isIdle?.() === true;
-    this.#connection.open?.keepAlive(this.#isNeeded() && !isIdle);
+  #holdForWatches(): void {
+    this.#hold.set(this.#watches.size > 0 && this.#options.isBackground !== true);
   }
 
   #isNeeded(): boolean {

@@ -13,8 +13,6 @@ export interface PendingCallsEvents {
   onDue(operation: Operation): void;
   /** The operation's signal was aborted. */
   onAborted(operation: Operation, signal: AbortSignal): void;
-  /** The number of pending calls has changed from or to zero. */
-  onNeed(): void;
 }
 
 /**
@@ -32,9 +30,9 @@ export class PendingCalls {
   #rejecting = 0;
   #isClosed = false;
 
-  constructor(events: PendingCallsEvents) {
+  constructor(events: PendingCallsEvents, isBackground = false) {
     this.#events = events;
-    this.#deadlines = new Deadlines((operation) => events.onDue(operation));
+    this.#deadlines = new Deadlines((operation) => events.onDue(operation), isBackground);
   }
 
   add(operation: Operation, signal: AbortSignal | undefined): void {
@@ -47,7 +45,6 @@ export class PendingCalls {
     }
     this.#deadlines.add(operation, performance.now());
     this.count += 1;
-    if (this.count === 1) this.#events.onNeed();
   }
 
   /** Rejects an operation that was never added. */
@@ -115,7 +112,6 @@ export class PendingCalls {
     }
     if (operation.body.kind === 'control') return;
     this.count -= 1;
-    if (this.count === 0) this.#events.onNeed();
   }
 }
 

@@ -36,6 +36,8 @@ export interface PipelineDependencies extends StreamConnectionDependencies {
   readonly session: PipelineSession | undefined;
   /** With individual requests: whether this is the separate pipeline that carries only watches. */
   readonly isForWatches: boolean;
+  /** The pipeline's calls and watches do not keep the process alive. */
+  readonly isBackground?: boolean;
   /** Switches the client to individual requests, because streams do not reach the servers. */
   readonly onUnsupported: () => void;
 }

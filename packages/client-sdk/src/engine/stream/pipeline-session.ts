@@ -31,6 +31,6 @@ export interface PipelineSession {
   silenceMs(): number;
   /** Whether a pong is awaited. */
   isWaiting(): boolean;
-  /** An idle session does not keep the process alive. */
+  /** Nobody waits for an idle session, so its outage is not reported. */
   isIdle?(): boolean;
 }

@@ -28,7 +28,7 @@ it.each([100, 1_100])('a session that loses the leader attaches to a follower th
       },
       openStream: (_method, listener) => {
         const timer = setTimeout(() => listener.onMessage(FOLLOWER_WELCOME), welcomeMs);
-        return { send: () => true, defer: setImmediate, keepAlive: () => undefined, close: () => clearTimeout(timer) };
+        return { send: () => true, defer: setImmediate, close: () => clearTimeout(timer) };
       },
     };
   };

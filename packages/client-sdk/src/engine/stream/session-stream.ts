@@ -51,8 +51,6 @@ export interface SessionStream {
    * Runs the callback after pending input is processed, which matters if the process was paused.
    */
   afterInput(callback: () => void): void;
-  /** Whether the stream keeps the process alive. */
-  keepAlive(on: boolean): void;
   /** Closes the stream. The listener is not called again. Idempotent. */
   close(): void;
 }

@@ -22,6 +22,7 @@ import { shouldMoveToLeader } from './placement.js';
 import type { Origin } from '../shared/operation.js';
 import type { SessionStream, SessionStreamEnd, SessionStreamListener } from './session-stream.js';
 import { explained } from '../../transport/channel/call-results.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
 
 /** The minimum time between moves to a leader, in milliseconds: servers may name different ones. */
 const MOVE_PAUSE_MS = 1_000;
@@ -150,9 +151,7 @@ export class StreamConnection {
       if (health === 'suspect') this.#onSuspect(endpoint);
     };
     const arm = (): void => {
-      this.#silenceTimer = setTimeout(look, liveness.lookEveryMs);
-      // The stream keeps the process alive while it is needed.
-      (this.#silenceTimer as { unref?: () => void }).unref?.();
+      this.#silenceTimer = backgroundTimeout(look, liveness.lookEveryMs);
     };
     arm();
   }

@@ -9,7 +9,8 @@ import { giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-
 import { PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
-import { limitIfAny, untilAborted, closedError } from './until-aborted.js';
+import { limitIfAny, untilAborted } from './until-aborted.js';
+import { closedError } from '../../engine/shared/drain.js';
 
 /** The queue to join, and the entries to wait for. */
 export interface QueueTerms extends PlaceTerms {
@@ -297,9 +298,10 @@ export async function holdIfFree(
 
 /** The error for a holder whose lock was lost before its work was done. */
 export function lostError(path: string, cause?: unknown) {
+  const why = isZklError(cause, 'SESSION_EXPIRED') ? ` (${cause.message})` : '';
   return makeError({
     code: 'LOCK_LOST',
-    message: `The lock ${path} was lost before the work was done`,
+    message: `The lock ${path} was lost before the work was done${why}`,
     outcome: 'rejected',
     path,
     hint: 'Another client may hold it: check how much of the work was done, then retry',

@@ -2,6 +2,7 @@ import type { Session } from '../../client/api/session.js';
 import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { OnLoss } from './own-znode.js';
+import { drainOf, internalsOf } from './lasting.js';
 
 /** Options that limit the wait for a lock, a permit or a leadership. */
 export interface AcquireOptions {
@@ -30,7 +31,8 @@ export interface Holding extends AsyncDisposable {
    * client, or another client deleted the znode. In the first two cases the signal is aborted
    * before another client can become the holder, unless the session has `endsWithConnection` and
    * its connection was cut. Check it after every `await` or long computation: `aborted` and
-   * `throwIfAborted()` compare the session's expiry with the clock.
+   * `throwIfAborted()` compare the session's expiry with the clock. It is also aborted when the
+   * client starts to close.
    */
   readonly signal: AbortSignal;
   /**
@@ -52,6 +54,10 @@ export class SessionHolding implements Holding {
   readonly token: bigint;
   readonly #session: Session;
   readonly #giveBack: () => Promise<void>;
+  /** Asks the holder to stop because the client is closing. Ownership continues meanwhile. */
+  readonly #stop: AbortSignal;
+  #leaveStop: (() => void) | undefined;
+  #onEnd: ((reason: unknown) => void) | undefined;
   #controller: AbortController | undefined;
   #leaveSession: (() => void) | undefined;
   #stopFollowing: (() => void) | undefined;
@@ -74,6 +80,8 @@ export class SessionHolding implements Holding {
     this.token = token;
     this.#session = session;
     this.#giveBack = giveBack;
+    this.#stop = drainOf(session).workSignal();
+    this.#count(1);
     if (follow !== undefined) this.#followLater(follow);
   }
 
@@ -83,12 +91,29 @@ export class SessionHolding implements Holding {
       this.#controller = new AbortController();
       checkOnRead(this.#controller.signal, () => this.signal);
       if (this.#ended !== undefined) this.#controller.abort(this.#ended.reason);
-      else this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
+      else {
+        this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
+        if (!signal.aborted) this.#leaveStop = onAbort(this.#stop, () => this.#controller?.abort(this.#stop.reason));
+      }
     }
     // Reading `session.signal` above checked the clock, so this detects an expiry even if the
     // expiry timer is late.
     if (signal.aborted) this.#onSessionEnd();
     return this.#controller.signal;
+  }
+
+  /** Why a holding has ended, if it has. A closing client aborts the signal before the end. */
+  static endOf(holding: Pick<Holding, 'signal'>): { readonly reason: unknown } | undefined {
+    const { signal } = holding;
+    if (#ended in holding) return holding.#ended;
+    return signal.aborted ? signal : undefined;
+  }
+
+  /** Sets the function that is called when ownership ends. */
+  onEnd(callback: (reason: unknown) => void): void {
+    this.#onEnd = callback;
+    // Reading the signal subscribes to the end of the session.
+    void this.signal;
   }
 
   release(): Promise<void> {
@@ -98,6 +123,11 @@ export class SessionHolding implements Holding {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
+  }
+
+  #count(change: number): void {
+    const session = internalsOf(this.#session);
+    if (session.holdings !== undefined) session.holdings += change;
   }
 
   #followLater(follow: (callback: OnLoss) => () => void): void {
@@ -128,6 +158,9 @@ export class SessionHolding implements Holding {
   #end(reason: unknown): void {
     if (this.#ended !== undefined) return;
     this.#ended = { reason };
+    this.#count(-1);
+    this.#onEnd?.(reason);
+    this.#leaveStop?.();
     this.#leaveSession?.();
     this.#stopFollowing?.();
     this.#controller?.abort(reason);

@@ -4,13 +4,30 @@ import type { Session, SessionOptions } from '../../client/api/session.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { ZklSession } from '../../client/session/zkl-session.js';
+import { Diagnostics } from '../../engine/shared/diagnostics.js';
+import { Drain } from '../../engine/shared/drain.js';
+import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.js';
 
 /** The delay between failed attempts, in milliseconds. */
 const PAUSE_MS = 250;
 
 /** The members for recipes of a client or session. An application's wrapper may lack them. */
-export function internalsOf(calls: object): Partial<Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy' | 'setIdle'>> {
+export function internalsOf(
+  calls: object,
+): Partial<
+  Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy' | 'setIdle' | 'drain' | 'holdings' | 'namespace'>
+> {
   return calls;
+}
+
+/** The reports of a client or session. A wrapper that hides them reports to the console. */
+export function diagnosticsOf(calls: object): Diagnostics {
+  return internalsOf(calls).diagnostics ?? new Diagnostics(console, TIMEOUT_MS_DEFAULT, undefined);
+}
+
+/** The drain of a client or session. A wrapper that hides it gets one that never closes. */
+export function drainOf(calls: object): Drain {
+  return internalsOf(calls).drain ?? new Drain(diagnosticsOf(calls));
 }
 
 /**

@@ -1,6 +1,5 @@
 import type { Session } from '../../client/api/session.js';
-import { onAbort } from '../../base/signals/on-abort.js';
-import { RELEASED, type Holding } from './holding.js';
+import { RELEASED, type Holding, type SessionHolding } from './holding.js';
 import { internalsOf } from './lasting.js';
 
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
@@ -12,13 +11,11 @@ export function observedWait<T>(session: Session, path: string, acquired: Promis
  * Reports how long a lock is held, and whether it was lost. Closing the session counts as a
  * release.
  */
-export function observedHolding(session: Session, path: string, holding: Holding): Holding {
+export function observedHolding(session: Session, path: string, holding: SessionHolding): Holding {
   const { observer, diagnostics } = internalsOf(session);
   const onEnd = observer?.onLockHeld(path, holding.token);
   if (onEnd === undefined && diagnostics?.hasLogger !== true) return holding;
-  const { signal } = holding;
-  onAbort(signal, () => {
-    const err: unknown = signal.reason;
+  holding.onEnd((err) => {
     const isLost = err !== RELEASED && session.state !== 'closed';
     onEnd?.(isLost);
     if (isLost) diagnostics?.log({ event: 'lock_lost', path, err }, `The lock ${path} was lost`);

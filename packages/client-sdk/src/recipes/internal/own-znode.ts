@@ -3,7 +3,7 @@ import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Session } from '../../client/api/session.js';
 import type { Watch } from '../../base/api/watch.js';
-import { pause } from './lasting.js';
+import { diagnosticsOf, pause } from './lasting.js';
 
 /**
  * The longest possible deadline, for operations whose outcome must not stay unknown. They are
@@ -77,13 +77,19 @@ export async function removeOwn(
  * retrying in the background while the session lasts: a leftover queue entry would block all other
  * contenders.
  */
-export async function giveBack(session: Session, own: OwnZnode): Promise<void> {
+export async function giveBack(session: Session, own: OwnZnode, isRetry = false): Promise<void> {
   try {
     await removeOwn(session, own, PATIENTLY);
   } catch (error) {
     if (isZklError(error, 'SESSION_EXPIRED') || isZklError(error, 'CLIENT_CLOSED')) return;
+    const { path } = own;
+    if (!isRetry && !session.signal.aborted)
+      diagnosticsOf(session).report(
+        { event: 'recipe_failed', path, err: error },
+        `The client cannot release ${path}, and keeps trying`,
+      );
     pause(session.signal)
-      .then(() => (session.signal.aborted ? undefined : giveBack(session, own)))
+      .then(() => (session.signal.aborted ? undefined : giveBack(session, own, true)))
       .catch(() => undefined);
     throw error;
   }

@@ -1,15 +1,16 @@
 import type { Session } from '../../client/api/session.js';
-import { isZklError, waitTimeout } from '../../base/api/zkl-error.js';
+import { isZklError } from '../../base/api/zkl-error.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from './contender.js';
 import type { Holding } from './holding.js';
-import { isPassing, pause } from './lasting.js';
+import { diagnosticsOf, drainOf, isPassing, pause } from './lasting.js';
 import { PATIENTLY, Removal } from './own-znode.js';
 import { coordinate } from './partition-coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-records.js';
+import type { Task } from '../../engine/shared/drain.js';
 
 /**
  * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
@@ -120,7 +121,13 @@ export class PartitionWorker<P> {
     const { signal } = this.#ended;
     return this.#session.watch(path, { snapshot: true, data: true, signal }).forEach((event) => {
       const data = event.type === 'reset' ? event.nodes[0]?.data : event.data;
-      const assignment = parseAssignment(decodeText(data ?? null));
+      const text = decodeText(data ?? null);
+      const assignment = parseAssignment(text);
+      if (assignment === undefined && text !== '')
+        diagnosticsOf(this.#session).report(
+          { event: 'invalid_data', path },
+          `The data of ${path} are not an assignment, so the previous one stays in effect`,
+        );
       if (assignment !== undefined && !signal.aborted) this.#apply(new Set(assignment.get(worker)));
     });
   }
@@ -179,7 +186,7 @@ export class PartitionWorker<P> {
 
   /** @throws the error that must stop the worker. */
   async #handle(partition: P, holding: Holding, revoked: AbortSignal): Promise<void> {
-    const { handler, onError } = this.#settings;
+    const { path, handler, onError } = this.#settings;
     // The release aborts the holding's signal, which detaches this one.
     const { signal } = joinSignals([revoked, holding.signal]);
     const checked = (): AbortSignal => {
@@ -189,23 +196,27 @@ export class PartitionWorker<P> {
     };
     checkOnRead(signal, checked);
     if (checked().aborted) return;
-    const stopReporting = this.#reportIfStuck(partition, signal);
+    const task: Task = {
+      name: `The handler of partition ${String(partition)} of ${path}`,
+      path,
+      stop: { signal, withinMs: this.#session.timeoutMs },
+      onStuck: onError && ((error) => this.#report(error, partition)),
+    };
     const startedAtMs = performance.now();
     try {
-      await handler({
+      const owned = {
         partition,
         token: holding.token,
         get signal() {
           return checked();
         },
-      });
+      };
+      await drainOf(this.#session).run(task, () => handler(owned));
       await new Promise<void>((resolve) => void onAbort(signal, resolve));
     } catch (error) {
       if (!checked().aborted && onError === undefined) throw error;
       if (!isAbortOf(signal, error)) this.#report(error, partition);
       if (!signal.aborted) void this.#countFailure(String(partition), startedAtMs);
-    } finally {
-      stopReporting();
     }
   }
 
@@ -244,34 +255,20 @@ export class PartitionWorker<P> {
 
   /** Calls `onError` without waiting for it, so that a slow one does not delay a handover. */
   #report(error: unknown, partition: P): void {
-    const { onError } = this.#settings;
+    const { path, onError } = this.#settings;
+    if (onError === undefined) {
+      const what = `The handler of partition ${String(partition)} of ${path} failed after its signal was aborted`;
+      return diagnosticsOf(this.#session).report({ event: 'callback_failed', path, err: error }, what);
+    }
     const call = async (): Promise<void> => {
       try {
-        await onError?.(error, partition);
+        await onError(error, partition);
       } catch (failure) {
         this.#fail(failure);
       }
     };
     const report: Promise<void> = call().finally(() => this.#reports.delete(report));
     this.#reports.add(report);
-  }
-
-  /** Reports a handler that ignores its signal. Returns a function that cancels the report. */
-  #reportIfStuck(partition: P, signal: AbortSignal): () => void {
-    const { timeoutMs } = this.#session;
-    const { path } = this.#settings;
-    const report = (): void => {
-      const message =
-        `The handler of partition ${String(partition)} of ${path} is still running ${timeoutMs} ms ` +
-        'after its signal was aborted. Make it return when the signal is aborted';
-      this.#report(waitTimeout(message), partition);
-    };
-    let timer: ReturnType<typeof setTimeout> | undefined;
-    const unsubscribe = onAbort(signal, () => (timer = setTimeout(report, timeoutMs)));
-    return () => {
-      unsubscribe();
-      clearTimeout(timer);
-    };
   }
 
   /** Repeats `work` until the signal is aborted. An error that is not transient ends the worker. */

@@ -2,11 +2,16 @@ import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';
 import { untilAborted } from './until-aborted.js';
+import { trackRun } from './duplicate-runs.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
+import { onAbort } from '../../base/signals/on-abort.js';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
 const IDLE_MS = 60_000;
 /** The same for a session that keeps the process alive, such as one that is still opening. */
 const SHORT_IDLE_MS = 1_000;
+/** How long a silent server can delay the exit of a process. The session then expires. */
+const CLOSE_MS = 500;
 
 /** Closes the idle sessions of a process that has nothing else to do, so that none expires. */
 const idle = new Set<() => void>();
@@ -37,6 +42,9 @@ class SharedSession {
   join(): () => void {
     this.#users += 1;
     this.#wake();
+    // After an outage or a pause of the process, the session could expire under its next lock.
+    const open = this.#users === 1 ? this.#open : undefined;
+    if (open !== undefined && open.remainingMs < open.timeoutMs / 2) this.#close();
     return () => {
       this.#users -= 1;
       if (this.#users === 0) this.#rest();
@@ -44,19 +52,19 @@ class SharedSession {
   }
 
   #rest(): void {
-    const session = internalsOf(this.#open?.state === 'connected' ? this.#open : {});
-    this.#idle = setTimeout(this.#close, session.setIdle ? IDLE_MS : SHORT_IDLE_MS);
-    if (session.setIdle === undefined) return;
-    session.setIdle(true);
-    (this.#idle as { unref?: () => void }).unref?.();
-    if (idle.add(this.#close).size === 1) globalThis.process?.on?.('beforeExit', closeIdle);
+    if (this.#session === undefined) return;
+    const session = internalsOf(this.#open ?? {});
+    session.setIdle?.(true);
+    this.#idle = backgroundTimeout(this.#close, session.setIdle ? IDLE_MS : SHORT_IDLE_MS);
+    // Browsers and simulated processes have neither such timers nor this event.
+    if ((this.#idle as { hasRef?: () => boolean }).hasRef?.() !== false) return;
+    if (idle.add(this.#close).size === 1) globalThis.process?.on('beforeExit', closeIdle);
   }
 
   #wake(): void {
     clearTimeout(this.#idle);
-    if (!idle.delete(this.#close)) return;
     internalsOf(this.#open ?? {}).setIdle?.(false);
-    if (idle.size === 0) globalThis.process?.off?.('beforeExit', closeIdle);
+    if (idle.delete(this.#close) && idle.size === 0) globalThis.process?.off('beforeExit', closeIdle);
   }
 
   /** Returns the current session, or opens a new one if it has ended. */
@@ -64,20 +72,28 @@ class SharedSession {
     const present = this.#session;
     const session = await present?.catch(() => undefined);
     if (session?.signal.aborted === false) return session;
+    // The caller has given up meanwhile, and nobody would close a new session.
+    if (this.#users === 0) throw new Error('The session is no longer needed');
     // If several callers find that the session has ended, only the first opens a new one.
-    if (this.#session === present) {
+    if (this.#session === present || this.#session === undefined) {
       const { signal } = (this.#opening = new AbortController());
-      this.#session = openPatiently(this.#client, { endsWithConnection: this.#endsWithConnection, signal });
+      const options = { endsWithConnection: this.#endsWithConnection, signal };
+      this.#session = openPatiently(this.#client, options).then((session) => {
+        if (signal.aborted) return session;
+        this.#open = session;
+        onAbort(session.signal, () => this.#open === session && this.#close());
+        return session;
+      });
     }
-    return (this.#open = await this.#session!);
+    return this.#session;
   }
 
   readonly #close = (): void => {
     this.#wake();
     const session = this.#session;
-    this.#session = undefined;
+    this.#session = this.#open = undefined;
     this.#opening?.abort();
-    session?.then((open) => open.close()).catch(() => undefined);
+    session?.then((open) => open.close({ timeoutMs: CLOSE_MS })).catch(() => undefined);
   };
 }
 
@@ -91,18 +107,30 @@ export class SessionUse {
   readonly #shared: SharedSession;
   #session: Session | undefined;
 
-  constructor(client: Pick<Client, 'session'>, endsWithConnection: boolean) {
+  /** @param path - The path of the lock. */
+  constructor(client: Pick<Client, 'session'>, path: string, endsWithConnection: boolean) {
     const known = sessions[Number(endsWithConnection)]!;
     this.#client = client;
     this.#shared = known.get(client) ?? new SharedSession(client, endsWithConnection);
     known.set(client, this.#shared);
-    this.leave = this.#shared.join();
+    const leave = this.#shared.join();
+    const finishRun = trackRun(client, path, client);
+    this.leave = () => {
+      finishRun();
+      leave();
+    };
+  }
+
+  /** The session of the latest attempt. */
+  get session(): Session | undefined {
+    return this.#session;
   }
 
   /** Repeats `attempt` after a transient error, with a new session if the old one has ended. */
   async retry<T>(signal: AbortSignal, attempt: (session: Session) => Promise<T>): Promise<T> {
     const pauseAfter = retryPause(this.#client, signal);
     for (;;) {
+      signal.throwIfAborted();
       this.#session = undefined;
       const session = (this.#session = await untilAborted(this.#shared.open(), signal));
       try {

@@ -1,11 +1,12 @@
 import { checkCallOptions } from '../../base/options/call-arguments.js';
-import { isZklError, makeError, type ZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.js';
+import { isZklError, recaptureStack, waitTimeout } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
 import { internalsOf } from './lasting.js';
 import type { CallOptions } from '../../base/api/call-options.js';
+import { closedError } from '../../engine/shared/drain.js';
 
 /**
  * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The
@@ -38,11 +39,6 @@ export async function untilEvent(
   throw closedError();
 }
 
-/** The error for a watch that finished although none of its signals was aborted. */
-export function closedError(): ZklError {
-  return makeError({ code: 'CLIENT_CLOSED', message: 'The client was closed', outcome: 'rejected' });
-}
-
 /** The signal that ends a wait. Dispose of it after the wait. */
 type Limit = Disposable & { readonly signal: AbortSignal };
 
@@ -53,15 +49,16 @@ type Limit = Disposable & { readonly signal: AbortSignal };
  * @param call - The name of the calling method, for error messages.
  * @param path - The path that the caller waits for, which the `TimeoutError` names.
  * @param via - The client or session on which the caller waits.
+ * @param stop - Also ends the wait.
  * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
-export function limitOf(call: string, path: string, options: CallOptions, via: object): Limit {
+export function limitOf(call: string, path: string, options: CallOptions, via: object, stop?: AbortSignal): Limit {
   checkCallOptions(call, options, []);
   const { signal, timeoutMs = Infinity } = options;
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
     throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
   let timeout: DOMException | undefined;
-  const joined = new JoinedSignal([signal], timeoutMs, () => {
+  const joined = new JoinedSignal([signal, stop], timeoutMs, () => {
     // A request that is merely on its way when a short wait ends is not the cluster's fault.
     const cause = internalsOf(via).stalledBy?.(Math.min(500, Math.max(100, timeoutMs / 2)));
     const why = cause instanceof Error ? `, because the cluster did not serve the request. ${cause.message}` : '';

@@ -82,8 +82,6 @@ export interface ChannelStream {
    * Runs the callback at the end of this event loop iteration, after pending input is processed.
    */
   defer(callback: () => void): void;
-  /** Sets whether the stream keeps the process alive. Initially it does. */
-  keepAlive(on: boolean): void;
   /** Closes the stream. The listener is not called again. Idempotent. */
   close(): void;
 }

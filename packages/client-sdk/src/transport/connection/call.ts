@@ -27,11 +27,9 @@ export class Call implements ChannelStream {
   readonly timeoutMs: number | undefined;
   /** The bearer token, which is set before the call starts. */
   token: string | undefined;
-  /** Whether the call keeps the process alive. Always false once it has finished. */
-  isNeeded = true;
   isOver = false;
-  /** Notifies the channel when `isNeeded` or `isOver` is set. */
-  onChange: (() => void) | undefined;
+  /** Notifies the channel when `isOver` is set. */
+  onOver: (() => void) | undefined;
   readonly #listener: StreamListener;
   #writer: CallWriter | undefined;
   #early: Uint8Array[] = [];
@@ -74,12 +72,6 @@ export class Call implements ChannelStream {
     setImmediate(callback);
   }
 
-  keepAlive(on: boolean): void {
-    if (this.isOver) return;
-    this.isNeeded = on;
-    this.onChange?.();
-  }
-
   /** Cancels the call. The result is that of a `CancelCall`. */
   close(): boolean {
     if (!this.#leave()) return false;
@@ -112,9 +104,8 @@ export class Call implements ChannelStream {
   #leave(): boolean {
     if (this.isOver) return false;
     this.isOver = true;
-    this.isNeeded = false;
     this.#early = [];
-    this.onChange?.();
+    this.onOver?.();
     return true;
   }
 }

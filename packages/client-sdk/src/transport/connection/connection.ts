@@ -8,8 +8,6 @@ export interface Connection {
   start(call: Call): void;
   /** Sends a transport-level ping. */
   ping(): void;
-  /** Whether the connection keeps the process alive. */
-  keepAlive(on: boolean): void;
   /** Closes the connection. Calls in flight are lost. */
   destroy(cause?: Error): void;
 }

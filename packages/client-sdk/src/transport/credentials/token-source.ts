@@ -4,6 +4,8 @@ import type { Failed } from '../channel/channel.js';
 import type { EndpointAddress } from '../../base/options/endpoint-address.js';
 import { ownRefusal } from '../errors/call-failure.js';
 import { badArguments, flag, onlyKnown } from '../../base/options/validate.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
+import { bindContext } from '../../base/async-context.js';
 
 /** The minimum time between two calls of the token function, however many calls are refused. */
 const ASK_PAUSE_MS = 1_000;
@@ -36,7 +38,7 @@ export class TokenSource {
     onlyKnown('credentials', credentials, ['token', 'clearText']);
     const { token } = credentials;
     const clearText = flag('credentials.clearText', credentials.clearText, false);
-    this.#token = typeof token === 'function' ? token : requireToken(token);
+    this.#token = typeof token === 'function' ? bindContext(token) : requireToken(token);
     // Behind a tunnel, a discovered loopback address may belong to an unrelated local process.
     this.#mayGoTo = (url) =>
       clearText || url.startsWith('https:') || (LOOPBACK.test(url) && endpoints.some((own) => own.url === url));
@@ -69,8 +71,7 @@ export class TokenSource {
   renew(used: TokenAnswer, holdsMs: number, onRenewed: () => void): () => void {
     let timer: ReturnType<typeof setTimeout> | undefined;
     const arm = (ms: number): void => {
-      timer = setTimeout(() => void look(), Math.max(RENEW_PAUSE_MS, ms));
-      (timer as { unref?: () => void }).unref?.();
+      timer = backgroundTimeout(() => void look(), Math.max(RENEW_PAUSE_MS, ms));
     };
     const look = async (): Promise<void> => {
       const old = await used;
@@ -108,7 +109,7 @@ async function answerOf(token: Token): TokenAnswer {
   let timer: ReturnType<typeof setTimeout> | undefined;
   try {
     const late = new Promise((_, reject) => {
-      timer = setTimeout(() => reject(new Error(`No result within ${ASK_TIMEOUT_MS} ms`)), ASK_TIMEOUT_MS);
+      timer = backgroundTimeout(() => reject(new Error(`No result within ${ASK_TIMEOUT_MS} ms`)), ASK_TIMEOUT_MS);
     });
     return requireToken(await Promise.race([token(), late]));
   } catch (error) {

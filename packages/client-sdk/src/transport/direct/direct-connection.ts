@@ -144,13 +144,6 @@ export class DirectConnection implements Connection {
     this.#write(encodePing(FRAME_PING, 1));
   }
 
-  /** Whether the connection keeps the process alive. */
-  keepAlive(on: boolean): void {
-    const socket = this.#socket as { ref?: () => void; unref?: () => void };
-    if (on) socket.ref?.();
-    else socket.unref?.();
-  }
-
   /** Closes the connection. Calls in flight are lost. */
   destroy(cause?: Error): void {
     this.#cause ??= cause;

@@ -71,11 +71,6 @@ export class Http2Connection implements Connection {
     });
   }
 
-  keepAlive(on: boolean): void {
-    if (on) this.#session.ref();
-    else this.#session.unref();
-  }
-
   destroy(cause?: Error): void {
     this.#session.destroy(cause);
   }

@@ -48,10 +48,13 @@ export function dialTo(dial: Dial, url: URL): Duplex {
   const defaultPort = url.protocol === 'https:' ? 443 : 80;
   const port = url.port === '' ? defaultPort : Number(url.port);
   return attempt(() => {
-    const connection = dial({ host: hostOf(url), port }) as Duplex & Partial<Pick<Socket, 'setNoDelay'>>;
+    const connection = dial({ host: hostOf(url), port }) as Duplex & Partial<Pick<Socket, 'setNoDelay' | 'unref'>>;
     // Disable Nagle's algorithm on a custom socket, or it delays the end of a request by 40 ms
     // while it waits for an ACK.
     connection.setNoDelay?.(true);
+    connection.unref?.();
+    // A socket gets a new handle for each address that it tries.
+    connection.on('connect', () => connection.unref?.());
     return connection;
   });
 }

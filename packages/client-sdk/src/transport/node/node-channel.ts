@@ -34,8 +34,8 @@ const FOREIGN_FOR_MS = 10_000;
  * A {@link Channel} that uses one connection at a time, and opens it on demand.
  *
  * No request is sent before the server's greeting has arrived. A failure before then (connection
- * refused, wrong protocol, a hanging server) is therefore known to have had no effect. An idle
- * connection does not keep the process alive.
+ * refused, wrong protocol, a hanging server) is therefore known to have had no effect. A
+ * connection never keeps the process alive: see `process-hold.ts`.
  */
 class NodeChannel implements Channel {
   readonly #token: ChannelTarget['token'];
@@ -43,8 +43,6 @@ class NodeChannel implements Channel {
   readonly #fallback: NodeChannel | undefined;
   /** All unfinished calls: those that wait for a connection, and those on any connection. */
   readonly #calls = new Set<Call>();
-  /** The unfinished calls that keep the process alive. */
-  readonly #needed = new Set<Call>();
   readonly #probe = new Probe();
   /** The connection for new calls, once it is ready. */
   #connection: Connection | undefined;
@@ -121,18 +119,9 @@ class NodeChannel implements Channel {
     if (this.#isClosed) return queueMicrotask(() => call.fail('The client was closed'));
     if (this.#fallback !== undefined && performance.now() < this.#foreignUntilMs) return this.#fallback.#start(call);
     this.#calls.add(call);
-    call.onChange = () => this.#onChange(call);
-    this.#onChange(call);
+    call.onOver = () => this.#calls.delete(call);
     if (this.#connection === undefined) this.#connect();
     else if (this.#isReady) this.#connection.start(call);
-  }
-
-  #onChange(call: Call): void {
-    const wasNeeded = this.#needed.size > 0;
-    if (call.isOver) this.#calls.delete(call);
-    if (call.isNeeded) this.#needed.add(call);
-    else this.#needed.delete(call);
-    if (wasNeeded !== this.#needed.size > 0) this.#connection?.keepAlive(!wasNeeded);
   }
 
   #connect(): void {
@@ -164,7 +153,6 @@ class NodeChannel implements Channel {
   #onReady(connection: Connection): void {
     this.#isReady = true;
     this.#foreignInARow = 0;
-    connection.keepAlive(this.#needed.size > 0);
     for (const call of this.#waiting()) connection.start(call);
   }
 
@@ -184,7 +172,6 @@ class NodeChannel implements Channel {
     if (this.#foreignInARow > 1) this.#foreignUntilMs = performance.now() + FOREIGN_FOR_MS;
     for (const call of this.#waiting()) {
       this.#calls.delete(call);
-      this.#needed.delete(call);
       this.#fallback.#start(call);
     }
   }

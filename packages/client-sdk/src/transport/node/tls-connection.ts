@@ -21,7 +21,7 @@ export class TlsConnection implements Connection {
   readonly #options: () => ConnectionOptions;
   readonly #target: ChannelTarget;
   readonly #events: ConnectionEvents;
-  #socket: Duplex & Partial<Pick<Socket, 'ref' | 'unref' | 'connecting'>>;
+  #socket: Duplex & Partial<Pick<Socket, 'connecting'>>;
   #within: Connection | undefined;
   #isOver = false;
 
@@ -49,12 +49,6 @@ export class TlsConnection implements Connection {
 
   ping(): void {
     this.#within?.ping();
-  }
-
-  keepAlive(on: boolean): void {
-    if (this.#within !== undefined) this.#within.keepAlive(on);
-    else if (on) this.#socket.ref?.();
-    else this.#socket.unref?.();
   }
 
   destroy(cause?: Error): void {

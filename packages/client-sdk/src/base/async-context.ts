@@ -1,0 +1,27 @@
+import { ifPermitted } from './if-permitted.js';
+
+// Looked up at run time, because the bundlers for browsers reject an import of a Node.js module.
+const hooks = ifPermitted(() => globalThis.process?.getBuiltinModule?.('node:async_hooks'));
+
+/** The part of `AsyncLocalStorage` that the client uses. */
+export interface ContextStorage<T> {
+  getStore(): T | undefined;
+  run<R>(store: T, callback: () => R): R;
+  enterWith(store: T): void;
+  disable(): void;
+}
+
+/** Undefined in browsers, which have no async context. */
+export function createContextStorage<T>(): ContextStorage<T> | undefined {
+  return hooks && new hooks.AsyncLocalStorage<T>();
+}
+
+/**
+ * Binds a callback to the current async context. It would otherwise run in the context of whichever
+ * request opened the connection.
+ */
+export function bindContext<A extends unknown[], R>(callback: (...values: A) => R): (...values: A) => R {
+  if (hooks === undefined) return callback;
+  const resource = new hooks.AsyncResource('ZklCallback');
+  return (...values) => resource.runInAsyncScope(callback, undefined, ...values);
+}

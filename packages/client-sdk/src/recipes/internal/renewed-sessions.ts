@@ -1,0 +1,50 @@
+import { isZklError } from '../../base/api/zkl-error.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
+import type { Client } from '../../client/api/client.js';
+import type { Session } from '../../client/api/session.js';
+import { trackRun } from './duplicate-runs.js';
+import { drainOf, openPatiently } from './lasting.js';
+
+/** How long to wait for a session to close. If closing takes longer, it is left to expire. */
+const CLOSE_MS = 1_000;
+
+/** One session of a recipe that runs until it is stopped. */
+export interface RenewedSession {
+  readonly session: Session;
+  /** Aborted when the application stops the recipe or closes the client. */
+  readonly stop: AbortSignal;
+}
+
+/**
+ * Yields a new session for each iteration, however long the cluster is unavailable, and closes it
+ * after the loop's body. Finishes when the signal is aborted or the client is closed.
+ *
+ * @param path - The path of the recipe.
+ * @param timeoutMs - The session timeout. Default: that of the client.
+ */
+export async function* renewedSessions(
+  client: Pick<Client, 'session'>,
+  path: string,
+  timeoutMs: number | undefined,
+  signal: AbortSignal | undefined,
+): AsyncGenerator<RenewedSession, void, undefined> {
+  using opening = joinSignals([signal, drainOf(client).closing]);
+  const finishRun = trackRun(client, path);
+  try {
+    while (!opening.signal.aborted) {
+      const session = await openPatiently(client, { timeoutMs, signal: opening.signal });
+      // The session knows the drain even if the application has wrapped its client.
+      using stop = joinSignals([signal, drainOf(session).closing]);
+      try {
+        if (!stop.signal.aborted) yield { session, stop: stop.signal };
+      } finally {
+        await session.close({ timeoutMs: CLOSE_MS });
+      }
+      if (stop.signal.aborted) return;
+    }
+  } catch (error) {
+    if (!opening.signal.aborted && !isZklError(error, 'CLIENT_CLOSED')) throw error;
+  } finally {
+    finishRun();
+  }
+}

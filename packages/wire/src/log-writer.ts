@@ -1,0 +1,72 @@
+/** Adapts the application's logger for clients and servers, so that both take the same ones. */
+import { callGuarded } from './call-guarded.js';
+
+type Level = 'debug' | 'info' | 'warn' | 'error' | 'fatal';
+type Methods = Readonly<Record<string, ((...values: unknown[]) => unknown) | undefined>>;
+
+/** Writes one line. It never throws. */
+export type LogWriter = (level: Level, fields: { readonly event: string }, message?: string) => void;
+
+export const LOGGERS_HINT = 'Pass console, a logger of pino, winston or NestJS, or false';
+
+/** For each level, the methods that may write it, best first. */
+const METHODS: Readonly<Record<Level, readonly string[]>> = {
+  debug: ['debug'],
+  info: ['info', 'log'],
+  warn: ['warn'],
+  error: ['error', 'warn'],
+  fatal: ['fatal', 'error', 'warn'],
+};
+
+/**
+ * @param onFailure - Receives an exception or a rejection of the logger, and the lost message.
+ * @returns Undefined if the value is not a logger.
+ */
+export function toLogWriter(
+  given: unknown,
+  onFailure: (error: unknown, message: string) => void,
+): LogWriter | undefined {
+  const logger = Object(given) as Methods;
+  const methodOf = (level: Level): string | undefined =>
+    METHODS[level].find((name) => typeof logger[name] === 'function');
+  if (methodOf('info') === undefined || methodOf('warn') === undefined) return undefined;
+  const argumentsOf = methodOf('info') === 'log' ? forNest : 'transports' in logger ? forWinston : forPino;
+  return (level, fields, message = fields.event) => {
+    const method = methodOf(level);
+    if (method === undefined) return;
+    callGuarded(
+      () => logger[method]!(...argumentsOf(fields, message)),
+      (error) => onFailure(error, message),
+    );
+  };
+}
+
+/**
+ * An unknown logger that expects its message first finds it in the fields. It is not enumerable
+ * there, so that pino and `console` print it once.
+ */
+function forPino(fields: object, message: string): unknown[] {
+  return [
+    Object.defineProperty({ ...fields }, 'message', { value: message, writable: true, configurable: true }),
+    message,
+  ];
+}
+
+/** With two arguments, winston would read a `%` in the message as a format, and drop the fields. */
+function forWinston(fields: object, message: string): unknown[] {
+  return [{ ...(JSON.parse(toJson(fields)) as object), message }];
+}
+
+/** Nest prints each further argument as a line of its own. */
+function forNest(fields: object, message: string): unknown[] {
+  return [`${message} ${toJson(fields)}`];
+}
+
+/** Plain JSON rejects BigInts, and omits the message of an error. */
+function toJson(fields: object): string {
+  return JSON.stringify(fields, (_, value: unknown) => {
+    if (typeof value === 'bigint') return String(value);
+    if (!(value instanceof Error)) return value;
+    return { code: (value as { code?: unknown }).code, message: value.message, stack: value.stack };
+  });
+}

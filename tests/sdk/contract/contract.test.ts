@@ -1,0 +1,207 @@
+import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { leaderTerms, runOnce, withLock, type Session } from '@zkl/client-sdk';
+import { Redlock } from '@zkl/redlock';
+import { createServer } from '@zkl/server';
+import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { temporaryDirectory } from '../../support/cleanup.js';
+import { Cluster } from '../../support/cluster.js';
+import { eventually, until } from '../../support/until.js';
+import { Fixture, withResolvers } from './fixture.js';
+import { heldPaths, nothing, outcomeOf, RULES, startBlocked } from './rules.js';
+import { leading, locked, once, partitioned, TABLE } from './table.js';
+
+const cluster = await Cluster.start(1);
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+let fixture: Fixture;
+beforeEach(async () => void (fixture = await Fixture.create(cluster.endpoints)));
+afterEach(async () => {
+  vi.restoreAllMocks();
+  await fixture[Symbol.asyncDispose]();
+});
+
+/** Any other package that uses the client is an adapter. */
+const NOT_ADAPTERS = ['cli', 'client-sdk', 'console', 'lab', 'server', 'simulator', 'testing'];
+
+it('the table has a row for every recipe and every adapter', () => {
+  const at = (path: string): URL => new URL(`../../../packages/${path}`, import.meta.url);
+  const recipes = readdirSync(at('client-sdk/src/recipes')).flatMap((file) => /^([\w-]+)\.ts$/.exec(file)?.[1] ?? []);
+  const adapters = readdirSync(at(''))
+    .filter((name) => !NOT_ADAPTERS.includes(name) && existsSync(at(`${name}/package.json`)))
+    .filter((name) => readFileSync(at(`${name}/package.json`), 'utf8').includes('"@zkl/client-sdk"'));
+  expect(new Set(Object.keys(TABLE).map((name) => name.split(' ')[0]))).toEqual(new Set([...recipes, ...adapters]));
+});
+
+describe.each(Object.entries(TABLE))('%s', (_, row) => {
+  for (const rule of RULES) {
+    const cell = row[rule];
+    if (typeof cell === 'function') it(rule, () => cell(fixture));
+  }
+});
+
+describe('a closing client', () => {
+  it('records a job that finishes, also when its embedded server stops', async () => {
+    const options = { dataDir: await temporaryDirectory(fixture), port: 0, logger: false } as const;
+    const server = fixture.use(await createServer(options));
+    const { finish, signal } = await startBlocked(fixture, once, await server.client());
+    const stopping = server.stop();
+    await until(() => signal!.aborted);
+    finish();
+    await stopping;
+    const restarted = fixture.use(await createServer(options));
+    expect(await once(await restarted.client(), nothing)).toEqual({ ran: false });
+  });
+
+  it('does not record a job that returns because it has seen the abort', async () => {
+    const client = fixture.client();
+    const interrupted = runOnce(client, 'a', 1, async ({ signal }) => {
+      while (!signal.aborted) await client.close();
+    });
+    await expect(interrupted).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });
+  });
+
+  it('rejects a waiting call, but lets a running function take another lock', async () => {
+    const client = fixture.client();
+    const nested = () => withLock(client, '/b', ({ signal }) => signal.throwIfAborted());
+    const { finish, outcome } = await startBlocked(fixture, (_, fn) => locked(client, () => fn().then(nested)), client);
+    const waiting = locked(client, nothing);
+    void client.close();
+    await expect(waiting).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    finish();
+    expect(await outcome).toBe('resolved');
+  });
+
+  it('waits inside a function for the others, unless they close it too', async () => {
+    const [client, started, order] = [fixture.client(), withResolvers<void>(), [] as string[]];
+    const last = () => (order.push('other'), client.close());
+    const { finish, outcome } = await startBlocked(fixture, (_, fn) => once(client, () => fn().then(last)), client);
+    const closer = locked(client, async () => {
+      started.resolve();
+      await client.close();
+      order.push('closer');
+    });
+    await started.promise;
+    finish();
+    await eventually('both functions', Promise.all([closer, outcome]));
+    expect(order).toEqual(['other', 'closer']);
+  });
+
+  it('waits for a term although the code that started the loop closes it', async () => {
+    const [client, finished, order] = [fixture.client(), withResolvers<void>(), [] as string[]];
+    void leading(client, () => (order.push('term'), finished.promise));
+    await until(() => order.length > 0);
+    const closing = client.close().then(() => order.push('closed'));
+    await client.exists('/');
+    order.push('finished');
+    finished.resolve();
+    await closing;
+    expect(order).toEqual(['term', 'finished', 'closed']);
+  });
+
+  it('does not wait for a term that was taken with next()', async () => {
+    const client = fixture.client();
+    const term = (await leaderTerms(client, '/a').next()).value!;
+    await eventually('close', client.close());
+    expect(term.signal.aborted).toBe(true);
+    await leading(fixture.client(), nothing);
+  });
+
+  it('keeps extending the lease of a late function', async () => {
+    const client = fixture.client({ drainTimeoutMs: 1 });
+    const redlock = new Redlock(client, { automaticExtensionThreshold: 59_300 });
+    await startBlocked(fixture, (_, fn) => redlock.using(['a'], 60_000, fn), client);
+    await client.close();
+    const extend = vi.spyOn(redlock, 'extend');
+    await until(() => extend.mock.settledResults.some(({ type }) => type === 'fulfilled'));
+  });
+
+  it.each([true, false])('lets the process exit beside a function that never returns (stream: %s)', (stream) =>
+    fixture.expectIdle(
+      async (client) => {
+        const loop = client.watch('/unchanged')[Symbol.asyncIterator]().next();
+        await startBlocked(fixture, partitioned, client);
+        await Promise.all([client.close(), loop]);
+      },
+      { drainTimeoutMs: 1, stream },
+    ),
+  );
+});
+
+describe('callbacks', () => {
+  it('of a watch and of the state run in their own context, and may close the client', async () => {
+    const [client, seen] = [fixture.client(), [] as string[]];
+    await fixture.context.run('connection', () => client.exists('/'));
+    const note = (what: string): void => void seen.push(`${what} in ${fixture.context.getStore()}`);
+    void fixture.context.run('a', () => client.watch('/', { snapshot: true }).forEach(({ type }) => note(type)));
+    await until(() => seen.length > 0);
+    client.onState(() => void client.close());
+    fixture.context.run('b', () => client.onState(note));
+    await expect.poll(() => seen).toEqual(['reset in a', 'connected in b', 'closed in b']);
+  });
+
+  const reject = (): Promise<void> => Promise.reject(new Error('disk full'));
+  it.each([
+    ['ZKL_CALLBACK_FAILED', undefined],
+    ['ZKL_LOGGER_FAILED', { log: reject, warn: reject }],
+  ])('that fail repeatedly cause one warning: %s', async (code, logger) => {
+    const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const client = fixture.client({ logger });
+    const mirror = await client.mirror('/a');
+    mirror.onChange(() => JSON.stringify(1n));
+    for (const value of ['1', '2', '3']) await mirror.reached((await client.put('/a', value)).zxid);
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('BigInt'), { type: 'ZklWarning', code }]]);
+  });
+});
+
+describe('a process that waits for itself is reported', { tags: 'variant' }, () => {
+  it.each(Object.entries({ locked, leading }))('%s', async (_, run) => {
+    await startBlocked(fixture, run, fixture.client());
+    void outcomeOf(run(fixture.client({ timeoutMs: 50 }), nothing));
+    expect((await fixture.logged('waits_for_itself')).path).toBe('/a');
+  });
+});
+
+describe('the session of withLock', () => {
+  /** Makes the monotonic clock jump while no timer runs, as it does in a blocked process. */
+  function block(forMs: number): void {
+    const now = performance.now.bind(performance);
+    // Only the client's code jumps: the server shares this process.
+    vi.spyOn(performance, 'now').mockImplementation(() => now() + (fixture.context.getStore() ? forMs : 0));
+  }
+
+  it('says at its expiry that the event loop was blocked', async () => {
+    const blocking = fixture.context.run('client', () => withLock(fixture.client(), '/a', () => block(130_000)));
+    await expect(blocking).rejects.toThrow(/lock \/a was lost.*event loop was blocked.*sessionTimeoutMs/);
+  });
+
+  it.each([
+    [0, 1],
+    [113_000, 2],
+    [130_000, 2],
+  ])('after an idle pause of %i ms, the next lock uses session %i', (pauseMs, sessions) =>
+    fixture.context.run('client', async () => {
+      const client = fixture.client();
+      const open = vi.spyOn(client, 'session');
+      await locked(client, nothing);
+      block(pauseMs);
+      await locked(client, nothing);
+      expect(open).toHaveBeenCalledTimes(sessions);
+      expect(await heldPaths(client)).toEqual([]);
+    }),
+  );
+
+  it('outlasts an outage while it is idle, and reports nothing', { tags: 'variant' }, async () => {
+    const own = fixture.use(await Cluster.start(1));
+    const client = fixture.client({ endpoints: own.endpoints, chroot: '/' });
+    const open = vi.spyOn(client, 'session');
+    await locked(client, nothing);
+    const session = open.mock.settledResults[0]!.value as Session;
+    await own.kill();
+    await until(() => session.state === 'suspended');
+    await own.serve(own.ids);
+    expect(fixture.lines).toEqual([]);
+    await locked(client, nothing);
+    expect(open).toHaveBeenCalledOnce();
+  });
+});

@@ -1,0 +1,78 @@
+import { AsyncLocalStorage, createHook } from 'node:async_hooks';
+import { randomUUID } from 'node:crypto';
+import { createClient, type Client, type ClientLogFields, type NodeClientOptions } from '@zkl/client-sdk';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
+import { Cleanup } from '../../support/cleanup.js';
+import { NEVER_MS, PATIENCE_MS, until } from '../../support/until.js';
+
+export { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
+
+type Line = ClientLogFields & { readonly message: string };
+type Resource = { readonly _destroyed?: boolean; hasRef?(): boolean };
+
+/** The clients of one test, which has a subtree of its own. */
+export class Fixture extends Cleanup {
+  readonly lines: Line[] = [];
+  readonly context = new AsyncLocalStorage<string>();
+  readonly #chroot = `/${randomUUID()}`;
+  readonly #endpoints: readonly string[];
+
+  private constructor(endpoints: readonly string[]) {
+    super();
+    this.#endpoints = endpoints;
+    this.add(() => this.context.disable());
+  }
+
+  static async create(endpoints: readonly string[]): Promise<Fixture> {
+    const fixture = new Fixture(endpoints);
+    await fixture.client({ chroot: '/' }).create(fixture.#chroot);
+    return fixture;
+  }
+
+  /** By default no timeout passes, so a test that wrongly waits for one fails. */
+  client(options: Partial<NodeClientOptions> = {}): Client {
+    const write = (fields: ClientLogFields, message: string): void => void this.lines.push({ ...fields, message });
+    return this.use(
+      createClient({
+        endpoints: this.#endpoints,
+        chroot: this.#chroot,
+        discover: false,
+        timeoutMs: PATIENCE_MS,
+        sessionTimeoutMs: 2 * PATIENCE_MS,
+        drainTimeoutMs: NEVER_MS,
+        logger: { info: write, warn: write },
+        ...options,
+      }),
+    );
+  }
+
+  logged(event: string): Promise<Line> {
+    return until(event, () => this.lines.find((line) => line.event === event));
+  }
+
+  /** Runs `use`, freezes the server, and waits until the client would let the process exit. */
+  async expectIdle(
+    use: (client: Client, isHolding: () => boolean) => Promise<unknown>,
+    options: Partial<NodeClientOptions> = {},
+  ): Promise<void> {
+    const proxy = await TcpProxy.start(this.#endpoints[0]!);
+    this.use(proxy);
+    const resources: Resource[] = [];
+    const hook = createHook({
+      init: (_id, type, _trigger, resource) => {
+        if (/^(Timeout|TCPWRAP)$/.test(type) && this.context.getStore() === 'traced') resources.push(resource);
+      },
+    }).enable();
+    this.add(() => hook.disable());
+    const isHolding = (): boolean => resources.some((each) => each._destroyed !== true && each.hasRef?.() === true);
+    const client = this.client({ endpoints: [proxy.address], ...options });
+    await this.context.run('traced', async () => {
+      await use(client, isHolding);
+      proxy.freeze();
+      // Starts a poll that gets no response.
+      void client.state;
+    });
+    await until('no timer or socket to hold the process', () => resources.length > 0 && !isHolding(), PATIENCE_MS / 2);
+    proxy.thaw();
+  }
+}
