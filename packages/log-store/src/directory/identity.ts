@@ -18,6 +18,7 @@ export const LOST_DIRECTORY_ADVICE =
   'If no majority of the servers has intact data, stop all servers and run "zkl-server restore" with this or another ' +
   'surviving data directory, or with a backup. Otherwise move this directory away, and start the server with an empty one.';
 
+/** These words are part of the stored format: never reword them. */
 const META = /^zkl data folder, format (\d+)\ncluster (.+)\nserver (\d+)\ncheck ([0-9a-f]{8})\n$/;
 
 /**

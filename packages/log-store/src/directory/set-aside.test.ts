@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
 import { LogMap } from '../log/log-map.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
+import { readDamage } from './damage-file.js';
 import { recoverDirectory } from './recovery.js';
 import { scanDirectory } from './directory-scan.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead, storeOn } from '../testing/test-store.js';
@@ -77,6 +78,10 @@ describe('setting data aside', () => {
     await store.open();
     await store.setAside(REASON);
     await store.close();
+    // Other releases parse this text.
+    expect(await readDamage(device.attach(), DIRECTORY)).toBe(
+      `this folder's data are to be set aside in set-aside-1: ${REASON}`,
+    );
     const again = await openAndRead(device, { onNotice: (notice) => notices.push(notice) });
     expectEmpty(again, 'after the start');
     expect(notices).toEqual([

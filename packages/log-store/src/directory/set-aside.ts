@@ -11,8 +11,11 @@ import { createHardState, HARD_STATE_ZERO, readHardState } from './hard-state-fi
  * next start moves the files to the subdirectory that the instruction names, and removes the
  * instruction last. If that start is interrupted, the next one continues. Release 0.1 reads the
  * instruction as a damage marker, and so does not vote until a leader has repaired it.
+ *
+ * The instruction's prefix is part of the stored format: never reword it.
  */
-const NOTE = /^this folder's data are to be set aside in (set-aside-[12]): (.*)$/;
+const PREFIX = "this folder's data are to be set aside in";
+const NOTE = new RegExp(`^${PREFIX} (set-aside-[12]): (.*)$`);
 
 /**
  * The subdirectories for data that is set aside. The first is never overwritten, because it may
@@ -31,7 +34,7 @@ export async function noteSettingAside(
   damage: string | undefined,
 ): Promise<void> {
   const aside = await chooseAsideDirectory(disk, directory);
-  const note = `this folder's data are to be set aside in ${aside}: ${onOneLine(reason)}`;
+  const note = `${PREFIX} ${aside}: ${onOneLine(reason)}`;
   await writeDamage(disk, directory, damage === undefined ? note : `${note}\n${onOneLine(damage)}`);
 }
 

@@ -7,11 +7,18 @@ import { countingIds } from './members/counting-ids.js';
 import type { ReplicaCore } from './replica-core.js';
 
 const [OFF, OPTIONAL, REQUIRED] = [0, 1, 2];
-/** In the order of `About.protections`. Only a policy can change while a server runs. */
+/**
+ * In the order of `About.protections`. Only a policy can change while a server runs. Data
+ * directories store the keys, joined by commas, so a key must never change. Messages use `name`.
+ */
 const PROTECTIONS = [
-  { name: 'a policy', fix: 'set auth.policyFile to the policy of the other servers, without "enforce: false"' },
-  { name: 'TLS', fix: 'set tls.mode to required' },
-  { name: 'client certificates', fix: 'set tls.clientCertificates to required' },
+  {
+    key: 'a policy',
+    name: 'a policy',
+    fix: 'set auth.policyFile to the policy of the other servers, without "enforce: false"',
+  },
+  { key: 'TLS', name: 'TLS', fix: 'set tls.mode to required' },
+  { key: 'client certificates', name: 'client certificates', fix: 'set tls.clientCertificates to required' },
 ];
 /** Lists the protections that this server must not drop while the other voters may require them. */
 const NOTE = 'protections';
@@ -97,13 +104,13 @@ export class Protections {
     const { own } = this;
     const others = membership.voters.filter((id) => id !== membership.selfId);
     const before = this.#kept.split(',');
-    const kept = PROTECTIONS.filter(({ name }, at) => {
+    const kept = PROTECTIONS.filter(({ key }, at) => {
       if (levelOf(own, at) !== OFF) return levelOf(own, at) === REQUIRED;
       const { strict, lenient } = this.#count(at, others);
       // Once a protection was required, neither a partition nor a second mistake opens this server.
-      return before.includes(name) ? others.length > 0 && 2 * lenient <= others.length : strict > lenient;
+      return before.includes(key) ? others.length > 0 && 2 * lenient <= others.length : strict > lenient;
     });
-    const note = kept.map(({ name }) => name).join(',');
+    const note = kept.map(({ key }) => key).join(',');
     if (note !== this.#kept) void logStore.note?.({ [NOTE]: note || undefined }).catch(() => undefined);
     this.#kept = note;
     const missing = kept.find((protection) => levelOf(own, PROTECTIONS.indexOf(protection)) === OFF);
