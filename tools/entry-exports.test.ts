@@ -1,10 +1,7 @@
-/**
- * The declaration bundler drops `type` from the export of a class. The published types then declare
- * a value that does not exist, and a program that imports it compiles but fails to load.
- */
 import { readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { expect, it } from 'vitest';
+import { sourcesOf } from './one-package/entries.js';
 import { publicPackages } from './packages.js';
 
 const RE_EXPORT = /^export (type )?(?:\*|\{([^}]*)\}) from '(\.[^']*)\.js'/gm;
@@ -23,13 +20,35 @@ function typeOnlyClasses(file: string): string[] {
   });
 }
 
+/**
+ * The declaration bundler drops `type` from the export of a class. The published types then declare
+ * a value that does not exist, and a program that imports it compiles but fails to load.
+ */
 it('no entry point exports a class as a type only', () => {
-  const entries = [...publicPackages()].flatMap(([directory, { exports = {} }]) =>
-    Object.values(exports)
-      .flatMap((target) => (target as { readonly '@zkl/source'?: string })['@zkl/source'] ?? [])
-      .filter((source) => !source.includes('*'))
-      .map((source) => join('packages', directory, source)),
-  );
-  expect(entries).toContain(join('packages/testing/src/index.ts'));
+  const entries = [...sourcesOf(publicPackages()).values()];
+  expect(entries).toContain('packages/testing/src/index.ts');
   expect(entries.flatMap(typeOnlyClasses)).toEqual([]);
+});
+
+function countExports(file: string): number {
+  const statements = readFileSync(file, 'utf8').matchAll(/^export (?:type )?(?:\{([^}]*)\}|\* from '(.*)\.js')?/gm);
+  return [...statements].reduce((count, [, list, from]) => {
+    if (from !== undefined) return count + countExports(join(dirname(file), `${from}.ts`));
+    return count + (list?.split(',').filter((item) => item.trim() !== '').length ?? 1);
+  }, 0);
+}
+
+// Applications do not need these entry points, yet every name released in them must stay for ever.
+it.each([
+  ['@zkl/wire', 311],
+  ['@zkl/state-machine', 87],
+  ['@zkl/zookeeper', 23],
+  ['@zkl/console', 3],
+  ['@zkl/console/syntax', 2],
+  ['@zkl/cli/cluster', 23],
+  ['@zkl/client-sdk/signals', 4],
+  ['@zkl/client-sdk/channels', 15],
+  ['@zkl/server/certificates', 13],
+])('%s keeps its %i names: new ones go below /internal', (entry, count) => {
+  expect(countExports(sourcesOf(publicPackages()).get(entry)!)).toBe(count);
 });

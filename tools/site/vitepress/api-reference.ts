@@ -7,11 +7,19 @@ import { libraryEntries, sourcesOf } from '../../one-package/entries.js';
 import { publicPackages } from '../../packages.js';
 
 const WORK = 'tools/site/vitepress/dist';
+/** Entry points for zkl's own packages. */
+const INTERNAL = /\/(?:internal|signals|channels|certificates)(?:\/|$)/;
+/** Released exports of the other entry points that applications do not need. */
+const OMITTED = new Set([
+  ...['createProcessLogger', 'ProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],
+  ...['isFollowFolder', 'isAfter', 'parseUntil', 'loadBackup', 'LoadedBackup', 'replayChanges', 'ChangeVisitor'],
+  ...['findPathProblem', 'missingClientsNotes', 'compareDigests', 'servingNotes', 'securityNotes'],
+]);
 const sourcesUrl = process.env['SITE_SOURCES_URL'];
 
 const packages = publicPackages();
 const imported = new Set(libraryEntries(packages).map(({ source }) => source));
-const entries = [...sourcesOf(packages)].filter(([, source]) => imported.has(source));
+const entries = [...sourcesOf(packages)].filter(([name, source]) => imported.has(source) && !INTERNAL.test(name));
 
 // The root's tsconfig.json would make TypeDoc load all tests and tools.
 mkdirSync(WORK, { recursive: true });
@@ -57,6 +65,10 @@ const options: TypeDocOptions & PluginOptions = {
 };
 
 const app = await Application.bootstrapWithPlugins(options, [new TSConfigReader()]);
+app.converter.on('resolveBegin', ({ project }) => {
+  const exported = project.getChildrenByKind(ReflectionKind.Module).flatMap((module) => module.children ?? []);
+  for (const one of exported) if (OMITTED.has(one.name)) project.removeReflection(one);
+});
 const project = await app.convert();
 if (project === undefined) process.exit(1);
 
