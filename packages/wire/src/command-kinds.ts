@@ -50,7 +50,7 @@ export const COMMAND_KINDS: Readonly<Record<KindName, CommandKind>> = {
 };
 
 /** `COMMAND_KINDS`, indexed by number. */
-export const KINDS_BY_NUMBER: readonly (CommandKind | undefined)[] = /* @__PURE__ */ Array.from(
+export const KINDS_BY_NUMBER: readonly (CommandKind | undefined)[] = Array.from(
   { length: k.KIND_MASK + 1 },
   (_, number) => Object.values(COMMAND_KINDS).find((kind) => kind.number === number),
 );

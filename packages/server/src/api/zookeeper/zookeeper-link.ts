@@ -8,7 +8,7 @@ import type { Client, Owner } from '../../coordination/owners/owners.js';
 import { answerCount, answerOne } from '../../coordination/request/answer-query.js';
 import { WriteCompletion } from '../../coordination/request/write-completion.js';
 import type { WriteReply, WriteRequest } from '../../coordination/request/write-path.js';
-import { grantedTimeoutMs } from '../../coordination/session/granted-timeout.js';
+import { grantedTimeoutMs } from '../../coordination/request/granted-timeout.js';
 import { secretHashOf, type AccessVerdict } from '../../coordination/session/session-access.js';
 import type { SessionStream } from '../../coordination/stream/session-stream.js';
 import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';

@@ -16,7 +16,7 @@ import type { LevelGate } from '../../replica/levels/level-gate.js';
 import { CallerStamper } from '../../security/auth/caller-stamper.js';
 import type { Client } from '../owners/owners.js';
 import type { ReplicatedLimits } from '../owners/replicated-limits.js';
-import { grantedTimeoutMs, type SessionTimeouts } from '../session/granted-timeout.js';
+import { grantedTimeoutMs, type SessionTimeouts } from './granted-timeout.js';
 import { admitParents } from './parents.js';
 
 /** The server state and limits against which `admitWrite` checks a write. */

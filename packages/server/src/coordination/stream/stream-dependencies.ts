@@ -6,7 +6,7 @@ import type { Owners } from '../owners/owners.js';
 import type { ReplicatedLimits } from '../owners/replicated-limits.js';
 import type { Admission } from '../request/admission.js';
 import type { ReadSlices } from '../request/read-slices.js';
-import type { SessionTimeouts } from '../session/granted-timeout.js';
+import type { SessionTimeouts } from '../request/granted-timeout.js';
 import type { LockTurns } from '../watch/lock-turns.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { Attachments } from './attachments.js';
