@@ -29,7 +29,9 @@ try {
   runProgramSync('buf', ['generate', '--output', folder], { stdio: ['ignore', 'inherit', 'inherit'] });
   const changed = differences(readTree(generated), readTree(join(folder, generated)));
   if (changed.length > 0) {
-    console.error(`The generated code is not what the proto files give: ${changed.join(', ')}. Run: npm run generate`);
+    console.error(
+      `The generated code is not what the proto files give: ${changed.join(', ')}. Run: npx nx codegen protocol`,
+    );
     process.exitCode = 1;
   } else {
     console.log('The generated code is up to date.');

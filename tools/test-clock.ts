@@ -11,6 +11,8 @@ import { afterAll, beforeAll, vi } from 'vitest';
 
 // Tests name files by their paths from the root, wherever vitest was started.
 process.chdir(`${import.meta.dirname}/..`);
+// Nx sets this, and the programs under test would inherit it.
+delete process.env['FORCE_COLOR'];
 
 // eslint-disable-next-line no-empty-pattern -- vitest requires a pattern as the first parameter.
 beforeAll(({}, file) => {

@@ -33,9 +33,7 @@ jobs:
       - run: npm run format:check
       - run: npm run typecheck
       - run: npm run tidy
-      - run: npm run check:generated
-      - run: npm run buf:lint
-      - run: npm run buf:breaking
+      - run: npx nx check-proto protocol
       - run: npm run build -- --skip-nx-cache
       - run: npm run check:pack
       - run: docker compose --file deploy/compose/compose.yaml config --quiet

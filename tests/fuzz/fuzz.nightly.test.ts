@@ -12,7 +12,8 @@ afterAll(async () => {
 });
 
 /**
- * `ZKL_SIM_SEED=<seed> npx vitest run tests/fuzz` replays a failure. `npm run fuzz` runs longer.
+ * `ZKL_SIM_SEED=<seed> npx vitest run tests/fuzz` replays a failure. `npx nx fuzz tests` runs
+ * longer.
  */
 describe('fuzzing', () => {
   it.each(allTargets.map((target) => [target.name, target] as const))(

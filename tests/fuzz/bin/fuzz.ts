@@ -1,6 +1,6 @@
 /**
- * `npm run fuzz`: coverage-guided fuzzing of every decoder, for any length of time. Each target
- * runs in a child process with a watchdog.
+ * `npx nx fuzz tests`: coverage-guided fuzzing of every decoder, for any length of time. Each
+ * target runs in a child process with a watchdog.
  */
 import { fork } from 'node:child_process';
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
@@ -14,10 +14,10 @@ import type { FuzzTarget } from '../engine/target.js';
 import type { ProcessData, ChildMessage } from './fuzz-process.js';
 
 const USAGE = `usage:
-  npm run fuzz                                   every target, a minute in all
-  npm run fuzz -- --seconds 600 --target NAME    those whose name begins so; the seconds are divided among them
-  npm run fuzz -- --target NAME --input FILE     one input, as it was found
-  npm run fuzz -- --list                         the targets, and what each covers
+  npx nx fuzz tests                                   every target, a minute in all
+  npx nx fuzz tests -- --seconds 600 --target NAME    those whose name begins so; the seconds are divided among them
+  npx nx fuzz tests -- --target NAME --input FILE     one input, as it was found
+  npx nx fuzz tests -- --list                         the targets, and what each covers
 
 options:
   --seed <n>       default: from the clock
@@ -51,7 +51,7 @@ function runTarget(target: FuzzTarget, { seed, seconds, folder }: Run): Promise<
   const finding = (input: Uint8Array, what: string): false => {
     const file = join(folder, `found-${hashOf(what + input.length).toString(16)}`);
     writeFileSync(file, input);
-    console.error(`FOUND by ${target.name}: ${what}\n  npm run fuzz -- --target ${target.name} --input ${file}`);
+    console.error(`FOUND by ${target.name}: ${what}\n  npx nx fuzz tests -- --target ${target.name} --input ${file}`);
     return false;
   };
   return new Promise((resolve) => {

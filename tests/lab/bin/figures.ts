@@ -1,6 +1,6 @@
 /**
- * `npm run lab:figures`: measures the lab page's performance, and compares its trace hashes with
- * those of Node.js.
+ * `npx nx lab-figures tests`: measures the lab page's performance, and compares its trace hashes
+ * with those of Node.js.
  */
 import { execFileSync } from 'node:child_process';
 import { gzipSync } from 'node:zlib';

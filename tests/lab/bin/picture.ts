@@ -1,4 +1,4 @@
-/** `npm run lab:picture`: takes the screenshot of the lab that the README shows. */
+/** `npx nx lab-picture tests`: takes the screenshot of the lab that the README shows. */
 import { buildPage } from '../../../tools/lab/build-page.js';
 import { launchChromium } from '../../browser/browser.js';
 

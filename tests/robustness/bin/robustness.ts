@@ -1,6 +1,6 @@
 /**
- * `npm run robustness`: injects faults into a cluster of real processes under load, and checks the
- * history of operations. It can also check a saved history.
+ * `npx nx robustness tests`: injects faults into a cluster of real processes under load, and checks
+ * the history of operations. It can also check a saved history.
  */
 import { parseArgs } from 'node:util';
 import { checkHistory } from '@zkl/simulator/history';
@@ -12,11 +12,11 @@ import { SCENARIOS } from '../scenarios/all-scenarios.js';
 import { describeReport } from './trial-report.js';
 
 const USAGE = `usage:
-  npm run robustness                         faults of all kinds for 60 seconds, then the check
-  npm run robustness -- --rounds 100         so many faults, one after the other
-  npm run robustness -- --minutes 60         for so long
-  npm run robustness -- --scenario NAME      one of ${SCENARIOS.map(({ name }) => name).join(', ')}, or all
-  npm run robustness -- --check FILE         check a history that was kept
+  npx nx robustness tests                         faults of all kinds for 60 seconds, then the check
+  npx nx robustness tests -- --rounds 100         so many faults, one after the other
+  npx nx robustness tests -- --minutes 60         for so long
+  npx nx robustness tests -- --scenario NAME      one of ${SCENARIOS.map(({ name }) => name).join(', ')}, or all
+  npx nx robustness tests -- --check FILE         check a history that was kept
 
 options:
   --servers <n>          1 to 15; default 3

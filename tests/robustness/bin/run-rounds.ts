@@ -64,7 +64,7 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
     anomalies += 1;
     print(`FAILED: ${outcome.failure.message}`);
     print(`data, logs and history are kept in ${outcome.folder}; the check again:`);
-    print(`  npm run robustness -- --check ${outcome.historyFile}`);
+    print(`  npx nx robustness tests -- --check ${outcome.historyFile}`);
   }
   for (const line of [...describeFaults(injectedFaults), ...describeCalls(tally)]) print(line);
   print(`calls of roaming clients not served: ${unserved.length}`);

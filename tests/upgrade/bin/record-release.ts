@@ -1,16 +1,16 @@
 /**
- * `npm run record:release`: records the files and messages of a release, as test data for later
- * releases.
+ * `npx nx record-release tests`: records the files and messages of a release, as test data for
+ * later releases.
  */
 import { spawnSync } from 'node:child_process';
 import { resolve } from 'node:path';
 import { isInHistory, ReleaseSource } from '../release-source.js';
 
 const USAGE = `usage:
-  npm run record:release -- <commit> <name>
+  npx nx record-release tests -- <commit> <name>
 
 Writes packages/*/testdata/releases/<name>: a data folder, a snapshot, commands, replies and frames,
-made by the code of that commit. Do it once, when a release is made: \`npm run record:release -- v0.2.0 0.2\`
+made by the code of that commit. Do it once, when a release is made: \`npx nx record-release tests -- v0.2.0 0.2\`
 `;
 
 const [commit, name] = process.argv.slice(2);

@@ -1,6 +1,6 @@
 /**
- * `npm run upgrade`: runs rolling upgrades and downgrades under load, and measures the clients'
- * write gaps.
+ * `npx nx upgrade tests`: runs rolling upgrades and downgrades under load, and measures the
+ * clients' write gaps.
  */
 import { parseArgs } from 'node:util';
 import { createClient } from '@zkl/client-sdk';
@@ -11,8 +11,8 @@ import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
 import { changeReleases, type Change } from '../trial.js';
 
 const USAGE = `usage:
-  npm run upgrade                 three servers of release ${PREVIOUS_RELEASE.name} become this one, go back, and become it again
-  npm run upgrade -- --times 20   so often, each time with a new cluster
+  npx nx upgrade tests                 three servers of release ${PREVIOUS_RELEASE.name} become this one, go back, and become it again
+  npx nx upgrade tests -- --times 20   so often, each time with a new cluster
 
 options:
   --rate <n>    writes a second; default 5000

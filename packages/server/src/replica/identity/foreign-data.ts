@@ -90,7 +90,9 @@ export class ForeignData {
     if (isParent && theirs.serving && this.#abandon(source)) this.#store(ABANDONED, history);
   }
 
-  /** If the disk is full, the proof still applies in memory. The log store reports other failures. */
+  /**
+   * If the disk is full, the proof still applies in memory. The log store reports other failures.
+   */
   #store(key: string, value: string): void {
     void this.#core.logStore.note?.({ [key]: value }).catch(() => undefined);
   }
