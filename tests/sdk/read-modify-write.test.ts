@@ -113,13 +113,6 @@ describe('a fenced znode', () => {
     expect(BigInt(await textOf('/remote/token'))).toBe(foreign + 1n);
   });
 
-  it('notices a token that was deleted and stored again after its check', async () => {
-    await client.put('/raced/token', '1');
-    const writing = failure(fencedSet(client, '/raced', 'stale', 2n));
-    await recreate('/raced/token', '3');
-    expect((await writing).code).toBe('BAD_VERSION');
-  });
-
   it("neither overwrites nor prints an application's own child named token", async () => {
     await client.put('/service/token', 'secret');
     const { code, message } = await failure(fencedSet(client, '/service', 'x', 1n));

@@ -6,9 +6,10 @@ import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vites
 import { temporaryDirectory } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, until } from '../../support/until.js';
+import { DATA_RULES } from './data-rules.js';
 import { Fixture, withResolvers } from './fixture.js';
 import { heldPaths, nothing, outcomeOf, RULES, startBlocked } from './rules.js';
-import { leading, locked, once, partitioned, TABLE } from './table.js';
+import { DATA_TABLE, leading, locked, once, partitioned, TABLE } from './table.js';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -32,8 +33,9 @@ it('the table has a row for every recipe and every adapter', () => {
   expect(new Set(Object.keys(TABLE).map((name) => name.split(' ')[0]))).toEqual(new Set([...recipes, ...adapters]));
 });
 
-describe.each(Object.entries(TABLE))('%s', (_, row) => {
-  for (const rule of RULES) {
+describe.each(Object.keys(TABLE) as (keyof typeof TABLE)[])('%s', (name) => {
+  const row = { ...TABLE[name], ...DATA_TABLE[name] };
+  for (const rule of [...RULES, ...DATA_RULES]) {
     const cell = row[rule];
     if (typeof cell === 'function') it(rule, () => cell(fixture));
   }
@@ -129,6 +131,28 @@ describe('a closing client', () => {
 });
 
 describe('callbacks', () => {
+  it('tell a candidate who leads, in their own context, although they throw', async () => {
+    const first = await startBlocked(fixture, leading, fixture.client());
+    const seen: unknown[] = [];
+    const terms = fixture.context.run('own', () =>
+      leaderTerms(fixture.client(), '/a', {
+        data: 'second',
+        onLeader(leader) {
+          seen.push(leader && [leader.data, leader.isSelf, fixture.context.getStore()]);
+          throw new Error('broken');
+        },
+      }),
+    );
+    const [term, observer] = [terms.next(), fixture.client()];
+    await until(async () => seen.length === 1 && (await heldPaths(observer)).length === 2);
+    first.finish();
+    await until(() => seen.length === 2);
+    expect((await term).value?.signal.aborted).toBe(false);
+    await terms.return();
+    expect(seen).toEqual([['', false, 'own'], ['second', true, 'own'], undefined]);
+    expect(new Set(fixture.lines.map(({ event }) => event))).toEqual(new Set(['callback_failed']));
+  });
+
   it('of a watch and of the state run in their own context, and may close the client', async () => {
     const [client, seen] = [fixture.client(), [] as string[]];
     await fixture.context.run('connection', () => client.exists('/'));

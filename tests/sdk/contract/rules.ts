@@ -14,7 +14,7 @@ export const RULES = [
   'idle',
 ] as const;
 
-type Check = (fixture: Fixture) => Promise<unknown>;
+export type Check = (fixture: Fixture) => Promise<unknown>;
 /** For each rule: its check, or the reason why the recipe has nothing that it could apply to. */
 export type Row = Readonly<Record<(typeof RULES)[number], Check | string>>;
 
@@ -46,7 +46,7 @@ export async function startBlocked(fixture: Fixture, run: Run, client: Client) {
 }
 
 /** The locks, leases and claims in the test's subtree. */
-export async function heldPaths(observer: Client): Promise<string[]> {
+export async function heldPaths(observer: Client | Session): Promise<string[]> {
   await using mirror = await observer.mirror('/');
   const paths = [...mirror.nodes()].map(({ path }) => path);
   return paths.filter((path) => /(lock|write|permit)-\d+$|redlock\/|claims\//.test(path));

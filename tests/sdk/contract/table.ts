@@ -11,6 +11,7 @@ import {
   withLock,
   withPartitions,
   type Client,
+  type Session,
 } from '@zkl/client-sdk';
 import { Barrier } from '@zkl/client-sdk/recipes/barrier';
 import { claim } from '@zkl/client-sdk/recipes/claim';
@@ -31,12 +32,27 @@ import { Redlock } from '@zkl/redlock';
 import { Redlock as Redlock4 } from '@zkl/redlock/v4';
 import { expect } from 'vitest';
 import { z } from 'zod';
-import { NEVER_MS, until } from '../../support/until.js';
+import { eventually, NEVER_MS, until } from '../../support/until.js';
+import {
+  BRIEFLY,
+  CONVERTING,
+  during,
+  handle,
+  keepsFields,
+  PLAIN,
+  queues,
+  rereads,
+  sparesSuccessor,
+  timesOut,
+  type DataRow,
+} from './data-rules.js';
 import { withResolvers } from './fixture.js';
 import {
   followsZnodes,
   makesCalls,
   NO_SESSION,
+  nothing,
+  outcomeOf,
   reports,
   returnsHandle,
   runsFunction,
@@ -105,7 +121,7 @@ const ephemeral = (client: Client) => keepBriefly(new PersistentEphemeral(client
 const live = (client: Client) => liveValue(client, '/a', { schema: z.number(), default: 0 });
 const services = (client: Client) => new ServiceDirectory(client, '/a', z.number().positive());
 
-export const TABLE: Readonly<Record<string, Row>> = {
+export const TABLE = {
   'with-lock': runsFunction(locked),
   'run-once': runsFunction(once),
   'only-one': { ...runsFunction(job, 0), sessionTimeout: NO_SESSION },
@@ -203,5 +219,112 @@ export const TABLE: Readonly<Record<string, Row>> = {
       await expect(redlock.lock('a', NEVER_MS)).rejects.toBeInstanceOf(Redlock4.LockError);
       await fixture.logged('callback_failed');
     },
+  },
+} satisfies Record<string, Row>;
+
+const permit = handle((session) => new Semaphore(session, '/a', 1).acquire());
+const lockedMethod: Run = (client, fn) => inNest(client, Locked('a'), fn);
+const readWrite = (session: Session) => new ReadWriteLock(session, '/a');
+
+/** The further columns of {@link TABLE}. */
+export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
+  'with-lock': queues(
+    during(locked),
+    '/a',
+    (_, client) => withLock(client, '/a', () => 1, BRIEFLY),
+    (_, client) => withLock(client, '/a', () => 1, { ifAvailable: true }),
+  ),
+  'run-once': queues(during(once), '/run-once/a/running-1', (_, client) => runOnce(client, 'a', 1, () => 1, BRIEFLY)),
+  'only-one': PLAIN,
+  'leader-election terms': queues(during(leading), '/a'),
+  partitions: queues(during(partitioned), '/a/partitions/0'),
+  lock: queues(
+    handle((session) => new Lock(session, '/a').acquire()),
+    '/a',
+    (session) => new Lock(session, '/a').acquire(BRIEFLY),
+    (session) => new Lock(session, '/a').tryAcquire(),
+  ),
+  'leader-election class': queues(
+    handle((session) => new LeaderElection(session, '/a').lead()),
+    '/a',
+    (session) => new LeaderElection(session, '/a').lead(BRIEFLY),
+  ),
+  'multi-lock': queues(
+    handle((session) => new MultiLock(session, ['/a']).acquire()),
+    '/a',
+    (session) => new MultiLock(session, ['/a']).acquire(BRIEFLY),
+  ),
+  'read-write-lock': queues(
+    handle((session) => readWrite(session).acquireWrite()),
+    '/a',
+    (session) => readWrite(session).acquireRead(BRIEFLY),
+    async (session) => (await readWrite(session).tryAcquireRead()) ?? readWrite(session).tryAcquireWrite(),
+  ),
+  semaphore: {
+    ...queues(permit, '/a/permits', (session) => new Semaphore(session, '/a', 1).acquire(BRIEFLY)),
+    recreatedZnode: sparesSuccessor(permit, '/a/permits/permit-0000000000'),
+  },
+  queue: {
+    ...PLAIN,
+    recreatedZnode: sparesSuccessor(
+      handle((session) => new Queue(session, '/a').put('x').then(() => new Queue(session, '/a').take())),
+      '/a/claims/item-0000000000',
+    ),
+    onlyContenders: 'its consumers queue in a Lock',
+    timeoutError: timesOut(nothing, (session) => new Queue(session, '/a').take(BRIEFLY)),
+  },
+  'live-value': {
+    ...PLAIN,
+    recreatedZnode: 'the last writer wins',
+    untouchedFields: keepsFields(async (client) => {
+      const flags = await liveValue(client, '/a', { schema: CONVERTING, default: { delay: 0, n: 0 } });
+      await flags.set({ ...flags.value, n: 1 });
+    }),
+  },
+  group: PLAIN,
+  'service-discovery': PLAIN,
+  'persistent-ephemeral': PLAIN,
+  barrier: {
+    ...PLAIN,
+    timeoutError: timesOut(
+      (fixture) => new Barrier(fixture.client(), '/a').raise(),
+      (_, client) => new Barrier(client, '/a').wait(BRIEFLY),
+    ),
+  },
+  'double-barrier': {
+    ...PLAIN,
+    async onlyContenders(fixture) {
+      await fixture.client().put('/a/members/note', '');
+      await eventually('the barrier', passBarrier(fixture.client()));
+    },
+    timeoutError: timesOut(nothing, (session) => new DoubleBarrier(session, '/a', 2).enter(BRIEFLY)),
+  },
+  claim: PLAIN,
+  fencing: { ...PLAIN, recreatedZnode: rereads('/a/token', (client) => fencedSet(client, '/a', 'x', 2n), '3') },
+  counter: {
+    ...PLAIN,
+    recreatedZnode: rereads('/a', (client) => new Counter(client, '/a').add(), '4'),
+    untouchedFields: keepsFields((client) =>
+      new AtomicValue(client, '/a', CONVERTING).update((old) => ({ ...old!, n: 1 })),
+    ),
+  },
+  'nestjs @Locked': queues(during(lockedMethod), '/locks/a', (_, client) =>
+    inNest(client, Locked('a', BRIEFLY), nothing),
+  ),
+  'nestjs @WhileLeading': queues(during(whileLeading), '/leaders/a'),
+  'nestjs @OnlyOne': PLAIN,
+  'node-cron': PLAIN,
+  'redlock using': {
+    ...PLAIN,
+    recreatedZnode: sparesSuccessor(
+      during((client, fn) => new Redlock(client, { retryCount: 0 }).using(['a'], NEVER_MS, fn)),
+    ),
+  },
+  'redlock v4': {
+    ...PLAIN,
+    recreatedZnode: sparesSuccessor(async (fixture) => {
+      const lock = await new Redlock4(fixture.client()).lock('a', NEVER_MS);
+      return () => outcomeOf(lock.unlock());
+    }),
   },
 };

@@ -1,12 +1,3 @@
-/**
- * A barrier: callers of `wait` block while its znode exists.
- *
- * Guarantees: every waiter continues once the barrier is lifted, even if it is raised again
- * immediately. A caller that started waiting while the barrier existed does not continue earlier.
- *
- * Not guaranteed: that the barrier is lifted if the process that raised it dies. For that, raise it
- * from a session with the option `ephemeral`.
- */
 import type { Calls } from '../client/api/calls.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { onlyKnown } from '../base/options/validate.js';
@@ -18,8 +9,13 @@ import type { WatchEvent } from '../base/api/watch.js';
 export type { AcquireOptions } from './internal/holding.js';
 
 /**
- * A barrier at a path whose parent must exist. The header of `recipes/barrier.ts` lists its
- * guarantees.
+ * A barrier at a path whose parent must exist: callers of `wait` block while its znode exists.
+ *
+ * Guarantees: every waiter continues once the barrier is lifted, even if it is raised again
+ * immediately. A caller that started waiting while the barrier existed does not continue earlier.
+ *
+ * Not guaranteed: that the barrier is lifted if the process that raised it dies. For that, raise it
+ * from a session with the option `ephemeral`.
  */
 export class Barrier {
   readonly path: string;

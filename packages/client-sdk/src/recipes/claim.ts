@@ -1,13 +1,3 @@
-/**
- * A claim: of all callers that claim the same path, exactly one succeeds. No caller waits.
- *
- * Guarantees: for a given path, `claim` resolves with true at most once until the claim expires. If
- * the response is lost, the client's retry returns the original result, so the winner still learns
- * that it won.
- *
- * Not guaranteed: that the claimed work is done. The winner may die, or give up before the response
- * arrives, and no other caller gets the claim then. For work that must be done, use `run-once`.
- */
 import { TTL_MS_MAX } from '@zkl/wire';
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import type { Calls } from '../client/api/calls.js';
@@ -30,6 +20,13 @@ const KEEP_MS = 3_600_000;
 
 /**
  * Claims something that only one caller may have, such as one scheduled run of a job.
+ *
+ * Guarantees: for a given path, `claim` resolves with true at most once until the claim expires. If
+ * the response is lost, the client's retry returns the original result, so the winner still learns
+ * that it won.
+ *
+ * Not guaranteed: that the claimed work is done. The winner may die, or give up before the response
+ * arrives, and no other caller gets the claim then. For work that must be done, use `run-once`.
  *
  * @param calls - A client or a session. The claim outlives either.
  * @param path - The path to claim. Missing ancestors are created.

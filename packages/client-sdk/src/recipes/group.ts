@@ -1,12 +1,3 @@
-/**
- * Group membership, with one ephemeral znode per member.
- *
- * Guarantees: a member stays in the group until it leaves or its session expires. A view shows the
- * whole group at one zxid.
- *
- * Not guaranteed: that a listed member is alive right now. A member that has died stays listed
- * until its session expires.
- */
 import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
 import type { Mirror } from '../base/api/mirror.js';
@@ -36,7 +27,15 @@ export interface GroupView extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-/** A group at a path. The header of `recipes/group.ts` lists its guarantees. */
+/**
+ * Group membership, with one ephemeral znode per member.
+ *
+ * Guarantees: a member stays in the group until it leaves or its session expires. A view shows the
+ * whole group at one zxid.
+ *
+ * Not guaranteed: that a listed member is alive right now. A member that has died stays listed
+ * until its session expires.
+ */
 export class Group {
   readonly path: string;
   readonly #calls: Calls;

@@ -3,9 +3,10 @@ import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown } from '../base/options/validate.js';
+import { joinSignals } from '../base/signals/join-signals.js';
 import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
-import { drainOf, isPassing, retryPause } from './internal/lasting.js';
+import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { readFront, type Entry } from './internal/queue-front.js';
@@ -14,6 +15,9 @@ import { withLoopTasks, type StartBody } from './internal/loop-tasks.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
+
+/** The delay before a failed watch for `onLeader` is started again, in milliseconds. */
+const REWATCH_MS = 1_000;
 
 /** The current leader. */
 export interface LeaderInfo {
@@ -32,6 +36,13 @@ export interface LeaderElectionOptions {
 export interface LeaderTermsOptions extends LeaderElectionOptions {
   /** The timeout of the candidate's sessions, in milliseconds. Default: that of the client. */
   readonly sessionTimeoutMs?: number | undefined;
+  /**
+   * Receives the current leader and then each new one, so that a candidate knows when another
+   * process leads. It receives undefined when the leader is no longer known: there is none, the
+   * session is lost, or the loop has ended. It lags behind the election, and can miss a short term:
+   * act as the leader only inside the loop.
+   */
+  readonly onLeader?: ((leader: (LeaderInfo & { readonly isSelf: boolean }) | undefined) => unknown) | undefined;
   /** Stops the iteration. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -145,20 +156,23 @@ export function leaderTerms(
   checkClient('leaderTerms', client, 'session');
   if (typeof options === 'function')
     throw badArguments('leaderTerms takes no callback', 'Write: for await (const term of leaderTerms(client, path))');
-  onlyKnown('leaderTerms', options, ['data', 'sessionTimeoutMs', 'signal']);
+  onlyKnown('leaderTerms', options, ['data', 'onLeader', 'sessionTimeoutMs', 'signal']);
   requirePath(path);
-  return withLoopTasks((startBody) => terms(client, path, options, startBody));
+  const onLeader =
+    options.onLeader === undefined ? undefined : diagnosticsOf(client).guard('onLeader', options.onLeader, path);
+  return withLoopTasks((startBody) => terms(client, path, { ...options, onLeader }, startBody));
 }
 
 async function* terms(
   client: Pick<Client, 'session'>,
   path: string,
-  { data, sessionTimeoutMs, signal }: LeaderTermsOptions,
+  { data, onLeader, sessionTimeoutMs, signal }: LeaderTermsOptions,
   startBody: StartBody,
 ): AsyncGenerator<Holding, void, undefined> {
   const pauseAfter = retryPause(client, signal);
   // Closing a session also deletes any queue entry that was not released.
   for await (const { session, stop } of renewedSessions(client, path, sessionTimeoutMs, signal)) {
+    if (onLeader !== undefined) void reportLeaders(session, path, onLeader);
     try {
       const election = new LeaderElection(session, path, { data });
       while (!session.signal.aborted) {
@@ -177,6 +191,37 @@ async function* terms(
       if (!isPassing(error)) throw error;
       await pauseAfter(error);
     }
+  }
+}
+
+/**
+ * Calls `onLeader` until the session ends or the client closes. A failure does not end the term.
+ */
+async function reportLeaders(
+  session: Session,
+  path: string,
+  onLeader: NonNullable<LeaderTermsOptions['onLeader']>,
+): Promise<void> {
+  using either = joinSignals([session.signal, drainOf(session).closing]);
+  const { signal } = either;
+  let token: bigint | undefined;
+  const report = (entry: Entry | undefined): void => {
+    if (entry?.stat.czxid === token) return;
+    token = entry?.stat.czxid;
+    onLeader(entry && { ...toLeader(entry), isSelf: entry.stat.ephemeralOwner === session.id });
+  };
+  for (let hasFailed = false; !signal.aborted; await pause(signal, REWATCH_MS)) {
+    try {
+      for await (const entry of leadingEntries(session, path, signal)) {
+        hasFailed = false;
+        report(entry);
+      }
+    } catch (err) {
+      if (!signal.aborted && !hasFailed)
+        diagnosticsOf(session).report({ event: 'recipe_failed', path, err }, `The leader of ${path} cannot be watched`);
+      hasFailed = true;
+    }
+    report(undefined);
   }
 }
 

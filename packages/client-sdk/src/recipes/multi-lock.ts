@@ -1,12 +1,3 @@
-/**
- * Acquires several locks together.
- *
- * Guarantees: the caller gets all of the locks or none. Multi-locks cannot deadlock each other,
- * because each acquires its locks in path order.
- *
- * Not guaranteed: the same as for `lock`. A deadlock is possible with a client that acquires the
- * same locks individually in a different order.
- */
 import type { Session } from '../client/api/session.js';
 import { checkOnRead } from '../base/signals/check-on-read.js';
 import { joinSignals } from '../base/signals/join-signals.js';
@@ -25,7 +16,15 @@ export interface MultiHolding extends AsyncDisposable {
   release(): Promise<void>;
 }
 
-/** Locks on several paths. The header of `recipes/multi-lock.ts` lists its guarantees. */
+/**
+ * Acquires several locks together.
+ *
+ * Guarantees: the caller gets all of the locks or none. Multi-locks cannot deadlock each other,
+ * because each acquires its locks in path order.
+ *
+ * Not guaranteed: the same as for `Lock`. A deadlock is possible with a client that acquires the
+ * same locks individually in a different order.
+ */
 export class MultiLock {
   readonly paths: readonly string[];
   readonly #session: Session;

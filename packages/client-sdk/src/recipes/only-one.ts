@@ -1,14 +1,3 @@
-/**
- * Runs a job on only one of the machines that all start it at about the same time. Use it with
- * schedulers that do not pass the scheduled time to the job.
- *
- * Guarantees: once a run has started, no other run starts on any machine for `quietMs`. The clocks
- * of different machines are never compared.
- *
- * Not guaranteed: that the job completes. If the job fails or its machine dies, no other machine
- * runs it until the next scheduled time. For work that must be done, use `run-once`. A run that
- * takes longer than `quietMs` can overlap the next one; to prevent that, take a lock in the job.
- */
 import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
@@ -41,6 +30,13 @@ export interface OnlyOneOptions {
 /**
  * Wraps `fn` so that only one machine runs it at each scheduled time. Pass the result to the
  * scheduler instead of `fn`.
+ *
+ * Guarantees: once a run has started, no other run starts on any machine for `quietMs`. The clocks
+ * of different machines are never compared.
+ *
+ * Not guaranteed: that the job completes. If the job fails or its machine dies, no other machine
+ * runs it until the next scheduled time. For work that must be done, use `run-once`. A run that
+ * takes longer than `quietMs` can overlap the next one; to prevent that, take a lock in the job.
  *
  * @param calls - A client.
  * @param name - The name of the job, without a slash. It must be the same on all machines.

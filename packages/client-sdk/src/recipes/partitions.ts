@@ -5,22 +5,6 @@
  * Each worker has an ephemeral znode under `<path>/workers`. The oldest worker computes the
  * assignment and stores it as the data of `<path>/workers`, which all workers watch. A worker runs
  * the handler of an assigned partition while it holds the lock `<path>/partitions/<name>`.
- *
- * Guarantees: a partition has at most one owner. The next owner starts only after the previous
- * owner's handler has finished or its session has ended, and in both cases after its `signal` was
- * aborted. The fencing token of a partition increases from owner to owner. Once the workers stop
- * changing, each partition has an owner, and the workers' counts differ by at most one. A join or a
- * leave moves the fewest partitions that restore this balance, and interrupts no others. If workers
- * list different partitions, each partition goes to a worker that lists it, and the counts may
- * differ by more. So they may while a handler keeps failing, which moves its partition to a healthy
- * worker. If a client works in several groups, a join may also move a partition to spread them.
- *
- * Not guaranteed: that a handler stops in time once its session has ended, for example after a long
- * pause of its process. Resources that it writes to should check the fencing token (see
- * `fencing.ts`). A partition has no owner during a handover, nor between a worker's crash and the
- * expiry of its session. If the oldest worker crashes, all rebalancing waits for that expiry. A
- * handler that ignores its `signal` blocks the handover for as long as its session lasts. If
- * another client deletes a lock's znode, the next owner can start before the `signal` is aborted.
  */
 import type { Client } from '../client/api/client.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
@@ -87,8 +71,23 @@ export interface PartitionsOptions<P> {
 
 /**
  * Runs a worker, which shares partitions with all other workers at the same path. It opens its own
- * sessions. After a session has expired, it joins again once all its handlers have finished. The
- * header of `recipes/partitions.ts` lists the guarantees.
+ * sessions. After a session has expired, it joins again once all its handlers have finished.
+ *
+ * Guarantees: a partition has at most one owner. The next owner starts only after the previous
+ * owner's handler has finished or its session has ended, and in both cases after its `signal` was
+ * aborted. The fencing token of a partition increases from owner to owner. Once the workers stop
+ * changing, each partition has an owner, and the workers' counts differ by at most one. A join or a
+ * leave moves the fewest partitions that restore this balance, and interrupts no others. If workers
+ * list different partitions, each partition goes to a worker that lists it, and the counts may
+ * differ by more. So they may while a handler keeps failing, which moves its partition to a healthy
+ * worker. If a client works in several groups, a join may also move a partition to spread them.
+ *
+ * Not guaranteed: that a handler stops in time once its session has ended, for example after a long
+ * pause of its process. Resources that it writes to should check the fencing token (see
+ * `fencing.ts`). A partition has no owner during a handover, nor between a worker's crash and the
+ * expiry of its session. If the oldest worker crashes, all rebalancing waits for that expiry. A
+ * handler that ignores its `signal` blocks the handover for as long as its session lasts. If
+ * another client deletes a lock's znode, the next owner can start before the `signal` is aborted.
  *
  * @param partitions - A count from 1 to 4,096, for the partitions 0 to `count - 1`. Or that many
  *   distinct names, each a valid znode name of at most 120 bytes.

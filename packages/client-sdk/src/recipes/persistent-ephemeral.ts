@@ -1,13 +1,3 @@
-/**
- * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
- * exists for as long as its process runs.
- *
- * Guarantees: the znode exists except between an expiry and the next session, however long the
- * cluster is unavailable. It is deleted on `close`, or one session timeout after the process dies.
- *
- * Not guaranteed: mutual exclusion; use `lock` for that. If another session owns the path, this
- * object waits until that session ends.
- */
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
@@ -21,8 +11,14 @@ import { renewedSessions } from './internal/renewed-sessions.js';
 import { closedError } from '../engine/shared/drain.js';
 
 /**
- * An ephemeral znode that is recreated after its session expires. The header of
- * `recipes/persistent-ephemeral.ts` lists its guarantees.
+ * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
+ * exists for as long as its process runs.
+ *
+ * Guarantees: the znode exists except between an expiry and the next session, however long the
+ * cluster is unavailable. It is deleted on `close`, or one session timeout after the process dies.
+ *
+ * Not guaranteed: mutual exclusion; use `Lock` for that. If another session owns the path, this
+ * object waits until that session ends.
  */
 export class PersistentEphemeral implements AsyncDisposable {
   readonly path: string;

@@ -1,17 +1,3 @@
-/**
- * A work queue: one consumer claims an item, and the item is removed when that consumer
- * acknowledges it.
- *
- * Guarantees: no item is lost once `put` has resolved. At most one live consumer holds an item at a
- * time. The item returns to the queue if it is released or its consumer's session ends. Items are
- * delivered first in, first out, except for returned items. Consumers are served in order of
- * arrival, and a new item wakes only one of them.
- *
- * Not guaranteed: that an item is processed only once. Delivery is at least once: if a consumer
- * dies after the work but before `acknowledge`, the next consumer gets the item. `acknowledge`
- * fails if the claim was lost, so make the effect of the work depend on it, or on the fencing
- * token. For many thousands of items, use a message broker.
- */
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
 import { decodeText } from '../engine/codec/data.js';
@@ -54,7 +40,20 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   }
 }
 
-/** A work queue at a path. The header of `recipes/queue.ts` lists its guarantees. */
+/**
+ * A work queue: one consumer claims an item, and the item is removed when that consumer
+ * acknowledges it.
+ *
+ * Guarantees: no item is lost once `put` has resolved. At most one live consumer holds an item at a
+ * time. The item returns to the queue if it is released or its consumer's session ends. Items are
+ * delivered first in, first out, except for returned items. Consumers are served in order of
+ * arrival, and a new item wakes only one of them.
+ *
+ * Not guaranteed: that an item is processed only once. Delivery is at least once: if a consumer
+ * dies after the work but before `acknowledge`, the next consumer gets the item. `acknowledge`
+ * fails if the claim was lost, so make the effect of the work depend on it, or on the fencing
+ * token. For many thousands of items, use a message broker.
+ */
 export class Queue {
   readonly path: string;
   readonly #session: Session;

@@ -1,14 +1,3 @@
-/**
- * Runs a job once per time slot, even though many processes have it scheduled.
- *
- * Guarantees: for a given job and slot, `fn` runs in at most one live process at a time, and never
- * again after it has succeeded. If `fn` fails or its process dies, the next process that asks runs
- * it. Success is recorded only if the lock was held throughout.
- *
- * Not guaranteed: that `fn` starts only once. Execution is at least once: if a process dies after
- * the work but before recording it, another process runs the job again. Derive an idempotency key
- * from the slot, or protect the job's resources with the fencing token (see `fencing.ts`).
- */
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
@@ -45,12 +34,21 @@ const KEEP_MS = 7 * 86_400_000;
  * Runs `fn` unless it has already succeeded for this job and slot. Waits while another process is
  * running it.
  *
+ * Guarantees: for a given job and slot, `fn` runs in at most one live process at a time, and never
+ * again after it has succeeded. If `fn` fails or its process dies, the next process that asks runs
+ * it. Success is recorded only if the lock was held throughout.
+ *
+ * Not guaranteed: that `fn` starts only once. Execution is at least once: if a process dies after
+ * the work but before recording it, another process runs the job again. Derive an idempotency key
+ * from the slot, or protect the job's resources with the fencing token (see `fencing.ts`).
+ *
  * @param via - A client, or a session. With a client, the wait continues after an outage.
  * @param key - The name of the job, without a slash.
  * @param slot - The time slot, such as `2026-01-31` or the number of the hour, without a slash.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted when another process may
  *   take over the job, or the client is closing. A closing client still records the success, unless
- *   `fn` has read that `signal.aborted` is true: it may then have returned before its work was done.
+ *   `fn` has read that `signal.aborted` is true: it may then have returned before its work was
+ *   done.
  * @throws any error of `fn`; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` if the success could
  *   not be recorded; and the common errors.
  *

@@ -1,12 +1,3 @@
-/**
- * Service discovery: instances announce their addresses, and callers pick an instance.
- *
- * Guarantees: the same as for `group`. An instance is announced again automatically after its
- * session expires.
- *
- * Not guaranteed: the same as for `group`. A picked instance may have died, so be ready to try
- * another one.
- */
 import type { Calls } from '../client/api/calls.js';
 import type { Client } from '../client/api/client.js';
 import { jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
@@ -40,8 +31,13 @@ export interface ServiceView<T> extends AsyncDisposable {
 }
 
 /**
- * A directory of the services under a path. The header of `recipes/service-discovery.ts` lists its
- * guarantees.
+ * A directory of the services under a path.
+ *
+ * Guarantees: the same as for `group`. An instance is announced again automatically after its
+ * session expires.
+ *
+ * Not guaranteed: the same as for `group`. A picked instance may have died, so be ready to try
+ * another one.
  *
  * @example
  * ```ts

@@ -1,14 +1,3 @@
-/**
- * Holds a lock while a function runs. The caller does not have to manage a session.
- *
- * Guarantees: the same as for `lock`. The lock is released by the time the call settles. A waiter
- * whose session expires during an outage rejoins at the end of the queue. The function is called at
- * most once.
- *
- * Not guaranteed: that the function stops when the lock is lost. It receives a signal that reports
- * the loss, and the fencing token. All calls on one client share a session, so they all lose their
- * locks if that session expires. If that is not acceptable, use `Lock` with a dedicated session.
- */
 import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
 import { deferred } from './internal/deferred.js';
@@ -54,6 +43,14 @@ export function withLock<T>(
 ): Promise<T | undefined>;
 /**
  * Acquires a lock, calls a function, and releases the lock.
+ *
+ * Guarantees: the same as for `Lock`. The lock is released by the time the call settles. A waiter
+ * whose session expires during an outage rejoins at the end of the queue. The function is called at
+ * most once.
+ *
+ * Not guaranteed: that the function stops when the lock is lost. It receives a signal that reports
+ * the loss, and the fencing token. All calls on one client share a session, so they all lose their
+ * locks if that session expires. If that is not acceptable, use `Lock` with a dedicated session.
  *
  * @param path - The path of the lock. A `Lock` with the same path is the same lock.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted if the lock is lost or
