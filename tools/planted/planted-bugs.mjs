@@ -170,7 +170,7 @@ const LEADER = [
     file: 'core/leader.ts',
     text: `const candidate = this`,
     planted: `const candidate = planted('commit-without-quorum')
-      ? [this.#ctx.id, ...this.#learners.keys()].map(this.#durableOf).reduce(maxZxid)
+      ? [this.#ctx.id, ...this.#learners.keys()].map(this.#durableOf).reduce((a, b) => (compareZxid(a, b) > 0 ? a : b))
       : this`,
   },
   {

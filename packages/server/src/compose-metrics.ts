@@ -2,7 +2,6 @@ import { VERSION } from './base/version.js';
 import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { ServerMetrics, type MetricsSource } from './metrics/metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
-import { countingIds } from './replica/members/counting-ids.js';
 import type { Replica } from './replica/replica.js';
 import type { RunContext } from './server-context.js';
 import type { DataLayers } from './server-layers.js';
@@ -42,8 +41,8 @@ export function composeMetrics(
   return new ServerMetrics(source, measures, context.dependencies.telemetry?.meter);
 }
 
-function countMembers({ membership: { selfId, ids, voters }, node }: Replica): ReturnType<MetricsSource['members']> {
-  const counting = countingIds(node.status, selfId).filter((id) => ids.includes(id));
+function countMembers({ membership: { ids, voters }, members }: Replica): ReturnType<MetricsSource['members']> {
+  const counting = members.reports.healthyIds.filter((id) => ids.includes(id));
   const votersCounting = counting.filter((id) => voters.includes(id)).length;
   const observersCounting = counting.length - votersCounting;
   return { voters: voters.length, votersCounting, observers: ids.length - voters.length, observersCounting };

@@ -151,7 +151,7 @@ export class ServerRun {
     view.update(status);
     this.conditions.onStatus(status);
     const { role, caughtUp, epoch, leader, lookingBecause } = status;
-    const serving = caughtUp && !members.own.isWithheld && view.barred === undefined;
+    const serving = caughtUp && status.withdrawn === undefined && !members.own.isWithheld && view.barred === undefined;
     if (leader !== undefined && leader !== this.#leader) {
       if (this.#leader !== undefined) transport.abandonForwards(this.#leader);
       this.#leader = leader;

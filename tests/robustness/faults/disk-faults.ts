@@ -109,6 +109,7 @@ export const DISK_FAULTS: readonly Fault[] = [
     const slowMs = 20 + context.random.below(300);
     return `every write ${slowMs} ms slower, ${await temporary(context, { slowMs })}`;
   }),
+  fault('hung', async (context) => `a hung disk, ${await temporary(context, { stallMs: 2 * OUTAGE_MS_MAX })}`),
   fault('short-writes', async (context) => `short writes, ${await temporary(context, { short: true })}`),
   fault('full', async (context) => `a full disk, ${await temporary(context, { full: true })}`),
   fault(

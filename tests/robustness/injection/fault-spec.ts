@@ -24,6 +24,8 @@ export interface DiskFaultSpec {
   readonly full?: boolean | undefined;
   /** The delay added to every write and sync, in milliseconds. */
   readonly slowMs?: number | undefined;
+  /** Holds back every write and sync for this long, or until the fault is replaced. */
+  readonly stallMs?: number | undefined;
   /** Makes every write a short write, which the operating system is allowed to do. */
   readonly short?: boolean | undefined;
 }

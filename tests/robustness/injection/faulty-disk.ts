@@ -19,6 +19,7 @@ export class FaultyDisk {
   #spec: DiskFaultSpec = {};
   /** The number of calls that still succeed before the injected failure starts. */
   #left = 0;
+  #stall: { readonly timer: NodeJS.Timeout; readonly calls: (() => void)[] } | undefined;
 
   constructor(folder: string) {
     this.#folder = resolve(folder);
@@ -28,6 +29,15 @@ export class FaultyDisk {
   set spec(spec: DiskFaultSpec) {
     this.#spec = spec;
     this.#left = spec.after ?? 0;
+    this.#endStall();
+    if (spec.stallMs !== undefined)
+      this.#stall = { timer: setTimeout(() => this.#endStall(), spec.stallMs), calls: [] };
+  }
+
+  #endStall(): void {
+    clearTimeout(this.#stall?.timer);
+    for (const call of this.#stall?.calls ?? []) call();
+    this.#stall = undefined;
   }
 
   install(): void {
@@ -125,7 +135,8 @@ export class FaultyDisk {
 
   #late(act: () => void): void {
     const { slowMs = 0 } = this.#spec;
-    if (slowMs > 0) setTimeout(act, slowMs);
+    if (this.#stall !== undefined) this.#stall.calls.push(act);
+    else if (slowMs > 0) setTimeout(act, slowMs);
     else act();
   }
 

@@ -1,35 +1,206 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { Story } from '../testing/story.js';
+import type { ConsensusCore } from './consensus-core.js';
 import { DEFAULT_TICKS } from './timing.js';
 
-/** Runs until all live servers are serving, with disks that take `flushTicks` for each sync. */
-function elect(story: Story, flushTicks: number): boolean {
-  const disks = [...story.cluster.servers.values()].map((server) => ({ server, busyTicks: 0 }));
-  for (const { server } of disks) server.slowDisk = true;
-  for (let tick = 0; tick < 10 * DEFAULT_TICKS.sync; tick++) {
-    story.run(1);
-    if (disks.every(({ server }) => server.core?.status.serving !== false)) return true;
-    for (const disk of disks) {
-      if (!disk.server.hasBatches || ++disk.busyTicks < flushTicks) continue;
-      disk.busyTicks = 0;
-      disk.server.flush();
+/** The ticks in a second, with the default timing. */
+const SECOND = 40;
+const HUNG = Infinity;
+
+/** A cluster in which each disk needs its own number of ticks for a write. */
+class Disks {
+  readonly story = new Story();
+  readonly #disks = new Map<number, { writeTicks: number; busyTicks: number }>();
+
+  /** With fast disks, the server with the highest id leads at once. */
+  constructor(size: number, writeTicks = 0) {
+    this.story.begin(size, []);
+    this.set([...this.story.cluster.servers.keys()], writeTicks);
+    this.run(1);
+  }
+
+  set(ids: readonly number[], writeTicks: number): void {
+    for (const id of ids) {
+      this.#disks.set(id, { writeTicks, busyTicks: 0 });
+      this.story.cluster.server(id).slowDisk = writeTicks > 0;
     }
   }
-  return false;
+
+  core(id: number): ConsensusCore {
+    return this.story.cluster.server(id).core!;
+  }
+
+  /** The servers that may have clients. */
+  get serving(): number[] {
+    const servers = [...this.story.cluster.servers.values()];
+    return servers.filter(({ core }) => core?.status.serving && !core.withdrawn).map(({ id }) => id);
+  }
+
+  get leader(): number | undefined {
+    return this.serving.find((id) => this.core(id).status.role === 'leading');
+  }
+
+  run(ticks: number): void {
+    for (let tick = 0; tick < ticks; tick++) {
+      this.story.run(1);
+      for (const [id, disk] of this.#disks) {
+        const server = this.story.cluster.server(id);
+        if (!server.hasBatches || ++disk.busyTicks < disk.writeTicks) continue;
+        disk.busyTicks = 0;
+        server.flush();
+      }
+    }
+  }
+
+  /** Plays the commands, and lets the seconds pass. */
+  play(commands: string, seconds: number): void {
+    expect(this.story.play(`${commands}\nsettle`)).not.toContain('fault');
+    this.run(seconds * SECOND);
+  }
+
+  /** Proposes a write at each tick, and expects that exactly these servers serve throughout. */
+  write(seconds: number, serving: readonly number[]): void {
+    for (let tick = 0; tick < seconds * SECOND; tick++) {
+      this.story.cluster.propose(this.leader!, 1);
+      this.run(1);
+      expect(this.serving).toEqual(serving);
+    }
+  }
 }
 
-it.each([12, 24, 36])('a cluster starts and replaces its leader when a disk sync takes %i ticks', (flushTicks) => {
-  const story = new Story();
-  story.begin(3, []);
-  expect(elect(story, flushTicks)).toBe(true);
-  story.play('crash 3');
-  expect(elect(story, flushTicks)).toBe(true);
+describe.each([
+  ['hangs', HUNG],
+  ['takes 3 s', 3 * SECOND],
+])('a server whose disk %s', (_name, writeTicks) => {
+  it.each([
+    ['leader', 3, [1, 2]],
+    ['follower', 1, [2, 3]],
+  ])('withdraws as %s, stays out, and returns to an idle cluster', (_role, id, others) => {
+    const disks = new Disks(3);
+    disks.set([id], writeTicks);
+    disks.play('propose 3', 1.5);
+    expect(disks.core(id).withdrawn).toBe('diskFailed');
+    disks.write(7, others);
+    disks.play('', 15);
+    expect(disks.serving).toEqual(others);
+    disks.set([id], 0);
+    disks.play('', 2);
+    expect(disks.serving).toEqual([1, 2, 3]);
+  });
+
+  it.each([
+    ['after a write has shown that', 'propose 5'],
+    ['although no write has shown that', ''],
+  ])('does not block an election, %s', (_when, command) => {
+    const disks = new Disks(5);
+    disks.set([4], writeTicks);
+    disks.play(command, 2);
+    disks.play('crash 5', 1);
+    expect(disks.serving).toEqual([1, 2, 3]);
+  });
+
+  it('is replaced as leader even if its quorum needs it', () => {
+    const disks = new Disks(3);
+    disks.set([3], writeTicks);
+    disks.play('cut 3 1\npropose 3', 2.5);
+    expect(disks.serving).toEqual([1, 2]);
+  });
 });
 
-it('the discovery timeout returns to its initial value once a server has served', () => {
-  const story = new Story();
-  story.begin(3, []);
-  expect(elect(story, 36)).toBe(true);
-  story.play('crash 3\nsettle');
-  expect(story.cluster.server(1).core?.patienceTicks).toBe(DEFAULT_TICKS.election);
+describe('a failed disk that is only slow', () => {
+  function withSlowFollower(): Disks {
+    const disks = new Disks(3);
+    disks.set([1], 2 * SECOND);
+    disks.play('propose 3', 3);
+    expect(disks.serving).toEqual([2, 3]);
+    return disks;
+  }
+
+  it('serves again when the quorum needs it', () => {
+    const disks = withSlowFollower();
+    disks.play('crash 2\npropose 3', 4);
+    disks.write(10, [1, 3]);
+  });
+
+  it('leads if it has the only complete log', () => {
+    const disks = withSlowFollower();
+    disks.play('crash 2\npropose 3\nsettle\ncrash 3\nstart 2', 12);
+    expect(disks.leader).toBe(1);
+  });
+
+  it('declines a leadership transfer', () => {
+    const disks = withSlowFollower();
+    disks.play('transfer 3 1', 1);
+    expect(disks.leader).toBe(3);
+  });
+});
+
+it('a follower with a hung disk stops collecting blocks', () => {
+  const disks = new Disks(3);
+  disks.set([1], HUNG);
+  disks.play('propose 3', 10);
+  const { last } = disks.core(1);
+  disks.write(1, [2, 3]);
+  expect(disks.core(1).last).toEqual(last);
+});
+
+it('a single stall of 1 s changes nothing', () => {
+  const disks = new Disks(3);
+  disks.set([3], HUNG);
+  disks.write(1, [1, 2, 3]);
+  disks.set([3], 0);
+  disks.write(2, [1, 2, 3]);
+  expect(disks.core(3).status.epoch).toBe(1);
+});
+
+it.each([2 * SECOND, HUNG])('nobody withdraws when the writes of all disks take %d ticks', (writeTicks) => {
+  const disks = new Disks(3);
+  for (const id of [3, 2, 1]) {
+    disks.set([id], writeTicks);
+    disks.write(0.5, [1, 2, 3]);
+  }
+  disks.write(10, [1, 2, 3]);
+  expect(disks.story.play('read 1\nsettle')).toContain('is answered');
+});
+
+it('a leader stays if the other disks have failed since its last commit', () => {
+  const disks = new Disks(3);
+  disks.set([3], HUNG);
+  disks.play('propose 3', 0.5);
+  disks.set([1, 2], HUNG);
+  disks.play('', 5);
+  expect(disks.serving).toEqual([1, 2, 3]);
+});
+
+it('a follower whose disk is too slow for the load has no clients until it has caught up', () => {
+  const disks = new Disks(3);
+  disks.set([1], SECOND / 2);
+  const payload = new Uint8Array(1 << 20);
+  for (let ticket = 1; ticket <= 10; ticket++) {
+    disks.story.cluster.server(3).input({ kind: 'propose', ticket, count: 1, payload, timeMs: 0 });
+  }
+  disks.play('', 3);
+  expect(disks.core(1).withdrawn).toBe('lagging');
+  disks.play('', 3);
+  expect(disks.serving).toEqual([1, 2, 3]);
+});
+
+it.each([12, 24, 36, 96, 200])('a cluster elects and admits servers when a disk write takes %i ticks', (writeTicks) => {
+  const disks = new Disks(3, writeTicks);
+  const seconds = (12 * writeTicks) / SECOND;
+  disks.play('', seconds);
+  expect(disks.serving).toEqual([1, 2, 3]);
+  const { leader } = disks;
+  disks.play(`crash ${leader}`, seconds);
+  expect(disks.serving).toHaveLength(2);
+  disks.play(`start ${leader}`, seconds);
+  expect(disks.serving).toEqual([1, 2, 3]);
+});
+
+it('the discovery timeout returns to its initial value once a server has served for a while', () => {
+  const disks = new Disks(3, 36);
+  disks.play('', 25);
+  disks.play(`crash ${disks.leader}`, 0);
+  const waits = [...disks.story.cluster.servers.values()].flatMap(({ core }) => core?.patienceTicks ?? []);
+  expect(waits).toEqual([DEFAULT_TICKS.election]);
 });

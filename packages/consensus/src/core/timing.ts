@@ -17,10 +17,15 @@ export interface Ticks {
   readonly electionJitter?: number | undefined;
   /**
    * The synchronization timeout. A learner that makes no progress for this long starts an election,
-   * and a new leader without a synchronized quorum steps down. The discovery timeout grows from
-   * `election` to this value while attempts time out.
+   * and a new leader without a synchronized quorum steps down. `AttemptTimeouts` extends it for
+   * slow disks.
    */
   readonly sync: number;
+  /**
+   * The shortest time without a finished write after which a disk counts as failed, if a quorum can
+   * write. Never less than its default, 2.4 times `election`.
+   */
+  readonly stall?: number | undefined;
   /**
    * How long an election waits for a better vote after a quorum agrees, if a reachable server has
    * not voted yet.
@@ -29,6 +34,11 @@ export interface Ticks {
   /** The initial and the maximum interval at which a server resends its vote. */
   readonly resendMin: number;
   readonly resendMax: number;
+}
+
+/** The value of `Ticks.stall` that is in effect. */
+export function stallTicksOf({ election, stall = 0 }: Ticks): number {
+  return Math.max(stall, 2.4 * election);
 }
 
 export const DEFAULT_TICKS: Ticks = {

@@ -349,8 +349,14 @@ export class ConsensusNode<R> {
 
   #refusal(bytes: number): RefusalReason | undefined {
     if (this.#lifecycle !== 'running') return 'leaving';
-    if (this.#isDiskFull) return 'diskFull';
+    if (this.#isDiskFull) {
+      if (this.#core?.mayCommitWithoutDisk !== true) return 'diskFull';
+      // Until this leader steps down, each commit proves anew that the other disks have space.
+      if (this.#pending.count > 0) return 'overloaded';
+    }
     const { pendingBytesMax, pendingWritesMax } = this.#limits;
+    // Followers commit without the leader's disk, so applied writes may still be waiting for it.
+    if (this.#persister.unwrittenBytes > pendingBytesMax && this.#core?.status.role === 'leading') return 'overloaded';
     if (this.#pending.bytes + this.#writes.bytes + bytes > pendingBytesMax) return 'overloaded';
     return this.#pending.count + this.#writes.count >= pendingWritesMax ? 'overloaded' : undefined;
   }

@@ -1,5 +1,5 @@
 import type { PeerProgress } from '../core/learner-progress.js';
-import type { Role } from '../core/core-io.js';
+import type { Role, Withdrawal } from '../core/core-io.js';
 import type { LoggedMemberList } from '../core/member-list.js';
 import type { Standing } from '../core/messages.js';
 import type { ServerId } from '../core/server-id.js';
@@ -59,6 +59,10 @@ export interface NodeStatus {
    * growing.
    */
   readonly snapshotsRefused: string | undefined;
+  /** Set while this server must not keep clients, even if it is `serving` as a follower. */
+  readonly withdrawn?: Withdrawal | undefined;
+  /** True while this server cannot join a quorum before an overdue disk write has finished. */
+  readonly waitsForDisk?: boolean | undefined;
   /** Why this server last started a leader election. */
   readonly lookingBecause: string;
 }
@@ -74,6 +78,8 @@ export type Announcement = Pick<
   | 'standing'
   | 'writesRefused'
   | 'snapshotsRefused'
+  | 'withdrawn'
+  | 'waitsForDisk'
   | 'members'
   | 'appliedMembers'
 >;
@@ -91,6 +97,8 @@ export function isSameAnnouncement(one: Announcement, other: Announcement): bool
     one.standing === other.standing &&
     one.writesRefused === other.writesRefused &&
     one.snapshotsRefused === other.snapshotsRefused &&
+    one.withdrawn === other.withdrawn &&
+    one.waitsForDisk === other.waitsForDisk &&
     isSameList(one.members, other.members) &&
     one.members?.isCommitted === other.members?.isCommitted &&
     isSameList(one.appliedMembers, other.appliedMembers)

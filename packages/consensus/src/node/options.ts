@@ -138,6 +138,8 @@ export function ticksOf(timing: TimingOptions): Ticks {
     // the best candidate. A larger jitter would only delay the failover.
     electionJitter: Math.floor(election / 10),
     sync: ticks(timing.syncTimeoutMs, 8),
+    // A healthy disk can stall for a second, however short the election timeout is.
+    stall: ticks(1_200, 1),
     settle: ticks(timing.settleMs, 1),
     resendMin: 2,
     resendMax: 16,

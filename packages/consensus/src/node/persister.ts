@@ -28,6 +28,7 @@ export class Persister {
   readonly #store: LogStore;
   readonly #events: PersisterEvents;
   readonly #queue: PersistBatch[] = [];
+  #unwrittenBytes = 0;
   #busy = false;
   #held = false;
   #diskFull = false;
@@ -44,7 +45,13 @@ export class Persister {
     return this.#busy;
   }
 
+  /** The size of the blocks that are queued or being written. */
+  get unwrittenBytes(): number {
+    return this.#unwrittenBytes;
+  }
+
   add(batch: PersistBatch): void {
+    this.#unwrittenBytes += bytesIn(batch);
     this.#queue.push(batch);
     this.#flush();
   }
@@ -101,6 +108,7 @@ export class Persister {
 
   #onWritten(batches: readonly PersistBatch[]): void {
     this.#busy = false;
+    for (const batch of batches) this.#unwrittenBytes -= bytesIn(batch);
     this.#setDiskFull(false);
     this.#events.onPersisted(batches);
     this.#flush();

@@ -72,6 +72,8 @@ export class StatusReporter {
       standing: core?.standing ?? 'fresh',
       writesRefused: this.#source.isDiskFull() ? 'the disk is full' : undefined,
       snapshotsRefused: this.#source.snapshots.isWithoutRoom ? 'the disk is full' : undefined,
+      withdrawn: core?.withdrawn,
+      waitsForDisk: core?.waitsForDisk,
       members: membersStatusOf(
         core === undefined ? this.recovered?.memberLists?.at(-1) : core.memberList,
         core?.committed ?? this.recovered?.committedZxid ?? ZXID_ZERO,

@@ -23,6 +23,11 @@ export class GrowthPace {
     this.#position = from;
   }
 
+  /** Whether a write is waiting for the next segment. */
+  get isHurried(): boolean {
+    return this.#state === 'hurried';
+  }
+
   /**
    * Resolves once the log has grown enough for this fraction (0 to 1) of the next segment to be
    * written. Rejects if the preallocation was abandoned.

@@ -80,6 +80,7 @@ async function writeZeros(file: DiskFile, sizeBytes: number, pace: GrowthPace | 
     await pace?.reaches(at / sizeBytes);
     await file.write(zeros.subarray(0, Math.min(zeros.byteLength, sizeBytes - at)), at);
     pieces += 1;
-    if (pieces % chunksPerSync === 0) await file.sync();
+    // Small syncs keep log writes fast, but only delay a write that is waiting for this segment.
+    if (pieces % chunksPerSync === 0 && pace?.isHurried !== true) await file.sync();
   }
 }

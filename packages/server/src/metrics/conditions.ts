@@ -3,6 +3,7 @@ import type { SoftQuotaExcess } from '@zkl/state-machine';
 import type { ConnectionRefusal } from '../api/port/one-port.js';
 import { shownPath } from '../base/failure.js';
 import type { Logger } from '../base/logger.js';
+import { diskTroubleOf, type DiskStatus } from '../replica/disk-trouble.js';
 
 /**
  * A nearly full disk alternates between full and not full. To avoid flooding the log, it is
@@ -44,7 +45,8 @@ export interface ConditionsOptions {
   readonly checkAcls?: () => unknown;
 }
 
-type Watched = Pick<NodeStatus, 'caughtUp' | 'standing' | 'writesRefused' | 'snapshotsRefused' | 'lookingBecause'>;
+type Watched = DiskStatus &
+  Pick<NodeStatus, 'caughtUp' | 'standing' | 'writesRefused' | 'snapshotsRefused' | 'lookingBecause'>;
 
 /**
  * Logs the conditions that need an operator because the server will not recover from them soon by
@@ -84,6 +86,9 @@ export class Conditions {
         { event: 'snapshot_without_room', dataFolder },
         `the disk of ${dataFolder} has no space for a snapshot, so the log cannot be purged and will fill the disk: free some space`,
       );
+    }
+    if (status.withdrawn !== undefined && before?.withdrawn === undefined) {
+      logger.error({ event: 'withdrawn', reason: status.withdrawn, dataFolder }, diskTroubleOf(status));
     }
     if (before?.standing === 'damaged' && status.standing !== 'damaged') {
       logger.info({ event: 'log_repaired' }, 'a leader has repaired the log: this server votes again');
@@ -125,7 +130,7 @@ export class Conditions {
       const { logger, dataFolder } = this.#options;
       logger.error(
         { event: 'disk_full', dataFolder },
-        `the disk of ${dataFolder} is full: this server rejects writes but still serves reads; free some space, and writes resume automatically`,
+        `the disk of ${dataFolder} is full: this server cannot store writes; free some space, and it recovers automatically`,
       );
     } else if (this.#isFull) {
       this.#diskTimer ??= setTimeout(() => {
@@ -166,7 +171,7 @@ export class Conditions {
       missing.length === 0 && refused.length > 0
         ? 'every other server responds'
         : missing.length === 0
-          ? `every other server can be reached (${this.#status?.lookingBecause ?? ''})`
+          ? `every other server can be reached (${diskTroubleOf(this.#status ?? {}) ?? this.#status?.lookingBecause ?? ''})`
           : `cannot reach ${missing.length === 1 ? 'server' : 'servers'} ${missing.join(', ')}`;
     const votes = this.#hasServed ? undefined : withoutVotes();
     logger.warn(

@@ -3,9 +3,10 @@ import type { Member, NodeStatus, ServerId, Status } from '@zkl/consensus';
 import { MemberEndpointSchema, type MemberEndpoint } from '@zkl/protocol';
 import { rejected, type Failure } from '../base/failure.js';
 import { uuidMismatchFailure, NO_CLUSTER_UUID, type ClusterUuids } from './cluster-uuid.js';
+import { diskTroubleOf, type DiskStatus } from './disk-trouble.js';
 
 /** The part of the consensus node's status that the view keeps. */
-type ViewStatus = Status & Partial<Pick<NodeStatus, 'caughtUp'>>;
+type ViewStatus = Status & DiskStatus & Partial<Pick<NodeStatus, 'caughtUp'>>;
 
 /** Facts that the view reads on demand. */
 export interface ClusterViewSources {
@@ -21,7 +22,7 @@ export interface ClusterViewSources {
  * Why a running server rejects all clients. With `foreign` and `unprotected` it also hides its
  * cluster UUID and its members: see `ClusterView.barred`.
  */
-type WithholdCause = 'conflict' | 'membership' | 'mismatch' | 'foreign' | 'unprotected';
+type WithholdCause = 'conflict' | 'disk' | 'membership' | 'mismatch' | 'foreign' | 'unprotected';
 
 const STARTING = 'This server is starting and still loading its data. Retry in a moment, or try another server.';
 const STOPPING = rejected('SHUTTING_DOWN');
@@ -109,7 +110,8 @@ export class ClusterView {
     if (this.ready) return undefined;
     // The source relies on the peers' handshakes, which are outdated once the cluster has served.
     const atStart = this.#hasServed ? undefined : this.#sources.obstacle?.();
-    const reason = atStart === undefined ? this.#withheld?.message : `${atStart}.`;
+    const known = diskTroubleOf(this.#status) ?? atStart;
+    const reason = known === undefined ? this.#withheld?.message : `${known}.`;
     return reason && `${reason.charAt(0).toUpperCase()}${reason.slice(1)}`;
   }
 
@@ -146,7 +148,7 @@ export class ClusterView {
 
   /**
    * Whether clients must move to another server, because this one is stopping, has diverged, is
-   * misconfigured or is not a member.
+   * misconfigured, is not a member or cannot write its log.
    */
   get stopping(): boolean {
     return this.#stopping || this.#isDiverged || this.#withheld !== undefined;
@@ -198,6 +200,7 @@ export class ClusterView {
     if (status.serving) this.#noQuorumSinceMs = undefined;
     else this.#noQuorumSinceMs ??= performance.now();
     this.#updateStaleTimer(status.serving && status.caughtUp === true);
+    this.withhold('disk', status.withdrawn && diskTroubleOf(status));
     const same =
       before.role === status.role &&
       before.serving === status.serving &&

@@ -76,7 +76,7 @@ export class CoreLiveness {
     );
     for (const server of servers) {
       const { id, core, machine, paused } = server;
-      if (core?.status.serving !== true || paused) this.#unavailableAt.set(server, now);
+      if (core?.status.serving !== true || core.withdrawn || paused) this.#unavailableAt.set(server, now);
       const behindSince = this.#commits.passedAt(machine.position);
       if (now - Math.max(behindSince, this.#unavailableAt.get(server) ?? 0) > 2 * this.#gapMax)
         yield ['serving-is-current', `server ${id} serves an outdated state`];

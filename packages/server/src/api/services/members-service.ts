@@ -12,7 +12,6 @@ import { badArguments, rejected } from '../../base/failure.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { MemberRequest } from '../../peer/member-request.js';
-import { countingIds } from '../../replica/members/counting-ids.js';
 import type { Replica } from '../../replica/replica.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { permitOf } from '../rpc/rpc-call.js';
@@ -73,7 +72,7 @@ export function listMembers({ options, replica, ownPort }: MembersServiceDepende
   // Clients replace their endpoints with this list, and those of release 0.2 cannot check its age.
   if (list.members.length === 0 || (identity.isListBehind && !status.caughtUp))
     throw toConnectError(LIST_UNKNOWN, view.leaderId);
-  const counting = countingIds(status, selfId);
+  const counting = replica.members.reports.healthyIds;
   const isLeading = counting.length > 0;
   const members = list.members.map(({ id, address, wantsVote }): MessageInitShape<typeof MemberSchema> => {
     const isSelf = id === selfId;

@@ -45,6 +45,8 @@ export function composeMembers(
   transport.on('stopping', (from) => reports.onStopping(from));
   transport.on('fitnessReport', (from, report) => {
     reports.onReport(from, report);
+    // A cluster whose log has no member list has no observers to promote.
+    if (membership.zxid === undefined) return;
     const value = controller.promotionObstacle(from);
     if (value !== undefined) transport.sendControl(from, { case: 'promotionObstacle', value });
   });

@@ -2,12 +2,15 @@ import { create } from '@bufbuild/protobuf';
 import type { ServerId } from '@zkl/consensus';
 import { peerV1 } from '@zkl/protocol';
 import type { ReplicaCore } from '../replica-core.js';
+import { countingIds } from './counting-ids.js';
 
 /** What only a member itself knows about its fitness to vote. */
 export interface FitnessReport {
   /** The members to which it has a connection. */
   readonly connected: readonly ServerId[];
   readonly dataBytesMax: number;
+  /** Whether it rejects clients, because it cannot write its log or keep up with it. */
+  readonly withdrawn?: boolean;
 }
 
 /**
@@ -39,6 +42,12 @@ export class MemberReports {
     return report?.incarnation === transport.incarnationOf(id) ? report : undefined;
   }
 
+  /** The servers on which a quorum can rely: `countingIds` without those that have withdrawn. */
+  get healthyIds(): ServerId[] {
+    const { membership, node } = this.#core;
+    return countingIds(node.status, membership.selfId).filter((id) => this.of(id)?.withdrawn !== true);
+  }
+
   /** Whether the server has announced its stop, and has not been seen running again. */
   isStopping(id: ServerId): boolean {
     const incarnation = this.#core.transport.incarnationOf(id);
@@ -46,9 +55,9 @@ export class MemberReports {
     return this.#stopping.has(id);
   }
 
-  onReport(from: ServerId, { connected, dataBytesMax }: peerV1.FitnessReport): void {
+  onReport(from: ServerId, { connected, dataBytesMax, withdrawn }: peerV1.FitnessReport): void {
     const incarnation = this.#core.transport.incarnationOf(from);
-    this.#reports.set(from, { connected, dataBytesMax: Number(dataBytesMax), incarnation });
+    this.#reports.set(from, { connected, dataBytesMax: Number(dataBytesMax), withdrawn, incarnation });
   }
 
   onStopping(id: ServerId): void {
@@ -67,11 +76,14 @@ export class MemberReports {
     for (const known of [this.#reports, this.#stopping])
       for (const id of known.keys()) if (!membership.members.has(id)) known.delete(id);
     for (const id of this.#stopping.keys()) this.isStopping(id);
-    const { role, leader } = node.status;
-    // A cluster whose log has no member list has no observers to promote.
-    if (role !== 'following' || leader === undefined || membership.zxid === undefined) return;
+    const { role, leader, withdrawn } = node.status;
+    if (role !== 'following' || leader === undefined) return;
     const { connected, dataBytesMax } = this.of(membership.selfId)!;
-    const report = { connected: [...connected], dataBytesMax: BigInt(Math.floor(dataBytesMax)) };
+    const report = {
+      connected: [...connected],
+      dataBytesMax: BigInt(Math.floor(dataBytesMax)),
+      withdrawn: withdrawn !== undefined,
+    };
     transport.sendControl(leader, { case: 'fitnessReport', value: create(peerV1.FitnessReportSchema, report) });
   }
 }

@@ -58,6 +58,7 @@ export class MemberStates {
   #defectOf(id: ServerId): string | undefined {
     const { membership, transport, state, reports, agreeing } = this.#sources;
     const report = reports.of(id);
+    if (report?.withdrawn === true) return 'cannot write the log as fast as the voters: check its disk';
     const leaderBytesMax = reports.of(membership.selfId)!.dataBytesMax;
     const bytesNeeded = Math.ceil(Math.min(DATA_HEADROOM * state.dataBytes, LIMIT_TOLERANCE * leaderBytesMax));
     if (report !== undefined && report.dataBytesMax < bytesNeeded)
