@@ -144,6 +144,17 @@ it('a follower with a hung disk stops collecting blocks', () => {
   expect(disks.core(1).last).toEqual(last);
 });
 
+it('a server that crashes at each write does not keep slow disks from electing', () => {
+  const disks = new Disks(3);
+  disks.set([1, 2, 3], SECOND / 2);
+  disks.play('propose 3', 1);
+  for (let crash = 0; crash < 20; crash++) {
+    disks.set([3], HUNG);
+    disks.play('crash 3\nstart 3', 0.25);
+  }
+  expect(disks.serving).toEqual([1, 2]);
+});
+
 it('a single stall of 1 s changes nothing', () => {
   const disks = new Disks(3);
   disks.set([3], HUNG);

@@ -44,12 +44,14 @@ class ListMachine implements StateMachine<number> {
 /** A log store that can read snapshots slowly and stall writes, and counts installed snapshots. */
 class SlowStore extends MemoryLogStore {
   isSlow = false;
+  isFull = false;
   installs = 0;
   failure: Error | undefined;
   /** While this is set, a write stalls until the test calls this function. */
   answer: (() => void) | undefined;
 
   override async write(...args: Parameters<MemoryLogStore['write']>): Promise<void> {
+    if (this.isFull) throw Object.assign(new Error('no space'), { code: 'DISK_FULL' });
     await super.write(...args);
     if (this.answer !== undefined) await new Promise<void>((resolve) => (this.answer = resolve));
   }
@@ -85,6 +87,7 @@ class Cluster {
   readonly members = new Map<number, Member>();
   readonly stores = new Map<number, SlowStore>();
   isTicking = true;
+  pendingBytesMax = 64 << 20;
   readonly #size: number;
 
   constructor(size: number) {
@@ -109,7 +112,7 @@ class Cluster {
       },
       random: Math.random,
       timing: { tickMs: 5, heartbeatMs: 20, electionTimeoutMs: 150, syncTimeoutMs: 500, settleMs: 10 },
-      limits: { snapshotEveryBytes: 20_000, windowBytes: 5_000 },
+      limits: { snapshotEveryBytes: 20_000, windowBytes: 5_000, pendingBytesMax: this.pendingBytesMax },
       onFatal: (error) => failures.push(error),
     });
     const member = { node, machine, failures };
@@ -344,5 +347,32 @@ describe('a cluster of three servers', () => {
     expect(seen.filter((status) => status.serving).length).toBe(1);
     expect(formatZxid(endOf({ epoch: 1, firstCounter: 1, count: 1 } as Block))).toBe('0x100000001');
     expect(formatZxid(member.node.status.applied)).toBe('0x100000001');
+  });
+});
+
+describe('a leader whose disk is full', () => {
+  it('commits on the other disks until its unwritten log reaches the limit, and steps down', async () => {
+    cluster = new Cluster(3);
+    cluster.pendingBytesMax = 2_500;
+    await cluster.startAll();
+    const { id, member } = await cluster.leader();
+    await write(member, 'first');
+    await allEqual(cluster.members.values(), 1);
+    cluster.stores.get(id)!.isFull = true;
+    for (let i = 0; i < 3; i++) expect(await write(member, 'x'.repeat(1_000))).toMatchObject({ kind: 'applied' });
+    expect(await write(member, 'x')).toEqual({ kind: 'refused', reason: 'overloaded' });
+    await cluster.leader(id);
+    expect(member.node.status.withdrawn).toBe('diskFailed');
+  });
+
+  it('refuses writes and serves reads if the other disks are full too', async () => {
+    cluster = new Cluster(3);
+    await cluster.startAll();
+    const { member } = await cluster.leader();
+    for (const store of cluster.stores.values()) store.isFull = true;
+    void write(member, 'waits for space');
+    await expect.poll(() => member.node.status.writesRefused).toBeDefined();
+    await expect.poll(() => write(member, 'x')).toEqual({ kind: 'refused', reason: 'diskFull' });
+    expect(await barrier(member)).toBeUndefined();
   });
 });

@@ -178,7 +178,8 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('broadcast-only-to-synced', 1, 300, 'TLA+ issue 1'),
   bug('sync-keeps-tail', 1, 300),
   bug('disk-truncates-nothing', 1, 300),
-  bug('snapshot-progress-misread', 1, 300),
+  // A transfer must outlast the longest timeout, or a later attempt succeeds despite the bug.
+  bug('snapshot-progress-misread', 1, 300, '', { snapshotSlowness: 34 }),
   bug('leader-counts-undurable', 1, 200),
   bug('commit-without-quorum', 1, 200),
   bug('serve-without-quorum', 1, 200),

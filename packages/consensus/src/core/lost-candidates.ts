@@ -1,0 +1,47 @@
+import type { Quorums } from './quorum.js';
+import type { ServerId } from './server-id.js';
+import type { Ticks } from './timing.js';
+
+/** What a server knows about the time and its peers. */
+export interface PeerView {
+  readonly id: ServerId;
+  readonly now: number;
+  readonly ticks: Ticks;
+  readonly quorums: Quorums;
+  readonly reachable: ReadonlySet<ServerId>;
+}
+
+/**
+ * Remembers the elected servers that disconnected before they served. A server that crashes at each
+ * write forgets that its attempts fail, and would win again after every restart.
+ */
+export class LostCandidates {
+  readonly #view: PeerView;
+  /** The servers that this one has tried to follow, and until when each is avoided. */
+  readonly #avoidedUntil = new Map<ServerId, number>();
+
+  constructor(view: PeerView) {
+    this.#view = view;
+  }
+
+  onFollowing(leader: ServerId): void {
+    if (!this.#avoidedUntil.has(leader)) this.#avoidedUntil.set(leader, 0);
+  }
+
+  /** The period is long enough for a server with a slow disk to stand and win. */
+  onPeerLost(peer: ServerId): void {
+    const { now, ticks } = this.#view;
+    if (this.#avoidedUntil.has(peer)) this.#avoidedUntil.set(peer, now + ticks.sync + 2 * ticks.election);
+  }
+
+  onServing(): void {
+    this.#avoidedUntil.clear();
+  }
+
+  /** Whether to ignore votes for a candidate. A quorum of others has all committed writes too. */
+  avoids(candidate: ServerId): boolean {
+    const { id, now, quorums, reachable } = this.#view;
+    if (now >= (this.#avoidedUntil.get(candidate) ?? 0)) return false;
+    return quorums.isQuorum((peer) => peer === id || (peer !== candidate && reachable.has(peer)));
+  }
+}
