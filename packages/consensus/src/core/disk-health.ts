@@ -18,7 +18,7 @@ const COMMITS_PER_WRITE_MAX = 6;
 const SYNCS_PER_HARD_STATE = 2;
 /** An idle server forgets a slow write after this many synchronization timeouts. */
 const SAMPLE_TIMEOUTS = 5;
-/** A failed disk that finishes no write for this many more synchronization timeouts has stopped. */
+/** A disk has stopped once a write is overdue by this many synchronization timeouts. */
 const STOPPED_TIMEOUTS = 4;
 
 /** The clock and the log positions of a server. */
@@ -55,9 +55,10 @@ export class DiskHealth {
     return this.#isFailed;
   }
 
-  /** Whether the failed disk is full or hung, as opposed to slow. */
+  /** Whether the disk seems full or hung, as opposed to slow. */
   get hasStopped(): boolean {
-    return this.#isFailed && this.#lateTicks >= this.allowanceTicks + STOPPED_TIMEOUTS * this.#log.ticks.sync;
+    const { now, ticks } = this.#log;
+    return Math.min(this.#pendingTicks, now - this.#writtenAt) >= this.commitTicksMax + STOPPED_TIMEOUTS * ticks.sync;
   }
 
   get isWriting(): boolean {
