@@ -117,7 +117,7 @@ export class DiskHealth {
   onServing(isLeader: boolean): void {
     if (isLeader) this.#isFailed = false;
     // Until a commit shows otherwise, assume that the other disks are like this one.
-    if (!this.#isFailed) this.#commitTicks = this.#syncTicks;
+    if (!this.#isFailed) this.#expectCommitsIn(this.#syncTicks);
     this.#uncommitted = [];
     this.#lateTicks = 0;
   }
@@ -147,11 +147,16 @@ export class DiskHealth {
     if (compareZxid(committed, this.#committed) > 0) {
       this.#committed = committed;
       // The estimate falls gradually, because after a pause a block and its commit arrive together.
-      this.#commitTicks = Math.max(this.#uncommittedTicks, this.#commitTicks / 2);
+      this.#expectCommitsIn(Math.max(this.#uncommittedTicks, this.#commitTicks / 2));
       this.#uncommitted = this.#uncommitted.filter(({ zxid }) => compareZxid(zxid, committed) > 0);
     }
     const measured = this.#uncommitted.at(-1)?.zxid ?? committed;
     if (compareZxid(last, measured) > 0) this.#uncommitted.push({ zxid: last, at: now });
+  }
+
+  /** Without a limit, a long outage of all disks would excuse the one that does not recover. */
+  #expectCommitsIn(ticks: number): void {
+    this.#commitTicks = Math.min(ticks, this.#log.ticks.sync);
   }
 
   #allowanceFor(commitTicks: number): number {

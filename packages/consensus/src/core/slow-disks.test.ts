@@ -155,6 +155,23 @@ it('a server that crashes at each write does not keep slow disks from electing',
   expect(disks.serving).toEqual([1, 2]);
 });
 
+it('after an outage of all disks, the server whose disk does not recover withdraws', () => {
+  const disks = new Disks(3);
+  disks.set([1, 2, 3], HUNG);
+  disks.play('propose 3', 10);
+  disks.set([2, 3], 0);
+  disks.play('', 13);
+  expect(disks.serving).toEqual([2, 3]);
+});
+
+it('restarts of a follower do not end reads while a majority cannot write', () => {
+  const disks = new Disks(3);
+  disks.set([2, 3], HUNG);
+  disks.play('propose 3', 1);
+  for (let restart = 0; restart < 2; restart++) disks.play('crash 2\nstart 2', 2);
+  expect(disks.serving).toEqual([1, 3]);
+});
+
 it('a single stall of 1 s changes nothing', () => {
   const disks = new Disks(3);
   disks.set([3], HUNG);
