@@ -5,7 +5,7 @@ import { createServer } from '@zkl/server';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { temporaryDirectory } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
-import { eventually, until } from '../../support/until.js';
+import { eventually, NEVER_MS, until } from '../../support/until.js';
 import { DATA_RULES } from './data-rules.js';
 import { Fixture, withResolvers } from './fixture.js';
 import { heldPaths, nothing, outcomeOf, RULES, startBlocked } from './rules.js';
@@ -45,19 +45,36 @@ describe('a closing client', () => {
   it('records a job that finishes, also when its embedded server stops', async () => {
     const options = { dataDir: await temporaryDirectory(fixture), port: 0, logger: false } as const;
     const server = fixture.use(await createServer(options));
-    const { finish, signal } = await startBlocked(fixture, once, await server.client());
+    const client = await server.client({ drainTimeoutMs: NEVER_MS });
+    const { finish } = await startBlocked(
+      fixture,
+      (_, fn) => runOnce(client, 'a', 1, ({ signal }) => fn(signal)),
+      client,
+    );
     const stopping = server.stop();
-    await until(() => signal!.aborted);
+    await until(() => client.state === 'closed');
     finish();
     await stopping;
     const restarted = fixture.use(await createServer(options));
     expect(await once(await restarted.client(), nothing)).toEqual({ ran: false });
   });
 
-  it('does not record a job that returns because it has seen the abort', async () => {
-    const client = fixture.client();
-    const interrupted = runOnce(client, 'a', 1, async ({ signal }) => {
-      while (!signal.aborted) await client.close();
+  it('finishes a loop over a watch inside a term, and then releases the term', async () => {
+    const [client, watching] = [fixture.client(), withResolvers<void>()];
+    void leading(client, async () => {
+      for await (const _ of client.watch('/b', { snapshot: true })) watching.resolve();
+    });
+    await watching.promise;
+    await eventually('close', client.close());
+    await leading(fixture.client(), nothing);
+  });
+
+  it.each(['signal', 'watch'])('does not record a job that the end of its %s has stopped', async (kind) => {
+    const client = fixture.client({ drainTimeoutMs: 20 });
+    const interrupted = runOnce(client, 'a', 1, async (held) => {
+      void client.close();
+      if (kind === 'signal') await new Promise((resolve) => held.signal.addEventListener('abort', resolve));
+      else for await (const _ of client.watch('/b')) break;
     });
     await expect(interrupted).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
     expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });

@@ -61,8 +61,8 @@ export function usesClientTimeout(use: Use): Check {
   };
 }
 
-/** A recipe that runs a function. With `locks` 0, it holds nothing and passes no signal. */
-export function runsFunction(run: Run, locks = 1): Row {
+/** A recipe that runs a function. It holds this number of `locks` meanwhile. */
+export function runsFunction(run: Run, locks = 1, passesSignal = locks > 0): Row {
   const shutdown =
     (isLate: boolean): Check =>
     async (fixture) => {
@@ -70,7 +70,7 @@ export function runsFunction(run: Run, locks = 1): Row {
       const { signal, finish, outcome } = await startBlocked(fixture, run, client);
       const [onClosed, late] = [vi.fn(), vi.fn(nothing)];
       const closing = client.close().then(onClosed);
-      expect(signal?.aborted).toBe(locks > 0 || undefined);
+      expect(signal?.aborted).toBe(passesSignal || undefined);
       if (isLate) await closing;
       await outcomeOf(run(client, late));
       await client.exists('/');

@@ -63,7 +63,8 @@ import {
 } from './rules.js';
 
 export const locked: Run = (client, fn) => withLock(client, '/a', ({ signal }) => fn(signal));
-export const once: Run = (client, fn) => runOnce(client, 'a', 1, ({ signal }) => fn(signal));
+/** A job's signal has a rule and tests of its own. */
+export const once: Run = (client, fn) => runOnce(client, 'a', 1, () => fn());
 const job: Run = (client, fn) => onlyOne(client, 'a', { quietMs: 1 }, fn)();
 export const leading: Run = async (client, fn) => {
   for await (const term of leaderTerms(client, '/a')) return await fn(term.signal);
@@ -123,7 +124,7 @@ const services = (client: Client) => new ServiceDirectory(client, '/a', z.number
 
 export const TABLE = {
   'with-lock': runsFunction(locked),
-  'run-once': runsFunction(once),
+  'run-once': runsFunction(once, 1, false),
   'only-one': { ...runsFunction(job, 0), sessionTimeout: NO_SESSION },
   'leader-election terms': runsFunction(leading),
   partitions: runsFunction(partitioned),

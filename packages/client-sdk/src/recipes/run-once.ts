@@ -10,7 +10,7 @@ import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { SessionUse } from './internal/shared-session.js';
 import { drainOf } from './internal/lasting.js';
-import { mayBeInside, type Task } from '../engine/shared/drain.js';
+import type { Task } from '../engine/shared/drain.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -46,9 +46,8 @@ const KEEP_MS = 7 * 86_400_000;
  * @param key - The name of the job, without a slash.
  * @param slot - The time slot, such as `2026-01-31` or the number of the hour, without a slash.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted when another process may
- *   take over the job, or the client is closing. A closing client still records the success, unless
- *   `fn` has read that `signal.aborted` is true: it may then have returned before its work was
- *   done.
+ *   take over the job, or a closing client has waited half of its `drainTimeoutMs`. If `fn` uses
+ *   the signal and returns after that, it may have stopped early, so no success is recorded.
  * @throws any error of `fn`; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` if the success could
  *   not be recorded; and the common errors.
  *
@@ -86,31 +85,23 @@ export async function runOnce<T>(
     const { session, entry, held } = turn;
     await using _ = deferred(() => held.release());
     const stop = { signal: held.signal, withinMs: session.timeoutMs };
-    const task: Task = { name: `The job ${key} for ${slot}`, path: terms.folder, stop };
+    const task: Task = { name: `The job ${key} for ${slot}`, path: terms.folder, stop, isJob: true };
     return await drainOf(session).run(task, async () => {
-      const hasSeenAbort = observeAbort(held.signal, task);
-      const value = await fn(held);
+      let usedSignal: AbortSignal | undefined;
+      const value = await fn({
+        token: held.token,
+        get signal() {
+          return (usedSignal = held.signal);
+        },
+      });
       // Repeating a finished job is allowed, but recording an unfinished one would lose it.
-      if (hasSeenAbort() || SessionHolding.endOf(held) !== undefined) throw held.signal.reason;
+      if (usedSignal?.aborted === true || SessionHolding.endOf(held) !== undefined) throw held.signal.reason;
       await record(session, entry, done, keepMs);
       return { ran: true, value };
     });
   } finally {
     use?.leave();
   }
-}
-
-/** Returns a function that says whether the task has read `signal.aborted` as true. */
-function observeAbort(signal: AbortSignal, task: Task): () => boolean {
-  const original = Object.getOwnPropertyDescriptor(signal, 'aborted')!;
-  let hasSeen = false;
-  const get = (): boolean => {
-    const isAborted = original.get!() as boolean;
-    hasSeen ||= isAborted && mayBeInside(task);
-    return isAborted;
-  };
-  Object.defineProperty(signal, 'aborted', { get });
-  return () => hasSeen;
 }
 
 /** The lock of a slot that is not done yet. */
@@ -129,7 +120,7 @@ async function takeTurn(
 ): Promise<Turn | undefined> {
   if (await isDone(session, done, signal)) return undefined;
   const entry = await untilFirst(session, terms, { signal });
-  const held = entry.hold();
+  const held = entry.hold(drainOf(session).halfway);
   let isDue = false;
   try {
     isDue = !(await isDone(session, done, signal));

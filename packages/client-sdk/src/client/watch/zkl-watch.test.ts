@@ -14,7 +14,7 @@ it.each([
   const caller = {
     root: '',
     rooted: (path: string) => path,
-    clusterAccess: { histories: { changes: 0 }, options: { bounds: CLIENT_BOUNDS } },
+    clusterAccess: { histories: { changes: 0 }, options: { drain: { enclosing: () => [] }, bounds: CLIENT_BOUNDS } },
     watchPipeline: { addWatch: () => (isOnStream = true), removeWatch: () => (isOnStream = false) },
   } as unknown as Caller;
   const controller = new AbortController();

@@ -27,6 +27,7 @@ import type { OperationPipeline } from '../../engine/stream/operation-pipeline.j
 import type { StreamWatch } from '../../engine/stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
 import { bindContext } from '../../base/async-context.js';
+import { closedError, type Drain } from '../../engine/shared/drain.js';
 
 const OPTION_NAMES = [
   'scope',
@@ -52,6 +53,9 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   readonly #options: Omit<WireOptions, 'id' | 'from' | 'withSnapshot'>;
   readonly #signal: AbortSignal | undefined;
   #leaveSignal: (() => void) | undefined;
+  #leaveDrain: (() => void) | undefined;
+  /** A job consumes the watch. If a shutdown finished its loop, the job would count as done. */
+  #isOfJob = false;
   readonly #buffer: StepBuffer;
   readonly #batches: WatchBatches;
   /** The pipeline that delivers the events, once the watch has started. */
@@ -145,7 +149,9 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   [Symbol.asyncIterator](): AsyncIterableIterator<WatchEvent, undefined, undefined> {
-    return this.#handout(eventsOf);
+    const events = this.#handout(eventsOf);
+    this.#followDrain();
+    return events;
   }
 
   forEach(listener: (event: WatchEvent) => void | PromiseLike<void>): Promise<void> {
@@ -155,6 +161,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       this.#consume();
       this.#callout = new ListenerDelivery(this.#buffer, eventsOf, bindContext(listener), this);
       this.#start();
+      this.#followDrain();
       return this.#callout.over;
     });
   }
@@ -181,6 +188,20 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   #consume(): void {
     if (this.#iterated) throw badArguments('A watch can be consumed only once', 'Create another watch', this.#path);
     this.#iterated = true;
+    this.#isOfJob = this.#drain.enclosing().some(({ isJob }) => isJob);
+  }
+
+  get #drain(): Drain {
+    return this.#caller.clusterAccess.options.drain;
+  }
+
+  /**
+   * A closing client waits for its running functions, so it first ends the watches that they wait
+   * for. Those of sessions continue, because locks depend on them.
+   */
+  #followDrain(): void {
+    if (this.#ended || this.#isOfJob || this.#caller.hasSession || this.#drain.enclosing().length === 0) return;
+    this.#leaveDrain = onAbort(this.#drain.workSignal(), () => this.#end(aboutPath(closedError(), this.#path), true));
   }
 
   // Callbacks of the iterator or listener that consumes the events.
@@ -277,7 +298,8 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   onEnd(error: unknown): void {
     // Streams are not supported: continue on the pipeline that uses individual requests.
     if (!isZklError(error)) return this.#join();
-    this.#end(error.path === undefined ? aboutPath(error, this.#path) : error, this.#caller.isClosed && !this.#isLate);
+    const isWanted = this.#caller.isClosed && !this.#isLate && !(this.#isOfJob && this.#drain.closing.aborted);
+    this.#end(error.path === undefined ? aboutPath(error, this.#path) : error, isWanted);
   }
 
   #start(): void {
@@ -313,6 +335,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#ended = true;
     this.#endedBy = error;
     this.#leaveSignal?.();
+    this.#leaveDrain?.();
     this.#pipeline?.removeWatch(this);
     this.#buffer.end(error, isWanted);
     this.#standing.end(() => this.endedBy);

@@ -28,6 +28,8 @@ export interface Task {
   readonly stop?: { readonly signal: AbortSignal; readonly withinMs: number };
   /** Receives that report instead of the logger. */
   readonly onStuck?: ((error: DOMException) => void) | undefined;
+  /** Its return is recorded as a success, so a shutdown must not make it return early unnoticed. */
+  readonly isJob?: boolean;
   /** Whether a nested `withLock` with these arguments would wait for this task. */
   readonly blocks?: (client: object, path: string) => boolean;
 }
@@ -48,11 +50,6 @@ let storageUsers = 0;
 /** The running tasks that enclose the caller. Always empty in browsers. */
 export function enclosingTasks(): readonly Task[] {
   return storage?.getStore()?.filter((task) => running.has(task)) ?? [];
-}
-
-/** Whether the caller may be a part of the task. Browsers cannot rule it out. */
-export function mayBeInside(task: Task): boolean {
-  return storage === undefined || enclosingTasks().includes(task);
 }
 
 /** Tracks async contexts until the returned function is called. */
@@ -81,6 +78,7 @@ export class Drain {
   readonly #closers = new Set<Task>();
   readonly #reported = new WeakSet<Task>();
   readonly #closing = new AbortController();
+  readonly #halfway = new AbortController();
   readonly #overdue = new AbortController();
   readonly #hold = new ProcessHold();
   readonly #closed = withResolvers<void>();
@@ -99,12 +97,17 @@ export class Drain {
     return this.#closing.signal;
   }
 
+  /** Aborted after half of the timeout, for work that is better finished than repeated. */
+  get halfway(): AbortSignal {
+    return this.#halfway.signal;
+  }
+
   /**
    * The signal that ends a wait which starts now. A task may need another lock in order to finish,
    * so its waits continue until the timeout.
    */
   waitSignal(): AbortSignal {
-    return this.#enclosing().length > 0 ? this.#overdue.signal : this.closing;
+    return this.enclosing().length > 0 ? this.#overdue.signal : this.closing;
   }
 
   /** The signal for work that starts now. What a task starts during the drain has time to run. */
@@ -112,7 +115,8 @@ export class Drain {
     return this.#state === 'open' ? this.closing : this.waitSignal();
   }
 
-  #enclosing(): readonly Task[] {
+  /** The running tasks of this drain that enclose the caller. */
+  enclosing(): readonly Task[] {
     return enclosingTasks().filter((task) => this.#tasks.has(task));
   }
 
@@ -161,12 +165,12 @@ export class Drain {
    * tasks have finished or called it too. The steps of the first call apply.
    */
   close(steps?: DrainSteps): Promise<void> {
-    const own = this.#enclosing();
+    const own = this.enclosing();
     for (const task of own) this.#closers.add(task);
     if (this.#state === 'open') {
       this.#state = 'draining';
       this.#steps = steps;
-      if (this.#tasks.size > 0) this.#timer = setTimeout(() => this.#onTimeout(), this.timeoutMs);
+      if (this.#tasks.size > 0) this.#timer = setTimeout(() => this.#onHalfway(), this.timeoutMs / 2);
     }
     this.#advance();
     this.#closing.abort(closedError());
@@ -185,6 +189,11 @@ export class Drain {
     if (this.#state === 'open' || this.#state === 'released') return;
     if (this.#tasks.size === this.#closers.size) this.#onlyClosersLeft.resolve();
     if (this.#tasks.size === 0) this.#stopWaiting('released', () => this.#steps?.release());
+  }
+
+  #onHalfway(): void {
+    this.#timer = setTimeout(() => this.#onTimeout(), this.timeoutMs / 2);
+    this.#halfway.abort(closedError());
   }
 
   #onTimeout(): void {

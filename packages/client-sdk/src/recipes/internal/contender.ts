@@ -154,13 +154,17 @@ export class Contender implements OwnZnode {
     return true;
   }
 
-  /** Returns the {@link Holding} of an entry that nothing blocks. */
-  hold(): Holding {
+  /**
+   * Returns the {@link Holding} of an entry that nothing blocks.
+   *
+   * @param stop - Aborts its signal during a shutdown. Default: the start of the shutdown does.
+   */
+  hold(stop?: AbortSignal): Holding {
     const follow = (callback: OnLoss): (() => void) => {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       return this.#removal.tell(callback);
     };
-    const holding = new SessionHolding(this.#session, this.czxid, () => this.leave(), follow);
+    const holding = new SessionHolding(this.#session, this.czxid, () => this.leave(), follow, stop);
     return observedHolding(this.#session, this.#terms.folder, holding);
   }
 

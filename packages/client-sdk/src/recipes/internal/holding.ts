@@ -76,11 +76,12 @@ export class SessionHolding implements Holding {
     token: bigint,
     giveBack: () => Promise<void>,
     follow?: (callback: OnLoss) => () => void,
+    stop: AbortSignal = drainOf(session).workSignal(),
   ) {
     this.token = token;
     this.#session = session;
     this.#giveBack = giveBack;
-    this.#stop = drainOf(session).workSignal();
+    this.#stop = stop;
     this.#count(1);
     if (follow !== undefined) this.#followLater(follow);
   }
