@@ -51,15 +51,21 @@ const FALLBACKS: { readonly [K in PeerHandlerKind]?: PeerHandler<K> } = {
 };
 
 /**
- * Dispatches peer events to handlers by kind. Each kind has one handler, so the order of
- * registration does not matter.
+ * Dispatches peer events to handlers by kind. Each kind of message has one handler, so the order of
+ * registration does not matter. The notifications `peerUp` and `ping` may have several.
  */
 export class PeerHandlers {
   readonly #handlers: { [K in PeerHandlerKind]?: PeerHandler<K> } = {};
 
   on<K extends PeerHandlerKind>(kind: K, handler: PeerHandler<K>): void {
-    if (this.#handlers[kind] !== undefined) throw new Error(`the peer event "${kind}" already has a handler`);
-    (this.#handlers as Record<K, PeerHandler<K>>)[kind] = handler;
+    const earlier: PeerHandler<K> | undefined = this.#handlers[kind];
+    if (earlier !== undefined && kind !== 'peerUp' && kind !== 'ping')
+      throw new Error(`the peer event "${kind}" already has a handler`);
+    const both: PeerHandler<K> = (...args) => {
+      earlier?.(...args);
+      handler(...args);
+    };
+    (this.#handlers as Record<K, PeerHandler<K>>)[kind] = earlier === undefined ? handler : both;
   }
 
   /** Returns the handler for a kind of event, or undefined if such events are dropped. */

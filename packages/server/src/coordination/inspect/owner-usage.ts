@@ -1,4 +1,5 @@
 import type { ClientUsage } from '@zkl/protocol';
+import type { Owner } from '../owners/owners.js';
 import type { SessionStreamDependencies } from '../stream/stream-dependencies.js';
 
 export type OwnerUsage = Omit<ClientUsage, '$typeName' | '$unknown'>;
@@ -18,13 +19,15 @@ const CURRENT = [
  * figure, so that the first few include whoever leaks or repeats something.
  */
 export function ownerUsage({ owners, attachments, replicatedLimits }: SessionStreamDependencies): OwnerUsage[] {
-  replicatedLimits.sessions();
+  // The reports of all servers are added up, so each counts only the sessions that it has admitted.
+  const admitted = new Map<Owner, number>();
+  for (const { owner } of replicatedLimits.sessions()) admitted.set(owner, (admitted.get(owner) ?? 0) + 1);
   const [attached, nowMs] = [attachments.countByOwner(), performance.now()];
   const all = Array.from(owners.values(), (owner) => {
     const { caller, address, held, refusals } = owner;
     return {
       ...{ caller, address, refusals, connections: held.connections, ...owner.counts.read(nowMs) },
-      ...{ sessions: held.sessions, attachedSessions: attached.get(owner) ?? 0 },
+      ...{ sessions: admitted.get(owner) ?? 0, attachedSessions: attached.get(owner) ?? 0 },
       ...{ watches: held.watches + owner.zookeeperWatches, memoryBytes: held.memoryBytes + held.bufferedBytes },
     };
   });

@@ -76,8 +76,8 @@ describe('the memory budget', () => {
 describe('replicated limits', () => {
   it('share the reserve of client ids among the owners, and never refuse a known id', () => {
     const tree = new TestTree();
-    const limits = new ReplicatedLimits(tree.state, 200);
-    const { ownerAt } = testOwners({});
+    let limits = new ReplicatedLimits(tree.state, 200);
+    let { ownerAt } = testOwners({});
     const reader = new CommandReader();
     const write = (name: string, clientId: string): string | undefined => {
       const writeId = { clientId, requestId: 1, answeredThrough: 0 };
@@ -90,6 +90,26 @@ describe('replicated limits', () => {
     const codes = Array.from({ length: 300 }, (_, at) => write('a', `id-${at}`));
     expect([codes.at(-1), tree.state.clientCount < 210]).toEqual(['TOO_MANY_CLIENTS', true]);
     expect([write('a', 'id-0'), write('b', 'new')]).toEqual([undefined, undefined]);
+
+    const reports = [...limits.takeUnreported(100)];
+    limits = new ReplicatedLimits(tree.state, 200);
+    ({ ownerAt } = testOwners({}));
+    for (const report of reports) limits.onReported({ ...report, owner: ownerAt(report.owner.address) });
+    expect([write('a', 'elsewhere'), write('c', 'third')]).toEqual(['TOO_MANY_CLIENTS', undefined]);
+  });
+
+  it('charge a session of another server once, to its caller if one is known, and until it ends', () => {
+    const tree = new TestTree();
+    const limits = new ReplicatedLimits(tree.state);
+    const { table, ownerAt } = testOwners({});
+    const [address, caller] = [ownerAt('a'), table.named('app', '')];
+    const session = tree.apply({ kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) })[0]!.zxid;
+    limits.onAttached(session, address);
+    expect([address.held.sessions, limits.sessions(), [...limits.takeUnreported(1)]]).toEqual([1, [], []]);
+    for (const owner of [caller, address, caller]) limits.onReported({ owner, sessions: [session], clientIds: [] });
+    expect([address.held.sessions, caller.held.sessions]).toEqual([0, 1]);
+    tree.apply({ kind: 'sessionsExpire', sessions: [session] });
+    expect([...limits.takeUnreported(1), table.total.sessions]).toEqual([0]);
   });
 
   it('charge a session once, and until it ends', () => {

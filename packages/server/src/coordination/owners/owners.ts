@@ -73,6 +73,11 @@ export class Owners {
     const name = permit?.identity.caller.name ?? ANYONE;
     const caller = name === ANYONE ? '' : name;
     const address = caller === '' ? remoteAddress.replace(/^::ffff:(?=\d+\.)/, '') : '';
+    return this.named(caller, address);
+  }
+
+  /** The same by a caller's name or an address, of which one is empty. */
+  named(caller: string, address: string): Owner {
     // An address has no space, so it cannot be mistaken for a caller.
     const key = caller === '' ? address : ` ${caller}`;
     let owner = this.#owners.get(key);

@@ -2,6 +2,7 @@ import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
 import { DEFAULT_LIMITS, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_RESERVES, MAY_USE_RESERVE, readUtf8, type CommandReader } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
+import { Charges } from './charges.js';
 import type { Client, Owner } from './owners.js';
 
 /** Near a limit, each new charge checks this many old ones, so that under 1 % are out of date. */
@@ -9,9 +10,17 @@ const CHECKS_NEAR_LIMIT = 256;
 /** A new client id stays charged for this long even if it is not in the state yet. */
 const APPLY_MS = 10_000;
 
+/** Sessions and client ids of one owner, as servers report them to each other. */
+export interface OwnerCharges {
+  readonly owner: Owner;
+  readonly sessions: readonly Zxid[];
+  readonly clientIds: readonly string[];
+}
+
 /**
  * Applies the rule of `Owners` to sessions and client ids. Those are replicated and their owners
- * are not, so each server charges the ones that it admits.
+ * are not, so each server charges the ones that it admits, that attach to it, or that its peers
+ * report. Otherwise every owner would seem to hold nothing after a failover or a restart.
  */
 export class ReplicatedLimits {
   /** Called for each session that this server has admitted. */
@@ -40,7 +49,8 @@ export class ReplicatedLimits {
    */
   opening(owner: Owner, timeoutMs: number): number {
     const { rules, sessionCount } = this.#state;
-    const isNear = 2 * sessionCount >= (owner.table.max.sessions = rules.limits.sessionsMax);
+    const isNear = this.#isNearSessionsMax;
+    owner.table.max.sessions = rules.limits.sessionsMax;
     this.#sessions.sweep(isNear ? CHECKS_NEAR_LIMIT : 2);
     const nowMs = performance.now();
     const opening = this.#opening.get(owner)?.filter((untilMs) => untilMs > nowMs) ?? [];
@@ -56,11 +66,41 @@ export class ReplicatedLimits {
   onOpenResult({ owner, permit }: Client, result: Result): Failure | undefined {
     this.#opening.get(owner)?.shift();
     if (result.kind === 'sessionOpened') {
-      this.#sessions.add(formatZxid(result.session), result.session, owner);
+      this.#sessions.add(formatZxid(result.session), result.session, owner, 'admitted');
       this.onOpened?.(result.session, { owner, permit });
     }
     if (result.kind !== 'error' || result.code !== 'TOO_MANY_SESSIONS') return undefined;
     return { ...owner.refuse('sessions', permit), zxid: result.zxid };
+  }
+
+  onAttached(session: Zxid, owner: Owner): void {
+    this.#sessions.sweep(2);
+    this.#sessions.add(formatZxid(session), session, owner, 'attached');
+  }
+
+  /** Takes a peer's report. A charge ends with its entry in this server's state, as any other. */
+  onReported({ owner, sessions, clientIds }: OwnerCharges): void {
+    this.#sessions.sweep(2 * sessions.length);
+    const atMs = performance.now();
+    for (const session of sessions) this.#sessions.add(formatZxid(session), session, owner, 'peer');
+    for (const clientId of clientIds) this.#clientIds.add(clientId, { clientId, atMs }, owner, 'peer');
+  }
+
+  /**
+   * Returns up to `count` sessions and as many client ids that the peers may not know. Far from the
+   * limits there are none, since the owners decide nothing then.
+   */
+  *takeUnreported(count: number): Generator<OwnerCharges> {
+    for (const charges of [this.#sessions, this.#clientIds]) charges.sweep(CHECKS_NEAR_LIMIT);
+    for (const [owner, ids] of this.#clientIds.takeUnsent(count))
+      yield { owner, sessions: [], clientIds: ids.map(({ clientId }) => clientId) };
+    if (!this.#isNearSessionsMax) return;
+    for (const [owner, sessions] of this.#sessions.takeUnsent(count)) yield { owner, sessions, clientIds: [] };
+  }
+
+  /** Call it when a peer has connected, which may have restarted or missed a report. */
+  reportAllAgain(): void {
+    for (const charges of [this.#sessions, this.#clientIds]) charges.markAllUnsent();
   }
 
   /**
@@ -73,16 +113,16 @@ export class ReplicatedLimits {
     if (before?.caller !== '' || owner.caller === '') return undefined;
     const fits = owner.mayUseReserve('sessions', 1) || owner.mayUseHalfReserve('sessions', 1, this.#state.sessionCount);
     if (isInReserve && !fits) return owner.refuse('sessions', permit);
-    this.#sessions.entries.delete(key);
-    before.add('sessions', -1);
-    this.#sessions.add(key, session, owner);
+    this.#sessions.add(key, session, owner, 'attached');
     return undefined;
   }
 
   /** The open sessions that this server has admitted. Also brings `held.sessions` up to date. */
   sessions(): { readonly session: Zxid; readonly owner: Owner }[] {
     this.#sessions.sweep(Infinity);
-    return [...this.#sessions.entries.values()].map(({ value, owner }) => ({ session: value, owner }));
+    return [...this.#sessions.entries.values()]
+      .filter(({ source }) => source === 'admitted')
+      .map(({ value, owner }) => ({ session: value, owner }));
   }
 
   /** Checks the write in `reader`. To keep that cheap, only the ids in the reserve are charged. */
@@ -95,7 +135,7 @@ export class ReplicatedLimits {
     this.#clientIds.sweep(CHECKS_NEAR_LIMIT);
     owner.table.max.clientIds = this.#clientIdsMax;
     if (!owner.mayUseReserve('clientIds', 1)) return owner.refuse('clientIds', permit);
-    this.#clientIds.add(clientId, { clientId, atMs: performance.now() }, owner);
+    this.#clientIds.add(clientId, { clientId, atMs: performance.now() }, owner, 'admitted');
     return undefined;
   }
 
@@ -104,38 +144,11 @@ export class ReplicatedLimits {
     for (const charges of [this.#sessions, this.#clientIds]) charges.sweep(Infinity, true);
   }
 
+  get #isNearSessionsMax(): boolean {
+    return 2 * this.#state.sessionCount >= this.#state.rules.limits.sessionsMax;
+  }
+
   #has(clientId: string): boolean {
     return this.#state.isAnswered({ clientId, requestId: 0 });
-  }
-}
-
-/** Entries of the replicated state and their owners. Only `sweep` notices an entry's end. */
-class Charges<T> {
-  readonly entries = new Map<string, { readonly value: T; readonly owner: Owner }>();
-  readonly #limit: 'sessions' | 'clientIds';
-  readonly #exists: (value: T) => boolean;
-  #cursor: ReturnType<Charges<T>['entries']['entries']>;
-
-  constructor(limit: 'sessions' | 'clientIds', exists: (value: T) => boolean) {
-    this.#limit = limit;
-    this.#exists = exists;
-    this.#cursor = this.entries.entries();
-  }
-
-  add(key: string, value: T, owner: Owner): void {
-    if (this.entries.has(key)) return;
-    this.entries.set(key, { value, owner });
-    owner.add(this.#limit, 1);
-  }
-
-  /** Checks the next `count` entries in turn, and releases those that have ended. */
-  sweep(count: number, haveAllEnded = false): void {
-    for (let left = Math.min(count, this.entries.size); left > 0; left--) {
-      const [key, { value, owner }] =
-        this.#cursor.next().value ?? (this.#cursor = this.entries.entries()).next().value!;
-      if (!haveAllEnded && this.#exists(value)) continue;
-      this.entries.delete(key);
-      owner.add(this.#limit, -1);
-    }
   }
 }

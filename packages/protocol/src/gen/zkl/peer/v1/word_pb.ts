@@ -16,7 +16,7 @@ import type { Message } from "@bufbuild/protobuf";
  * Describes the file zkl/peer/v1/word.proto.
  */
 export const file_zkl_peer_v1_word: GenFile = /*@__PURE__*/
-  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSKpBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAQgYKBHdoYXQiSAoMRGlnZXN0UmVwb3J0EicKBXN0YXRlGAEgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3QSDwoHd2l0bmVzcxgCIAEoCCJNCg1GaXRuZXNzUmVwb3J0EhEKCWNvbm5lY3RlZBgBIAMoDRIWCg5kYXRhX2J5dGVzX21heBgCIAEoBBIRCgl3aXRoZHJhd24YAyABKAgiVQoPQ29ubmVjdGlvbkVuZGVkEhUKDXNlc3Npb25fZXBvY2gYASABKA0SFwoPc2Vzc2lvbl9jb3VudGVyGAIgASgNEhIKCmF0dGFjaG1lbnQYAyABKAQiVgoFUXVlcnkSCgoCaWQYASABKA0SDgoGcmVwb3J0GAIgASgIEhMKC3Nlc3Npb25faWRzGAMgAygEEgsKA2VuZBgEIAEoCBIPCgdjbGllbnRzGAUgASgIIpABCg1RdWVyeVJlc3BvbnNlEgoKAmlkGAEgASgNEiQKBnJlcG9ydBgCIAEoCzIULnprbC52MS5NZW1iZXJSZXBvcnQSJQoIc2Vzc2lvbnMYAyADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8SJgoHY2xpZW50cxgEIAEoCzIVLnprbC52MS5TZXJ2ZXJDbGllbnRzIjsKDVNlc3Npb25Ub2tlbnMSKgoHZW50cmllcxgBIAMoCzIZLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbiI+CgxTZXNzaW9uVG9rZW4SEgoKc2Vzc2lvbl9pZBgBIAEoBBIMCgRoYXNoGAIgASgJEgwKBHp4aWQYAyABKARiBnByb3RvMw", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
+  fileDesc("ChZ6a2wvcGVlci92MS93b3JkLnByb3RvEgt6a2wucGVlci52MSLdBAoEV29yZBIYCg5rZWVwX2NhbmRpZGF0ZRgBIAEoDEgAEhgKDmNhbmRpZGF0ZV9rZXB0GAIgASgMSAASFwoNcHJlcGFyZV9sZXZlbBgDIAEoDUgAEhgKDmxldmVsX3ByZXBhcmVkGAQgASgNSAASOAoQY29ubmVjdGlvbl9lbmRlZBgFIAEoCzIcLnprbC5wZWVyLnYxLkNvbm5lY3Rpb25FbmRlZEgAEjIKDWRpZ2VzdF9yZXBvcnQYBiABKAsyGS56a2wucGVlci52MS5EaWdlc3RSZXBvcnRIABI0ChBkaWdlc3RfY29uZmlybWVkGAcgASgLMhguemtsLnBlZXIudjEuU3RhdGVEaWdlc3RIABI0Cg5maXRuZXNzX3JlcG9ydBgIIAEoCzIaLnprbC5wZWVyLnYxLkZpdG5lc3NSZXBvcnRIABIcChJwcm9tb3Rpb25fb2JzdGFjbGUYCSABKAlIABISCghzdG9wcGluZxgKIAEoCEgAEiMKBXF1ZXJ5GBAgASgLMhIuemtsLnBlZXIudjEuUXVlcnlIABI0Cg5xdWVyeV9yZXNwb25zZRgRIAEoCzIaLnprbC5wZWVyLnYxLlF1ZXJ5UmVzcG9uc2VIABI0Cg5zZXNzaW9uX3Rva2VucxgSIAEoCzIaLnprbC5wZWVyLnYxLlNlc3Npb25Ub2tlbnNIABIVCgtwcm90ZWN0aW9ucxgYIAEoDEgAEjIKDW93bmVyX2NoYXJnZXMYGiABKAsyGS56a2wucGVlci52MS5Pd25lckNoYXJnZXNIAEIGCgR3aGF0IkgKDERpZ2VzdFJlcG9ydBInCgVzdGF0ZRgBIAEoCzIYLnprbC5wZWVyLnYxLlN0YXRlRGlnZXN0Eg8KB3dpdG5lc3MYAiABKAgiTQoNRml0bmVzc1JlcG9ydBIRCgljb25uZWN0ZWQYASADKA0SFgoOZGF0YV9ieXRlc19tYXgYAiABKAQSEQoJd2l0aGRyYXduGAMgASgIIlUKD0Nvbm5lY3Rpb25FbmRlZBIVCg1zZXNzaW9uX2Vwb2NoGAEgASgNEhcKD3Nlc3Npb25fY291bnRlchgCIAEoDRISCgphdHRhY2htZW50GAMgASgEIlYKBVF1ZXJ5EgoKAmlkGAEgASgNEg4KBnJlcG9ydBgCIAEoCBITCgtzZXNzaW9uX2lkcxgDIAMoBBILCgNlbmQYBCABKAgSDwoHY2xpZW50cxgFIAEoCCKQAQoNUXVlcnlSZXNwb25zZRIKCgJpZBgBIAEoDRIkCgZyZXBvcnQYAiABKAsyFC56a2wudjEuTWVtYmVyUmVwb3J0EiUKCHNlc3Npb25zGAMgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEiYKB2NsaWVudHMYBCABKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyI7Cg1TZXNzaW9uVG9rZW5zEioKB2VudHJpZXMYASADKAsyGS56a2wucGVlci52MS5TZXNzaW9uVG9rZW4iPgoMU2Vzc2lvblRva2VuEhIKCnNlc3Npb25faWQYASABKAQSDAoEaGFzaBgCIAEoCRIMCgR6eGlkGAMgASgEIlgKDE93bmVyQ2hhcmdlcxIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtzZXNzaW9uX2lkcxgDIAMoBBISCgpjbGllbnRfaWRzGAQgAygJYgZwcm90bzM", [file_zkl_peer_v1_about, file_zkl_v1_inspect]);
 
 /**
  * Word is a control message between servers (peer protocol version 2 and later). Control messages
@@ -141,6 +141,14 @@ export type Word = Message<"zkl.peer.v1.Word"> & {
      */
     value: Uint8Array;
     case: "protections";
+  } | {
+    /**
+     * To all members, near a limit: sessions and client ids that the sender charges to an owner.
+     *
+     * @generated from field: zkl.peer.v1.OwnerCharges owner_charges = 26;
+     */
+    value: OwnerCharges;
+    case: "ownerCharges";
   } | { case: undefined; value?: undefined };
 };
 
@@ -367,4 +375,38 @@ export type SessionToken = Message<"zkl.peer.v1.SessionToken"> & {
  */
 export const SessionTokenSchema: GenMessage<SessionToken> = /*@__PURE__*/
   messageDesc(file_zkl_peer_v1_word, 7);
+
+/**
+ * @generated from message zkl.peer.v1.OwnerCharges
+ */
+export type OwnerCharges = Message<"zkl.peer.v1.OwnerCharges"> & {
+  /**
+   * Either the caller's name or the IP address is empty.
+   *
+   * @generated from field: string caller = 1;
+   */
+  caller: string;
+
+  /**
+   * @generated from field: string address = 2;
+   */
+  address: string;
+
+  /**
+   * @generated from field: repeated uint64 session_ids = 3;
+   */
+  sessionIds: bigint[];
+
+  /**
+   * @generated from field: repeated string client_ids = 4;
+   */
+  clientIds: string[];
+};
+
+/**
+ * Describes the message zkl.peer.v1.OwnerCharges.
+ * Use `create(OwnerChargesSchema)` to create a new message.
+ */
+export const OwnerChargesSchema: GenMessage<OwnerCharges> = /*@__PURE__*/
+  messageDesc(file_zkl_peer_v1_word, 8);
 
