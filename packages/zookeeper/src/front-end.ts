@@ -8,6 +8,9 @@ import { Counters, type FrontEndStats } from './stats.js';
 import { ThrottledLog } from './throttled-log.js';
 import { WatchTable } from './watches/watch-table.js';
 
+/** A closed connection with this much unsent output is reset, since no budget counts it. */
+const LINGER_BYTES_MAX = 4 * 1_048_576;
+
 /**
  * A connection speaks this protocol if it starts with one of these byte sequences: the length of a
  * connect request, which is below 256, or a four-letter word.
@@ -106,7 +109,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
     socket.end();
     socket.resume();
     this.#lingering.set(socket, this.#host.runtime.nowMs() + this.#shared.limits.lingerMs);
-    if (socket.writableLength >= this.#shared.limits.unsentBytesPause) this.#destroy(socket);
+    if (socket.writableLength >= LINGER_BYTES_MAX) this.#destroy(socket);
   }
 
   #destroy(socket: ClientSocket): void {

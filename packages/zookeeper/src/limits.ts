@@ -59,7 +59,7 @@ export const DEFAULT_FRONT_END_LIMITS: FrontEndLimits = {
   readSliceMs: 10,
   barrierMsMax: 200,
   batchWritesMin: 16,
-  unsentBytesPause: 4 * MIB,
+  unsentBytesPause: MIB / 2,
   unsentBytesMax: 64 * MIB,
   bufferedBytesMax: 256 * MIB,
   responseBytesMax: 16 * MIB,

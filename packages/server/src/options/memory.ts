@@ -45,7 +45,7 @@ function dataBytesFor(memory: number): number {
 
 /**
  * The memory budget of all clients: 60 % of the heap, of which streams and watches may take two
- * thirds. Buffers get the rest, and always enough for the largest response.
+ * thirds. The rest is always enough for the largest response: see `Owners.bufferedBytesMax`.
  */
 export function clientMemory(heapBytes = oldSpaceBytes()): { memoryBytes: number; bufferedBytes: number } {
   const memoryBytes = Math.floor(0.4 * heapBytes);

@@ -45,8 +45,7 @@ export class Holding {
     if (limit !== 'bufferedBytes') return;
     if (amount < 0) owner.buffering.delete(this);
     if (this.#held.bufferedBytes > 0) owner.buffering.add(this);
-    const { max, total } = owner.table;
-    while (amount > 0 && total.bufferedBytes > Math.max(0, max.bufferedBytes - total.memoryBytes)) {
+    while (amount > 0 && owner.table.total.bufferedBytes > owner.table.bufferedBytesMax) {
       const largest = owner.table.largest('bufferedBytes') ?? owner;
       largest.refuse('bufferedBytes', undefined);
       const [oldest] = largest.buffering;

@@ -45,7 +45,7 @@ describe('the memory budget', () => {
   });
 
   it('closes the longest stalled buffer of the owner with the most, not the one that overflows', () => {
-    const { table, ownerAt } = testOwners({ memoryBytes: 60, bufferedBytes: 100 });
+    const { table, ownerAt } = testOwners({ memoryBytes: 40, bufferedBytes: 100 });
     const closed: string[] = [];
     const buffer = (name: string, bytes: number): Holding => {
       const holding = new Holding(ownerAt(name.charAt(0)), () => void closed.push(name));
@@ -60,6 +60,15 @@ describe('the memory budget', () => {
     expect([closed, table.total.bufferedBytes]).toEqual([['a2'], 45]);
     reading.end();
     expect(ownerAt('a').held).toMatchObject({ memoryBytes: 0, bufferedBytes: 0 });
+  });
+
+  it.each([
+    { heapBytes: 1e9, keptMb: 300 },
+    { heapBytes: 5e7, keptMb: 33 },
+  ])('keeps $keptMb MB of buffers without streams, with a heap of $heapBytes bytes', ({ heapBytes, keptMb }) => {
+    const { table, ownerAt } = testOwners(clientMemory(heapBytes));
+    for (let count = 0; count < 1_000; count++) new Holding(ownerAt('a'), () => undefined).setBuffered(1e6);
+    expect(table.total.bufferedBytes).toBe(keptMb * 1e6);
   });
 
   it('charges a frame that many streams share once', () => {

@@ -68,6 +68,17 @@ export class Owners {
     this.logger = logger;
   }
 
+  /**
+   * What buffers may hold now: the budget that streams and watches have left. Beyond their
+   * guaranteed part they get at most half the budget, because the buffers of closed connections
+   * stay in memory until the next garbage collection, and can take as much again.
+   */
+  get bufferedBytesMax(): number {
+    const { bufferedBytes: budget, memoryBytes } = this.max;
+    const share = Math.max(budget - memoryBytes, budget / 2);
+    return Math.max(0, Math.min(share, budget - this.total.memoryBytes));
+  }
+
   /** Returns a client's owner. Keep it only while something is charged to it. */
   of(permit: Permit | undefined, remoteAddress = permit?.origin.address ?? ''): Owner {
     const name = permit?.identity.caller.name ?? ANYONE;

@@ -59,6 +59,6 @@ export function queuedBytes(operations: number): number {
 export const STREAM_LIMITS: StreamLimits = {
   operationsMax: 8_192,
   operationBytesMax: 4 * 1024 * 1024,
-  replyBytesMax: 1024 * 1024,
+  replyBytesMax: 512 * 1024,
   eventBytesMax: 256 * 1024,
 };
