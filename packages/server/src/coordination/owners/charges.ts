@@ -14,13 +14,14 @@ export class Charges<T> {
   readonly entries = new Map<string, Charge<T>>();
   readonly #limit: 'sessions' | 'clientIds';
   readonly #exists: (value: T) => boolean;
-  #cursor = this.entries.entries();
+  #cursor: ReturnType<Map<string, Charge<T>>['entries']>;
   /** The charges that a peer may not know. */
   #unsent = new Set<Charge<T>>();
 
   constructor(limit: 'sessions' | 'clientIds', exists: (value: T) => boolean) {
     this.#limit = limit;
     this.#exists = exists;
+    this.#cursor = this.entries.entries();
   }
 
   /** An entry keeps its first owner, except that a caller replaces an address. */
