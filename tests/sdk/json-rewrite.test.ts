@@ -44,6 +44,13 @@ describe('an update of JSON', () => {
   it.each<[string, z.ZodType, unknown, unknown, unknown]>([
     ['a date', z.coerce.date(), 0, new Date(5), new Date(5).toJSON()],
     ['text that is trimmed', z.string().trim(), 'a', ' b ', ' b '],
+    [
+      'a new element without the unknown fields of the old',
+      hosts,
+      [{ id: 1, on: true, x: 1 }],
+      [{ id: 2, on: false }],
+      [{ id: 2, on: false }],
+    ],
     ['a removal', z.number().optional(), 1, undefined, undefined],
     ['a return to the default', z.number().default(1), 2, undefined, undefined],
     [
@@ -82,6 +89,14 @@ describe('an update of JSON', () => {
     ['a set', unique, ['a'], new Set(['b'])],
     ['a renamed field', renamed, { s: 1 }, { ms: 2_000 }],
     ['the removal of a renamed field', renamed, { s: 1 }, {}],
+    ['a converted number with a limit', seconds.transform((ms) => Math.min(ms, 30_000)), 5, 6_000],
+    ['an element that may be renamed or new', hosts, [{ id: 1, on: true, x: 1 }], [{ id: 2, on: true }]],
+    [
+      'an element without an id that may be edited or new',
+      z.array(z.object({ n: z.int() })),
+      [{ n: 1, x: 1 }],
+      [{ n: 2 }],
+    ],
     ['NaN', z.unknown(), 1, NaN],
     ['a filtered list', z.array(z.int()).transform((all) => all.filter((n) => n > 0)), [1, -1, 2], [1, 2, 3]],
     [

@@ -34,6 +34,7 @@ describe('a znode that was created again', () => {
     const seen = await number.get();
     await recreate('/number', '10');
     expect(await number.compareAndSet(seen, 2)).toBe(false);
+    expect(await number.compareAndSet({ stat: { version: 7 } } as never, 2)).toBe(false);
     await number.update(async (value = 0) => {
       if (value === 10) await recreate('/number', '100');
       return value + 1;
@@ -71,10 +72,38 @@ describe('a live value', () => {
     const fallback = { hosts: [], since: new Date(0) };
     const schema = z.object({ hosts: z.array(z.string()), since: z.coerce.date() });
     await using live = await liveValue(client, '/shared', { schema, default: fallback });
-    expect(() => live.value.hosts.pop()).toThrow(TypeError);
+    live.value.hosts.pop();
     live.value.since.setTime(6);
     expect(live.value).toEqual({ hosts: ['a'], since: new Date(5) });
-    expect(Object.isFrozen(fallback)).toBe(false);
+    expect(live.value).toBe(live.value);
+    expect((await failure(live.set(live.value))).code).toBe('BAD_ARGUMENTS');
+    const edited = live.value;
+    edited.hosts.push('b');
+    await live.set(edited);
+    expect(await textOf('/shared')).toBe('{"hosts":["a","b"],"since":5}');
+  });
+
+  it('is frozen if it is large, unlike the default that it was copied from', async () => {
+    const fallback = { ids: new Set(Array(1_000).keys()), hosts: ['a'] };
+    await using live = await liveValue(client, '/none', { schema: jsonCodec(), default: fallback });
+    expect(() => live.value.ids.clear()).toThrow(TypeError);
+    expect(() => live.value.hosts.pop()).toThrow(TypeError);
+    fallback.ids.clear();
+    expect([live.value.ids.size, Object.is(live.value, live.value)]).toEqual([1_000, true]);
+  });
+
+  it("stores a field that equals the schema's default, unless it is converted", async () => {
+    await client.put('/defaults', '{}');
+    const schema = z.object({
+      n: z.number().default(10),
+      ms: z
+        .number()
+        .default(1)
+        .transform((s) => s * 1_000),
+    });
+    await using live = await liveValue(client, '/defaults', { schema, default: schema.parse({}) });
+    await live.set({ n: 10, ms: 1_000 });
+    expect(await textOf('/defaults')).toBe('{"n":10}');
   });
 
   it('has the type of its default if its codec has none', async () => {

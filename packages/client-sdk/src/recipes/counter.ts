@@ -86,7 +86,7 @@ export class AtomicValue<T> {
   async compareAndSet(seen: Pick<TypedValue<T>, 'stat'> | undefined, value: T): Promise<boolean> {
     try {
       if (seen === undefined) await this.#node.create(value);
-      else await this.#node.set(value, { mzxid: seen.stat.mzxid });
+      else await this.#node.set(value, { mzxid: seen.stat.mzxid, version: seen.stat.version });
       return true;
     } catch (error) {
       if (isZklError(error, 'BAD_VERSION') || isZklError(error, 'NODE_EXISTS') || isZklError(error, 'NO_NODE'))

@@ -11,7 +11,7 @@ import { convert, encodeEdit, toCodec, type Codec, type StandardSchema } from '.
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { diagnosticsOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
-import { protect } from './internal/protected-value.js';
+import { deepCopy, ProtectedValue } from './internal/protected-value.js';
 import { closedError } from '../engine/shared/drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
 
@@ -38,8 +38,8 @@ export interface LiveValueOptions<T> {
 /** The result of {@link liveValue}. It keeps the process alive until it or its client is closed. */
 export interface LiveValue<T> extends AsyncDisposable {
   /**
-   * The last valid value, or the default. Reading it sends no request. Its objects and arrays are
-   * frozen, and its dates, maps, sets and bytes are copies.
+   * The last valid value, or the default. Reading it sends no request. Editing it does not change
+   * what the next read returns: it is a copy, or frozen if it has over 500 fields and elements.
    */
   readonly value: T;
   /** Whether changes are being received: see `Mirror.isCurrent`. */
@@ -66,7 +66,7 @@ export interface LiveValue<T> extends AsyncDisposable {
 
 /** A value, and the data from which it was decoded. The default has no data. */
 interface Decoded<T> {
-  readonly read: () => T;
+  readonly shown: ProtectedValue<T>;
   readonly data: Uint8Array | null | undefined;
 }
 
@@ -105,9 +105,9 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   const decode = (data: Uint8Array | null): Promise<Decoded<T>> =>
     convert(path, 'The data cannot be decoded', async () => {
       const value = await codec.decode(data);
-      return value === undefined ? fallback : { read: protect(value), data };
+      return value === undefined ? fallback : { shown: new ProtectedValue(value), data };
     });
-  const fallback: Decoded<T> = { read: protect(options.default), data: undefined };
+  const fallback: Decoded<T> = { shown: new ProtectedValue(options.default), data: undefined };
   let current = fallback;
   const listeners = new Listeners<[value: T, previous: T]>(diagnostics, 'onChange', path);
   const closing = new AbortController();
@@ -128,8 +128,8 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     if (error !== undefined) return report(error);
     const previous = current;
     [current, live.error] = [value, undefined];
-    if (value === previous || value.read() === previous.read()) return;
-    listeners.emit(value.read(), previous.read());
+    if (value === previous || value.shown.read() === previous.shown.read()) return;
+    listeners.emit(value.shown.read(), previous.shown.read());
   }
 
   /** Watches the znode until the application stops it, and then rejects with the reason. */
@@ -158,7 +158,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   const close = (): Promise<void> => Promise.resolve(closing.abort());
   const live: LiveValue<T> & { error: ZklError | undefined } = {
     get value() {
-      return current.read();
+      return current.shown.read();
     },
     error: undefined,
     get isCurrent() {
@@ -166,7 +166,18 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     },
     onChange: (callback) => listeners.add(callback),
     async set(value, call) {
-      const edit = { value: protect(value)(), data: current.data, default: fallback.read(), changes: 'input' } as const;
+      if (current.shown.mayLackEdits(value))
+        throw badArguments(
+          'Edits of a live value do not stay in it, so nothing was written',
+          'Pass a new value, such as { ...live.value, a: 1 }',
+          path,
+        );
+      const edit = {
+        value: deepCopy(value),
+        data: current.data,
+        default: fallback.shown.read(),
+        changes: 'input',
+      } as const;
       // Encoding takes a varying time, and writes must be sent in the order of the calls.
       const encoded = encoding.then(() => encodeEdit(path, codec, edit));
       encoding = encoded.catch(() => undefined);

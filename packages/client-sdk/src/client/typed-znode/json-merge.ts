@@ -104,11 +104,15 @@ function pairElements(part: Part, stored: unknown[], before: unknown[], wanted: 
   const shared = (from: number, to: number): number =>
     Object.entries(before[from] ?? {}).filter(([key, field]) => isEqual(field, fieldOf(wanted[to], key))).length;
   pair((to) => {
+    if (!unpaired.has(to)) return undefined;
+    const [isAtRisk, isSame] = [atRisk.includes(to), hasSameId(before[to], wanted[to])];
+    if (isSameLength && isSame === true) return to;
+    // A new element must not inherit the hidden fields of the one that it replaces.
+    if (isAtRisk && isSame === false) return undefined;
     const score = shared(to, to) - (isSameLength ? 0 : 1);
-    const isBest =
-      score >= 0 &&
-      (atRisk.includes(to) ? [...unpaired] : atRisk).every((from) => from === to || shared(from, to) <= score);
-    return unpaired.has(to) && isBest ? to : undefined;
+    if (isAtRisk && isSameLength && score === 0 && typeof before[to] === 'object') throw unfaithful(part, LOSES_DATA);
+    const rivals = isAtRisk ? [...unpaired] : atRisk;
+    return score >= 0 && rivals.every((from) => from === to || shared(from, to) <= score) ? to : undefined;
   });
   // A removed element must not be one that was edited and moved, or the twin of one that stays.
   const isDoubtful = (from: number): boolean =>
@@ -119,6 +123,12 @@ function pairElements(part: Part, stored: unknown[], before: unknown[], wanted: 
     );
   if (atRisk.some((from) => unpaired.has(from) && isDoubtful(from))) throw unfaithful(part, LOSES_DATA);
   return origins;
+}
+
+/** Compares the field that usually identifies an element. Undefined if it has none. */
+function hasSameId(before: unknown, wanted: unknown): boolean | undefined {
+  const id = ['id', 'key', 'name'].find((key) => fieldOf(before, key) !== undefined);
+  return id === undefined ? undefined : isEqual(fieldOf(before, id), fieldOf(wanted, id));
 }
 
 /** Whether `stored` has fields, elements or digits that `before` lacks. */

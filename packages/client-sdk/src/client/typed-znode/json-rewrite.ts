@@ -6,7 +6,7 @@
  */
 import { hidesData, JsonMerge, unfaithful, type Part } from './json-merge.js';
 import { jsonText, parseExactly, stringifyExactly } from './json-text.js';
-import { fieldOf, isEqual } from './value-shape.js';
+import { fieldOf, isEqual, isRecord } from './value-shape.js';
 
 /** A value, and the data from which the caller derived it. */
 export interface Edit {
@@ -40,11 +40,48 @@ export async function rewriteJson(read: Read, hasSchema: boolean, edit: Edit): P
         : isEqual(before, wanted);
     const altered = written.filter((part) => differs(part) && isOutput(part));
     const wrong =
-      altered.find((part) => isIgnored(root, part, after)) ?? (await findConverted(read, text, altered, after));
+      altered.find((part) => isScaled(part) || isIgnored(root, part, after)) ??
+      (await findConverted(read, text, altered, after));
     if (wrong !== undefined)
       throw unfaithful(wrong, 'would be read back as another value, because the schema transforms it');
-    return text;
+    return edit.changes === 'input' ? withGivenDefaults(read, text, edit.value, after) : text;
   }
+}
+
+/** The most fields that `withGivenDefaults` tries one by one, each with a validation. */
+const TRIES_MAX = 100;
+
+/**
+ * Adds the fields that were left out because they equal the schema's default: readers with another
+ * schema must see what `set` was given. A field stays out if it would be read back differently.
+ */
+async function withGivenDefaults(read: Read, text: string, value: unknown, after: unknown): Promise<string> {
+  const json = parseExactly(text);
+  const missing: { parent: object; key: string; field: unknown }[] = [];
+  const collect = (parent: unknown, given: unknown): void => {
+    if (!(isRecord(parent) && isRecord(given)) && !(Array.isArray(parent) && Array.isArray(given))) return;
+    for (const [key, field] of Object.entries(given as object))
+      if (Object.hasOwn(parent as object, key)) collect(fieldOf(parent, key), field);
+      else if (isRecord(parent)) missing.push({ parent, key, field });
+  };
+  const add = async (fields: typeof missing): Promise<boolean> => {
+    for (const { parent, key, field } of fields)
+      Object.defineProperty(parent, key, { value: field, enumerable: true, configurable: true });
+    const check = async (): Promise<boolean> => isEqual(await read(stringifyExactly(json)), after);
+    const isFaithful = await check().catch(() => false);
+    if (!isFaithful) for (const { parent, key } of fields) Reflect.deleteProperty(parent, key);
+    return isFaithful;
+  };
+  collect(json, value);
+  if (missing.length > 0 && !(await add(missing))) for (const one of missing.slice(0, TRIES_MAX)) await add([one]);
+  return stringifyExactly(json);
+}
+
+/**
+ * Whether the schema has converted this number before. A limit can hide that from `findConverted`.
+ */
+function isScaled({ stored, before }: Part): boolean {
+  return typeof stored === 'number' && typeof before === 'number' && stored !== before;
 }
 
 /** Decodes the data again, because the caller may have edited its copy in place. */
