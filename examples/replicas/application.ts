@@ -46,7 +46,7 @@ export async function startReplica(
   const leading = lead();
 
   return {
-    isReady: () => server.status().serving && server.status().standing === 'voter',
+    isReady: () => server.status().ready,
     stop: async () => {
       stopping.abort();
       await leading;

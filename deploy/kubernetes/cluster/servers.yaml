@@ -91,8 +91,9 @@ spec:
         - name: zkl
           image: zkl
           envFrom:
-            # This ConfigMap is created after the first start. It prevents servers with empty
-            # volumes from bootstrapping a new cluster.
+            - configMapRef: { name: zkl-defaults }
+            # This ConfigMap is created for a restore or for scaling, and overrides the first. It
+            # prevents any bootstrap.
             - configMapRef: { name: zkl-begun, optional: true }
           env:
             - name: NAMESPACE
@@ -165,3 +166,12 @@ spec:
         accessModes: [ReadWriteOnce]
         resources:
           requests: { storage: 10Gi }
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: zkl-defaults
+  labels: { app.kubernetes.io/name: zkl }
+data:
+  # A new cluster starts only when all initial members are running and empty.
+  ZKL_INITIAL_CLUSTER_STATE: unanimous

@@ -58,7 +58,7 @@ export function composeApi(
   { metrics, spans, zookeeper: zookeeperModule }: OptionalParts,
 ): Api {
   const { options, logger, accessControl } = context;
-  const { membership, members, node, view } = layers.replica;
+  const { membership, view } = layers.replica;
   const shutdown = new AbortController();
   // Each open stream listens to this signal, so many listeners are not a leak.
   setMaxListeners(0, shutdown.signal);
@@ -104,8 +104,7 @@ export function composeApi(
     direct: { services: grpc, readMaxBytes, partialRequests, accessControl },
     zookeeper,
     admin: {
-      whyNotReady: () =>
-        whyNotReady(view, node.status.standing) ?? layers.replica.awaitsFirstLevel() ?? members.vote.whyNotReady(),
+      whyNotReady: () => whyNotReady(layers.replica),
       metrics: renderMetrics,
     },
     closeStreams: () => {

@@ -1,3 +1,4 @@
+import { whyNotReady } from './api/admin/readiness.js';
 import type { ServerStatus } from './api/services/cluster-service.js';
 import { VERSION } from './base/version.js';
 import type { Coordination } from './coordination/coordination.js';
@@ -13,9 +14,12 @@ export function statusReader(context: ServerContext, replica: Replica, coordinat
   return () => {
     const { status } = node;
     const { sessions, attached, watches } = coordination.counts;
+    const notReady = whyNotReady(replica);
     return {
       ...status,
       serving: view.ready,
+      ready: notReady === undefined,
+      notReady: notReady ?? '',
       // Only a leader knows its peers' replication progress.
       peers: membership.peers.map((id) => ({
         id,

@@ -21,6 +21,7 @@ import { obtainServerId } from './obtain-server-id.js';
 import { peerSecurityOf } from './peer/peer-security.js';
 import { listenOnePort, type OnePort } from './api/port/one-port.js';
 import { waitForAddress } from './api/port/wait-for-address.js';
+import { ReadyWait } from './ready-wait.js';
 import type { ServerContext } from './server-context.js';
 import { ServerRun } from './server-run.js';
 import type { ServerStatus } from './api/services/cluster-service.js';
@@ -43,7 +44,7 @@ export interface StopOptions {
 /** A running server, created by `createServer`. Stop it with `stop` or with `await using`. */
 export class ZklServer implements AsyncDisposable {
   readonly #logger: Logger;
-  readonly #ready = deferred<void>();
+  readonly #ready: ReadyWait;
   readonly #failed = deferred<ServerError>();
   readonly #context: ServerContext;
   /** The current run. `start` assigns it before it hands the server to any caller. */
@@ -66,6 +67,7 @@ export class ZklServer implements AsyncDisposable {
   private constructor(options: ServerOptions, logger: Logger, dependencies: ServerDependencies, files: WatchedFiles) {
     this.#logger = logger;
     this.#files = files;
+    this.#ready = new ReadyWait(() => this.#run.parts.api.admin.whyNotReady(), logger);
     this.#tls = options.tls.mode === 'off' ? undefined : new ServerTls(options, logger, files);
     this.#context = {
       options,
@@ -85,7 +87,7 @@ export class ZklServer implements AsyncDisposable {
       }),
       ownAddress: () => this.address,
       resync: (request) => void this.resync(request),
-      onServing: () => this.#ready.resolve(),
+      onServing: () => this.#ready.onServing(),
       onFatal: (error) => this.#onFatal(error),
     };
   }
@@ -134,8 +136,9 @@ export class ZklServer implements AsyncDisposable {
   }
 
   /**
-   * Resolves when the server first becomes ready for requests: it has joined a quorum and applied
-   * all earlier commits. Rejects with a {@link ServerError} if the server stops before that.
+   * Resolves when the server first becomes ready, as `status().ready` and `/readyz` define it: it
+   * serves requests, and another server may be stopped. Rejects with a {@link ServerError} if the
+   * server stops before that.
    */
   get ready(): Promise<void> {
     return this.#ready.promise;

@@ -74,7 +74,6 @@ it('three machines that are installed from the same files form a cluster', async
   await allServe();
   expect(await db1(`stat --format=%U /proc/${await show('MainPID')}`)).toBe('zkl');
   await db1(`${asOps}; zkl create /saved`);
-  await db1('echo "initialClusterState: existing" >>/etc/zkl/zkl.yaml');
 });
 
 it('systemctl reload loads a renewed certificate without restarting the process', async () => {

@@ -52,7 +52,7 @@ export class AdminPort {
   /** Starts listening. Rejects with a `PortError`, after which it may be called again. */
   async listen({ host, port }: MemberAddress): Promise<void> {
     // Without a host, Node.js binds to `::`, or to `0.0.0.0` on a machine without IPv6.
-    this.#server.listen({ host: host === '*' || host === '::' ? undefined : host, port });
+    this.#server.listen({ host: host === '*' || host === '::' ? undefined : host, port, exclusive: true });
     await once(this.#server, 'listening').catch((cause: unknown) => {
       const { code, message } = portErrorOf(cause as NodeJS.ErrnoException, host, port);
       throw new PortError(code, `adminAddress: ${message}`, { cause });

@@ -56,6 +56,13 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   /** Why the server is not serving clients, or `''` if it is serving or knows no reason. */
   readonly notServing: string;
   /**
+   * The result of `/readyz`: the server serves clients, and counts towards a quorum or could take
+   * over a vote. Use it for a readiness probe, and wait for it before you stop another server.
+   */
+  readonly ready: boolean;
+  /** Why the server is not ready, or `''` if it is. */
+  readonly notReady: string;
+  /**
    * The result of the leader's latest comparison of this server's state digest with those of the
    * other servers.
    */

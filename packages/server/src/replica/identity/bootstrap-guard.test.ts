@@ -124,3 +124,21 @@ describe('servers without data begin no cluster', () => {
     expect(founding.reason).toBeUndefined();
   });
 });
+
+describe('with initialClusterState "unanimous"', () => {
+  const ids = [1, 2, 3];
+  it.each([
+    ['has uncommitted data', { empty: false }, true],
+    ['has adopted an epoch', { currentEpoch: 1 }, true],
+    ['has a cluster UUID', { history: 'ab' }, true],
+    ['has not loaded its log', { logRecovered: false }, true],
+    ['does not match this server', {}, false],
+  ])('a server waits again for a member that %s', (_, changes, belongs) => {
+    const guard = new BootstrapGuard({ id: 1, membership: { ids }, logStore: {}, isForced: false, isUnanimous: true });
+    expect(guard.waitsFor).toContain('waiting for servers 2, 3,');
+    for (const id of [2, 3]) guard.onFound(blank(id, ids), true);
+    expect(guard.waitsFor).toBeUndefined();
+    guard.onFound(blank(3, ids, changes), belongs);
+    expect(guard.waitsFor).toContain('waiting for server 3,');
+  });
+});

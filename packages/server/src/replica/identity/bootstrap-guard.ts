@@ -26,6 +26,8 @@ export interface BootstrapGuardOptions {
    * false.
    */
   readonly isExisting?: boolean | undefined;
+  /** `initialClusterState` is `unanimous`: see `BootstrapGuard.waitsFor`. Default: false. */
+  readonly isUnanimous?: boolean | undefined;
 }
 
 /**
@@ -55,6 +57,8 @@ export class BootstrapGuard {
   /** The peers that were serving in a cluster of several when they last responded. */
   readonly #serving = new Set<ServerId>();
   readonly #data = new Set<ServerId>();
+  /** The peers that had no data when they last responded in this run. */
+  readonly #empty = new Set<ServerId>();
 
   constructor(options: BootstrapGuardOptions) {
     this.#options = options;
@@ -98,6 +102,8 @@ export class BootstrapGuard {
    */
   onFound(theirs: ServerInfo, belongs: boolean): boolean {
     const before = this.#noted();
+    if (belongs && isUnused(theirs)) this.#empty.add(theirs.id);
+    else this.#empty.delete(theirs.id);
     const list = theirs.members.join(',');
     const own = this.#options.membership.ids.join(',');
     const isOther = theirs.membersZxid === undefined && list !== '' && own !== '' && list !== own;
@@ -140,6 +146,21 @@ export class BootstrapGuard {
     return this.#options.isExisting === true || (this.#data.size > 0 && !this.#options.isForced);
   }
 
+  /**
+   * With `unanimous`, names the initial members that have not reported an empty data directory.
+   * Until all have, this server votes for no empty candidate.
+   *
+   * A report may be outdated, which is safe. The quorums of two bootstraps share a server, which
+   * must have lost its disk in between. It has then restarted, and needs new reports from all.
+   */
+  get waitsFor(): string | undefined {
+    const { id, membership, isUnanimous } = this.#options;
+    if (isUnanimous !== true) return undefined;
+    const awaited = membership.ids.filter((peer) => peer !== id && !this.#empty.has(peer));
+    if (awaited.length === 0) return undefined;
+    return `server ${id} has no data, and is waiting for ${serversNamed(awaited)}, which may have some: with initialClusterState "unanimous", a new cluster starts only when all initial members are running and empty. If a majority of the data directories is lost, run "zkl-server restore" with a surviving one`;
+  }
+
   /** Why this server must not bootstrap a cluster, or undefined if it may. */
   get reason(): string | undefined {
     const { id, membership, isForced, isExisting } = this.#options;
@@ -158,7 +179,7 @@ export class BootstrapGuard {
       return `server ${id} has no data, and initialClusterState is "existing", so it is waiting for a leader that has data. If all data is lost, restore a backup on one server. To start a new cluster, remove the option`;
     }
     if (this.#data.size === 0 || isForced) return undefined;
-    const those = `server${this.#data.size === 1 ? '' : 's'} ${[...this.#data].sort((a, b) => a - b).join(', ')}`;
+    const those = serversNamed([...this.#data]);
     return `server ${id} has no data, but has seen data on ${those}: it is waiting for a leader with that data, and will not bootstrap an empty cluster. Start all servers that have data. If a majority of the data directories is lost, stop all servers and run "zkl-server restore" with a surviving one. To discard the data instead, start all servers with new data directories`;
   }
 
@@ -175,6 +196,15 @@ export class BootstrapGuard {
  */
 function holdsIdleData({ logRecovered, empty, serving, committed }: HandshakeInfo): boolean {
   return logRecovered && !empty && !serving && compareZxid(committed, ZXID_ZERO) > 0;
+}
+
+/** An empty server that has a cluster UUID is about to receive a snapshot. */
+function isUnused({ logRecovered, empty, currentEpoch, history }: HandshakeInfo): boolean {
+  return logRecovered && empty && currentEpoch === 0 && history === undefined;
+}
+
+function serversNamed(ids: readonly ServerId[]): string {
+  return `server${ids.length === 1 ? '' : 's'} ${ids.toSorted((a, b) => a - b).join(', ')}`;
 }
 
 function entriesOf(text = ''): string[] {

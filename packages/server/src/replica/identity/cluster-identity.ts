@@ -63,7 +63,8 @@ export class ClusterIdentity implements HandshakeHooks {
     this.#mismatches = new MismatchTracker(id, () => performance.now(), options.delays);
     const [isForced, isExisting] = [initialClusterState === 'always', initialClusterState === 'existing'];
     const own = { id, membership: options.membership, logStore: options.logStore };
-    this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting });
+    const isUnanimous = initialClusterState === 'unanimous';
+    this.#bootstrap = new BootstrapGuard({ ...own, isForced, isExisting, isUnanimous });
     this.#lists = new ReportedLists(options.membership);
     this.#startup = new StartupCheck(options, {
       lists: this.#lists,
@@ -98,7 +99,7 @@ export class ClusterIdentity implements HandshakeHooks {
 
   /** Whether this server, while it is empty, must wait for a leader that has data. */
   get mustNotBootstrap(): boolean {
-    return this.#bootstrap.knowsOfCluster;
+    return this.#bootstrap.knowsOfCluster || this.#bootstrap.waitsFor !== undefined;
   }
 
   /**
@@ -202,7 +203,8 @@ export class ClusterIdentity implements HandshakeHooks {
       this.#conflictReason ??
       this.#startup.waitsFor ??
       (this.#isEmpty ? this.#bootstrap.reason : undefined) ??
-      this.#noLeaderReason
+      this.#noLeaderReason ??
+      (this.#isEmpty && this.status?.leader === undefined ? this.#bootstrap.waitsFor : undefined)
     );
   }
 

@@ -111,7 +111,8 @@ export class StartupCheck {
     // An only voter that has lost data may be the server from which a cluster has grown.
     const mayHaveGrown = options.acceptsNewMembers && membership.voters.join() === String(membership.selfId);
     if (found.damage !== undefined) return mayHaveGrown && !lists.isBehind();
-    if (!lists.exists) return mayHaveGrown && !hasData(found) && options.initialClusterState === 'auto';
+    const decidesByPeers = options.initialClusterState === 'auto' || options.initialClusterState === 'unanimous';
+    if (!lists.exists) return mayHaveGrown && !hasData(found) && decidesByPeers;
     if (this.#found === undefined || this.#outdated !== undefined) return false;
     if (lists.isBehind()) return lists.peers.some((id) => !this.#seen.has(id));
     return this.#seen.size === 0;

@@ -29,12 +29,14 @@ export class OwnVote {
 
   /** Why stopping a server would not be safe yet. Call it only while this server has caught up. */
   whyNotReady(): string | undefined {
-    const { options, membership } = this.#core;
+    const { options, membership, node, transport } = this.#core;
     if (this.#reports.isStopping(membership.selfId)) return 'This server is stopping.';
     const isVoter =
       !this.#wasObserver && membership.committedList.voters.every((set) => set.includes(membership.selfId));
     this.#obstacle = this.#obstacleAsLeader() ?? this.#obstacle;
-    this.#hasBeenReady ||= isVoter || options.observer || this.#obstacle === '' || this.#isLeaderOld;
+    // A leader whose connection has just closed has no known version, and only seems old.
+    const hasOldLeader = this.#isLeaderOld && transport.isConnected(node.status.leader ?? 0);
+    this.#hasBeenReady ||= isVoter || options.observer || this.#obstacle === '' || hasOldLeader;
     return this.#hasBeenReady
       ? undefined
       : `This server serves clients, but cannot replace another one yet. It ${this.#obstacle}.`;

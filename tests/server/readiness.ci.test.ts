@@ -1,0 +1,53 @@
+import { expect, it } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { Cluster, planCluster } from '../support/cluster.js';
+import { membersOf } from '../support/ports.js';
+import { until } from '../support/until.js';
+
+const peerSecret = 'the secret of these servers';
+
+it('keeps the quorum when each disk is replaced as soon as the previous server is ready', async () => {
+  await using cluster = await Cluster.start(3, { initialClusterState: 'unanimous' });
+  const client = cluster.client();
+  await client.create('/kept');
+  for (const id of cluster.ids) {
+    await cluster.wipe([id]);
+    const server = await cluster.start(id);
+    await server.ready;
+    expect(server.status().standing).toBe('voter');
+  }
+  expect((await client.count('/')).count).toBe(1);
+});
+
+it('gives one result in ready, status and /readyz for a server that joins while a voter is down', async () => {
+  await using cluster = await Cluster.start(3, { peerSecret });
+  await cluster.kill([3]);
+  const advertise = (await membersOf(1))[1];
+  const joining = { serverId: undefined, members: undefined, join: cluster.endpoints, advertise };
+  const server = await cluster.start(4, { ...joining, adminAddress: '127.0.0.1:0' });
+  const probe = async () => (await fetch(`http://127.0.0.1:${server.adminAddress?.port}/readyz`)).status;
+  let isResolved = false;
+  const ready = server.ready.then(() => (isResolved = true));
+  await until('it serves', () => server.status().notReady.includes('cannot replace another'));
+  expect([await probe(), server.status().ready, isResolved]).toEqual([503, false, false]);
+
+  await cluster.start(3);
+  await ready;
+  expect([await probe(), server.status().ready]).toEqual([200, true]);
+});
+
+it('with "unanimous", bootstraps only when the last initial member runs', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 3, { initialClusterState: 'unanimous' });
+  for (const id of [1, 2]) await cluster.start(id);
+  // The same two servers with the default setting show how long a bootstrap would have taken.
+  const control = await planCluster(cleanup, 3);
+  for (const id of [1, 2]) await control.start(id);
+  await control.client().create('/written');
+  for (const server of cluster.running) {
+    await expect.poll(() => server.status().notReady).toContain('is waiting for server 3,');
+    expect(server.status().epoch).toBe(0);
+  }
+  await cluster.start(3);
+  await Promise.all(cluster.running.map((server) => server.ready));
+});
