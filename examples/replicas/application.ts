@@ -1,5 +1,4 @@
 import { setTimeout as pause } from 'node:timers/promises';
-import { createClient } from '@zkl/client-sdk';
 import { Counter } from '@zkl/client-sdk/recipes/counter';
 import { leaderTerms } from '@zkl/client-sdk/recipes/leader-election';
 import { createServer } from '@zkl/server';
@@ -30,8 +29,15 @@ export async function startReplica(
   { id, members, dataDir }: ReplicaOptions,
   onInvoice: (number: bigint) => void,
 ): Promise<Replica> {
-  const server = await createServer({ serverId: id, members, dataDir, logger: false });
-  const client = createClient({ endpoints: Object.values(members) });
+  const server = await createServer({
+    serverId: id,
+    members,
+    dataDir,
+    initialClusterState: 'unanimous',
+    childProcess: true,
+    logger: false,
+  });
+  const client = await server.client();
   const stopping = new AbortController();
 
   const lead = async (): Promise<void> => {
@@ -50,8 +56,7 @@ export async function startReplica(
     stop: async () => {
       stopping.abort();
       await leading;
-      await client.close();
-      await server[Symbol.asyncDispose]();
+      await server.stop();
     },
   };
 }

@@ -1,4 +1,18 @@
 import { commandLine, library } from '@zkl/dev-tools/tsup';
 import { defineConfig } from 'tsup';
+import { CHILD, linkHelperFiles, withoutChildProgram, writeHelperFiles } from './build/helper-files.js';
 
-export default defineConfig([library(), commandLine({ 'bin/zkl-server': 'src/bin/launch.ts' })]);
+export default defineConfig([
+  {
+    ...library(),
+    esbuildPlugins: [withoutChildProgram],
+    plugins: [
+      {
+        name: 'helper files',
+        renderChunk: (code, { path }) => ({ code: linkHelperFiles(code, path) }),
+        buildEnd: () => writeHelperFiles('@zkl/server', `${CHILD.name}.js`),
+      },
+    ],
+  },
+  commandLine({ 'bin/zkl-server': 'src/bin/launch.ts', [CHILD.name]: CHILD.source }),
+]);

@@ -48,3 +48,16 @@ test.each([
   }
   expect(stdout).toMatch(printed);
 });
+
+test('the state machine in the README of @zkl/consensus restores its snapshot from pieces', async () => {
+  const check = `stateMachine.apply({ payload: joinOperations([Buffer.from('é')], 2) });
+    const { value } = stateMachine.snapshot().next();
+    await stateMachine.restore((async function* () { yield value.subarray(0, 3); yield value.subarray(3); })());
+    console.log(list);`;
+  const [program = ''] = await programs('consensus');
+  const [imports] = program.split('\n\n');
+  const machine = /let list.*?^ {2}};/ms.exec(program)?.[0];
+  const file = join(parent, 'snapshot.mjs');
+  await writeFile(file, [imports, "import { joinOperations } from '@zkl/consensus';", machine, check].join('\n'));
+  expect(await runSnippet(file)).toMatchObject({ stdout: "[ 'é' ]\n", stderr: '' });
+});

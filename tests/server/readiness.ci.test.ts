@@ -19,20 +19,19 @@ it('keeps the quorum when each disk is replaced as soon as the previous server i
   expect((await client.count('/')).count).toBe(1);
 });
 
-it('gives one result in ready, status and /readyz for a server that joins while a voter is down', async () => {
-  await using cluster = await Cluster.start(3, { peerSecret });
+it('starts a server that joins while a voter is down, but fails both probes until that one is removed', async () => {
+  await using cluster = await Cluster.start(3, { peerSecret, timing: { replaceAfterMs: 3_600_000 } });
   await cluster.kill([3]);
   const advertise = (await membersOf(1))[1];
   const joining = { serverId: undefined, members: undefined, join: cluster.endpoints, advertise };
   const server = await cluster.start(4, { ...joining, adminAddress: '127.0.0.1:0' });
   const probe = async () => (await fetch(`http://127.0.0.1:${server.adminAddress?.port}/readyz`)).status;
-  let isResolved = false;
-  const ready = server.ready.then(() => (isResolved = true));
+  await server.ready;
   await until('it serves', () => server.status().notReady.includes('cannot replace another'));
-  expect([await probe(), server.status().ready, isResolved]).toEqual([503, false, false]);
+  expect([await probe(), server.status().ready]).toEqual([503, false]);
 
-  await cluster.start(3);
-  await ready;
+  await cluster.client().cluster.removeMembers([3]);
+  await until('it is ready', () => server.status().ready);
   expect([await probe(), server.status().ready]).toEqual([200, true]);
 });
 

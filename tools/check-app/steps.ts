@@ -3,6 +3,7 @@ import { resolve } from 'node:path';
 import { checkEngines } from './check-engines.js';
 import { checkTypes } from './check-types.js';
 import type { Project } from './project.js';
+import { tryBundles, tryChild } from './try-embedding.js';
 import { tryOldNode } from './try-old-node.js';
 import { tryServer } from './try-server.js';
 
@@ -33,6 +34,8 @@ export async function useCommands(project: Project): Promise<void> {
 export async function useLibraries(project: Project): Promise<void> {
   await step('an ES module embeds a server and takes a lock', () => project.run(process.execPath, 'embed.js'));
   await step('CommonJS embeds a server and takes a lock', () => project.run(process.execPath, 'embed.cjs'));
+  await step('a server in a child process ends with its application', () => tryChild(project));
+  await step('bundles of esbuild embed a server', () => tryBundles(project));
   await step('a test cluster survives the loss of its leader', () => project.run(process.execPath, 'cluster.js'));
 }
 

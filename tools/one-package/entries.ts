@@ -1,3 +1,4 @@
+import { CHILD } from '../../packages/server/build/helper-files.js';
 import type { Manifest } from '../packages.js';
 
 /** An entry point that users import, or a command. */
@@ -11,7 +12,9 @@ export interface Entry {
 }
 
 /** Internal packages. Other packages re-export what users need from them. */
-const INNER = ['cli', 'consensus', 'console', 'log-store', 'protocol', 'state-machine', 'wire', 'zookeeper'];
+const INNER = ['cli', 'console', 'protocol', 'state-machine', 'wire', 'zookeeper'];
+/** Entry points that only zkl's own packages need, or that import Vitest. */
+const OMITTED = ['server/testing', 'testing/virtual-time', 'consensus/testing'];
 
 /** Maps each import specifier, such as `@zkl/server/testing`, to its source file. */
 export function sourcesOf(packages: ReadonlyMap<string, Manifest>): ReadonlyMap<string, string> {
@@ -36,7 +39,7 @@ export function libraryEntries(packages: ReadonlyMap<string, Manifest>): readonl
       const peers = Object.keys(manifest.peerDependencies ?? {});
       return [...sourcesOf(new Map([[folder, manifest]]))]
         .map(([name, source]) => ({ name: nameInOne(name), source, peers }))
-        .filter(({ name }) => name !== 'server/testing' && name !== 'testing/virtual-time');
+        .filter(({ name }) => !OMITTED.includes(name));
     });
 }
 
@@ -53,4 +56,5 @@ export function userName(name: string, installedAs = '@zkl/client-sdk'): string 
 export const COMMANDS: readonly Entry[] = [
   { name: 'bin/zkl', source: 'packages/cli/src/bin/launch.ts', peers: [] },
   { name: 'bin/zkl-server', source: 'packages/server/src/bin/launch.ts', peers: [] },
+  { name: CHILD.name, source: `packages/server/${CHILD.source}`, peers: [] },
 ];

@@ -2,6 +2,12 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { build, transform, type BuildOptions, type Metafile } from 'esbuild';
 import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
+import {
+  CHILD,
+  linkHelperFiles,
+  withoutChildProgram,
+  writeHelperFiles,
+} from '../../packages/server/build/helper-files.js';
 import type { Entry } from './entries.js';
 
 const common = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;
@@ -24,6 +30,7 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
     plugins: [
       // The chunks of both formats are two levels below `dist`.
       prebuiltConsole(`../../${PREBUILT_FILE}`),
+      withoutChildProgram,
       {
         name: 'other packages stay outside',
         setup: (hooks) =>
@@ -36,9 +43,11 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
     write: false,
   });
   await prebuildConsole('dist');
+  writeHelperFiles('@zkl/client-sdk (or zkl, if you import that name)', `esm/${CHILD.name}.js`);
   const required = reachable(metafile, library);
   await Promise.all(
-    outputFiles.map(async ({ path, text }) => {
+    outputFiles.map(async ({ path, text: bundled }) => {
+      const text = linkHelperFiles(bundled, path);
       write(path, text);
       const name = relative('dist/esm', path).replaceAll(sep, '/');
       if (!required.has(`dist/esm/${name}`)) return;
@@ -47,7 +56,7 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
     }),
   );
   const imports = Object.values(metafile.outputs).flatMap((output) => output.imports);
-  const outside = imports.filter(({ external, path }) => external === true && !/^(?:node:|\.)/.test(path));
+  const outside = imports.filter(({ external, path }) => external === true && !/^(?:node:|zkl:|\.)/.test(path));
   return new Set(outside.map(({ path }) => packageOf(path)));
 }
 

@@ -1,6 +1,10 @@
 import { telemetryProblem, type Telemetry } from '@zkl/wire';
 import { ServerError } from './base/server-error.js';
 import { createProcessLogger, silentLogger, type Logger } from './base/logger.js';
+import { ChildServer } from './embedded/child-server.js';
+import { monitorHost } from './embedded/host-monitor.js';
+import { explainToWorker } from './embedded/second-worker.js';
+import { LocalServer } from './local-server.js';
 import type { OrHostname, ServerOptionsInput } from './options/define-options.js';
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';
@@ -15,10 +19,16 @@ export interface CreateServerOptions extends ServerOptionsInput {
   readonly logger?: ApplicationLogger | false | undefined;
   /** A tracer and a meter of OpenTelemetry: see docs/operating/telemetry.md. Default: none. */
   readonly telemetry?: Telemetry | undefined;
+  /**
+   * Runs the server in a child process that ends with this one, so that a blocked event loop or a
+   * full thread pool here cannot delay the cluster. Use it whenever the server has peers. A bundler
+   * must treat this package as external: see docs/operating/embedded.md. Default: false.
+   */
+  readonly childProcess?: boolean | undefined;
 }
 
 /**
- * Starts a server in this process. Resolves when the server has recovered its log and is listening;
+ * Starts an embedded server. Resolves when the server has recovered its log and is listening;
  * `server.ready` resolves when it can serve requests. Several servers can run in one process, and
  * none of them ever calls `process.exit`.
  *
@@ -33,18 +43,30 @@ export interface CreateServerOptions extends ServerOptionsInput {
  *   DATA_FOLDER_UNUSABLE, DISK or DAMAGE. Nothing is left running after an error.
  */
 export async function createServer(options: OrHostname<CreateServerOptions>): Promise<ZklServer> {
-  const { logger, telemetry, ...input } = options;
+  const { logger, telemetry, childProcess, ...input } = options;
   const resolved = resolveOptions({ ...input, console: input.console ?? 'off' });
-  const problem = telemetry === undefined ? undefined : telemetryProblem(telemetry);
+  const problem = problemOf({ telemetry, childProcess, telemetryModule: resolved.telemetryModule });
   if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
-  if (resolved.telemetryModule !== undefined) {
-    throw new ServerError(
-      'CONFIGURATION',
-      'the option telemetryModule works only with the zkl-server command: pass telemetry: { tracer, meter } instead',
-    );
-  }
   const log = logger === false ? silentLogger : logger ? adaptLogger(logger) : processLogger(resolved);
-  return ZklServer.start(resolved, log, { telemetry });
+  try {
+    if (childProcess === true) return ZklServer.of(await ChildServer.start(resolved, log));
+    const server = await LocalServer.start(resolved, log, { telemetry });
+    const { serverId, clusterId } = server.options;
+    return ZklServer.of(server, logger === false ? undefined : monitorHost(log.child({ serverId, clusterId })));
+  } catch (error) {
+    throw explainToWorker(error);
+  }
+}
+
+/** Checks the options that only an embedded server has. */
+function problemOf({ childProcess = false, telemetry, telemetryModule }: CreateServerOptions): string | undefined {
+  if (typeof childProcess !== 'boolean') return 'the option childProcess must be true or false';
+  if (!childProcess && telemetryModule !== undefined)
+    return 'the option telemetryModule works only with the zkl-server command or with childProcess: pass telemetry: { tracer, meter } instead';
+  if (telemetry === undefined) return undefined;
+  return childProcess
+    ? 'the option telemetry cannot reach a child process: export the tracer and the meter from a module, and name it in telemetryModule'
+    : telemetryProblem(telemetry);
 }
 
 function processLogger(options: {

@@ -8,7 +8,7 @@ const CHECK_MS_MAX = 100;
 const EXPLAIN_AFTER_MS = 5_000;
 
 /**
- * The promise of `server.ready`. Readiness also depends on time and on the leader's reports, for
+ * The promise of `server.ready`. Readiness also depends on time and on the feature level, for
  * which there is no event, so it is polled from when the server first serves until it is ready.
  */
 export class ReadyWait {

@@ -10,7 +10,7 @@ export class LeaveError extends Error {
   readonly outcome: Failure['outcome'];
 
   /** @internal */
-  constructor({ code, outcome, message = ERROR_CODES[code].hint }: Failure) {
+  constructor({ code, outcome, message = ERROR_CODES[code].hint }: Pick<Failure, 'code' | 'outcome' | 'message'>) {
     super(
       `This server ${outcome === 'rejected' ? 'has not left' : 'may or may not have left'} the cluster. ${message}`,
     );

@@ -1,0 +1,31 @@
+/** The process of one server: `server.ts DIRECTORY ID PORT PORT PORT`. */
+import { ConsensusNode, systemClock } from '@zkl/consensus';
+import { openDataFolder } from '@zkl/log-store';
+import { Ledger } from './ledger.js';
+import { TcpTransport } from './transport.js';
+
+const [directory = '', ...numbers] = process.argv.slice(2);
+const [id = 0, ...ports] = numbers.map(Number);
+
+const node = new ConsensusNode({
+  id,
+  voters: [1, 2, 3],
+  stateMachine: new Ledger(),
+  logStore: await openDataFolder(directory, { clusterId: 'ledger', serverId: id }),
+  transport: new TcpTransport(id, ports),
+  clock: systemClock,
+  random: Math.random,
+  onFatal: (error) => {
+    console.error(error);
+    process.exit(1);
+  },
+});
+await node.start();
+// A server that has started empty counts towards a quorum only once it is a voter.
+await new Promise<void>((resolve) => {
+  node.onStatus(({ serving, standing }) => serving && standing === 'voter' && resolve());
+});
+
+process.on('message', (payment: string) => node.propose(Buffer.from(payment), (outcome) => process.send?.(outcome)));
+process.on('disconnect', () => process.exit());
+process.send?.('ready');

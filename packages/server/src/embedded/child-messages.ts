@@ -1,0 +1,36 @@
+import type { ServerStatus } from '../api/services/cluster-service.js';
+import type { ServerOptions } from '../options/resolve-options.js';
+import type { ResyncOptions } from '../replica/resync.js';
+import type { LogLine } from './child-logs.js';
+import type { PlainError } from './plain-error.js';
+import type { ServerBackend } from './server-backend.js';
+
+/** How often the child sends its `View`. */
+export const VIEW_EVERY_MS = 100;
+
+/** The values behind the synchronous members of `ZklServer`. */
+export interface View extends Pick<ServerBackend, 'members' | 'address' | 'adminAddress' | 'connections'> {
+  readonly status: ServerStatus;
+}
+
+/** A call of a method of the child's server. */
+export type Call =
+  | { readonly method: 'reload' | 'leave' }
+  | { readonly method: 'expireSession'; readonly sessionId: bigint }
+  | { readonly method: 'resync'; readonly options: ResyncOptions }
+  | { readonly method: 'stop'; readonly graceful: boolean };
+
+/** A message from the application. Options travel here because `ps` would show their secrets. */
+export type ToChild =
+  | { readonly kind: 'start'; readonly options: ServerOptions; readonly logs: boolean }
+  | { readonly kind: 'call'; readonly id: number; readonly call: Call }
+  | { readonly kind: 'drained' };
+
+/** A message from the child. Once it has started, a `view` precedes each that settles a promise. */
+export type FromChild =
+  | { readonly kind: 'started'; readonly options: ServerOptions }
+  | { readonly kind: 'view'; readonly view: View }
+  | { readonly kind: 'ready' }
+  | { readonly kind: 'failed'; readonly error: PlainError }
+  | { readonly kind: 'reply'; readonly id: number; readonly result?: unknown; readonly error?: PlainError }
+  | { readonly kind: 'log'; readonly line: LogLine };
