@@ -54,8 +54,6 @@ export const PORT_LIMITS = {
   http2StreamWindowBytes: { default: MIB, min: 65_535, max: 2 ** 31 - 1 },
   /** Flow-control window of a connection. */
   http2ConnectionWindowBytes: { default: 4 * MIB, min: 65_535, max: 2 ** 31 - 1 },
-  /** Maximum memory of one HTTP/2 connection, in MiB. Beyond it, new streams are refused. */
-  http2SessionMemoryMiB: { default: 32, min: 1, max: 4_096 },
   /**
    * Control frames (PING, SETTINGS) that an HTTP/2 client may send in 10 s. More close the
    * connection with GOAWAY (ENHANCE_YOUR_CALM).

@@ -17,6 +17,8 @@ const SESSION_WINDOW_BYTES = 16_777_216;
  * progress every 10 s.
  */
 const DRAINING_SILENCE_MS = 15_000;
+const NOT_HTTP2 =
+  'the peer does not speak HTTP/2. If it is an HTTP/1.1 proxy, make it forward TCP or gRPC, or import createClient from @zkl/client-sdk/web';
 
 /** Sends a client's calls as HTTP/2 streams. It is ready once the server's settings arrive. */
 export class Http2Connection implements Connection {
@@ -35,7 +37,9 @@ export class Http2Connection implements Connection {
     this.#messageBytesMax = target.messageBytesMax;
     this.#events = events;
     let cause: unknown;
+    let isHttp2 = false;
     session.once('remoteSettings', () => {
+      isHttp2 = true;
       if (session.destroyed) return;
       session.setLocalWindowSize(SESSION_WINDOW_BYTES);
       events.onReady();
@@ -46,8 +50,8 @@ export class Http2Connection implements Connection {
       session.setTimeout(silenceMs, () => session.destroy(new Error('The server fell silent after GOAWAY')));
       events.onGoing();
     });
-    session.on('error', (error) => {
-      cause = error;
+    session.on('error', (error: NodeJS.ErrnoException) => {
+      cause = !isHttp2 && error.code === 'ERR_HTTP2_ERROR' ? new Error(NOT_HTTP2, { cause: error }) : error;
     });
     session.once('close', () => {
       this.#pacer.close();

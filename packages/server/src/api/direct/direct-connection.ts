@@ -263,7 +263,15 @@ export class DirectConnection implements StreamCarrier {
   }
 
   #admitControl(): boolean {
-    return (this.#control ??= new ControlWindow(this.#limits.http2ControlFramesMax)).admit();
+    return (
+      (this.#control ??= new ControlWindow(this.#limits.http2ControlFramesMax)).admit() ||
+      this.#onFlood('too many control frames')
+    );
+  }
+
+  #onFlood(reason: string): false {
+    this.#holding.owner.reportFlood(reason);
+    return false;
   }
 
   #onPing(number: number | undefined): boolean {
@@ -315,7 +323,7 @@ export class DirectConnection implements StreamCarrier {
     }
     this.#forget(close.id);
     call.onGone();
-    return (this.#resets ??= new ResetBucket(this.#limits)).admit();
+    return (this.#resets ??= new ResetBucket(this.#limits)).admit() || this.#onFlood('too many cancelled calls');
   }
 
   #onAnswer(id: number, answer: CallAnswer): void {

@@ -1,5 +1,6 @@
 import { constants, type IncomingHttpHeaders, type OutgoingHttpHeaders, type ServerHttp2Stream } from 'node:http2';
 import { create, isMessage, toBinary, type DescMethodUnary, type DescService, type Message } from '@bufbuild/protobuf';
+import { MethodOptions_IdempotencyLevel as Idempotency } from '@bufbuild/protobuf/wkt';
 import { Code, ConnectError, type HandlerContext, type ServiceImpl } from '@connectrpc/connect';
 import { parseTimeout } from '@connectrpc/connect/protocol-grpc';
 import type { AccessControl } from '../../security/auth/access-control.js';
@@ -18,6 +19,7 @@ import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { GrpcStream } from './grpc-stream.js';
+import { LARGE_REPLY_BYTES, ReplyWindow } from './reply-window.js';
 import { trailersOf } from './trailers.js';
 
 /** Options of `PlainGrpc`. */
@@ -65,6 +67,7 @@ export class PlainGrpc implements RpcCalls {
   readonly #options: PlainGrpcOptions;
   readonly #methods = new Map<string, UnaryMethod>();
   readonly #streams = new Map<string, OpenStream>();
+  readonly #windows = new WeakMap<object, ReplyWindow>();
 
   constructor(options: PlainGrpcOptions) {
     this.#options = options;
@@ -197,12 +200,31 @@ export class PlainGrpc implements RpcCalls {
     holding: Holding,
   ): Promise<void> {
     try {
-      const reply = await this.#answer(method, message, context);
+      let reply: Uint8Array | undefined = await this.#answer(method, message, context);
+      const space = this.#reserve(stream, method, reply.byteLength);
+      if (space !== undefined) {
+        // The reply must be collected during the wait.
+        reply = undefined;
+        holding.add('bufferedBytes', message.byteLength);
+        await space;
+        if (stream.destroyed) return;
+      }
+      reply ??= await this.#answer(method, message, context);
       holding.add('bufferedBytes', reply.byteLength);
       succeed(stream, reply);
     } catch (error) {
       fail(stream, error as ConnectError);
     }
+  }
+
+  /** See `ReplyWindow.reserve`. Only a read can be run again, so no other call waits. */
+  #reserve(stream: ServerHttp2Stream, { desc }: UnaryMethod, bytes: number): Promise<void> | undefined {
+    if (bytes < LARGE_REPLY_BYTES || desc.idempotency !== Idempotency.NO_SIDE_EFFECTS) return undefined;
+    const { session } = stream;
+    if (session === undefined || stream.destroyed) return undefined;
+    const window = this.#windows.get(session) ?? new ReplyWindow();
+    this.#windows.set(session, window);
+    return window.reserve(stream, bytes);
   }
 
   /**

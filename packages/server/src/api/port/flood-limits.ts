@@ -71,7 +71,10 @@ export class ResetBucket {
   #tokens: number;
   #atMs = performance.now();
 
-  constructor({ http2ResetBurst, http2ResetsPerSecond }: ResolvedPortLimits) {
+  constructor({
+    http2ResetBurst,
+    http2ResetsPerSecond,
+  }: Pick<ResolvedPortLimits, 'http2ResetBurst' | 'http2ResetsPerSecond'>) {
     this.#burst = http2ResetBurst;
     this.#perSecond = http2ResetsPerSecond;
     this.#tokens = http2ResetBurst;

@@ -20,13 +20,13 @@ export function createHttp1(limits: ResolvedPortLimits): Server {
  * the port hands it connections.
  */
 export function createHttp2(limits: ResolvedPortLimits): Http2Server {
-  // nghttp2 has its own limit on stream resets (33 a second by default), but closes with a less
-  // helpful error. Set it to twice the limit of `Http2Guard`, so that the guard acts first. Node.js
-  // 20 ignores these two options.
-  const later = { streamResetBurst: 2 * limits.http2ResetBurst, streamResetRate: 2 * limits.http2ResetsPerSecond };
+  // nghttp2's own limit on resets also counts cancelled watches, so `Http2Guard` takes its place.
+  const later = { streamResetBurst: 10 * limits.http2ResetBurst, streamResetRate: 1_000 * limits.http2ResetsPerSecond };
   return createHttp2Server({
     ...later,
-    maxSessionMemory: limits.http2SessionMemoryMiB,
+    // In MB. Reaching it would close the connection. Unsent responses are limited by `Holding`, and
+    // requests by the flow-control windows and the number of streams.
+    maxSessionMemory: 4_096,
     maxSettings: 32,
     maxSessionInvalidFrames: limits.http2InvalidFramesMax,
     maxSessionRejectedStreams: limits.http2InvalidFramesMax,

@@ -1,11 +1,20 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import { ControlFrames, ResetBucket } from './flood-limits.js';
 import { UnreadChunks } from './unread-chunks.js';
+import { HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
 /** Sizes of the HTTP/2 frames that acknowledge a PING and a SETTINGS frame. */
 const PING_ACK_BYTES = 17;
 const SETTINGS_ACK_BYTES = 9;
+
+const [MAJOR = 0, MINOR = 0] = process.versions.node.split('.').map(Number);
+/**
+ * Before Node.js 22.10, nghttp2 fails a connection after 1,000 resets plus 33 a second, and no
+ * option changes that. This limit is a little lower.
+ */
+const FIXED_RESET_LIMIT =
+  MAJOR < 22 || (MAJOR === 22 && MINOR < 10) ? { http2ResetBurst: 700, http2ResetsPerSecond: 32 } : undefined;
 
 /** The guard's state for one HTTP/2 connection. */
 interface Watched {
@@ -16,6 +25,8 @@ interface Watched {
   readonly control: ControlFrames;
   /** Rate limit for streams that the client resets before they are answered. */
   readonly resets: ResetBucket;
+  /** Counts the resets of answered streams, if nghttp2 has a fixed limit for them. */
+  readonly cancels: ResetBucket | undefined;
   pinged: boolean;
 }
 
@@ -30,7 +41,7 @@ export class Http2Guard {
   readonly #sessions = new Map<ServerHttp2Session, Watched>();
   readonly #timers: NodeJS.Timeout[] = [];
   readonly #unread = new UnreadChunks<ServerHttp2Stream>(({ session }) => {
-    if (session !== undefined) end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too many unread DATA frames');
+    if (session !== undefined) endFlood(session, 'too many unread DATA frames');
   });
 
   constructor(limits: ResolvedPortLimits) {
@@ -49,6 +60,7 @@ export class Http2Guard {
       idleSinceMs: performance.now(),
       control: new ControlFrames(this.#limits.http2ControlFramesMax, () => bytesWritten(session)),
       resets: new ResetBucket(this.#limits),
+      cancels: FIXED_RESET_LIMIT && new ResetBucket(FIXED_RESET_LIMIT),
       pinged: false,
     };
     this.#sessions.set(session, watched);
@@ -94,17 +106,20 @@ export class Http2Guard {
       this.#unread.forget(stream);
       if (watched.streams === 0) watched.idleSinceMs = performance.now();
       // `aborted` means that the client reset the stream before the response was complete.
-      if (stream.aborted) this.#onReset(session, watched);
+      if (!stream.aborted) return;
+      // Cancelling is how a watch ends, so only streams without a response count as a flood.
+      if (!stream.headersSent) this.#onReset(session, watched);
+      // After a graceful GOAWAY the open streams continue, and new ones use another connection.
+      else if (watched.cancels?.admit() === false) setImmediate(() => session.close());
     });
   }
 
   #onReset(session: ServerHttp2Session, watched: Watched): void {
-    if (!watched.resets.admit()) end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too many stream resets');
+    if (!watched.resets.admit()) endFlood(session, 'too many stream resets');
   }
 
   #onControlFrame(session: ServerHttp2Session, watched: Watched, answerBytes: number): void {
-    if (!watched.control.admit(answerBytes))
-      end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, 'too many PING or SETTINGS frames');
+    if (!watched.control.admit(answerBytes)) endFlood(session, 'too many PING or SETTINGS frames');
   }
 
   #closeIdle(): void {
@@ -133,6 +148,12 @@ export class Http2Guard {
 /** Returns the bytes sent on a connection, or 0 if it is destroyed or its socket keeps no count. */
 function bytesWritten(session: ServerHttp2Session): number {
   return session.destroyed ? 0 : (session.socket.bytesWritten ?? 0);
+}
+
+function endFlood(session: Http2Session, reason: string): void {
+  if (session.destroyed) return;
+  (session.socket as HeldSocket)[HOLDING]?.owner.reportFlood(reason);
+  end(session, constants.NGHTTP2_ENHANCE_YOUR_CALM, reason);
 }
 
 /**

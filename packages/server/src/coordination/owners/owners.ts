@@ -133,6 +133,7 @@ export class Owner {
   /** How often a shared limit has refused this owner. */
   refusals = 0;
   readonly #refusedAtMs: Partial<Amounts> = {};
+  #floodLoggedAtMs = -Infinity;
 
   constructor(table: Owners, caller: string, address: string) {
     this.table = table;
@@ -167,6 +168,17 @@ export class Owner {
   add(limit: SharedLimit, amount: number): void {
     this.held[limit] += amount;
     this.table.total[limit] += amount;
+  }
+
+  /** Logs that a connection is closed because of a flood, unless that was logged recently. */
+  reportFlood(reason: string): void {
+    const nowMs = performance.now();
+    if (nowMs - this.#floodLoggedAtMs <= QUIET_MS) return;
+    this.#floodLoggedAtMs = nowMs;
+    this.table.logger.warn(
+      { event: 'connection_flooded', owner: this.name, reason },
+      `closing a connection of ${this.name}: ${reason}`,
+    );
   }
 
   /** Counts a refusal and returns its failure. Only a caller with `observe` learns of others. */

@@ -1,0 +1,41 @@
+/** Smaller replies never wait: 1,024 streams hold at most 16 MiB of them. */
+export const LARGE_REPLY_BYTES = 16 * 1024;
+const WINDOW_BYTES = 16 * 1024 * 1024;
+
+interface Stream {
+  on(event: 'close', listener: () => void): unknown;
+}
+
+/**
+ * Backpressure for the large reads of one HTTP/2 connection. A server produces their replies much
+ * faster than a client takes them, so a burst would exceed the memory budget for buffers, which
+ * resets calls. A read whose reply does not fit the window waits, and is then run again.
+ */
+export class ReplyWindow {
+  readonly #waiting = new Set<() => void>();
+  #unsentBytes = 0;
+
+  /**
+   * Reserves space until the stream closes, which must still be open. Returns undefined if there is
+   * space now, and otherwise a promise that resolves when there is, or when the stream has closed.
+   */
+  reserve(stream: Stream, bytes: number): Promise<void> | undefined {
+    let resume: (() => void) | undefined;
+    const admit = (): void => {
+      this.#waiting.delete(admit);
+      this.#unsentBytes += bytes;
+      resume?.();
+    };
+    stream.on('close', () => {
+      if (this.#waiting.delete(admit)) return resume?.();
+      this.#unsentBytes -= bytes;
+      for (const admitNext of this.#waiting) {
+        if (this.#unsentBytes >= WINDOW_BYTES) break;
+        admitNext();
+      }
+    });
+    if (this.#unsentBytes < WINDOW_BYTES) return void admit();
+    this.#waiting.add(admit);
+    return new Promise((resolve) => (resume = resolve));
+  }
+}
