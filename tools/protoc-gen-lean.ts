@@ -21,10 +21,11 @@ import {
 import { buffer } from 'node:stream/consumers';
 import type { FieldOutline, MethodOutline } from '../packages/protocol/src/outline.js';
 
-/** The services of each file. An application that never inspects does not load the second. */
+/** The services of each file. A bundle has the later ones only if the application uses them. */
 const FILES = {
   'lean.ts': ['AuthService', 'ClusterService', 'HistoryService', 'SessionService'],
   'lean-inspect.ts': ['InspectService'],
+  'lean-lock.ts': ['LockService'],
 };
 
 const { protoFile } = fromBinary(CodeGeneratorRequestSchema, await buffer(process.stdin));

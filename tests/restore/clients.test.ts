@@ -1,5 +1,12 @@
 // Tests what the clients of a cluster see when it is restored.
-import { createClient, type HistoryChange } from '@zkl/client-sdk';
+import {
+  acquireLease,
+  createClient,
+  releaseLease,
+  renewLease,
+  type HeldLease,
+  type HistoryChange,
+} from '@zkl/client-sdk';
 import { TokenGuard } from '@zkl/client-sdk/recipes/fencing';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
@@ -42,6 +49,26 @@ describe.concurrent('clients across a restore', () => {
     const next = await new Lock(await client.session(), '/lock').acquire();
     storage.admit(next.token);
     expect(() => storage.admit(today.token)).toThrow('out of date');
+  });
+
+  it('a lease from before or after the backup neither renews nor releases after a restore', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1);
+    await site.serve([1]);
+    const client = site.client();
+    const acquire = (path: string) => acquireLease(client, path, { ttlMs: PATIENCE_MS }) as Promise<HeldLease>;
+    const saved = await acquire('/a');
+    const file = await site.backup();
+    const unsaved = await acquire('/b');
+    await site.kill();
+    await site.restore(1, file);
+    await site.serve([1]);
+    const next = await acquire('/a');
+    for (const { lease } of [saved, unsaved]) {
+      await expect(renewLease(client, lease)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+      await releaseLease(client, lease);
+    }
+    expect((await renewLease(client, next.lease)).token).toBeGreaterThan(unsaved.token);
   });
 
   it.for([true, false])(

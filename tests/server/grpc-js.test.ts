@@ -98,6 +98,7 @@ const NAMES = [
   'zkl.v1.ClusterService',
   'zkl.v1.HistoryService',
   'zkl.v1.InspectService',
+  'zkl.v1.LockService',
   'zkl.v1.RegisterService',
   'zkl.v1.SessionService',
   'zkl.v1.WatchService',
@@ -222,7 +223,7 @@ describe('the gRPC health service', () => {
       [grpcHealthV1.HealthListRequestSchema, grpcHealthV1.HealthListResponseSchema],
       {},
     );
-    expect(Object.keys(list.statuses)).toHaveLength(9);
+    expect(Object.keys(list.statuses)).toHaveLength(10);
   });
 
   it('health status follows the quorum, and watchers are notified of each change and of shutdown', async () => {

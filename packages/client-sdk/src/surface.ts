@@ -101,6 +101,14 @@ export type {
 
 // Bundlers leave out the recipes that an application does not use.
 export { Barrier } from './recipes/barrier.js';
+export {
+  acquireLease,
+  releaseLease,
+  renewLease,
+  type HeldLease,
+  type LeaseOptions,
+  type RefusedLease,
+} from './recipes/lease.js';
 export { claim, type ClaimOptions } from './recipes/claim.js';
 export { AtomicValue, Counter } from './recipes/counter.js';
 export { DoubleBarrier } from './recipes/double-barrier.js';

@@ -4,6 +4,7 @@ export * from './gen/zkl/v1/cluster_pb.js';
 export * from './gen/zkl/v1/common_pb.js';
 export * from './gen/zkl/v1/history_pb.js';
 export * from './gen/zkl/v1/inspect_pb.js';
+export * from './gen/zkl/v1/lock_pb.js';
 export * from './gen/zkl/v1/register_pb.js';
 export * from './gen/zkl/v1/session_pb.js';
 export * from './gen/zkl/v1/watch_pb.js';

@@ -1,6 +1,7 @@
 import type { DescField, DescMessage, DescService } from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import * as leanInspect from './gen/lean-inspect.js';
+import * as leanLock from './gen/lean-lock.js';
 import * as lean from './gen/lean.js';
 import * as full from './index.js';
 
@@ -37,3 +38,7 @@ it.each(Object.keys(leanInspect) as (keyof typeof leanInspect)[])(
     expect(facts(leanInspect[name])).toEqual(facts(full[name]));
   },
 );
+
+it.each(Object.keys(leanLock) as (keyof typeof leanLock)[])('the outline of %s for leases matches', (name) => {
+  expect(facts(leanLock[name])).toEqual(facts(full[name]));
+});

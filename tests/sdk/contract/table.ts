@@ -2,10 +2,12 @@
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
 import {
+  acquireLease,
   jsonCodec,
   leaderTerms,
   liveValue,
   onlyOne,
+  releaseLease,
   runOnce,
   ServiceDirectory,
   withLock,
@@ -118,6 +120,8 @@ async function passBarrier(client: Client): Promise<void> {
   await barrier.leave();
 }
 
+const tryLease = (client: Client) =>
+  acquireLease(client, '/a', { ttlMs: 60_000 }).then((result) => (result.acquired ? result : undefined));
 const ephemeral = (client: Client) => keepBriefly(new PersistentEphemeral(client, '/a'));
 const live = (client: Client) => liveValue(client, '/a', { schema: z.number(), default: 0 });
 const services = (client: Client) => new ServiceDirectory(client, '/a', z.number().positive());
@@ -179,6 +183,17 @@ export const TABLE = {
   barrier: makesCalls((client) => new Barrier(client, '/a').raise()),
   'double-barrier': { ...makesCalls(passBarrier), sessionTimeout: usesClientTimeout(passBarrier) },
   claim: makesCalls((client) => claim(client, '/a/b')),
+  lease: {
+    ...makesCalls(tryLease),
+    async lateShutdown(fixture) {
+      const client = fixture.client();
+      await acquireLease(client, '/b', { ttlMs: 60_000 });
+      await startBlocked(fixture, job, client);
+      const waiting = acquireLease(client, '/b', { ttlMs: 60_000, waitMs: Infinity });
+      void client.close();
+      await expect(waiting).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    },
+  },
   fencing: {
     ...makesCalls((client) => client.put('/a', '').then(() => fencedSet(client, '/a', 'x', 1n))),
     failures: (fixture) => expect(fencedSet(fixture.client(), '/a', 'x', 1n)).rejects.toThrow('NO_NODE'),
@@ -301,6 +316,16 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
     timeoutError: timesOut(nothing, (session) => new DoubleBarrier(session, '/a', 2).enter(BRIEFLY)),
   },
   claim: PLAIN,
+  lease: queues(
+    async (fixture) => {
+      const client = fixture.client();
+      const { lease } = (await tryLease(client))!;
+      return () => releaseLease(client, lease);
+    },
+    '/a',
+    undefined,
+    (_, client) => tryLease(client),
+  ),
   fencing: { ...PLAIN, recreatedZnode: rereads('/a/token', (client) => fencedSet(client, '/a', 'x', 2n), '3') },
   counter: {
     ...PLAIN,

@@ -23,6 +23,8 @@ export interface Failure {
   readonly zxid?: Zxid | undefined;
   /** For OTHER_HISTORY: the cluster UUID of this server. */
   readonly history?: Uint8Array | undefined;
+  /** Any client may repeat the call, so it gets the status on which generic clients retry. */
+  readonly isIdempotent?: boolean | undefined;
   /** The cluster has lost a write that the client has seen. */
   readonly rolledBack?: boolean | undefined;
 }

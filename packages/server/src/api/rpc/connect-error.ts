@@ -72,7 +72,8 @@ export function toConnectError(failure: Failure, leaderId: number): ConnectError
   const text = failure.message ?? ERROR_CODES[failure.code].hint;
   const outcomeNote =
     failure.outcome === 'rejected' ? '' : ' The write may have been applied, or may still be applied later.';
-  return new ConnectError(`${failure.code}: ${text}${outcomeNote}`, CONNECT_CODES[failure.code], undefined, [
+  const status = failure.isIdempotent === true ? Code.Unavailable : CONNECT_CODES[failure.code];
+  return new ConnectError(`${failure.code}: ${text}${outcomeNote}`, status, undefined, [
     { desc: ErrorDetailSchema, value: errorDetail(failure, leaderId) },
   ]);
 }

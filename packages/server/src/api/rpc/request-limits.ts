@@ -14,6 +14,9 @@ import { toConnectError } from './connect-error.js';
 /** Size limit of a message from a caller that may have no grant. The longest bearer token fits. */
 export const STRANGER_BYTES_MAX = 16 * 1024;
 
+/** An Acquire stays in memory while it waits. The longest path and data fit. */
+const ACQUIRE_BYTES_MAX = 32 * 1024;
+
 /**
  * Maximum number of fields and list items in a request, at any depth. The largest valid transaction
  * has about half as many. An element takes at least one byte, so shorter messages are not counted.
@@ -28,6 +31,7 @@ export const BINARY_OPTIONS = { readUnknownFields: false };
  * one too, because each of its responses repeats the request.
  */
 export function requestBytesMax(path: string, readMaxBytes: number): number {
+  if (path === '/zkl.v1.LockService/Acquire') return Math.min(readMaxBytes, ACQUIRE_BYTES_MAX);
   return needsGrant(path) && !path.startsWith('/grpc.reflection.') ? readMaxBytes : STRANGER_BYTES_MAX;
 }
 

@@ -6,6 +6,7 @@ import {
   grpcHealthV1,
   HistoryService,
   InspectService,
+  LockService,
   RegisterService,
   SessionService,
   WatchService,
@@ -24,6 +25,7 @@ import { healthService } from './health-service.js';
 import { addReflection } from './reflection/reflection-service.js';
 import { inspectService } from './inspect-service.js';
 import { levelService, levelToProto, type LevelServiceDependencies } from './level-service.js';
+import { lockService } from './lock-service.js';
 import { membersService, type MembersServiceDependencies } from './members-service.js';
 import { registerService } from './register-service.js';
 import { sessionService } from './session-service.js';
@@ -66,6 +68,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     ...attachService(unary, streams),
   };
   router.service(SessionService, session, { shutdownSignal });
+  router.service(LockService, lockService(unary, { ...streams, requestTimeoutMs: options.timing.requestTimeoutMs }));
   router.service(WatchService, watchService(unary, hub), { shutdownSignal });
   router.service(ClusterService, {
     ...clusterService(dependencies),
@@ -79,7 +82,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     AuthService,
     authService(() => dependencies.status().policy),
   );
-  const needQuorum = [ZnodeService, HistoryService, RegisterService, SessionService, BackupService];
+  const needQuorum = [ZnodeService, HistoryService, RegisterService, SessionService, LockService, BackupService];
   const health = healthService(view, {
     withQuorum: needQuorum.map(({ typeName }) => typeName),
     withGrace: [WatchService.typeName],
@@ -92,6 +95,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
       HistoryService,
       RegisterService,
       SessionService,
+      LockService,
       WatchService,
       ClusterService,
       InspectService,

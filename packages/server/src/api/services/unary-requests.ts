@@ -147,7 +147,7 @@ export class UnaryRequests {
     respond: (result: Result, header: ResponseHeader) => T | undefined,
     session?: SessionRef,
   ): Promise<T> {
-    return this.#call(context, id?.history, (end) => {
+    return this.call(context, id?.history, (end) => {
       if ('code' in command) return end(command);
       const writeId = id === undefined ? undefined : readWriteId(id);
       if (writeId !== undefined && 'code' in writeId) return end(writeId);
@@ -227,7 +227,7 @@ export class UnaryRequests {
       done: (failure: Failure | undefined, reply?: (header: ResponseHeader) => T) => void,
     ) => () => void,
   ): Promise<T> {
-    return this.#call(context, history, (end) => {
+    return this.call(context, history, (end) => {
       const { closed } = this.#dependencies.view;
       if (closed !== undefined) return end(closed);
       if (session === undefined) return end(NO_SESSION);
@@ -288,7 +288,7 @@ export class UnaryRequests {
     invalid?: Failure,
     heldBytes = 0,
   ): Promise<T> {
-    return this.#call(context, options?.history, (end) => {
+    return this.call(context, options?.history, (end) => {
       if (invalid !== undefined) return end(invalid);
       const { permit, owner } = this.clientOf(context);
       const atLeast = options?.atLeastZxid ? zxidFromBigint(options.atLeastZxid) : undefined;
@@ -336,7 +336,7 @@ export class UnaryRequests {
    *
    * @param history - The cluster UUID that the client expects, if it knows one.
    */
-  #call<T>(
+  call<T>(
     context: HandlerContext,
     history: Uint8Array | undefined,
     begin: (end: End<T>) => GiveUp | undefined,
@@ -354,6 +354,7 @@ export class UnaryRequests {
         end({ code: 'CANCELLED', outcome: ERROR_CODES.CANCELLED.outcome, retryable: false });
       };
       const end: End<T> = (failure, reply) => {
+        if (ended) return undefined;
         ended = true;
         context.signal.removeEventListener('abort', onAbort);
         const failed = failure ?? (isFailure(reply) ? reply : undefined);

@@ -23,6 +23,15 @@ export function secretHashOf(secret: Uint8Array, isZooKeeper = false): Uint8Arra
   return isZooKeeper ? hash.map((byte) => ~byte) : hash;
 }
 
+/** Compares in constant time, so that the response time reveals nothing about the secret. */
+export function isSecretOf(
+  session: { readonly secretHash: Uint8Array },
+  secret: Uint8Array,
+  isZooKeeper = false,
+): boolean {
+  return timingSafeEqual(secretHashOf(secret, isZooKeeper), session.secretHash);
+}
+
 /** The zxid that a server must have applied before it can verify these credentials. */
 export function awaitedBy({ session, lastSeen, isZooKeeper }: SessionCredentials): Zxid {
   // The id of an imported ZooKeeper session is not a zxid.
@@ -99,9 +108,7 @@ export class SessionAccess {
   #verdict({ session, secret, isZooKeeper }: SessionCredentials, { method, permit }: SessionCall): AccessVerdict {
     const entry = this.#dependencies.table.session(session);
     if (entry === undefined) return { kind: 'gone' };
-    const hash = secretHashOf(secret, isZooKeeper);
-    // Compare in constant time, so that the response time reveals nothing about the secret.
-    if (timingSafeEqual(hash, entry.secretHash)) return { kind: 'granted', timeoutMs: entry.timeoutMs };
+    if (isSecretOf(entry, secret, isZooKeeper)) return { kind: 'granted', timeoutMs: entry.timeoutMs };
     permit?.auditWrongSecret(method, session);
     return {
       kind: 'refused',

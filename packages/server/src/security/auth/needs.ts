@@ -46,6 +46,9 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.SessionService', 'any grant', 'Open', 'Attach', 'Exchange'),
   // These also need the session's secret. A heartbeat needs more: see `Permit.checkHeartbeat`.
   ...methods('zkl.v1.SessionService', 'no wrong credentials', 'KeepAlive', 'Close'),
+  ...methods('zkl.v1.LockService', 'any grant', 'Acquire', 'Renew'),
+  // Like Close, it needs only the secret, so that a caller who lost its grant can still release.
+  ...methods('zkl.v1.LockService', 'no wrong credentials', 'Release'),
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits', 'RemoveMembers', 'TransferLeadership'),
@@ -138,6 +141,7 @@ export const NEEDS = {
    * check the watched path.
    */
   watch: { method: 'Watch', rights: READ },
+  lease: { method: 'Acquire', rights: READ | WRITE },
   history: { method: 'GetHistory', rights: READ },
   /** The callers of a znode's versions. */
   callers: { method: 'GetHistory', need: 'observe' },

@@ -1,0 +1,201 @@
+import { LockService, type AcquireResponse } from '@zkl/protocol/lean-lock';
+import type { CallOptions } from '../base/api/call-options.js';
+import { isZklError, makeError } from '../base/api/zkl-error.js';
+import { checkCallOptions } from '../base/options/call-arguments.js';
+import { requirePath } from '../base/options/path.js';
+import { badArguments, show, wholeNumber } from '../base/options/validate.js';
+import { JoinedSignal } from '../base/signals/join-signals.js';
+import type { Client } from '../client/api/client.js';
+import type { Caller } from '../engine/caller.js';
+import { decodeText } from '../engine/codec/data.js';
+import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
+import { drainOf } from './internal/lasting.js';
+import { untilAborted } from './internal/until-aborted.js';
+
+/**
+ * Options of {@link acquireLease}. The deadline `timeoutMs` applies to each request to the cluster.
+ */
+export interface LeaseOptions extends CallOptions {
+  /**
+   * How long the lock outlasts its last renewal, in milliseconds. Servers refuse a value outside
+   * their range of session timeouts, by default 500 to 120,000.
+   */
+  readonly ttlMs: number;
+  /** How long to wait for a lock that is taken, in milliseconds, or `Infinity`. Default: 0. */
+  readonly waitMs?: number | undefined;
+  /** What other contenders see of this holder. At most 4,096 bytes. Default: empty. */
+  readonly data?: string | undefined;
+}
+
+/** A lease that holds its lock. */
+export interface HeldLease {
+  readonly acquired: true;
+  /** The secret with which any process can renew or release the lock. */
+  readonly lease: string;
+  /** The fencing token, which increases from one holder to the next. */
+  readonly token: bigint;
+  /** The lock is held until this process's `performance.now()` reaches this value. */
+  readonly validUntilMs: number;
+}
+
+/** The result of {@link acquireLease} for a lock that is taken. */
+export interface RefusedLease {
+  readonly acquired: false;
+  /** Undefined if the holder has just left. */
+  readonly holder: { readonly token: bigint; readonly data: string } | undefined;
+}
+
+const { acquire, renew, release } = LockService.method;
+const REPEATABLE = { isNew: true, write: 'idempotent' } as const;
+
+/**
+ * Acquires a lock that belongs to a string instead of to this client, so that another process can
+ * renew or release it. It excludes `withLock` and `Lock` on the same path.
+ *
+ * Guarantees: until `validUntilMs` nobody else holds the lock, unless the lease is released or its
+ * znode is deleted. Waiters are served in order.
+ *
+ * Not guaranteed: nothing renews the lease or reports its loss, and closing the client does not
+ * release it. If the work stays in one process, use `withLock`.
+ *
+ * @throws the reason of `signal`; {@link ZklError} the common errors, and `UNIMPLEMENTED` from a
+ *   server before release 0.5. An entry that a failed call leaves in the queue ends with its TTL.
+ *
+ * @example
+ * ```ts
+ * import { acquireLease, createClient, releaseLease, renewLease } from '@zkl/client-sdk';
+ *
+ * await using client = createClient('zkl://127.0.0.1:7001');
+ * const result = await acquireLease(client, '/locks/upload', { ttlMs: 30_000 });
+ * if (result.acquired) {
+ *   await renewLease(client, result.lease);
+ *   await releaseLease(client, result.lease);
+ * }
+ * ```
+ */
+export async function acquireLease(
+  client: Client,
+  path: string,
+  options: LeaseOptions,
+): Promise<HeldLease | RefusedLease> {
+  const caller = callerOf(client);
+  const { clusterAccess } = caller;
+  const { terms, untilMs, timeoutMs } = readOptions(caller, path, options);
+  const ask = (waitMs: number): Promise<{ reply: AcquireResponse; sentAtMs: number }> => {
+    let sentAtMs = 0;
+    const request = () => {
+      sentAtMs = performance.now();
+      return { ...terms, waitMs };
+    };
+    return clusterAccess.read(
+      { ...REPEATABLE, method: acquire, path, request, result: (reply) => ({ reply, sentAtMs }) },
+      { timeoutMs: Math.min(TIMEOUT_MS_MAX, timeoutMs + waitMs) },
+    );
+  };
+  // If this fails, the entry ends with its TTL.
+  const leave = async (lease: string): Promise<void> => {
+    if (lease !== '') await releaseLease(client, lease, { timeoutMs }).catch(() => undefined);
+  };
+  const stop = new JoinedSignal([options.signal, drainOf(client).waitSignal()]);
+  let lease = '';
+  let pending: ReturnType<typeof ask> | undefined;
+  try {
+    // The server would create a missing chroot like any other ancestor.
+    if (caller.root !== '') await untilAborted(client.get('/', { timeoutMs }), stop.signal);
+    // The first call does not wait, to learn the lease with which an abort can leave the queue.
+    for (let waitMs = 0; ;) {
+      stop.signal.throwIfAborted();
+      const { reply, sentAtMs } = await untilAborted((pending = ask(waitMs)), stop.signal);
+      const { acquired = false, token, validMs, holder } = reply;
+      ({ lease } = reply);
+      if (acquired) return { acquired, lease, token, validUntilMs: sentAtMs + validMs };
+      // A much longer wait would look like a server that hangs.
+      waitMs = Math.ceil(Math.min(untilMs - performance.now(), clusterAccess.options.attemptTimeoutMs));
+      if (waitMs > 0) continue;
+      await leave(lease);
+      return { acquired, holder: holder && { token: holder.token, data: decodeText(holder.data) } };
+    }
+  } catch (error) {
+    void leave(lease);
+    pending?.then(({ reply }) => leave(reply.lease)).catch(() => undefined);
+    throw error;
+  } finally {
+    stop.release();
+  }
+}
+
+/**
+ * Restarts the TTL of a lease. A process that was handed a lease calls this before it relies on it.
+ *
+ * @throws {@link ZklError} `LOCK_LOST` if the lease does not hold the lock. After any other error
+ *   the earlier `validUntilMs` still applies.
+ */
+export async function renewLease(client: Client, lease: string, options: CallOptions = {}): Promise<HeldLease> {
+  checkLease('renewLease', lease, options);
+  let sentAtMs = 0;
+  const request = () => {
+    sentAtMs = performance.now();
+    return { lease };
+  };
+  try {
+    const { token, validMs } = await callerOf(client).clusterAccess.read(
+      { isNew: true, method: renew, request, result: (reply) => reply },
+      options,
+    );
+    return { acquired: true, lease, token, validUntilMs: sentAtMs + validMs };
+  } catch (cause) {
+    // If the cluster's data were replaced, the lease may name the session of somebody else.
+    if (!isZklError(cause, 'SESSION_EXPIRED') && !isZklError(cause, 'AUTH_FAILED')) throw cause;
+    const hint = 'Another client may hold it: stop the work, and acquire the lock again';
+    throw makeError({
+      code: 'LOCK_LOST',
+      message: 'The lease no longer holds its lock',
+      outcome: 'rejected',
+      hint,
+      cause,
+    });
+  }
+}
+
+/** Releases a lease's lock. If the lease has ended, this does nothing, also to a later holder. */
+export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
+  checkLease('releaseLease', lease, options);
+  await callerOf(client).clusterAccess.read(
+    { ...REPEATABLE, method: release, request: () => ({ lease }), result: () => undefined },
+    options,
+  );
+}
+
+function readOptions(caller: Caller, path: string, options: LeaseOptions) {
+  requirePath(path);
+  if ((options as Partial<LeaseOptions> | undefined)?.ttlMs === undefined)
+    throw badArguments('acquireLease needs the option ttlMs', 'Pass { ttlMs: 30_000 }, for example');
+  checkCallOptions('acquireLease', options, ['ttlMs', 'waitMs', 'data']);
+  const { data = '', waitMs } = options;
+  if (typeof data !== 'string') throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string');
+  return {
+    terms: {
+      path: caller.rooted(path),
+      id: globalThis.crypto.getRandomValues(new Uint8Array(16)).join('-'),
+      ttlMs: wholeNumber('ttlMs', options.ttlMs, 1, TIMEOUT_MS_MAX, 0),
+      data: new TextEncoder().encode(data),
+      keepPlace: Boolean(waitMs),
+    },
+    untilMs:
+      performance.now() + (waitMs === Infinity ? waitMs : wholeNumber('waitMs', waitMs, 0, Number.MAX_SAFE_INTEGER, 0)),
+    timeoutMs: requireTimeout('timeoutMs', options.timeoutMs, caller.clusterAccess.options.timeoutMs),
+  };
+}
+
+function checkLease(call: string, lease: unknown, options: CallOptions): void {
+  checkCallOptions(call, options, []);
+  if (typeof lease !== 'string')
+    throw badArguments(`${call} needs a string`, "Pass the field lease of acquireLease's result");
+}
+
+function callerOf(client: Client): Caller {
+  const caller = (client as { caller?: Caller } | undefined)?.caller;
+  if (caller === undefined)
+    throw badArguments('A lease needs a zkl client', 'Pass the object that createClient returns');
+  return caller;
+}
