@@ -12,7 +12,7 @@ export interface Entry {
 }
 
 /** Internal packages. Other packages re-export what users need from them. */
-const INNER = ['cli', 'console', 'protocol', 'state-machine', 'wire', 'zookeeper'];
+const INNER = ['cli', 'console', 'state-machine', 'wire', 'zookeeper'];
 /** Entry points that only zkl's own packages need, or that import Vitest. */
 const OMITTED = ['server/testing', 'testing/virtual-time', 'consensus/testing'];
 
@@ -39,7 +39,7 @@ export function libraryEntries(packages: ReadonlyMap<string, Manifest>): readonl
       const peers = Object.keys(manifest.peerDependencies ?? {});
       return [...sourcesOf(new Map([[folder, manifest]]))]
         .map(([name, source]) => ({ name: nameInOne(name), source, peers }))
-        .filter(({ name }) => !OMITTED.includes(name));
+        .filter(({ name }) => !OMITTED.includes(name) && !name.startsWith('protocol/'));
     });
 }
 
