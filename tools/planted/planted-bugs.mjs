@@ -362,6 +362,11 @@ const SERVER = [
     planted: `||= planted('ready-before-it-can-vote') || isVoter ||`,
   },
   {
+    file: '../../server/src/coordination/lock/acquisition.ts',
+    text: `[joined, older]`,
+    planted: `(planted('lease-withdrawn-unconditionally') ? [joined] : [joined, older])`,
+  },
+  {
     file: '../../server/src/coordination/watch/lock-turns.ts',
     text: `!this.#hasOnlyEntries(lock)`,
     planted: `!this.#hasOnlyEntries(lock) && !planted('turn-ignores-other-entries')`,

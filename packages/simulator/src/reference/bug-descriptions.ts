@@ -101,6 +101,8 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'turn-ignores-other-entries': "A server notifies a lock's waiter although a write lock's entry is ahead of it.",
   'sleep-is-not-counted': "The client's uptime clock stops while its machine is suspended.",
   'release-by-name': "Releasing a lock deletes whichever znode has the name of the holder's queue entry.",
+  'lease-withdrawn-unconditionally':
+    'An `Acquire` whose wait has ended deletes its queue entry, although a duplicate of the request may just have been granted it.',
   'token-does-not-grow': 'The session id is used as the fencing token.',
   'partition-released-early': 'A revoked partition is handed over while its handler is still running.',
   'promises-not-compared': 'Peers do not report the promises that a server has forgotten.',

@@ -227,6 +227,17 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     },
     263,
   ),
+  bug('lease-withdrawn-unconditionally', 20, ['one-holder', 'client-knows-first'], {
+    ...HOLDING,
+    servers: 3,
+    locks: false,
+    faultEvery: 0,
+    thinkMs: 500,
+    requestsInFlightMax: 8_192,
+    bounds: USUAL_BOUNDS,
+    disk: { readUnits: 1, writeUnits: 20, spreadUnits: 10, stallRate: 0 },
+    leases: { ttlMs: 200, waitMsMax: 60, holdMsMax: 40, lossRate: 0, duplicateRate: 1, duplicateMsMax: 40 },
+  }),
   bug('token-does-not-grow', 10, ['one-holder'], HOLDING),
   bug('partition-released-early', 5, ['one-holder'], {
     ...HOLDING,

@@ -6,6 +6,7 @@ import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/l
 import { drawWorldBounds, USUAL_BOUNDS, type WorldBounds } from './bounds.js';
 import { drawWorldMembers, type WorldMemberSettings } from './members/settings.js';
 import type { WorldNetworkSettings } from './network.js';
+import { drawLeases, type LeaseSettings } from './lease-settings.js';
 import { drawPartitions, type PartitionSettings } from './partition-settings.js';
 import { FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
@@ -101,6 +102,8 @@ export interface WorldSettings {
   readonly zookeeper: ZooKeeperSettings | undefined;
   /** The settings of the workers that share partitions. Undefined if the simulation has none. */
   readonly partitions: PartitionSettings | undefined;
+  /** How clients call `LockService`, if they do. */
+  readonly leases: LeaseSettings | undefined;
   /** The number of clients that use zkl's SDK, as opposed to ZooKeeper's protocol. */
   readonly clients: number;
   readonly heartbeatMs: number;
@@ -239,6 +242,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     ttls: later.chance(0.3),
     // Planted bugs name the seeds that find them, which another actor would change.
     parents: new Random(seed, 3_202).chance(0.2) && !hasBugs,
+    leases: hasBugs || options.mixed === true || options.liveness === true ? undefined : drawLeases(seed),
     ephemeralsTogether: later.pick([1, 2, 4, 10_000]),
     operatorErrors: later.chance(0.2) ? [later.pick(OPERATOR_ERRORS), later.pick(OPERATOR_ERRORS)] : [],
     operatorErrorEvery: UNITS_PER_TICK * later.pick([10, 30]),
@@ -266,6 +270,12 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     staleWatch: hasBugs ? undefined : drawStaleWatch(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
   };
+  return withMode(drawn, options);
+}
+
+/** Adds what the run's mode changes, and the caller's overrides. */
+function withMode(drawn: WorldSettings, options: DrawWorldOptions): WorldSettings {
+  const { seed } = drawn;
   if (options.liveness === true)
     return { ...drawn, ...drawWorldLiveness(seed, drawn.bounds, options.servers), ...options.override };
   const special = options.mixed === true ? drawMixed(seed, options.servers) : drawWorldMembers(drawn, options);

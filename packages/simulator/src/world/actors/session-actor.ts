@@ -9,7 +9,7 @@ import { drawCall } from './calls-actor.js';
 import { watchActor } from './watch-actor.js';
 
 const PARENT = '/e';
-const LOCK = '/locks/a';
+export const LOCK = '/locks/a';
 const SESSIONS_MAX = 6;
 const CALLS_MAX = 30;
 

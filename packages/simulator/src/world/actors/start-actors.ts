@@ -1,5 +1,6 @@
 import type { WorldClient } from '../client.js';
 import { makeCall } from './call.js';
+import { leaseActor } from './lease-actor.js';
 import { mirrorActor } from './mirror-actor.js';
 import { parentsActor } from './parents-actor.js';
 import { partitionsActor, stopWorkers } from './partitions-actor.js';
@@ -19,6 +20,9 @@ export function startActors(client: WorldClient): void {
     if (settings.leaderAfterCalls > 0 && client.random.chance(0.5)) return;
     client.act('sessions', () => sessionActor(client));
     if (settings.parents) client.act('parents', () => parentsActor(client));
+    // Without the SDK nothing checks the cluster UUID, so each address must lead to this cluster.
+    if (settings.leases && settings.operatorErrors.length === 0)
+      client.act('leases', () => leaseActor(client, settings.leases!));
     if (settings.ttls) client.act('times to live', () => ttlActor(client));
     if (settings.mirrors) client.act('mirror', () => mirrorActor(client));
     for (let n = 1; n <= (settings.partitions?.workers ?? 0); n++)
