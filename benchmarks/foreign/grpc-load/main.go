@@ -85,6 +85,8 @@ func main() {
 		runFlow(given, pool)
 	case "watch":
 		runWatch(given, pool)
+	case "locks":
+		runLocks(pool)
 	case "idle":
 		runIdle(given, pool)
 	default:

@@ -91,7 +91,8 @@ async function buildFolder(
   return { sources, folder, files };
 }
 
-async function buildGrpcLoad(say: Say): Promise<Launch | undefined> {
+/** Compiles the generator on grpc-go. Undefined without Go or that library. */
+export async function buildGrpcLoad(say: Say): Promise<Launch | undefined> {
   const go = findProgram('go');
   if (go === undefined || !existsSync(GRPC_GO)) return undefined;
   const { sources, folder } = await buildFolder('grpc-load');

@@ -1,0 +1,66 @@
+import { join } from 'node:path';
+import { buildProgram } from '../../../tests/build/build-program.js';
+import { Generator, type GeneratorArgs } from '../compare/generators/generator.js';
+import { buildGrpcLoad, findEtcd } from '../compare/peers/find-peers.js';
+import { Cluster } from '../compare/systems/cluster.js';
+import { etcdServers } from '../compare/systems/etcd.js';
+import type { ServerKind } from '../compare/systems/system.js';
+import { zklServers } from '../compare/systems/zkl.js';
+import { inTurns, medianRatio } from '../in-turns.js';
+import { median } from '../latencies.js';
+import { Cleanup } from './cleanup.js';
+
+interface LockServiceOptions {
+  readonly rounds: number;
+  readonly seconds: number;
+  readonly warmupSeconds: number;
+  readonly install: boolean;
+}
+
+const ROWS = {
+  '1 caller': { callers: 1, locks: 1 },
+  '16 callers, a lock each': { callers: 16, locks: 16 },
+  '16 callers, one lock': { callers: 16, locks: 1 },
+};
+
+/** Locks a second from grpc-go, on the leaders of three zkl servers and of three etcd servers. */
+export async function benchLockService(options: LockServiceOptions, print: (line: string) => void): Promise<void> {
+  const [etcdProgram, load] = [await findEtcd(options.install, print), await buildGrpcLoad(print)];
+  if (etcdProgram === undefined || load === undefined)
+    throw new Error("This benchmark needs Debian's etcd-server, golang-go and golang-google-grpc-dev");
+  await using cleanup = new Cleanup();
+  const server = await buildProgram('@zkl/server', 'zkl-server');
+  cleanup.defer(() => server.remove());
+  const start = async (kind: ServerKind): Promise<Generator> => {
+    const cluster = await Cluster.start(kind, 3);
+    cleanup.defer(() => cluster[Symbol.asyncDispose]());
+    const args = { mode: 'locks', system: kind.system, endpoints: (await cluster.endpoints())[0]! };
+    const generator = Generator.start(load, args, join(cluster.logFolder, 'load.log'));
+    cleanup.defer(() => generator[Symbol.asyncDispose]());
+    return generator;
+  };
+  const [zkl, etcd] = [await start(zklServers(server.program)), await start(etcdServers(etcdProgram))];
+  const sides = [
+    [zkl, 'new'],
+    [etcd, 'new'],
+    [etcd, 'kept'],
+  ] as const;
+  for (const row of Object.values(ROWS).toReversed()) {
+    await rateOf(zkl, row, options.warmupSeconds);
+    await rateOf(etcd, row, options.seconds);
+  }
+  print('| locks a second | zkl | etcd, a lease for each lock | ratio | etcd, a lease for each caller | ratio |');
+  for (const [name, row] of Object.entries(ROWS)) {
+    const [own = [], ...others] = await inTurns(sides, options.rounds, ([generator, lease]) =>
+      rateOf(generator, { ...row, lease }, options.seconds),
+    );
+    const cells = others.flatMap((rates) => [median(rates).toFixed(0), medianRatio(own, rates).toFixed(2)]);
+    print(`| ${[name, median(own).toFixed(0), ...cells].join(' | ')} |`);
+  }
+}
+
+async function rateOf(generator: Generator, args: GeneratorArgs, seconds: number): Promise<number> {
+  generator.send({ ...args, ms: Math.ceil(seconds * 1_000) });
+  const round = await generator.next('round');
+  return Number(round['count']) / Number(round['seconds']);
+}
