@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -9,7 +10,9 @@ import { run } from './run-zkl.js';
 
 /** Runs every example, and compares its output line by line with what its README shows. */
 const folder = new URL('../../examples/', import.meta.url);
-const examples = (await readdir(folder, { withFileTypes: true })).filter((entry) => entry.isDirectory());
+const examples = (await readdir(folder, { withFileTypes: true })).filter((entry) =>
+  existsSync(new URL(`${entry.name}/package.json`, folder)),
+);
 
 /** The examples start up to seven processes from source, which is slow on a busy machine. */
 const timeoutMs = 240_000;

@@ -1,39 +1,20 @@
-// Builds the Python and Go programs of docs/other-languages.md, and runs them through failures.
-import { spawnSync } from 'node:child_process';
-import { cp, readFile } from 'node:fs/promises';
+// Runs the programs of docs/other-languages.md and the Python and Go examples through failures.
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Client } from '@zkl/client-sdk';
-import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { acquireLease, type Client } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { Project, readPage, ROOT, type Command } from './follow-page.js';
+import { readPage, type Command, type Project } from './follow-page.js';
+import { buildExamples, hasTools } from './language-examples.js';
 
-const hasTools = spawnSync('sh', ['-c', 'command -v grpc_python_plugin && command -v protoc-gen-go-grpc']).status === 0;
-const HOLDING = 'holding the lock, with token ';
+const JOINED = 'joined as ';
+const WORKING = 'working with token ';
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());
-
-/** A project with Debian's libraries. Those for Go work only in GOPATH mode. */
-async function createProject(): Promise<Project> {
-  const project = await Project.create(cleanup, 'src/example.com/app');
-  await project.addProgram('python3', 'exec /usr/bin/python3 "$@"');
-  await project.run(`export GOPATH=${join(project.directory, '../../..')}:/usr/share/gocode`);
-  for (const setting of ['GO111MODULE=off', 'CGO_ENABLED=0']) await project.run(`export ${setting}`);
-  // A copy of the files stands in for installing @zkl/protocol.
-  await project.addProgram('npm', 'true');
-  const proto = 'proto/zkl/v1';
-  await cp(join(ROOT, proto), join(project.directory, 'node_modules/@zkl/protocol', proto), { recursive: true });
-  return project;
-}
-
-async function tokenOf(holder: Command): Promise<bigint> {
-  await holder.printed(HOLDING);
-  return BigInt(await until(() => /token (\d+)\n/.exec(holder.output())?.[1]));
-}
 
 async function interrupt(command: Command): Promise<void> {
   command.kill('SIGINT');
@@ -46,9 +27,7 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
   let client: Client;
 
   beforeAll(async () => {
-    project = await createProject();
-    await project.follow(await readPage('docs/other-languages.md'));
-    await project.run('npx zkl cluster destroy');
+    project = await buildExamples(cleanup);
     cluster = await startCluster(cleanup, 3, { limits: { historyChangesMax: 100 } });
     client = cluster.client({ timeoutMs: PATIENCE_MS });
   });
@@ -69,6 +48,52 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
     expect(await project.run('gofmt -d *.go')).toBe('');
   });
 
+  test('the page shows the files of the Python example', async () => {
+    const page = await readPage('docs/other-languages.md');
+    for (const name of ['lock', 'client', 'watch'])
+      expect(page).toContain(await readPage(`examples/python/${name}.py`));
+  });
+
+  describe('the locks in shell, Python and Go', () => {
+    const startAll = (parent: string, endpoints: readonly string[]): Command[] =>
+      [
+        `bash lock.sh ${parent}/shell sh -c 'echo "${WORKING}"; exec sleep 600'`,
+        `python3 work.py ${parent}/python 12000`,
+        `./app lock ${parent}/go 12000`,
+      ].map((line) => project.start(`ZKL_ENDPOINTS=${endpoints.join(',')} exec ${line}`));
+
+    test('outlast their TTL while each server is killed, and are released at Ctrl-C', async () => {
+      const holders = startAll('/kept', cluster.endpoints);
+      for (const holder of holders) await holder.printed(WORKING);
+      await acquireLease(client, '/unrenewed', { ttlMs: 11_000 });
+      await killEachServer(() => client.put('/tick', ''));
+      await untilQueued('/unrenewed', 0);
+      const entries = () =>
+        Promise.all(
+          ['shell', 'python', 'go'].map(async (name) => (await client.exists(`/kept/${name}`))?.numChildren ?? 0),
+        );
+      expect(await entries()).toEqual([1, 1, 1]);
+      for (const holder of holders) holder.kill('SIGINT');
+      await Promise.all(holders.map(({ exited }) => exited));
+      expect(await entries()).toEqual([0, 0, 0]);
+    });
+
+    test('give up without any response from the cluster', async () => {
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+      const holders = startAll('/cut-off', [proxy.address]);
+      for (const holder of holders) await holder.printed(WORKING);
+      proxy.muted = true;
+      for (const holder of holders) await holder.printed('lost the lock');
+    });
+
+    test('exit on an error that is not retryable', async () => {
+      for (const failing of startAll('no-slash', cluster.endpoints)) {
+        expect(await failing.exited).toBe(1);
+        expect(failing.output()).toContain('BAD_ARGUMENTS');
+      }
+    });
+  });
+
   describe.each([
     ['python', 'python3 main.py'],
     ['go', './app'],
@@ -76,78 +101,56 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
     const start = (words: string, endpoints: readonly string[] = cluster.endpoints): Command =>
       project.start(`ZKL_ENDPOINTS=${endpoints.join(',')} exec ${program} ${words}`);
 
-    test("the example's lock and the SDK's exclude each other while each server is killed", async () => {
-      const path = `/${name}/locks/shared`;
-      await using session = await client.session({ timeoutMs: PATIENCE_MS });
-      const first = await new Lock(session, path).acquire();
-      const holder = start(`lock ${path}`);
-      await untilQueued(path, 2);
+    test('a session survives while each server is killed, and a paused one gives up', async () => {
+      const path = `/${name}/members`;
+      const member = start(`join ${path}`);
+      await member.printed(JOINED);
+      // A session that was opened later expires first only if the other's heartbeats continue.
+      const paused = start(`join /${name}/paused`);
+      await paused.printed(JOINED);
+      paused.kill('SIGSTOP');
       await killEachServer(() => client.put(`/${name}/tick`, ''));
-      expect(holder.output()).toBe('');
-
-      await first.release();
-      const token = await tokenOf(holder);
-      let isAcquired = false;
-      const third = new Lock(session, path).acquire().finally(() => (isAcquired = true));
-      await untilQueued(path, 2);
-      // A session that was opened later expires first only if the holder's heartbeats continue.
-      const silent = start(`lock /${name}/locks/silent`);
-      await tokenOf(silent);
-      silent.kill('SIGKILL');
-      await killEachServer(() => client.put(`/${name}/tick`, ''));
-      await untilQueued(`/${name}/locks/silent`, 0);
-      expect(isAcquired).toBe(false);
-
-      await interrupt(holder);
+      await untilQueued(`/${name}/paused`, 0);
+      paused.kill('SIGCONT');
+      await paused.printed('lost the session');
       expect(await client.exists(path)).toMatchObject({ numChildren: 1 });
-      expect(token).toBeGreaterThan(first.token);
-      expect((await third).token).toBeGreaterThan(token);
+      await interrupt(member);
+      expect(await client.exists(path)).toMatchObject({ numChildren: 0 });
     });
 
-    test("the example's lock creates one queue entry even if the create's response is lost", async () => {
-      const path = `/${name}/locks/lost`;
+    test('a create is applied once even if its response is lost', async () => {
+      const path = `/${name}/lost`;
       await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
-      proxy.muteAfter = `${path}/lock-`;
-      const holder = start(`lock ${path}`, [proxy.address, cluster.endpoints[1]!]);
-      const token = await tokenOf(holder);
+      proxy.muteAfter = `${path}/member-`;
+      const member = start(`join ${path}`, [proxy.address, cluster.endpoints[1]!]);
+      await member.printed(JOINED);
       expect(proxy.muted).toBe(true);
-      expect(await client.exists(path)).toMatchObject({ cversion: 1, pzxid: token });
-      await interrupt(holder);
+      expect(await client.exists(path)).toMatchObject({ cversion: 1 });
+      await interrupt(member);
     });
 
-    test('a holder and its waiters that were paused until their sessions expired give up', async () => {
-      const path = `/${name}/locks/paused`;
-      const holder = start(`lock ${path}`);
-      await tokenOf(holder);
-      const waiter = start(`lock ${path}`);
-      await untilQueued(path, 2);
-      // This waiter is paused before it has the response to its create.
+    test('a session that is cut off gives up without any response from the cluster', async () => {
       await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
-      proxy.muteAfter = `${path}/lock-`;
-      const joiner = start(`lock ${path}`, [proxy.address, cluster.endpoints[1]!]);
-      await untilQueued(path, 3);
-      const all = [holder, waiter, joiner];
-      for (const each of all) each.kill('SIGSTOP');
-      await untilQueued(path, 0);
-      for (const each of all) each.kill('SIGCONT');
-      expect(await Promise.all(all.map(({ exited }) => exited))).toEqual([1, 1, 1]);
-      expect(holder.output()).toContain('lost the lock');
-      for (const each of [waiter, joiner]) {
-        expect(each.output()).toContain('lost the place in the queue');
-        expect(each.output()).not.toContain(HOLDING);
-      }
-    });
-
-    test('a lock holder that is cut off gives up without any response from the cluster', async () => {
-      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
-      const holder = start(`lock /${name}/locks/cut-off`, [proxy.address]);
-      await tokenOf(holder);
+      const member = start(`join /${name}/cut-off`, [proxy.address]);
+      await member.printed(JOINED);
       proxy.muted = true;
-      await holder.printed('lost the lock');
+      await member.printed('lost the session');
+    });
+
+    test("the example's watch receives a write whose events exceed 4 MiB", async () => {
+      await using own = new Cleanup();
+      const roomy = await startCluster(own, 1, { limits: { historyBytesMax: 64 << 20 } });
+      const writer = roomy.client({ timeoutMs: PATIENCE_MS });
+      await Promise.all(Array.from({ length: 1_200 }, (_, n) => writer.put(`/large/${'x'.repeat(4_000)}${n}`, '')));
+      const watcher = start('watch /large', roomy.endpoints);
+      await watcher.printed('=]\n');
+      await writer.deleteRecursive('/large');
+      await watcher.printed('[]\n');
+      await interrupt(watcher);
     });
 
     test('the example exits on an error that is not retryable', async () => {
-      for (const command of ['lock', 'watch']) {
+      for (const command of ['join', 'watch']) {
         const failing = start(`${command} no-slash`);
         expect(await failing.exited).toBe(1);
         expect(failing.output()).toContain('BAD_ARGUMENTS');
@@ -215,6 +218,6 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
     );
     await project.run('go build -o app .');
     for (const program of ['python3 main.py', './app'])
-      await project.run(`${program} lock /secured # runs, and prints: ${HOLDING}`);
+      await project.run(`${program} join /secured # runs, and prints: ${JOINED}`);
   });
 });
