@@ -23,7 +23,7 @@ export const historyCommand: CommandSpec = {
     'Versions are listed newest first, each with its zxid and its caller. The caller is - if the ' +
     'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
     '100,000 changes of the whole tree (limits.historyChangesMax), in memory only, and the last ' +
-    'line shows how far back that reaches. Locks do not displace the values of persistent znodes. ' +
+    'line shows how far back that reaches. The latest writes to persistent znodes are kept too. ' +
     '--from replays a directory of `backup follow` instead, ' +
     'oldest first. That needs no server, but about as much memory as one. `get --at` reads one ' +
     'version in full, `set --from-zxid` restores it, and `export --at` a whole subtree.',
