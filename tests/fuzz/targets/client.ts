@@ -8,7 +8,7 @@ import type { StreamingChannel, StreamListener } from '../../../packages/client-
 import { parseErrorBody } from '../../../packages/client-sdk/src/transport/channel/connect-protocol.js';
 import { readGrpcStatus } from '../../../packages/client-sdk/src/transport/http2/grpc-status.js';
 import { decodeText } from '../../../packages/client-sdk/src/engine/codec/data.js';
-import { jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
+import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
 import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/attach-stream.js';
 import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/exchange-stream.js';
 import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/session-stream.js';
@@ -228,7 +228,12 @@ const exchanged: FuzzTarget = {
 
 const data: FuzzTarget = {
   name: 'client-data',
-  covers: ['packages/client-sdk/src/engine/codec/data.ts', 'packages/client-sdk/src/client/typed-znode/codec.ts'],
+  covers: [
+    'packages/client-sdk/src/engine/codec/data.ts',
+    'packages/client-sdk/src/client/typed-znode/codec.ts',
+    'packages/client-sdk/src/client/typed-znode/json-text.ts',
+    'packages/client-sdk/src/client/typed-znode/json-rewrite.ts',
+  ],
   valid: fc.oneof(
     fc.json().map(bytesOfText),
     fc.constant(bytesOfText('{"__proto__":{"polluted":true},"constructor":{"prototype":{}}}')),
@@ -237,6 +242,11 @@ const data: FuzzTarget = {
     must(typeof decodeText(input) === 'string', 'no text');
     try {
       const value = await jsonCodec().decode(input);
+      const codec = jsonCodec({ '~standard': { version: 1, vendor: 'fuzz', validate: (json) => ({ value: json }) } });
+      // A value may be refused, for invalid UTF-8 or for its depth, but never altered.
+      const text = await encodeEdit('/a', codec, { data: input, value, changes: 'output' }).catch(() => undefined);
+      if (typeof text !== 'string') return 'refused';
+      must(JSON.stringify(JSON.parse(text)) === JSON.stringify(value), 'an update without a change altered the value');
       return typeof value;
     } catch (error) {
       return codeOf(error, SyntaxError);
