@@ -3,6 +3,7 @@ import { ServerError } from './base/server-error.js';
 import { formatAddress, type MemberAddress, type Members } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import { autoAuthorityOf } from './security/tls/auto-certificates.js';
+import type { Drain } from '@zkl/client-sdk/internal';
 
 /** Options of `ZklServer.client`: those of `createClient`, without the endpoints. */
 export type EmbeddedClientOptions = Omit<NodeClientOptions, 'endpoints'>;
@@ -25,6 +26,7 @@ function urlOf({ tls }: ServerOptions, address: MemberAddress): string {
 /** The clients that an embedded server has handed out, and closes when it stops. */
 export class EmbeddedClients {
   readonly #clients: Client[] = [];
+  readonly #drains: Drain[] = [];
   #isClosed = false;
 
   async create(
@@ -35,6 +37,7 @@ export class EmbeddedClients {
   ): Promise<Client> {
     // Loaded on demand, so that a standalone server does not pay for the client's code.
     const { createClient } = await import('@zkl/client-sdk');
+    const { drainOf } = await import('@zkl/client-sdk/internal');
     if (this.#isClosed) throw new ServerError('CONFIGURATION', 'cannot create a client: the server was stopped');
     const others = [...members].filter(([id]) => id !== server.serverId).map(([, address]) => address);
     // A server that has just joined may not have the member list yet.
@@ -47,7 +50,18 @@ export class EmbeddedClients {
       tls: usesTls ? { caFile: autoAuthorityOf(server) ?? server.tls.caFile, ...options.tls } : undefined,
     });
     this.#clients.push(client);
+    this.#drains.push(drainOf(client));
     return client;
+  }
+
+  /** Whether the caller is a function that one of the clients waits for when it closes. */
+  get isCallerRunning(): boolean {
+    return this.#drains.some((drain) => drain.enclosing().length > 0);
+  }
+
+  /** Resolves when the clients have closed, which `close` does not await inside such a function. */
+  closed(): Promise<unknown> {
+    return Promise.all(this.#drains.map((drain) => drain.closed));
   }
 
   /** Closes the clients. Returns undefined if there are none. */

@@ -137,10 +137,14 @@ export class ZklServer implements AsyncDisposable {
   /**
    * Stops the server. Resolves when all sockets are closed and the data directory is unlocked.
    * Repeated calls return the same promise, and the options of the first call apply.
+   *
+   * Inside a function that a recipe runs on `server.client()`, it resolves once the other such
+   * functions have finished, and the server stops after this one has returned.
    */
   stop(options: StopOptions = {}): Promise<void> {
     this.#stopping ??= this.#stop(options.graceful ?? true);
-    return this.#stopping;
+    if (options.graceful === false || !this.#clients.isCallerRunning) return this.#stopping;
+    return Promise.race([this.#stopping, this.#clients.close()]).then(() => undefined);
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -149,7 +153,7 @@ export class ZklServer implements AsyncDisposable {
 
   #stop(graceful: boolean): Promise<void> {
     this.#onStop?.();
-    const drained = this.#clients.close();
+    const drained = this.#clients.close()?.then(() => this.#clients.closed());
     return this.#backend.stop(graceful, graceful ? drained : undefined);
   }
 }

@@ -59,6 +59,23 @@ describe('a closing client', () => {
     expect(await once(await restarted.client(), nothing)).toEqual({ ran: false });
   });
 
+  it('records a job that stops its embedded server', async () => {
+    const options = { dataDir: await temporaryDirectory(fixture), port: 0, logger: false } as const;
+    const server = fixture.use(await createServer(options));
+    const client = await server.client({ drainTimeoutMs: NEVER_MS });
+    expect(await once(client, () => server.stop())).toMatchObject({ ran: true });
+  });
+
+  it.each([
+    ['an enclosing term', leading, once],
+    ['a nested lock', once, locked],
+  ] as const)('does not record a job that the signal of %s may have stopped', async (_, outer, inner) => {
+    const client = fixture.client();
+    const running = outer(client, () => inner(client, () => client.close()).then(nothing));
+    await expect(running).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });
+  });
+
   it('finishes a loop over a watch inside a term, and then releases the term', async () => {
     const [client, watching] = [fixture.client(), withResolvers<void>()];
     void leading(client, async () => {

@@ -17,7 +17,12 @@ import {
 } from '@zkl/client-sdk';
 
 const [endpoints = '', journal = ''] = process.argv.slice(2);
-const client = createClient({ endpoints: endpoints.split(','), sessionTimeoutMs: 120_000, drainTimeoutMs: 60_000 });
+const client = createClient({
+  endpoints: endpoints.split(','),
+  timeoutMs: 60_000,
+  sessionTimeoutMs: 120_000,
+  drainTimeoutMs: 60_000,
+});
 process.once('SIGTERM', () => void client.close().then(() => process.exit(0)));
 const workMs = await liveValue(client, '/work-ms', { schema: jsonCodec<number>(), default: 150 });
 

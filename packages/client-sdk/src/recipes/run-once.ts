@@ -96,6 +96,7 @@ export async function runOnce<T>(
       });
       // Repeating a finished job is allowed, but recording an unfinished one would lose it.
       if (usedSignal?.aborted === true || SessionHolding.endOf(held) !== undefined) throw held.signal.reason;
+      if (drainOf(session).isInterrupted(task)) throw drainOf(session).closing.reason;
       await record(session, entry, done, keepMs);
       return { ran: true, value };
     });

@@ -76,6 +76,8 @@ export class Drain {
   readonly #tasks = new Set<Task>();
   /** The tasks that have called `close`, and may be waiting for it. */
   readonly #closers = new Set<Task>();
+  /** The tasks in which a nested task has finished after the shutdown aborted its signal. */
+  readonly #interrupted = new WeakSet<Task>();
   readonly #reported = new WeakSet<Task>();
   readonly #closing = new AbortController();
   readonly #halfway = new AbortController();
@@ -139,6 +141,7 @@ export class Drain {
     this.workSignal().throwIfAborted();
     const stopTracking = trackContexts();
     const { stop } = task;
+    const outer = this.enclosing();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const unsubscribe =
       stop &&
@@ -150,6 +153,7 @@ export class Drain {
     this.#tasks.add(task);
     this.#hold.set(true);
     return () => {
+      if (this.#isStopped(task)) for (const each of outer) this.#interrupted.add(each);
       unsubscribe?.();
       clearTimeout(timer);
       stopTracking();
@@ -175,6 +179,20 @@ export class Drain {
     this.#advance();
     this.#closing.abort(closedError());
     return (own.length > 0 ? this.#onlyClosersLeft : this.#closed).promise;
+  }
+
+  /** What `close` returns outside of any task. */
+  get closed(): Promise<void> {
+    return this.#closed.promise;
+  }
+
+  /** Whether the calling task may have stopped early on the signal of an outer or a nested task. */
+  isInterrupted(task: Task): boolean {
+    return this.#interrupted.has(task) || this.enclosing().some((other) => other !== task && this.#isStopped(other));
+  }
+
+  #isStopped({ stop }: Task): boolean {
+    return this.#state !== 'open' && stop?.signal.aborted === true;
   }
 
   /** Stops waiting for the running tasks. This is unsafe, and meant for test clusters. */
