@@ -17,6 +17,7 @@ import { missingRightForCommand } from '../../../packages/server/src/security/au
 import { parsePolicy } from '../../../packages/server/src/security/auth/parse-policy.js';
 import { SignedTokens } from '../../../packages/server/src/security/auth/signed-tokens.js';
 import { bearerOf, looksSigned, readToken } from '../../../packages/server/src/security/auth/tokens.js';
+import { formatLease, parseLease, secretOf } from '../../../packages/server/src/coordination/lock/lease.js';
 import { bytesOfText, codeOf, must, textOf, type FuzzTarget } from '../engine/target.js';
 
 const inAuth = (...files: string[]): string[] => files.map((file) => `packages/server/src/security/auth/${file}.ts`);
@@ -145,5 +146,21 @@ const rights: FuzzTarget = {
   },
 };
 
+const lease: FuzzTarget = {
+  name: 'server-lease',
+  covers: ['packages/server/src/coordination/lock/lease.ts'],
+  valid: fc
+    .record({ epoch: fc.nat(), counter: fc.nat() })
+    .map((session) => bytesOfText(formatLease({ session, secret: secretOf('/a', String(session.counter)) }))),
+  run: (input) => {
+    const text = textOf(input);
+    const parsed = parseLease(text);
+    if (parsed === undefined) return 'refused';
+    // The last character has four unused bits.
+    must(formatLease(parsed).slice(0, -1) === text.slice(0, -1), 'a lease that is formatted differently');
+    return 'read';
+  },
+};
+
 /** The fuzz targets for authentication and authorization. */
-export const authTargets: readonly FuzzTarget[] = [policyFile, keySet, bearer, rights];
+export const authTargets: readonly FuzzTarget[] = [policyFile, keySet, bearer, rights, lease];

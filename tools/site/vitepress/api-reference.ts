@@ -7,8 +7,8 @@ import { libraryEntries, sourcesOf } from '../../one-package/entries.js';
 import { publicPackages } from '../../packages.js';
 
 const WORK = 'tools/site/vitepress/dist';
-/** Entry points for zkl's own packages, and the two libraries that their READMEs describe. */
-const INTERNAL = /\/(?:internal|signals|channels|certificates|consensus|log-store)(?:\/|$)/;
+/** Entry points for zkl's own packages, and those that READMEs or `.proto` files describe. */
+const INTERNAL = /\/(?:internal|signals|channels|certificates|consensus|log-store|protocol)(?:\/|$)/;
 /** Released exports of the other entry points that applications do not need. */
 const OMITTED = new Set([
   ...['createProcessLogger', 'ProcessLogger', 'formatAddress', 'parseAddress', 'parseMembers'],
