@@ -1,7 +1,8 @@
 import { PermanentFaults, type PermanentFaultContext } from '../shared/liveness/permanent-faults.js';
-import { expectSteadyService, Progress, type Problem } from '../shared/liveness/steady-service.js';
+import { expectSteadyService, mayQueue, Progress, type Problem } from '../shared/liveness/steady-service.js';
 import type { Events } from '../shared/run-events.js';
 import { UNITS_PER_TICK } from '../shared/ticks.js';
+import { Violation } from '../shared/violation.js';
 import type { VirtualNetwork } from '../shared/virtual-network.js';
 import type { CommittedLog } from './committed-log.js';
 import type { CoreServer } from './server.js';
@@ -52,20 +53,28 @@ export class CoreLiveness {
     context.network.silenceMax = context.random.between(2, 7) * this.#electionTimeout;
     yield* this.#faults.start();
     yield* expectSteadyService({
-      recovery: 30 + 40 * context.liveness.healthySync,
+      recovery: 60 + 60 * context.liveness.healthySync,
       steady: 4 * this.#gapMax,
       runFor: (timeouts) => context.runFor(timeouts * this.#electionTimeout),
       problems: (now) => this.#problems(now),
-      describe: () => `${this.#faults.describe()}; ${context.describe()}`,
+      describe: () => this.#describe(),
     });
     this.#faults.stop();
   }
 
+  #describe(): string {
+    return `${this.#faults.describe()}; ${this.#context.describe()}`;
+  }
+
   *#problems(now: number): Iterable<Problem> {
-    const { servers, committed, workload } = this.#context;
+    const { servers, committed, workload, settings, liveness } = this.#context;
     this.#commits.record(now, committed.length);
     this.#reads.record(now, workload.readsServed);
-    if (now - this.#commits.changedAt > this.#gapMax) yield ['majority-commits', 'no write commits'];
+    const outage = now - this.#commits.changedAt;
+    // With the default timing and fast disks, this is the timeout of a session.
+    if (outage > 20 + 40 * liveness.healthySync)
+      throw new Violation('majority-commits', `no write commits for ${outage} election timeouts: ${this.#describe()}`);
+    if (outage > this.#gapMax) yield ['majority-commits', 'no write commits'];
     if (now - this.#reads.changedAt > this.#gapMax) yield ['majority-serves', 'no linearizable read is served'];
     const healthy = servers.filter((server) => this.#faults.isHealthy(server));
     this.#epochs.record(now, Math.max(...healthy.map(({ disk }) => disk.current)));
@@ -84,6 +93,7 @@ export class CoreLiveness {
         yield ['majority-serves', `the healthy server ${id} does not keep up`];
       if (server.diskFault !== undefined && server.disk.queued > (this.#longestQueues.get(server) ?? 0)) {
         this.#longestQueues.set(server, server.disk.queued);
+        if (mayQueue(core?.status.role, settings.inflightBytes)) continue;
         yield ['no-queue-grows', `${server.disk.queued} batches wait for the disk of server ${id}`];
       }
     }

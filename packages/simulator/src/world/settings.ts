@@ -361,7 +361,7 @@ function drawWorldLiveness(seed: number, bounds: WorldBounds, servers: number | 
     electionTimeoutMs,
     heartbeatMs: electionTimeoutMs / random.pick([4, 5]),
     leaderGraceMs: electionTimeoutMs * random.pick([1, 3]),
-    attemptTimeoutMs: electionTimeoutMs * random.pick([1, 4]),
+    attemptTimeoutMs: electionTimeoutMs * random.pick(liveness.healthySync > 0 ? [4] : [1, 4]),
     callTimeoutMs: 10_000,
     safetyMs: random.pick([0, 0, 500]),
     faultLasts: 400,

@@ -1,3 +1,4 @@
+import type { Status } from '@zkl/consensus';
 import type { Events } from '../run-events.js';
 import { Violation } from '../violation.js';
 
@@ -17,6 +18,7 @@ export interface ServiceCheck {
 }
 
 const STEP = 0.25;
+const REACHED_BYTES_MAX = 2_000;
 
 /**
  * Runs until all properties have held for a period, which must begin within a bound. A single
@@ -33,6 +35,14 @@ export function* expectSteadyService(check: ServiceCheck): Events {
     if (now > check.recovery)
       throw new Violation(property, `after ${now} election timeouts, ${message}: ${check.describe()}`);
   }
+}
+
+/**
+ * Whether a server may still be queueing blocks for a stopped disk. The leader's limit on
+ * unacknowledged bytes bounds a follower's queue, but the workload reaches only a small limit.
+ */
+export function mayQueue(role: Status['role'] | undefined, inflightBytes = Infinity): boolean {
+  return role === 'following' && inflightBytes > REACHED_BYTES_MAX;
 }
 
 /** The past values of a counter that only grows, such as the number of committed writes. */

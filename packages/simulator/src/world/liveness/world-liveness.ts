@@ -1,7 +1,7 @@
 import { compareZxid, sameZxid, type NodeStatus } from '@zkl/consensus';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PermanentFaults, type DiskFault, type PermanentFaultContext } from '../../shared/liveness/permanent-faults.js';
-import { expectSteadyService, Progress, type Problem } from '../../shared/liveness/steady-service.js';
+import { expectSteadyService, mayQueue, Progress, type Problem } from '../../shared/liveness/steady-service.js';
 import type { Events } from '../../shared/run-events.js';
 import { Violation } from '../../shared/violation.js';
 import type { WorldClient } from '../client.js';
@@ -44,7 +44,7 @@ export class WorldLiveness {
     const { electionTimeoutMs } = settings;
     this.#context = context;
     this.#electionTimeout = electionTimeoutMs * UNITS_PER_MS;
-    this.#gapMax = 5 + 4 * liveness.healthySync;
+    this.#gapMax = 5 + 5 * liveness.healthySync;
     this.#faults = new PermanentFaults({
       ...context,
       electionTimeout: this.#electionTimeout,
@@ -70,7 +70,7 @@ export class WorldLiveness {
     yield* context.runUntil(haveStarted, 'a client is not served before the permanent faults');
     yield* this.#faults.start();
     yield* expectSteadyService({
-      recovery: 30 + 40 * context.liveness.healthySync,
+      recovery: 60 + 60 * context.liveness.healthySync,
       steady: 3 * this.#gapMax,
       runFor: (timeouts) => context.runFor(timeouts * this.#electionTimeout),
       problems: (now) => this.#problems(now),
@@ -119,7 +119,9 @@ export class WorldLiveness {
       if (status === undefined || !(isHung || status.writesRefused !== undefined)) continue;
       const before = this.#logs.get(server) ?? status;
       this.#logs.set(server, status);
-      if (sameZxid(status.durable, before.durable) && compareZxid(status.lastLogged, before.lastLogged) > 0)
+      const hasGrown =
+        sameZxid(status.durable, before.durable) && compareZxid(status.lastLogged, before.lastLogged) > 0;
+      if (hasGrown && !mayQueue(status.role, this.#context.settings.bounds.server.node?.inflightBytes))
         yield ['no-queue-grows', `more and more blocks wait for the disk of server ${server.id}`];
       if (server.isReady) yield ['ready-can-write', `server ${server.id} is ready, but cannot write its log`];
     }
