@@ -172,6 +172,22 @@ it('restarts of a follower do not end reads while a majority cannot write', () =
   expect(disks.serving).toEqual([1, 3]);
 });
 
+it('slow disks replace a leader with a hung disk that one of them cannot reach', () => {
+  const disks = new Disks(3);
+  disks.set([1, 2, 3], SECOND / 2);
+  disks.play('propose 3', 1);
+  disks.set([3], HUNG);
+  disks.play('cut 3 1\npropose 3', 10);
+  expect(disks.serving).toEqual([1, 2]);
+});
+
+it('a looking server with a hung disk does not end reads while a majority cannot write', () => {
+  const disks = new Disks(3);
+  disks.set([2, 3], HUNG);
+  disks.play('propose 3\nsettle\ncut 2 3', 10);
+  expect(disks.serving).toEqual([1, 3]);
+});
+
 it('a single stall of 1 s changes nothing', () => {
   const disks = new Disks(3);
   disks.set([3], HUNG);
