@@ -414,4 +414,46 @@ const ZOOKEEPER = [
   },
 ];
 
-export const PLANTED_BUGS = [...ELECTION, ...LEARNER, ...LEADER, ...DRIVER, ...MEMBERS, ...SERVER, ...ZOOKEEPER];
+/** @type {readonly PlantedBug[]} */
+const LIVENESS = [
+  {
+    file: 'core/election.ts',
+    text: `this.#deferTicks = deferTicksOf(ctx);`,
+    planted: `this.#deferTicks = planted('bad-disk-stands') ? 0 : deferTicksOf(ctx);`,
+  },
+  {
+    file: 'core/disk-health.ts',
+    text: `  get isStalled(): boolean {`,
+    planted: `  get isStalled(): boolean {
+    if (planted('bad-disk-stands')) return false;`,
+  },
+  {
+    file: 'core/consensus-core.ts',
+    text: `  get withdrawn(): Withdrawal | undefined {`,
+    planted: `  get withdrawn(): Withdrawal | undefined {
+    if (planted('bad-disk-keeps-clients')) return undefined;`,
+  },
+  {
+    file: 'core/disk-health.ts',
+    text: `  get hasStopped(): boolean {`,
+    planted: `  get hasStopped(): boolean {
+    if (planted('bad-disk-keeps-clients')) return false;`,
+  },
+  {
+    file: 'core/attempt-timeouts.ts',
+    text: `  get promiseTicks(): number {`,
+    planted: `  get promiseTicks(): number {
+    if (planted('timeouts-stop-growing')) return Math.min(this.#backoffTicks, this.#contactTicksMax);`,
+  },
+];
+
+export const PLANTED_BUGS = [
+  ...LIVENESS,
+  ...ELECTION,
+  ...LEARNER,
+  ...LEADER,
+  ...DRIVER,
+  ...MEMBERS,
+  ...SERVER,
+  ...ZOOKEEPER,
+];

@@ -1,7 +1,14 @@
 /** What each planted bug does, keyed by the names that switch it on, joined with `+`. */
 export type BugDescriptions = Readonly<Record<string, string>>;
 
+const LIVENESS_DESCRIPTIONS: BugDescriptions = {
+  'bad-disk-stands': 'A server that cannot store an epoch stands for election, and wins by its id.',
+  'bad-disk-keeps-clients': 'A follower that cannot write its log keeps serving an outdated state.',
+  'timeouts-stop-growing': 'Discovery and synchronization never get more than the synchronization timeout.',
+};
+
 export const CORE_DESCRIPTIONS: BugDescriptions = {
+  ...LIVENESS_DESCRIPTIONS,
   'vote-with-committed': 'An election compares the last applied zxid instead of the last logged one.',
   'ack-before-durable': 'A block is acknowledged before it is flushed.',
   'ack-new-leader-before-durable': 'NEWLEADER is acknowledged before the history is durable.',
@@ -79,6 +86,7 @@ export const NODE_DESCRIPTIONS: BugDescriptions = {
 };
 
 export const WORLD_DESCRIPTIONS: BugDescriptions = {
+  ...LIVENESS_DESCRIPTIONS,
   'watch-resume-skips': 'The first change after a reconnect is not delivered.',
   'watch-tells-after-the-reply': 'Responses overtake earlier events.',
   'watch-splits-a-transaction': 'Only half of the events of a write are delivered.',

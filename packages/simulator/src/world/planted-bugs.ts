@@ -1,3 +1,4 @@
+import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './bounds.js';
 import { FIRST_RELEASE } from './releases.js';
@@ -348,4 +349,5 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     { batchesPerSession: 1, moveRate: 0.5 },
     { faults: only('oneWay', 'slowDisk'), faultEvery: 1_000, aimAtLeader: 0 },
   ),
+  ...PLANTED_LIVENESS_BUGS,
 ];

@@ -1,0 +1,34 @@
+import { expect, it } from 'vitest';
+import { CORE_LEVEL } from './core/level.js';
+import { WORLD_LEVEL } from './world/level.js';
+import type { LevelName } from './shared/level.js';
+import { describeAgain } from './shared/report.js';
+import { runMany, type Totals } from './shared/run-many.js';
+import { runSeed } from './shared/run-seed.js';
+import { PERMANENT_FAULTS } from './shared/liveness/settings.js';
+
+const MODE = { liveness: true };
+
+function failuresOf(level: LevelName, { failures }: Totals<unknown>): string[] {
+  return failures.map(({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain(level, seed, MODE)}`);
+}
+
+it('a healthy majority of cores serves despite every kind of permanent fault', async () => {
+  const totals = await runMany(CORE_LEVEL, { ...MODE, from: 1, seeds: 200 });
+  expect(failuresOf('core', totals)).toEqual([]);
+  expect([...PERMANENT_FAULTS, 'allDisksSlow'].filter((kind) => !totals.counts.has(`permanent ${kind}`))).toEqual([]);
+});
+
+it('a healthy majority of servers keeps writes, watches, locks and sessions working', async () => {
+  const totals = await runMany(WORLD_LEVEL, { ...MODE, from: 1, seeds: 6, servers: 3 });
+  expect(failuresOf('world', totals)).toEqual([]);
+  expect(totals.counts.get('permanent fullDisk')).toBeGreaterThan(0);
+});
+
+it('the liveness mode gives the same trace for the same seed', async () => {
+  const hashes = async (): Promise<string[]> => [
+    (await runSeed(CORE_LEVEL, 1, MODE)).traceHash,
+    (await runSeed(WORLD_LEVEL, 1, MODE)).traceHash,
+  ];
+  expect(await hashes()).toEqual(await hashes());
+});

@@ -1,0 +1,32 @@
+import type { PlantedBug } from '../planted-bug.js';
+import { drawLiveness, type LivenessSettings } from './settings.js';
+
+const HUNG_FOLLOWER: LivenessSettings = {
+  ...drawLiveness(1),
+  faults: [['hungDisk']],
+  firstVictim: 'highestId',
+  movesLeader: true,
+  healthySync: 0,
+  interruption: 'stop',
+  interruptionAfter: 0.1,
+};
+
+const OUTAGE = ['majority-commits', 'live-session-survives'];
+
+interface LivenessBug extends PlantedBug<{ servers: number; liveness: LivenessSettings }> {
+  readonly by: readonly string[];
+}
+
+function bug(name: string, by: readonly string[], changes: Partial<LivenessSettings> = {}): LivenessBug {
+  const override = { servers: 3, liveness: { ...HUNG_FOLLOWER, ...changes } };
+  return { switches: [name], knownAs: '', from: 1, within: 30, liveness: true, by, override };
+}
+
+/** The bugs that the liveness mode must detect at both the core and the world level. */
+export const PLANTED_LIVENESS_BUGS: readonly LivenessBug[] = [
+  bug('bad-disk-stands', OUTAGE),
+  bug('bad-disk-keeps-clients', ['serving-is-current', 'watch-is-current', 'ready-can-write'], {
+    interruption: undefined,
+  }),
+  bug('timeouts-stop-growing', OUTAGE, { faults: [], healthySync: 4 }),
+];
