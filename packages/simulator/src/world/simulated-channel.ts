@@ -62,6 +62,8 @@ export class SimulatedChannel implements Channel {
   #ids = 0;
   #isClosed = false;
   #isProbed = false;
+  /** Numbers the pings, so that the timeout of an answered one does not apply to a later one. */
+  #probes = 0;
   aliveAtMs = 0;
 
   constructor(context: ChannelContext, server: Party) {
@@ -108,12 +110,14 @@ export class SimulatedChannel implements Channel {
     const connection = this.#connection;
     if (connection?.isReady !== true || this.#isProbed) return;
     this.#isProbed = true;
+    const probe = ++this.#probes;
     this.#post(connection, { kind: 'ping' });
     const { process } = this.#context;
     process.afterMs(timeoutMs, () =>
       // If this process was paused, the pong may already be waiting, so handle input first.
       process.nextTurn(() => {
-        if (this.#isProbed && this.#connection === connection) this.#drop('The server does not answer pings');
+        const isUnanswered = this.#isProbed && this.#probes === probe;
+        if (isUnanswered && this.#connection === connection) this.#drop('The server does not answer pings');
       }),
     );
   }
