@@ -185,7 +185,7 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('commit-without-quorum', 1, 200),
   bug('serve-without-quorum', 1, 200),
   bug('read-without-quorum', 305, 800, 'etcd 3.5'),
-  bug('promise-before-durable', 950, 100, '', SLOW_PROMISES),
+  bug('promise-before-durable', 2650, 100, '', SLOW_PROMISES),
   bug('empty-folder-votes', 140, 800),
   bug('elect-by-id+skip-history-check', 1, 200),
   bug('guest-counts-at-once', 1, 100, '', LOST_DISKS),
