@@ -35,14 +35,20 @@ interface Run {
   readonly command: Command;
 }
 
-function holdOf({ name, command }: Run): { name: string; token: bigint; fromMs: number; toMs: number }[] {
+function holdOf({
+  name,
+  command,
+}: Run): { name: string; output: string; token: bigint; fromMs: number; toMs: number }[] {
   const output = command.output();
   // The shell's command does not know when the lease ends, but the script's trace shows it.
-  const ends = [...output.matchAll(/\+ end=(\d+)/g)].map(([, ms]) => Number(ms));
+  // Release sets the variable too, to a time at which the lease may be long over.
+  const ends = [...output.split('+ call Release')[0]!.matchAll(/\+ end=(\d+)/g)].map(([, ms]) => Number(ms));
   const endMs = name === 'shell' ? Math.max(...ends) : Infinity;
   const steps = [...output.matchAll(/token (\d+) at (\d+)\n/g)].filter(([, , ms]) => Number(ms) < endMs);
   const [first, last] = [steps[0], steps.at(-1)];
-  return first && last ? [{ name, token: BigInt(first[1]!), fromMs: Number(first[2]), toMs: Number(last[2]) }] : [];
+  return first && last
+    ? [{ name, output, token: BigInt(first[1]!), fromMs: Number(first[2]), toMs: Number(last[2]) }]
+    : [];
 }
 
 test.skipIf(!hasTools)(
@@ -108,7 +114,7 @@ test.skipIf(!hasTools)(
     expect(Math.min(...counts)).toBeGreaterThan(5);
     holds.slice(1).forEach((hold, at) => {
       const before = holds[at]!;
-      expect(hold.fromMs, `${hold.name} after ${before.name}`).toBeGreaterThanOrEqual(before.toMs);
+      expect(hold.fromMs, `${hold.name} after ${before.name}:\n${before.output}`).toBeGreaterThanOrEqual(before.toMs);
       expect(hold.token).toBeGreaterThan(before.token);
     });
   },
