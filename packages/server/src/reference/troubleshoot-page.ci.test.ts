@@ -51,8 +51,10 @@ const isLogger = (node: ts.Node | undefined): boolean => /logger$/i.test(node?.g
 
 /** `event level` for all that a file may log. Throws where a line could go unseen. */
 function messagesIn(file: string, text: string): string[] {
+  // This file repeats the lines of a child process, which are found where the child writes them.
+  const forwards = file.endsWith('child-logs.ts');
   return parse(file, text).flatMap((node) => {
-    if (ts.isElementAccessExpression(node) && isLogger(node.expression)) unreadable(node);
+    if (ts.isElementAccessExpression(node) && isLogger(node.expression) && !forwards) unreadable(node);
     if (ts.isVariableDeclaration(node) && !ts.isIdentifier(node.name) && isLogger(node.initializer)) unreadable(node);
     if (!ts.isPropertyAccessExpression(node) || !LEVELS.includes(node.name.text)) return [];
     const { parent, expression, name } = node;
