@@ -33,7 +33,8 @@ export function* scanQueue(tree: Tree, lock: string, isOwn: (entry: Entry) => bo
   const entries: Entry[] = [];
   let own: Entry | undefined;
   let nextNumber = 0;
-  for (let startAfter = ''; ; yield) {
+  // The CommonJS build cannot parse a bare `yield` before a parenthesis.
+  for (let startAfter = ''; ; yield undefined) {
     const page = tree.children(lock, { startAfter, limit: PAGE_SIZE, withStat: true });
     if (page.kind === 'error') break;
     if (startAfter === '') nextNumber = Math.floor(((page.stat.cversion >>> 0) + page.stat.numChildren) / 2);
