@@ -1,11 +1,12 @@
 // Runs the programs and commands of the quick start, and of the page for each job.
-import { createClient, withLock, type Client } from '@zkl/client-sdk';
+import { createClient, type Client } from '@zkl/client-sdk';
+import { drainOf } from '@zkl/client-sdk/internal';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { blockOf, compile } from '../simulation/load-program.js';
+import { fileOf } from '../simulation/load-program.js';
 import { Project, readPage } from './follow-page.js';
 
 test('the quick start does what it says', async () => {
@@ -32,13 +33,10 @@ test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holde
   const { endpoints } = await startCluster(cleanup, 1);
   const db = await openDatabase(
     cleanup,
-    'CREATE TABLE accounts (id int, balance int, token bigint NOT NULL DEFAULT 0)\nINSERT INTO accounts VALUES (1, 100)\n',
+    'CREATE TABLE accounts (id int, balance bigint, token bigint NOT NULL DEFAULT 0); INSERT INTO accounts VALUES (1, 100)',
   );
-  type Deposit = (client: Client, db: Database, id: number, amount: number) => Promise<void>;
-  const deposit = (await compile(
-    blockOf('docs/locks.md', '// deposit.ts'),
-    'deposit',
-  )(() => ({ withLock }))) as Deposit;
+  type Deposit = (client: Client, db: Pick<Database, 'query'>, id: number, amount: number) => Promise<void>;
+  const { deposit } = (await import(fileOf('docs/locks.md', '// deposit.ts'))) as { deposit: Deposit };
 
   /** Starts a deposit, and pauses it between its read and its write. */
   async function startPaused() {
@@ -54,6 +52,8 @@ test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holde
   }
 
   const stale = await startPaused();
+  // Otherwise `close` would keep the lock for the paused function.
+  drainOf(stale.client).abandon();
   await stale.client.close();
   const next = await startPaused();
   await expect(stale.resume()).rejects.toMatchObject({

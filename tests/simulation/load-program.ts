@@ -1,56 +1,51 @@
-/** Runs the unchanged source of a program, with its top-level `await`, as a simulated process. */
-import { EventEmitter } from 'node:events';
-import { readFileSync } from 'node:fs';
-import { runInThisContext } from 'node:vm';
+/** Finds the programs of the manual and of the examples, as files that a simulated process runs. */
+import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
 import * as sdk from '@zkl/client-sdk';
+import * as fencing from '@zkl/client-sdk/recipes/fencing';
+import * as leaderElection from '@zkl/client-sdk/recipes/leader-election';
 import * as lock from '@zkl/client-sdk/recipes/lock';
-import * as queue from '@zkl/client-sdk/recipes/queue';
-import type { SimulatedProcess } from '@zkl/testing/simulation';
-import { transformSync } from 'esbuild';
+import * as partitions from '@zkl/client-sdk/recipes/partitions';
+import * as runOnce from '@zkl/client-sdk/recipes/run-once';
+import * as server from '@zkl/server';
+import { afterAll } from 'vitest';
 import * as zod from 'zod';
 import { blocksOf } from '../cli/follow-page.js';
 
-export interface Surroundings {
-  /** Receives what the program prints, or sends to its parent process. */
-  readonly print: (line: string) => unknown;
-  readonly argv?: readonly string[];
-  readonly fetch?: (url: string, request: { headers: Record<string, string> }) => Promise<unknown>;
-}
+/** The packages that a user would have installed. Here they come from their sources. */
+export const modules = {
+  '@zkl/client-sdk': sdk,
+  '@zkl/client-sdk/recipes/fencing': fencing,
+  '@zkl/client-sdk/recipes/leader-election': leaderElection,
+  '@zkl/client-sdk/recipes/lock': lock,
+  '@zkl/client-sdk/recipes/partitions': partitions,
+  '@zkl/client-sdk/recipes/run-once': runOnce,
+  '@zkl/server': server,
+  zod,
+};
 
-export type Program = (p: SimulatedProcess, surroundings: Surroundings) => Promise<void>;
+export const inRepository = (path: string): URL => new URL(`../../${path}`, import.meta.url);
 
-export const readSource = (path: string): string => readFileSync(new URL(`../../${path}`, import.meta.url), 'utf8');
+// It is inside the repository, so that vitest can resolve the imports of a saved file.
+const reports = fileURLToPath(inRepository('reports'));
+mkdirSync(reports, { recursive: true });
+const directory = mkdtempSync(join(reports, 'programs-'));
+afterAll(() => rmSync(directory, { recursive: true }));
 
 /** The first code block of a page that contains `marker`. */
 export const blockOf = (page: string, marker: string): string =>
-  blocksOf(readSource(page)).find(({ text }) => text.includes(marker))!.text;
+  blocksOf(readFileSync(inRepository(page), 'utf8')).find(({ text }) => text.includes(marker))!.text;
 
-/** Turns a module into a function of its imports and globals. `result` is what that returns. */
-export function compile(source: string, result = ''): (...values: unknown[]) => Promise<unknown> {
-  const body = transformSync(source, { loader: 'ts', target: 'node20' })
-    .code.replace(
-      /^import \{([^}]*)\} from (".*");/gm,
-      (_, names: string, from: string) => `const {${names.replaceAll(' as ', ': ')}} = load(${from});`,
-    )
-    .replace(/^export /gm, '');
-  return runInThisContext(
-    `async (load, process, console, fetch) => {${body}\nreturn ${result}}`,
-  ) as () => Promise<void>;
+/** Saves files in a new directory, and returns the path of the first. */
+export function save(files: Readonly<Record<string, string>>): string {
+  const own = mkdtempSync(join(directory, 'app-'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(own, name), text);
+  return join(own, Object.keys(files)[0]!);
 }
 
-export function loadProgram(source: string): Program {
-  const main = compile(source);
-  return async (p, { print, argv = [], fetch }) => {
-    const cluster = { endpoints: [], [Symbol.asyncDispose]: () => Promise.resolve() };
-    const own = { ...sdk, ...lock, ...queue, ...zod, createClient: () => p.client(), openCluster: () => cluster };
-    const load = (name: string): object => (name.startsWith('node:') ? process.getBuiltinModule(name)! : own);
-    // The parent process answers each message after a second.
-    const send = (message: unknown): void => {
-      print(typeof message === 'object' ? JSON.stringify(message) : `${message as string}`);
-      setTimeout(() => events.emit('message'), 1_000);
-    };
-    const events = Object.assign(new EventEmitter(), { argv: ['', '', ...argv], env: {}, send, disconnect: () => 0 });
-    p.signal.addEventListener('abort', () => events.emit('SIGTERM'));
-    await main(load, events, { log: print, error: () => undefined }, fetch);
-  };
+/** Saves a code block under the name in its first line. */
+export function fileOf(page: string, marker: string): string {
+  const text = blockOf(page, marker);
+  return save({ [/^\/\/ (\S+)\n/.exec(text)?.[1] ?? 'main.ts']: text });
 }

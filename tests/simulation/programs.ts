@@ -1,9 +1,10 @@
 // The programs of the manual's job pages and of the examples, under faults of their processes.
 import assert from 'node:assert/strict';
+import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { enqueue } from '@zkl/client-sdk/recipes/queue';
 import type { Scenario, Simulation } from '@zkl/testing/simulation';
-import { blockOf, loadProgram, readSource, type Surroundings } from './load-program.js';
+import { fileOf, inRepository, modules } from './load-program.js';
 import { expectFault, NAMES, survive, type Scenarios } from './support.js';
 
 interface Line {
@@ -11,7 +12,8 @@ interface Line {
   readonly text: string;
 }
 
-interface Options extends Partial<Pick<Surroundings, 'fetch'>> {
+interface Options {
+  readonly fetch?: (url: string, request: { headers: Record<string, string> }) => Promise<unknown>;
   /** The program promises to outlive faults, so any error of it is a failure. */
   readonly isService?: boolean;
 }
@@ -19,8 +21,19 @@ interface Options extends Partial<Pick<Surroundings, 'fetch'>> {
 /** Starts a program in three processes, under a supervisor. Returns their growing output. */
 type Start = (sim: Simulation, options?: Options) => Line[];
 
-function scenarioOf(source: string, scenario: (sim: Simulation, start: Start) => Promise<void>): Scenario {
-  const program = loadProgram(source);
+/** The `process` of an example's worker, whose parent answers each message after a second. */
+function childProcess(name: string, print: (text: string) => void): object {
+  const child = new EventEmitter();
+  const send = (message: string | object): void => {
+    print(typeof message === 'object' ? JSON.stringify(message) : message);
+    setTimeout(() => child.emit('message'), 1_000);
+  };
+  process.on('SIGTERM', () => child.emit('SIGTERM'));
+  const env = { ZKL_ENDPOINTS: '127.0.0.1:1' };
+  return Object.assign(child, { argv: ['', '', '/example', name], env, send, disconnect: () => undefined });
+}
+
+function scenarioOf(file: string | URL, scenario: (sim: Simulation, start: Start) => Promise<void>): Scenario {
   const start: Start = (sim, { isService = false, fetch } = {}) => {
     const lines: Line[] = [];
     for (const name of NAMES) {
@@ -28,9 +41,14 @@ function scenarioOf(source: string, scenario: (sim: Simulation, start: Start) =>
       sim.process(
         name,
         async (p) => {
-          const surroundings = { print, argv: ['/example', name], ...(fetch && { fetch: p.remote(fetch) }) };
-          if (isService) return program(p, surroundings);
-          await program(p, surroundings).catch((error: unknown) => assert.doesNotThrow(() => expectFault(error)));
+          const globals = {
+            console: { log: print, error: () => undefined },
+            ...(fetch && { fetch: p.remote(fetch) }),
+            ...(file instanceof URL && { process: childProcess(name, print) }),
+          };
+          const running = p.run(file, { modules, globals });
+          if (isService) return running;
+          await running.catch((error: unknown) => assert.doesNotThrow(() => expectFault(error)));
           await sleep(4_000);
           return process.exit();
         },
@@ -43,10 +61,10 @@ function scenarioOf(source: string, scenario: (sim: Simulation, start: Start) =>
 }
 
 const page = (name: string, marker: string, scenario: Parameters<typeof scenarioOf>[1]): Scenarios => ({
-  [`${marker} in docs/${name}.md`]: scenarioOf(blockOf(`docs/${name}.md`, marker), scenario),
+  [`${marker} in docs/${name}.md`]: scenarioOf(fileOf(`docs/${name}.md`, marker), scenario),
 });
 const example = (path: string, scenario: Parameters<typeof scenarioOf>[1]): Scenarios => ({
-  [`examples/${path}`]: scenarioOf(readSource(`examples/${path}`), scenario),
+  [`examples/${path}`]: scenarioOf(inRepository(`examples/${path}`), scenario),
 });
 
 const matches = (lines: readonly Line[], pattern: RegExp): string[] =>
@@ -141,6 +159,14 @@ export const PROGRAMS: Scenarios = {
     const lines = start(sim);
     await survive(sim, () => matches(lines, /task (\d+)/).length);
     assertUnique(matches(lines, /task (\d+)/));
+  }),
+  ...page('quick-start', '// service.mjs', async (sim, start) => {
+    const lines = start(sim);
+    await survive(sim, () => matches(lines, /says (hello)/).length);
+    await sim.cluster.client().put('/app/flags', '{"greeting": "ahoy"}');
+    await sim.sleep(1_000);
+    assert.deepEqual(await nextLines(sim, lines), ['the leader says ahoy']);
+    assert.equal(lines.at(-1)!.name, lines.at(-2)!.name, 'two processes lead');
   }),
 };
 

@@ -1,33 +1,39 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { chmodSync, existsSync, readdirSync } from 'node:fs';
+import { createRequire } from 'node:module';
 import { join } from 'node:path';
 import { temporaryDirectory, type Cleanup } from './cleanup.js';
+import { until } from './until.js';
 
 const VERSIONS = '/usr/lib/postgresql';
 export const postgresBin = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
   .map((version) => join(VERSIONS, version, 'bin'))
   .find((directory) => existsSync(join(directory, 'initdb')));
 
+/** The part of a `Pool` of `pg` that tests use. */
 export interface Database {
+  readonly totalCount: number;
+  connect(): Promise<Pick<Database, 'query'> & { release(): void }>;
+  end(): Promise<void>;
   query(text: string, values?: readonly unknown[]): Promise<{ rowCount: number; rows: { balance: string }[] }>;
 }
 
-/** PostgreSQL in single-user mode, with the part of the interface of `pg` that the page uses. */
+/** Starts PostgreSQL on a Unix socket in a temporary directory, and runs `setup` in it. */
 export async function openDatabase(cleanup: Cleanup, setup: string): Promise<Database> {
   const cwd = await temporaryDirectory(cleanup);
   chmodSync(cwd, 0o777);
   // PostgreSQL refuses to run as root.
   const options = { cwd, encoding: 'utf8', stdio: 'pipe', ...(process.getuid?.() === 0 && { uid: 65_534 }) } as const;
-  execFileSync(join(postgresBin!, 'initdb'), ['--no-sync', '--no-locale', '-D', 'data'], options);
-  const run = (input: string): string =>
-    execFileSync(join(postgresBin!, 'postgres'), ['--single', '-F', '-D', 'data', 'postgres'], { ...options, input });
-  run(setup);
-  return {
-    query: async (text, values = []) => {
-      const statement = /^UPDATE (?!.*RETURNING)/.test(text) ? `${text} RETURNING balance` : text;
-      const output = run(`PREPARE s AS ${statement}\nEXECUTE s${values.length > 0 ? `(${values.join()})` : ''}\n`);
-      const rows = [...output.matchAll(/balance = "(\d+)"/g)].map(([, balance = '']) => ({ balance }));
-      return { rowCount: rows.length, rows };
-    },
-  };
+  execFileSync(join(postgresBin!, 'initdb'), ['--no-sync', '--no-locale', '-U', 'postgres', '-D', 'data'], options);
+  const flags = ['-F', '-D', 'data', '-h', '', '-k', cwd, '-p', '5432'];
+  const server = spawn(join(postgresBin!, 'postgres'), flags, { ...options, stdio: 'ignore' });
+  const exited = once(server, 'exit');
+  cleanup.add(() => (server.kill(), exited));
+  const { Pool } = createRequire(import.meta.url)('pg') as { Pool: new (options: object) => Database };
+  const pool = new Pool({ host: cwd, port: 5432, user: 'postgres', database: 'postgres' });
+  cleanup.add(() => pool.end());
+  await until(() => pool.query('SELECT').then(Boolean, () => false));
+  await pool.query(setup);
+  return pool;
 }

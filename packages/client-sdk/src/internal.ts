@@ -1,4 +1,10 @@
-/** The rules that zkl's adapters share with its recipes. This entry may change in any release. */
+/**
+ * What zkl's adapters and `simulate()` need of the client. This entry may change in any release.
+ */
+export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
+export type { ClientObserver } from './engine/shared/client-observer.js';
+export type { ObservedOperation, Operation } from './engine/shared/operation.js';
+export { PATIENTLY } from './recipes/internal/own-znode.js';
 export { Drain } from './engine/shared/drain.js';
 export { SessionHolding } from './recipes/internal/holding.js';
 export { diagnosticsOf, drainOf } from './recipes/internal/lasting.js';

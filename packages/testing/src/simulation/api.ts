@@ -46,10 +46,16 @@ export interface Simulation {
   /** The simulated cluster. Its `client()` lets the scenario prepare and check znodes. */
   readonly cluster: TestCluster;
   /**
-   * Starts a process, which lives until a fault ends it. Then `main` is called again. An uncaught
-   * error or `process.exit()` fails the run, unless `restartOnCrash` is set.
+   * Starts a process, which lives until it exits or a fault ends it, and then starts again. An
+   * uncaught error or an exit code other than 0 fails the run, unless `restartOnCrash` is set.
+   *
+   * @param main - A function, or an entry file as for {@link SimulatedProcess.run}.
    */
-  process(name: string, main: (p: SimulatedProcess) => unknown, options?: { readonly restartOnCrash?: boolean }): void;
+  process(
+    name: string,
+    main: ((p: SimulatedProcess) => unknown) | string | URL,
+    options?: { readonly restartOnCrash?: boolean },
+  ): void;
   /** Injects random faults for this long. Resolves when the last one is over. */
   faults(ms: number, kinds?: readonly FaultKind[]): Promise<void>;
   sleep(ms: number): Promise<void>;
@@ -66,13 +72,41 @@ export interface SimulatedProcess {
   readonly name: string;
   /** Aborted by a deploy, like SIGTERM. The process ends when `main` does, or after 10 s. */
   readonly signal: AbortSignal;
-  /** Creates a client of the simulated cluster. */
+  /** Creates a client of the simulated cluster, as `createClient` does inside the process. */
   client(options?: Omit<NodeClientOptions, 'endpoints' | 'connect' | 'telemetry'>): Client;
   /**
    * Puts an object, such as a database or a fake of one, behind the simulated network. Each call
    * is atomic, copies plain data, and may use real I/O. A failed assertion in it fails the run.
    */
   remote<T extends object>(target: T): Remote<T>;
+  /**
+   * Puts a `Pool` of the package `pg` behind the simulated network. The result has `query`,
+   * `connect` and `end`, with promises. A statement waits for a lock in virtual time, and a
+   * transaction rolls back when its process dies or its connection is reset.
+   */
+  postgres<T extends PostgresPool>(pool: T): T;
+  /**
+   * Runs a JavaScript or TypeScript file, and resolves with its exports. Each call evaluates the
+   * application's own modules afresh, while packages are shared. Needs the package `esbuild`.
+   *
+   * @param file - A file URL, or a path relative to the working directory.
+   */
+  run<Exports = unknown>(file: string | URL, options?: RunOptions): Promise<Exports>;
+}
+
+/** What the modules of an entry file get in place of the real thing. */
+export interface RunOptions {
+  /** Exports by package name, or by a path relative to the entry file, such as `./db.js`. */
+  readonly modules?: Readonly<Record<string, object>> | undefined;
+  /** Global variables, such as `fetch`. By default, `console` prints to the trace. */
+  readonly globals?: Readonly<Record<string, unknown>> | undefined;
+}
+
+/** The part of a `Pool` of the package `pg` that the simulation uses. */
+export interface PostgresPool {
+  readonly totalCount: number;
+  readonly options?: { readonly max?: number | undefined };
+  connect(): Promise<unknown>;
 }
 
 /** An object whose methods all return promises. Async methods keep their overloads and generics. */

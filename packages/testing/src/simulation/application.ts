@@ -1,34 +1,36 @@
 import { Duplex } from 'node:stream';
-import { createClient, type Client } from '@zkl/client-sdk';
+import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
+import type { ClientInterceptor } from '@zkl/client-sdk/internal';
 import { TestClusterError } from '../errors.js';
 import type { Party } from '../memory-network.js';
 import { onSession } from '../test-client.js';
 import type { TestCluster } from '../test-cluster.js';
 import type { SimulatedProcess } from './api.js';
-import type { CallType, FaultInjector, Target } from './faults.js';
-import { isAssertion, remote } from './remote.js';
+import { ClientActivity } from './client-activity.js';
+import { runEntryFile } from './entry-file.js';
+import type { FaultInjector, Target } from './faults.js';
+import { isAssertion } from './is-assertion.js';
+import { simulatedPool } from './postgres.js';
+import { ProcessExit } from './process-globals.js';
+import { remote, sender } from './remote.js';
 import { ScheduledProcess, type Scheduler } from './scheduler.js';
 
 type Run = { readonly scheduler: Scheduler; readonly injector: FaultInjector; readonly cluster: TestCluster };
-type Log = (text: string, isBad?: boolean) => void;
 
 const SHUTDOWN_GRACE_MS = 10_000;
+const IDLE_CHECK_MS = 100;
 const RESTART_MS = 1_000;
-/** The names of the client's spans for writes. */
-const WRITES = /^(create|put|set|delete|transaction|register(Write|Guess))/;
 
 /** One instance of the application, which is restarted whenever its process has ended. */
 export class Application implements Target {
   readonly name: string;
   process!: ScheduledProcess;
   party!: Party;
-  locks: string[] = [];
+  locks: readonly string[] = [];
   deploy!: () => Promise<void>;
   readonly #run: Run;
   readonly #main: (p: SimulatedProcess) => unknown;
   readonly #restartsOnCrash: boolean;
-  #waits: string[] = [];
-  #releasedMs = -1;
 
   constructor(run: Run, name: string, main: (p: SimulatedProcess) => unknown, restartsOnCrash: boolean) {
     [this.#run, this.name, this.#main, this.#restartsOnCrash] = [run, name, main, restartsOnCrash];
@@ -37,107 +39,113 @@ export class Application implements Target {
 
   async kill(downMs: number): Promise<void> {
     this.process.kill();
-    [this.locks, this.#waits] = [[], []];
+    this.locks = [];
     this.#run.cluster.network.resetSilently(this.party);
     await this.#run.scheduler.world.sleep(downMs);
     this.#run.scheduler.record(() => `${this.name} restarts`);
     this.#start();
   }
 
+  /** Adds to the trace what the process holds and waits for. */
+  logLocks(all: readonly Application[]): void {
+    if (this.locks.length > 0) this.process.log('still holds', this.locks.join(', '), true);
+    for (const { what, sinceMs } of this.process.lockWaits) {
+      const holders = all.flatMap(({ name, locks }) => (locks.includes(what) ? name : [])).join(' and ');
+      const since = `since ${(sinceMs / 1_000).toFixed(3)} s`;
+      this.process.log('has waited for', `${what} ${since}${holders && `, held by ${holders}`}`, true);
+    }
+  }
+
   #start(): void {
-    const [run, name, stop] = [this.#run, this.name, new AbortController()];
-    const { scheduler } = run;
-    const process = (this.process = new ScheduledProcess(name, scheduler, (cause) => {
-      if (!process.isAlive) return;
-      if (isAssertion(cause) || !(this.#restartsOnCrash || stop.signal.aborted))
-        return scheduler.fail(new Error(`${name} crashed: ${String(cause)}`, { cause }));
-      run.scheduler.record(() => `${name} exits: ${String(cause)}`);
-      void this.kill(RESTART_MS);
-    }));
-    const party = (this.party = run.cluster.network.addClient());
+    const [{ scheduler, injector, cluster }, name, stop] = [this.#run, this.name, new AbortController()];
+    const process: ScheduledProcess = new ScheduledProcess(name, scheduler, (cause) => {
+      if (process.isAlive) this.#onExit(cause, stop.signal.aborted);
+    });
+    const activity = new ClientActivity(injector, this, process);
+    [this.process, this.party, this.locks] = [process, cluster.network.addClient(), activity.locks];
+    process.interceptClient = this.#interceptor(activity);
+    const send = sender(injector, this, process);
+    let [hasReturned, usesSignal, isFile] = [false, false, false];
     const handle: SimulatedProcess = {
       name,
-      signal: stop.signal,
-      client: (options) => this.#client(process, party, options),
-      remote: (target) => remote(run.injector, this, process, target),
+      get signal() {
+        usesSignal = true;
+        return stop.signal;
+      },
+      client: (options = {}) => {
+        const reserved = ['endpoints', 'connect', 'telemetry'].find((key) => Reflect.get(options, key) !== undefined);
+        if (reserved !== undefined) throw new TestClusterError('BAD_ARGUMENTS', `p.client() sets ${reserved} itself`);
+        return process.enter(() => createClient({ ...options, endpoints: cluster.endpoints }));
+      },
+      remote: (target) => remote(send, target),
+      postgres: (pool) => simulatedPool(send, process, pool),
+      run: (file, options) => {
+        isFile = true;
+        return runEntryFile(process, file, options);
+      },
     };
-    let hasReturned = false;
     const done = process
       .enter(async () => {
         await process.sleep(scheduler.machine.random.below(200));
         await this.#main(handle);
         hasReturned = true;
       })
-      .catch(process.crash);
+      .catch((error: unknown) => process.onUncaught(error));
     this.deploy = async () => {
-      process.enter(() => process.nextTurn(() => stop.abort()));
+      const { world } = scheduler;
+      const hasHandler = process.events.listenerCount('SIGTERM') > 0;
+      if (isFile && !hasHandler && !usesSignal) {
+        process.log('exits:', 'it has no SIGTERM handler');
+        return this.kill(RESTART_MS);
+      }
+      process.enter(() => process.nextTurn(() => (stop.abort(), process.events.emit('SIGTERM', 'SIGTERM', 15))));
+      const untilIdle = async (): Promise<void> => {
+        do await world.sleep(IDLE_CHECK_MS);
+        while (process.isAlive && (process.references > 0 || process.isPaused));
+      };
       // If `main` only started timers, it cannot show when their work is finished.
-      await Promise.race([scheduler.world.sleep(SHUTDOWN_GRACE_MS), ...(hasReturned ? [] : [done])]);
-      await (process.isAlive ? this.kill(RESTART_MS) : scheduler.world.sleep(RESTART_MS));
+      const ends = hasHandler ? [untilIdle()] : hasReturned ? [] : [done];
+      await Promise.race([world.sleep(SHUTDOWN_GRACE_MS), ...ends]);
+      await (process.isAlive ? this.kill(RESTART_MS) : world.sleep(RESTART_MS));
     };
   }
 
-  #client(process: ScheduledProcess, party: Party, options: Parameters<SimulatedProcess['client']>[0] = {}): Client {
-    const run = this.#run;
-    const reserved = ['endpoints', 'connect', 'telemetry'].find((key) => Reflect.get(options, key) !== undefined);
-    if (reserved !== undefined) throw new TestClusterError('BAD_ARGUMENTS', `p.client() sets ${reserved} itself`);
-    const log: Log = (text, isBad) =>
-      void (process.isAlive && run.scheduler.record(() => `${this.name} ${text}`, { mark: isBad ? '*' : undefined }));
-    const client = createClient({
-      name: this.name,
-      // The client survives a listener that throws, but the run must not hide its failed assertion.
-      logger: {
-        info: () => undefined,
-        warn: ({ event, err }) => event === 'callback_failed' && isAssertion(err) && process.crash(err),
-      },
-      ...options,
-      endpoints: run.cluster.endpoints,
-      connect: ({ host, port }) => {
-        // The rest of the callback in which a process dies still runs, but reaches nobody.
-        if (!process.isAlive) return Object.assign(new Duplex({ read() {}, write() {} }), { connecting: true });
-        // A process that only watches makes no calls.
-        run.injector.onActivity();
-        return run.cluster.network.connect(party, `${host}:${port}`);
-      },
-      telemetry: { paths: true, tracer: { startSpan: (span) => this.#span(span.slice('zkl '.length), log) } },
-    });
-    onSession(client, (session) => {
-      run.injector.onSession(session.timeoutMs);
-      session.onState((state) => state === 'expired' && log('finds its session expired', true));
-    });
-    return client;
+  #onExit(cause: unknown, isStopping: boolean): void {
+    const isExpected = this.#restartsOnCrash || isStopping || (cause instanceof ProcessExit && cause.isSuccess);
+    if (isAssertion(cause) || !isExpected)
+      return this.#run.scheduler.fail(new Error(`${this.name} crashed: ${String(cause)}`, { cause }));
+    this.process.log('exits:', cause instanceof ProcessExit ? cause.message : String(cause));
+    void this.kill(RESTART_MS);
   }
 
-  /** A span reports a call or a lock of the client at its start, before any request is sent. */
-  #span(kind: string, log: Log) {
-    const [{ injector, scheduler }, locks, waits] = [this.#run, this.locks, this.#waits];
-    // The calls of locks, such as transactions, often have no path. Their timing identifies them.
-    const isOfLock =
-      /^(lock|session)/.test(kind) || this.#releasedMs === scheduler.nowMs || (waits.length > 0 && locks.length === 0);
-    const type: CallType = isOfLock ? 'lock' : WRITES.test(kind) ? 'write' : 'read';
-    const seen: Record<string, string | undefined> = {};
-    if (kind === 'lock wait') waits.push(kind);
-    if (kind !== 'lock hold') injector.onCall(this, type, kind);
-    return {
-      isRecording: () => true,
-      setStatus: () => undefined,
-      setAttributes(attributes: Record<string, unknown>): void {
-        const { 'zkl.path': path = '', 'zkl.lock.token': token } = Object.assign(seen, attributes) as typeof seen;
-        if (!('zkl.lock.token' in attributes)) return;
-        locks.push(path);
-        log(`acquires ${path}, token ${token}`);
-      },
-      end: (): void => {
-        const { 'zkl.path': path = '', 'zkl.code': code, 'zkl.outcome': outcome } = seen;
-        const result = outcome === 'unknown' ? `${code}, outcome unknown` : code;
-        if (type === 'write') log(`writes to zkl: ${`${kind} ${path}`.trim()} -> ${result}`, outcome === 'unknown');
-        if (type !== 'lock') injector.onServed(this, type);
-        if (kind === 'lock wait') waits.pop();
-        if (kind !== 'lock hold') return;
-        locks.splice(locks.indexOf(path), 1);
-        this.#releasedMs = scheduler.nowMs;
-        log(`${code === 'OK' ? 'releases' : 'has lost'} ${path}`, code !== 'OK');
-      },
+  #interceptor(activity: ClientActivity): ClientInterceptor {
+    const [{ cluster, injector }, { process, party }] = [this.#run, this];
+    return (given, create): Client => {
+      const isForOtherCluster = String(given.endpoints) !== String(cluster.endpoints);
+      const options: NodeClientOptions = {
+        name: this.name,
+        // The client survives a listener that throws, but the run must not hide a failed assertion.
+        logger: {
+          info: () => undefined,
+          warn: ({ event, err }) => event === 'callback_failed' && isAssertion(err) && process.crash(err),
+        },
+        ...given,
+        ...(isForOtherCluster && { tls: undefined, credentials: undefined }),
+        endpoints: cluster.endpoints,
+        connect: ({ host, port }) => {
+          // The rest of the callback in which a process dies still runs, but reaches nobody.
+          if (!process.isAlive) return Object.assign(new Duplex({ read() {}, write() {} }), { connecting: true });
+          // A process that only watches makes no calls.
+          injector.onActivity();
+          return cluster.network.connect(party, `${host}:${port}`);
+        },
+      };
+      const client = create(options, activity);
+      onSession(client, (session) => {
+        injector.onSession(session.timeoutMs);
+        session.onState((state) => state === 'expired' && process.log('finds', 'its session expired', true));
+      });
+      return client;
     };
   }
 }

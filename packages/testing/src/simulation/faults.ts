@@ -28,8 +28,11 @@ export interface CallFault {
 
 /** A remote call, a read or write of the application in zkl, or one that a lock makes. */
 export type CallType = 'remote' | 'read' | 'write' | 'lock';
-/** What starts a fault: any call of the application, one of a lock's holder, and so on. */
-type Aim = 'call' | 'holder' | 'write' | 'lock' | 'time';
+/**
+ * What starts a fault: any call of the application, one of a lock's holder, and so on. `work` is
+ * like `holder`, but never falls back to the calls that a lock makes.
+ */
+type Aim = 'call' | 'holder' | 'work' | 'write' | 'lock' | 'time';
 
 const FAULT_EVERY_MS = 12_000;
 const isOfCalls = (kind: FaultKind): boolean => (CALL_FAULTS as readonly string[]).includes(kind);
@@ -72,7 +75,9 @@ export class FaultInjector {
   #planned = 0;
   #hasOwnCalls = false;
   #hasHolders = false;
-  #hasRemoteCalls = false;
+  #remoteCallMs = -Infinity;
+  /** The kill of a holder, if no call has triggered it in time. */
+  #overdueKill: Fault | undefined;
   /** Faults must be able to outlast every session. */
   #lengthMaxMs = 30_000;
 
@@ -109,9 +114,33 @@ export class FaultInjector {
         else if (targets.length > 0) this.#start(fault, targets[Math.floor(fault.target * targets.length)]!, '');
       });
     }
-    await scheduler.world.sleep(ms);
+    // One kills a holder in the middle of its work.
+    const kill = kinds.includes('kill') && this.#killHolder(draw(['kill']), ms, apps);
+    await Promise.all([kill, scheduler.world.sleep(ms)]);
     for (const fault of faults) this.#armed.delete(fault);
     await Promise.all(this.#ends);
+  }
+
+  /** Prefers one of the holder's calls. A holder that makes none is killed in the last quarter. */
+  async #killHolder(drawn: Fault, ms: number, apps: Target[]): Promise<void> {
+    const fault: Fault = { ...drawn, aim: 'work', skips: this.#plan.between(0, 3), length: 0 };
+    if (this.#only?.has(fault.number) === false) return;
+    const scheduler = this.#scheduler;
+    const endMs = scheduler.nowMs + ms;
+    void scheduler.world.sleep(ms * (0.05 + fault.target / 2)).then(() => this.#armed.add(fault));
+    await scheduler.world.sleep(ms * 0.75);
+    this.#overdueKill = fault;
+    for (; this.#armed.has(fault) && scheduler.nowMs < endMs - 200; await scheduler.world.sleep(100))
+      for (const app of apps) if (!app.process.isPaused) this.killOverdueHolder(app);
+    for (const app of apps) this.killOverdueHolder(app);
+    this.#armed.delete(fault);
+  }
+
+  /** Also called at each acquisition, because a lock may be held for no time at all. */
+  killOverdueHolder(app: Target): void {
+    this.#hasHolders ||= app.locks.length > 0;
+    const fault = this.#overdueKill;
+    if (fault !== undefined && this.#armed.has(fault) && app.locks.length > 0) this.#start(fault, app, '');
   }
 
   onSession(timeoutMs: number): void {
@@ -124,11 +153,21 @@ export class FaultInjector {
     this.#hasOwnCalls ||= type !== 'lock';
     this.#hasHolders ||= app.locks.length > 0;
     const isOwn = type !== 'lock' || !this.#hasOwnCalls;
-    this.#hasRemoteCalls ||= type === 'remote';
+    if (type === 'remote') this.#remoteCallMs = this.#scheduler.nowMs;
+    const expectsRemoteCall = type !== 'remote' && this.#scheduler.nowMs - this.#remoteCallMs < FAULT_EVERY_MS;
     const isHolder = isOwn && (this.#hasHolders ? app.locks.length > 0 : this.#mayBeHolder(type));
-    const fits = { call: isOwn, holder: isHolder, write: type === 'write', lock: type === 'lock', time: false };
+    const fits = {
+      call: isOwn,
+      holder: isHolder,
+      work: isHolder && type !== 'lock',
+      write: type === 'write',
+      lock: type === 'lock',
+      time: false,
+    };
     const due = [...this.#armed].filter((fault) => {
       if (!fits[fault.aim] || !app.process.isAlive || app.process.isPaused) return false;
+      // At a call to zkl it would only be one more partition.
+      if (isOfCalls(fault.kind) && expectsRemoteCall) return false;
       fault.seen.push(method);
       return this.#only ? this.#only.get(fault.number) === triggerOf(fault, method) : fault.seen.length > fault.skips;
     });
@@ -144,7 +183,7 @@ export class FaultInjector {
 
   /** Leases and claims report no holder. Their own calls go to zkl, and a holder's are remote. */
   #mayBeHolder(type: CallType): boolean {
-    return this.#hasHolders || type === 'remote' || !this.#hasRemoteCalls;
+    return this.#hasHolders || type === 'remote' || this.#remoteCallMs < 0;
   }
 
   onServed(app: Target, type: CallType): void {
@@ -155,7 +194,7 @@ export class FaultInjector {
     const scheduler = this.#scheduler;
     const log = (text: string): void => {
       this.injected.set(fault.number, trigger);
-      scheduler.record(() => text, { mark: '!' });
+      scheduler.record(() => text, { mark: '!', key: text });
     };
     this.#armed.delete(fault);
     const end = scheduler.world.enter(() => this.#perform(fault, app, call, log));
@@ -185,6 +224,7 @@ export class FaultInjector {
         const ended = block((from, to) => from === party || to === party, this.#endOf(fault, app, ms));
         if (fault.hitsRequest) call.heldUntil = ended;
         await ended;
+        if (!process.isAlive) return;
         log(`${name} resumes`);
         // It may read its input before its overdue timers fire.
         if (fault.target < 0.7) await scheduler.world.sleep(0);

@@ -1,18 +1,18 @@
-/** Detects what would escape virtual time or end the test runner, and fails the run instead. */
+/** Detects what would escape virtual time, and fails the run instead. */
 import { createHook } from 'node:async_hooks';
 import { writeSync } from 'node:fs';
-import { Socket } from 'node:net';
-import { runInThisContext } from 'node:vm';
-import { Worker } from 'node:worker_threads';
+import { Server, Socket } from 'node:net';
+import { BroadcastChannel, MessagePort, Worker } from 'node:worker_threads';
 import { TestClusterError } from '../errors.js';
 import { replace } from '../virtual-time/virtual-globals.js';
 import { running, type ScheduledProcess } from './scheduler.js';
 import { placeOf, siteOf } from './trace.js';
 
 /** Async resources that depend on other programs or on real time. */
-const UNCONTROLLED = /^(TCP|UDP|PIPECONNECT|GETADDRINFO|QUERYWRAP|PROCESSWRAP|WORKER$|FSEVENT|Timeout|Immediate)/;
-/** Work of the thread pool, which finishes by itself: files, modules, cryptography, compression. */
-const AWAITED = /^(FSREQ|FILEHANDLECLOSEREQ|ZLIB|(?!HTTP)[A-Z\d]+REQUEST$)/;
+const UNCONTROLLED =
+  /^(TCP|UDP|PIPECONNECT|GET(ADDR|NAME)INFO|QUERYWRAP|PROCESSWRAP|WORKER$|FSEVENT|STATWATCHER|Timeout|Immediate)/;
+/** Reads and writes of files and modules, which finish by themselves. */
+const AWAITED = /^(FSREQ|FILEHANDLECLOSEREQ)/;
 /** The promises, ticks and clock reads in one event that count as an endless loop. */
 const WORK_MAX = 1_000_000;
 
@@ -28,7 +28,11 @@ const failLoop = (owner: ScheduledProcess): Error =>
 function failIo(owner: ScheduledProcess, what: string): Error {
   if (what === 'Timeout' || what === 'Immediate')
     return fail(owner, 'set a real timer', 'Import the simulation before the module that sets it');
-  return fail(owner, `used real I/O (${what})`, 'Use p.client(), p.remote() or sim.outside()');
+  return fail(
+    owner,
+    `used real I/O (${what})`,
+    'Create clients inside the process, and use p.remote() or sim.outside() for the rest',
+  );
 }
 
 /** Like `running`, but throws in a loop that polls a clock. */
@@ -50,46 +54,49 @@ function stopLoop(owner: ScheduledProcess, resource: object): void {
   throw failure;
 }
 
-function init(id: number, type: string, _trigger: number, resource: { ondone?: unknown; buffer?: unknown }): void {
+function init(id: number, type: string, _trigger: number, resource: object): void {
   const owner = running();
   if (owner === undefined) return;
   if ((owner.scheduler.work += 1) > WORK_MAX) stopLoop(owner, resource);
-  if (type === 'PROMISE') return;
+  if (type === 'PROMISE' || type === 'zkl.timer' || type === 'TickObject') return;
   if (UNCONTROLLED.test(type)) failIo(owner, type);
+  if (type === 'MESSAGEPORT') ownPorts.add(resource);
   if (!AWAITED.test(type)) return;
-  // The synchronous forms of cryptography and compression create the resource, but no callback.
-  const isPending = (): boolean => type.startsWith('F') || Boolean(resource.ondone ?? resource.buffer);
-  owner.scheduler.waits.set(type === 'ZLIB' ? resource : id, { what: type, site: siteOf(init), isPending });
-  if (type !== 'ZLIB') waitsById.set(id, owner.scheduler.waits);
+  owner.scheduler.waits.set(id, { what: type, site: siteOf(init) });
+  waitsById.set(id, owner.scheduler.waits);
+  completionHook.enable();
 }
 
+/** The ports that a process has created. Test runners and module loaders use others. */
+const ownPorts = new WeakSet<object>();
 const waitsById = new Map<number, Map<unknown, unknown>>();
 
-function after(id: number): void {
-  if (waitsById.get(id)?.delete(id) === true) waitsById.delete(id);
-}
+/** It is called after every callback, so it is only enabled once a process has used a file. */
+const completionHook = createHook({
+  after(id) {
+    waitsById.get(id)?.delete(id);
+    waitsById.delete(id);
+  },
+});
 
 /** The hook slows every promise down, so it is only enabled by the first simulation. */
-export const ioHook: { enable(): void } = createHook({ init, after });
+export const ioHook: { enable(): void } = createHook({ init });
 
 export function installGuards(): void {
   const refuse = (what: string) => (owner: ScheduledProcess) => {
     throw failIo(owner, what);
   };
   // Connections and threads that were opened before the run create no async resource.
-  const unlessStdio = (socket: unknown) => ((socket as { _isStdio?: boolean })._isStdio ? undefined : running());
-  replace(Socket.prototype, unlessStdio, { write: refuse('a socket') });
+  const unlessStdio = (socket: unknown) =>
+    running() && socket !== process.stdout && socket !== process.stderr ? running() : undefined;
+  replace(Socket.prototype, unlessStdio, { write: refuse('a socket'), connect: refuse('a socket') });
+  replace(Server.prototype, running, { listen: refuse('a server') });
   replace(Worker.prototype, running, { postMessage: refuse('a worker thread') });
   replace(globalThis, running, { fetch: refuse('fetch') });
-  replace(process, running, {
-    exit(owner, code = 0) {
-      const error = new Error(`process.exit(${String(code)}) ${placeOf(siteOf(Reflect.get(process, 'exit')))}`);
-      owner.crash(error);
-      throw error;
-    },
-  });
-  // Jest gives tests a copy of `process`, which receives no events.
-  const ifUncaught = (_: unknown, event: unknown) =>
-    event === 'unhandledRejection' || event === 'uncaughtException' ? running() : undefined;
-  replace(runInThisContext('process') as object, ifUncaught, { emit: (owner, _, error) => (owner.crash(error), true) });
+  const ifOwnPort = (port: unknown) => (ownPorts.has(port as object) ? running() : undefined);
+  replace(MessagePort.prototype, ifOwnPort, { postMessage: refuse('a MessageChannel') });
+  replace(BroadcastChannel.prototype, running, { postMessage: refuse('a BroadcastChannel') });
+  replace(Atomics, running, { wait: refuse('Atomics.wait'), waitAsync: refuse('Atomics.waitAsync') });
+  const { locks } = Object(Reflect.get(globalThis, 'navigator')) as { locks?: object };
+  if (locks !== undefined) replace(locks, running, { request: refuse('navigator.locks') });
 }

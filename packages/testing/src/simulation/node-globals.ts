@@ -1,41 +1,78 @@
 /** Replaces the timers, clocks and random numbers that only applications use. */
 import nodeCrypto from 'node:crypto';
-import { syncBuiltinESMExports } from 'node:module';
+import { EventEmitter, on } from 'node:events';
 import timers from 'node:timers';
 import timerPromises from 'node:timers/promises';
 import { TestClusterError } from '../errors.js';
-import type { Random } from '../virtual-time/random.js';
+import { Random } from '../virtual-time/random.js';
 import { fillRandom, installGlobals, replace, replaceTimers, type Sources } from '../virtual-time/virtual-globals.js';
+import { installClocks } from './clocks.js';
 import { countedRunning } from './guards.js';
 import { context, running } from './scheduler.js';
-import { siteOf } from './trace.js';
+import { placeOf, siteOf } from './trace.js';
 
-type Options = { signal?: AbortSignal } | undefined;
+type Options = { signal?: AbortSignal; ref?: boolean } | undefined;
+
+const seeded = () => (context.getStore()?.isRemote ? context.getStore()?.serving : running()?.scheduler);
 
 /** A remote call has real timers for its I/O, but its timestamps and ids must be repeatable. */
 const sources: Sources = {
   process: countedRunning,
   wallClock: () => countedRunning() ?? context.getStore()?.serving?.world,
-  random: () => (context.getStore()?.isRemote ? context.getStore()?.serving : running()?.scheduler)?.values,
+  random: () => seeded()?.numbers,
 };
 
+const POOL_BYTES_MIN = 256;
+const forPools = new Random(0);
+
+/**
+ * Libraries such as nanoid keep a pool of random bytes between runs. If a replay refilled it with
+ * the same bytes, the ids that were left in it would be issued twice.
+ */
+function bytesFor(_?: unknown, target?: unknown): Random | undefined {
+  const bytes = seeded()?.bytes;
+  const size = typeof target === 'number' ? target : ((target as ArrayBuffer | undefined)?.byteLength ?? 0);
+  return bytes && size >= POOL_BYTES_MIN && placeOf(siteOf(bytesFor, 2)).includes('node_modules') ? forPools : bytes;
+}
+
 /** With `ms` of null, it waits for the next iteration of the event loop. */
-function sleep(ms: number | null, value: unknown, { signal }: Options = {}): Promise<unknown> {
+function sleep(ms: number | null, value: unknown, { signal, ref = true }: Options = {}): Promise<unknown> {
   return new Promise((resolve, reject) => {
-    const fields = { name: 'AbortError', code: 'ABORT_ERR' };
-    const abort = (): void =>
+    const abort = (): void => {
+      timer[Symbol.dispose]();
+      const fields = { name: 'AbortError', code: 'ABORT_ERR' };
       reject(Object.assign(new Error('The operation was aborted', { cause: signal?.reason }), fields));
+    };
     const wake = (): void => (signal?.removeEventListener('abort', abort), resolve(value));
-    if (signal?.aborted === true) return abort();
-    signal?.addEventListener('abort', abort, { once: true });
-    return void (ms === null ? timers.setImmediate(wake) : timers.setTimeout(wake, ms));
+    const timer = ms === null ? timers.setImmediate(wake) : timers.setTimeout(wake, ms);
+    if (!ref) timer.unref();
+    if (signal?.aborted === true) abort();
+    else signal?.addEventListener('abort', abort, { once: true });
   });
+}
+
+/** As in Node.js, the interval keeps running while the consumer works, and its ticks add up. */
+async function* ticks(ms: number, value: unknown, { signal, ref = true }: Options = {}): AsyncGenerator {
+  const emitter = new EventEmitter();
+  const events = on(emitter, 'tick', signal && { signal });
+  const timer = timers.setInterval(() => emitter.emit('tick'), ms);
+  if (!ref) timer.unref();
+  try {
+    for await (const _ of events) yield value;
+  } finally {
+    timer.close();
+  }
 }
 
 const uuid = (random: Random): string =>
   fillRandom(random, Buffer.alloc(15))
     .toString('hex')
     .replace(/(.{8})(.{4})(.{3})(.{3})/, '$1-$2-4$3-8$4-');
+
+function uuidV7(random: Random): string {
+  const time = Date.now().toString(16).padStart(12, '0');
+  return `${time.slice(0, 8)}-${time.slice(8)}-7${uuid(random).slice(15)}`;
+}
 
 function fill(random: Random, target: ArrayBufferView | ArrayBuffer, offset = 0, size?: number): unknown {
   const view = ArrayBuffer.isView(target) ? target : new Uint8Array(target);
@@ -73,38 +110,27 @@ export function installNodeGlobals(): void {
   replace(timerPromises, running, {
     setTimeout: (_, ms = 1, value, options: Options) => sleep(Number(ms), value, options),
     setImmediate: (_, value, options: Options) => sleep(null, value, options),
-    async *setInterval(_, ms = 1, value, options: Options) {
-      for (;;) yield await sleep(Number(ms), value, options);
-    },
+    setInterval: (_, ms = 1, value, options: Options) => ticks(Number(ms), value, options),
   });
   replace(timerPromises.scheduler, running, {
     wait: (_, ms: number, options: Options) => sleep(ms, undefined, options),
     yield: () => sleep(null, undefined),
   });
-  replace(process.hrtime, sources.process, { bigint: (owner) => BigInt(owner.monotonicMs() * 1e6) });
-  replace(process, sources.process, {
-    uptime: (owner) => owner.monotonicMs() / 1_000,
-    hrtime(owner, [seconds, nanos]: [number, number] = [0, 0]) {
-      const elapsed = owner.monotonicMs() * 1e6 - seconds * 1e9 - nanos;
-      return [Math.floor(elapsed / 1e9), elapsed % 1e9];
-    },
-  });
-  replace(crypto, sources.random, { randomUUID: uuid });
+  installClocks(sources);
+  replace(crypto, bytesFor, { randomUUID: uuid, getRandomValues: fillRandom });
   // node-cron remembers its tasks by UUID across runs, and would reject those of a replay.
   const isNodeCron = (): boolean => /node_modules.node-cron/.test(siteOf(isNodeCron, 3).stack ?? '');
-  replace(nodeCrypto, () => (running() && isNodeCron() ? undefined : sources.random()), { randomUUID: uuid });
-  replace(nodeCrypto, sources.random, {
+  replace(nodeCrypto, () => (running() && isNodeCron() ? undefined : bytesFor()), { randomUUID: uuid });
+  if ('randomUUIDv7' in nodeCrypto) replace(nodeCrypto, bytesFor, { randomUUIDv7: uuidV7 });
+  replace(nodeCrypto, bytesFor, {
     randomBytes: orCallback((random, size: number) => fillRandom(random, Buffer.alloc(size))),
-    randomInt: orCallback((random, a: number, b?: number) =>
-      b === undefined ? random.below(a) : random.between(a, b - 1),
-    ),
     randomFill: orCallback(fill),
     randomFillSync: fill,
   });
-  globalThis.Date = Date.prototype.constructor = new Proxy(Date, {
-    construct: (real, values, target) =>
-      Reflect.construct(real, values.length > 0 ? values : [real.now()], target) as Date,
+  replace(nodeCrypto, sources.random, {
+    randomInt: orCallback((random, a: number, b?: number) =>
+      b === undefined ? random.below(a) : random.between(a, b - 1),
+    ),
   });
-  syncBuiltinESMExports();
   installed = fakeable();
 }

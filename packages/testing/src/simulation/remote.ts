@@ -1,21 +1,20 @@
-import { inspect, types } from 'node:util';
+import { types } from 'node:util';
 import type { Remote } from './api.js';
 import type { FaultInjector, Target } from './faults.js';
+import { isAssertion } from './is-assertion.js';
 import type { ScheduledProcess } from './scheduler.js';
-import { siteOf } from './trace.js';
+import { show, siteOf } from './trace.js';
 
-const LATENCY_MS_MAX = 5;
+export const LATENCY_MS_MAX = 5;
 
-const show = (value: unknown): string =>
-  inspect(value, { breakLength: Infinity, compact: true, maxStringLength: 70, maxArrayLength: 8 }).slice(0, 120);
+/** Runs real I/O for a remote call, while virtual time stands still. */
+export type Perform = (call: () => unknown) => Promise<unknown>;
+type Serve = (values: unknown[], perform: Perform) => Promise<unknown>;
+/** Sends a call through the simulated network. `serve` runs when it arrives. */
+export type Send = (method: string, values: unknown[], serve: Serve) => Promise<unknown>;
+
 const headline = (error: unknown) => String((error as Error | undefined)?.message ?? error).split('\n')[0];
-const connectionReset = (): Error => Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
-
-/** Whether `node:assert`, vitest or Jest threw this, or its cause, as `withLock` may wrap it. */
-export function isAssertion(error: unknown): boolean {
-  const { name, matcherResult, cause } = Object(error) as Record<string, unknown>;
-  return name === 'AssertionError' || matcherResult !== undefined || (cause !== undefined && isAssertion(cause));
-}
+export const connectionReset = (): Error => Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
 
 /** Copies plain data as a network would. A shared row would never be stale, and so hide bugs. */
 function copy<T>(value: T, copies = new Map<unknown, unknown>()): T {
@@ -31,34 +30,34 @@ function copy<T>(value: T, copies = new Map<unknown, unknown>()): T {
   return result as T;
 }
 
-/** Implements `SimulatedProcess.remote`. A request that was sent outlives its sender. */
-export function remote<T extends object>(
-  injector: FaultInjector,
-  app: Target,
-  process: ScheduledProcess,
-  root: T,
-): Remote<T> {
+/** A request that was sent outlives its sender. */
+export function sender(injector: FaultInjector, app: Target, process: ScheduledProcess): Send {
   const { scheduler } = process;
   const latencyMs = (): number => scheduler.machine.random.fraction() * LATENCY_MS_MAX;
 
-  async function send(method: string, serve: (...values: unknown[]) => unknown, given: unknown[]): Promise<unknown> {
-    const [site, sent, values] = [siteOf(send), copy(given), copy(given)];
-    const record = (outcome: () => string): void =>
-      scheduler.record(() => `${app.name}: ${method}(${sent.map(show).join(', ')}) ${outcome()}`, { site });
+  async function send(method: string, given: unknown[], serve: Serve): Promise<unknown> {
+    const [site, sent, values] = [siteOf(send, 8), copy(given), copy(given)];
+    const record = (kind: string, outcome: () => string): void =>
+      scheduler.record(() => `${app.name}: ${method}(${sent.map(show).join(', ')}) ${outcome()}`, {
+        site,
+        key: `${app.name} ${method} ${kind}`,
+      });
     const fault = process.isAlive ? injector.onCall(app, 'remote', method) : { isUnsent: true };
     if (fault.isUnsent === true) return new Promise(() => undefined);
     await Promise.all([fault.heldUntil, scheduler.world.sleep(latencyMs())]);
     if (fault.loses === 'request') {
-      record(() => 'does not arrive');
+      record('lost', () => 'does not arrive');
       await process.sleep(latencyMs());
       throw connectionReset();
     }
     // Calls whose delays ended together must not run together.
     await scheduler.world.sleep(0);
-    const call = async () => copy(await serve(...values));
-    const [result] = await Promise.allSettled([scheduler.outside({ what: `${method}()`, site }, call, true)]);
+    const perform: Perform = (call) =>
+      scheduler.outside({ what: `${method}()`, site }, async () => copy(await call()), true);
+    const [result] = await Promise.allSettled([serve(values, perform)]);
     const shown = result.status === 'fulfilled' ? copy(result.value) : undefined;
-    record(() =>
+    // A count or a flag that differs in a replay reveals leftover state. Other values may hold ids.
+    record(typeof shown === 'number' || typeof shown === 'boolean' ? String(shown) : result.status, () =>
       result.status === 'fulfilled'
         ? `-> ${shown === undefined ? 'done' : show(shown)}`
         : `throws: ${headline(result.reason)}`,
@@ -72,14 +71,19 @@ export function remote<T extends object>(
     return result.value;
   }
 
+  return (method, values, serve) => process.keepAlive(send(method, values, serve));
+}
+
+/** Implements `SimulatedProcess.remote`. */
+export function remote<T extends object>(send: Send, root: T): Remote<T> {
   function wrap(target: unknown, name: string, self?: unknown): unknown {
     if (Object(target) !== target) return target;
-    const serve = (...values: unknown[]): unknown => Reflect.apply(target as () => unknown, self, values);
+    const serve: Serve = (values, perform) => perform(() => Reflect.apply(target as () => unknown, self, values));
     // The proxy's own target is empty, because it could not wrap the members of a frozen object.
     return new Proxy(typeof target === 'function' ? () => undefined : {}, {
       get: (_, key) => (typeof key === 'symbol' ? undefined : wrap(Reflect.get(target as object, key), key, target)),
       set: () => false,
-      apply: (_, _self, values: unknown[]) => send(name, serve, values),
+      apply: (_, _self, values: unknown[]) => send(name, values, serve),
     });
   }
 

@@ -1,9 +1,9 @@
-import { inspect } from 'node:util';
 import { TestClusterError } from '../errors.js';
 import { CLIENTS } from '../memory-network.js';
 import { startTestCluster, type TestCluster } from '../test-cluster.js';
-import { FAULT_KINDS, type Scenario, type SimulateOptions, type Simulation } from './api.js';
+import { FAULT_KINDS, type Scenario, type SimulatedProcess, type SimulateOptions, type Simulation } from './api.js';
 import { Application } from './application.js';
+import { check } from './check.js';
 import { FaultInjector, type Injected } from './faults.js';
 import { rejectFakeTimers } from './node-globals.js';
 import { running, Scheduler } from './scheduler.js';
@@ -14,11 +14,6 @@ import { expectProgress } from './watchdog.js';
 const TIMING = { tickMs: 100, heartbeatMs: 200, electionTimeoutMs: 1_000 };
 const RUN_MS_MAX = 3_600_000;
 const ENDLESS = 'the scenario did not end within an hour of virtual time';
-
-/** @throws {@link TestClusterError} `BAD_ARGUMENTS` unless the value is valid. */
-export function check(isValid: boolean, name: string, value: unknown, rule: string): void {
-  if (!isValid) throw new TestClusterError('BAD_ARGUMENTS', `${name} = ${inspect(value)}: must be ${rule}`);
-}
 
 /** One run of a scenario with one seed. */
 export interface Run {
@@ -39,15 +34,30 @@ export async function perform(
   const server = { metrics: false, ...options.server, timing: { ...TIMING, ...options.server?.timing } };
   const scheduler = new Scheduler(seed);
   const run = { seed, scheduler, injector: new FaultInjector(seed, scheduler, only) };
+  const applications: Application[] = [];
+  // A failure of the scenario itself is often a lack of progress, which no single event explains.
+  const fail = (error: unknown): void => {
+    for (const app of applications) app.logLocks(applications);
+    scheduler.fail(error);
+  };
+  const { exitCode } = process;
+  process.exitCode = undefined;
   await scheduler.run(async () => {
-    void scheduler.world
-      .sleep(RUN_MS_MAX)
-      .then(() => scheduler.fail(new TestClusterError('DEADLINE_EXCEEDED', ENDLESS)));
+    void scheduler.world.sleep(RUN_MS_MAX).then(() => fail(new TestClusterError('DEADLINE_EXCEEDED', ENDLESS)));
     const cluster = await startTestCluster({ servers, server });
     preventHttp2(cluster);
-    await scenario(simulationOf(run, cluster));
+    try {
+      await scenario(simulationOf(run, cluster, applications));
+    } catch (error) {
+      fail(error);
+    }
   }, ioTimeoutMs);
   expectProgress();
+  // The property cannot be replaced, so a simulated process sets that of the test runner.
+  process.exitCode = exitCode;
+  const cleanups = Promise.allSettled(scheduler.cleanups.map((cleanUp) => cleanUp()));
+  // After a timeout, a cleanup may be queued behind the call that hangs.
+  if (scheduler.failure === undefined || scheduler.waits.size === 0) await cleanups;
   return run;
 }
 
@@ -64,8 +74,11 @@ function preventHttp2({ network }: TestCluster): void {
   };
 }
 
-function simulationOf({ seed, scheduler, injector }: Run, cluster: TestCluster): Simulation {
-  const applications: Application[] = [];
+function simulationOf(
+  { seed, scheduler, injector }: Run,
+  cluster: TestCluster,
+  applications: Application[],
+): Simulation {
   const checkMs = (ms: number, min: number): void =>
     check(Number.isFinite(ms) && ms >= min && ms < RUN_MS_MAX, 'ms', ms, `at least ${min}, and less than an hour`);
   const sim: Simulation = {
@@ -82,14 +95,16 @@ function simulationOf({ seed, scheduler, injector }: Run, cluster: TestCluster):
         name,
         'a unique string',
       );
-      check(typeof main === 'function', 'main', main, 'a function');
+      const isFile = typeof main === 'string' || main instanceof URL;
+      check(isFile || typeof main === 'function', 'main', main, 'a function, or the path or URL of a file');
+      const start = isFile ? (p: SimulatedProcess) => p.run(main) : main;
       check(
         typeof restartOnCrash === 'boolean' && Object.keys(unknown).length === 0,
         'options',
         options,
         '{ restartOnCrash: boolean }',
       );
-      applications.push(new Application({ scheduler, injector, cluster }, name, main, restartOnCrash));
+      applications.push(new Application({ scheduler, injector, cluster }, name, start, restartOnCrash));
     },
     faults: async (ms, kinds = FAULT_KINDS) => {
       checkMs(ms, 1_000);
@@ -100,11 +115,15 @@ function simulationOf({ seed, scheduler, injector }: Run, cluster: TestCluster):
         throw new TestClusterError('WRONG_STATE', 'call sim.process() before sim.faults()');
       await injector.inject(ms, kinds, cluster, applications);
     },
-    sleep: async (ms) => (checkMs(ms, 0), (running() ?? scheduler.world).sleep(ms)),
+    sleep: async (ms) => {
+      checkMs(ms, 0);
+      const owner = running() ?? scheduler.world;
+      return owner.keepAlive(owner.sleep(ms));
+    },
     outside: (call) => scheduler.outside({ what: 'sim.outside()', site: siteOf(Reflect.get(sim, 'outside')) }, call),
     log: (text) => {
       if (running() !== scheduler.world) injector.onActivity();
-      scheduler.record(() => String(text), { site: siteOf(Reflect.get(sim, 'log')) });
+      scheduler.record(() => String(text), { site: siteOf(Reflect.get(sim, 'log'), 4) });
     },
   };
   return sim;

@@ -1,8 +1,11 @@
 import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks';
+import { EventEmitter } from 'node:events';
 import { setImmediate, setTimeout } from 'node:timers';
 import { inspect } from 'node:util';
+import type { ClientInterceptor } from '@zkl/client-sdk/internal';
 import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
+import { isAssertion } from './is-assertion.js';
 import { placeOf, type Site, type TraceEvent } from './trace.js';
 import { expectProgress } from './watchdog.js';
 
@@ -38,6 +41,8 @@ export class Scheduler {
   readonly world: ScheduledProcess;
   readonly trace: TraceEvent[] = [];
   readonly waits: Map<unknown, Wait> = new Map();
+  /** They free real resources after the run. */
+  readonly cleanups: (() => Promise<void>)[] = [];
   /** Promises, ticks and clock reads since the start of the event. */
   work = 0;
   failure: Error | undefined;
@@ -45,7 +50,8 @@ export class Scheduler {
   #isOver = false;
   /** Numbers the events, and their random streams. Streams 0 and 1 are the network and faults. */
   #event = 2;
-  #values: Random | undefined;
+  #numbers: Random | undefined;
+  #bytes: Random | undefined;
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -61,11 +67,16 @@ export class Scheduler {
    * The source of `Math.random` and the like. It starts anew at each event, because libraries keep
    * pools of random bytes between runs, and so draw more numbers in some runs than in others.
    */
-  get values(): Random {
-    return (this.#values ??= new Random(this.#seed, this.#event));
+  get numbers(): Random {
+    return (this.#numbers ??= new Random(this.#seed, this.#event));
   }
 
-  record(text: () => string, details?: Pick<TraceEvent, 'mark' | 'site'>): void {
+  /** The source of random bytes. It is separate, so that refilling a pool changes no delay. */
+  get bytes(): Random {
+    return (this.#bytes ??= new Random(this.#seed, 2 ** 30 + this.#event));
+  }
+
+  record(text: () => string, details?: Pick<TraceEvent, 'mark' | 'key' | 'site'>): void {
     if (this.failure === undefined) this.trace.push({ atMs: this.nowMs, text, ...details });
   }
 
@@ -115,16 +126,15 @@ export class Scheduler {
   }
 
   #pendingWait(): Wait | undefined {
-    for (const [key, wait] of this.waits) {
-      if (wait.isPending?.() !== false) return wait;
-      this.waits.delete(key);
-    }
+    if (this.waits.size > 0) for (const wait of this.waits.values()) if (wait.isPending?.() !== false) return wait;
     return vitest?.resolvingModules?.size ? { what: 'import()', site: {} } : undefined;
   }
 
   readonly #step = (): void => {
     if (this.#isOver || this.#pendingWait() !== undefined) return;
-    [this.work, this.#event, this.#values] = [0, this.#event + 1, undefined];
+    this.work = 0;
+    this.#event += 1;
+    this.#numbers = this.#bytes = undefined;
     this.machine.queue.runNext(Infinity);
   };
 }
@@ -134,12 +144,56 @@ export class ScheduledProcess extends VirtualProcess {
   readonly scheduler: Scheduler;
   /** Receives what would end a real process. */
   readonly crash: (error: unknown) => void;
+  /** The listeners that the process has added to `process`. */
+  readonly events: EventEmitter = new EventEmitter();
+  readonly onKill: (() => void)[] = [];
+  readonly lockWaits: Set<{ readonly what: string; readonly sinceMs: number }> = new Set();
+  /** Its `performance.timeOrigin`. */
+  readonly originMs: number;
+  interceptClient: ClientInterceptor | undefined;
 
   constructor(name: string, scheduler: Scheduler, crash: (error: unknown) => void) {
     super(name, scheduler.machine, 1, 2);
     this.scheduler = scheduler;
     this.crash = crash;
     this.wallOffsetMs = WALL_START_MS + Math.floor(scheduler.nowMs) - this.wallMs();
+    this.originMs = this.wallMs() - this.monotonicMs();
+  }
+
+  /** Adds a line to the trace. A replay must repeat the action, but not its details. */
+  log(action: string, details: string, isMarked = false): void {
+    const key = `${this.name} ${action}`;
+    if (this.isAlive) this.scheduler.record(() => `${key} ${details}`, { key, mark: isMarked ? '*' : undefined });
+  }
+
+  waitFor<T>(what: string, acquired: Promise<T>): Promise<T> {
+    const wait = { what, sinceMs: this.scheduler.nowMs };
+    this.lockWaits.add(wait);
+    return acquired.finally(() => this.lockWaits.delete(wait));
+  }
+
+  async keepAlive<T>(work: Promise<T>): Promise<T> {
+    this.references += 1;
+    try {
+      return await work;
+    } finally {
+      this.references -= 1;
+    }
+  }
+
+  /** Calls the process's own handler, as Node.js would. No handler can hide a failed assertion. */
+  onUncaught(error: unknown, event = 'uncaughtException'): void {
+    const emit = (): boolean => this.events.emit(event, error) || this.events.emit('uncaughtException', error, event);
+    try {
+      if (!this.isAlive || isAssertion(error) || !this.enter(emit)) this.crash(error);
+    } catch (thrown) {
+      this.crash(thrown);
+    }
+  }
+
+  override kill(): void {
+    super.kill();
+    for (const callback of this.onKill.splice(0)) callback();
   }
 
   enter<T>(call: () => T): T {
@@ -165,7 +219,7 @@ export class ScheduledProcess extends VirtualProcess {
       try {
         scope.runInAsyncScope(callback);
       } catch (error) {
-        this.crash(error);
+        this.onUncaught(error);
       }
     };
   }

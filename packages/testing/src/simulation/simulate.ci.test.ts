@@ -2,10 +2,10 @@ import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
 import { readFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
-import { scheduler, setTimeout as sleep } from 'node:timers/promises';
+import { scheduler, setInterval as every, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
-import { withLock } from '@zkl/client-sdk';
+import { createClient, withLock } from '@zkl/client-sdk';
 import { describe, expect, expectTypeOf, onTestFinished, test, vi } from 'vitest';
 import {
   simulate,
@@ -196,10 +196,124 @@ describe('a process', () => {
   });
 });
 
+describe('raises no false alarm about', () => {
+  test('clocks that do not call Date.now', async () => {
+    const { dates, offsets, intervalMs } = await inProcess(async (_, sim) => {
+      const format = new Intl.DateTimeFormat('en', { year: 'numeric', timeZone: 'UTC' });
+      const { Now } = Object(Reflect.get(globalThis, 'Temporal')) as {
+        Now?: { plainDateISO(zone: string): { year: number } };
+      };
+      const uuidV7 = Reflect.get(crypto, 'randomUUIDv7') as (() => string) | undefined;
+      const times = [Date(), new File([], 'a').lastModified, performance.timeOrigin];
+      if (uuidV7) times.push(parseInt(uuidV7().replace('-', '').slice(0, 12), 16));
+      const dates = [
+        format.format(),
+        format.formatToParts()[0]!.value,
+        ...times.map((time) => new Date(time).getUTCFullYear()),
+      ];
+      if (Now) dates.push(Now.plainDateISO('UTC').year);
+      const stamps = [performance.mark('a').startTime, performance.measure('b').duration, new Event('c').timeStamp];
+      const [offsets, startMs] = [structuredClone(stamps).map((ms) => ms - performance.now()), sim.nowMs];
+      setTimeout(() => assert.fail(), 1)[Symbol.dispose]();
+      let ticks = 0;
+      for await (const _ of every(1_000)) if ((await sleep(800, (ticks += 1))) === 4) break;
+      return { dates, offsets, intervalMs: sim.nowMs - startMs };
+    });
+    expect(new Set(dates.map(Number))).toEqual(new Set([2023]));
+    expect(offsets).toEqual([0, 0, 0]);
+    expect(intervalMs).toBeCloseTo(4_800, -2);
+  });
+
+  test('Web Crypto, whose results arrive in the order of the calls', async () => {
+    const finished = await inProcess(async (_, sim) => {
+      const [startMs, finished] = [sim.nowMs, [] as number[]];
+      const key = await crypto.subtle.importKey('raw', new Uint8Array(8), 'PBKDF2', false, ['deriveBits']);
+      const derive = async (iterations: number): Promise<void> => {
+        await crypto.subtle.deriveBits(
+          { name: 'PBKDF2', hash: 'SHA-256', salt: new Uint8Array(8), iterations },
+          key,
+          8,
+        );
+        finished.push(iterations, sim.nowMs - startMs);
+      };
+      await Promise.all([50_000, 1].map(derive));
+      return finished;
+    });
+    expect(finished).toEqual([50_000, 0, 1, 0]);
+  });
+
+  test('ids and connections that differ in a replay', async () => {
+    let next = 0;
+    const scenario: Scenario = async (sim) => {
+      sim.process('a', async (p) => {
+        for (const client = p.client(); ; await sleep(1_000)) {
+          const id = `id-${next++}`;
+          await withLock(client, `/${id}`, () => p.remote((key: string) => ({ key, socket: next }))(id));
+        }
+      });
+      await sim.faults(3_000, ['clockJump']);
+    };
+    expect(await simulate(scenario, ONE)).toMatchObject({ seeds: 1 });
+  });
+});
+
+test.each<[string, (p: SimulatedProcess) => unknown]>([
+  ['makes calls', (p) => p.remote(ignore)()],
+  ['makes no call', () => sleep(1e6)],
+  ['returns at once', ignore],
+])('every seed kills a holder that %s', async (_, work) => {
+  const scenario: Scenario = async (sim) => {
+    for (const name of ['a', 'b', 'c', 'd'])
+      sim.process(name, async (p) => {
+        for (const client = createClient(); ; await sleep(2_000)) await withLock(client, `/${name}`, () => work(p));
+      });
+    await sim.faults(12_000, ['kill', 'clockJump']);
+  };
+  const killedHolder = /(\w) acquires ((?!\1 releases)[^])* \1 is killed/;
+  await simulate(scenario, { seeds: 3, onTrace: (lines) => expect(lines.join('\n')).toMatch(killedHolder) });
+});
+
+describe('a trace', () => {
+  test('shows reads, writes and watches, but not those of a lock', async () => {
+    let texts: string[] = [];
+    await inProcess(
+      async () => {
+        const client = createClient();
+        await client.watch('/a', { data: true }).ready();
+        await withLock(client, '/locks/a', () => client.transaction().create('/a', 'one').commit());
+        await withLock(client, '/locks/a', () => client.get('/a'), { ifAvailable: true });
+      },
+      { ...ONE, onTrace: (lines) => (texts = lines.map((line) => line.slice(13))) },
+    );
+    expect(texts.filter((text) => !/acquires|releases/.test(text)).sort()).toEqual([
+      "a is notified: created /a 'one'",
+      "a reads from zkl: get /a -> 'one'",
+      "a writes to zkl: create /a 'one' -> OK",
+    ]);
+  });
+
+  test('that ends without progress says who holds and who waits', async () => {
+    const scenario: Scenario = async (sim) => {
+      for (const [name, other] of ['ab', 'ba'])
+        sim.process(name!, async (p) => {
+          const client = p.client();
+          await withLock(client, `/${name}`, () => sleep(500).then(() => withLock(client, `/${other}`, ignore)));
+        });
+      await sim.sleep(2_000);
+      assert.fail('no progress');
+    };
+    await expect(simulate(scenario)).rejects.toThrow(
+      /a still holds \/a\n.* a has waited for \/b since .*, held by b\n.* b still holds \/b\n.* held by a/,
+    );
+  });
+});
+
 describe('rejects', () => {
   const here = /.*simulate\.ci\.test\.ts:\d+/.source;
   test.each<[string, () => unknown]>([
     ['used real I/O \\(fetch\\)', () => fetch('data:,')],
+    ['used real I/O \\(a MessageChannel\\)', () => new MessageChannel().port1.postMessage(1)],
+    ['used real I/O \\(Atomics.wait\\)', () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1)],
     ['used real I/O \\(a socket\\)', () => new Socket().write('x')],
     [
       'is in a loop that never yields',

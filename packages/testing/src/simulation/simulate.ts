@@ -1,9 +1,11 @@
 import { TestClusterError } from '../errors.js';
 import type { Scenario, SimulateOptions, SimulateResult } from './api.js';
+import { check } from './check.js';
 import type { Injected } from './faults.js';
 import { ioHook } from './guards.js';
-import { check, perform as performRun, type Run } from './run.js';
+import { perform as performRun, type Run } from './run.js';
 import { running } from './scheduler.js';
+import { withSourcePositions } from './source-maps.js';
 import { difference, excerpt, format } from './trace.js';
 
 type Perform = (seed: number, only?: Injected) => Promise<Run>;
@@ -68,13 +70,13 @@ const provesNothing = (why: string): Error =>
 function rejectIdle({ seed, injector }: Run): void {
   if (injector.injected.size === 0)
     throw provesNothing(`no fault took effect with seed ${seed}. Call sim.process(), and await sim.faults()`);
-  if (injector.calls === 0) throw provesNothing('no process made a call through p.client() or p.remote()');
+  if (injector.calls === 0) throw provesNothing('no process made a call to zkl or through p.remote()');
 }
 
 function rejectDifference(run: Run, replay: Run): void {
   // A failure comes first, because it explains why a trace ends early.
   const [first, second] = [run, replay].map(({ scheduler }) => scheduler.failure?.message ?? 'passes');
-  const outcomes = first === second ? [] : [`first:  ${first}\nsecond: ${second}`];
+  const outcomes = (first === 'passes') === (second === 'passes') ? [] : [`first:  ${first}\nsecond: ${second}`];
   const found = outcomes.concat(difference(run.scheduler.trace, replay.scheduler.trace) ?? []).join('\n');
   const advice = 'Create or reset all state inside the scenario: module variables and databases outlive a run.';
   if (found === '') return;
@@ -82,9 +84,10 @@ function rejectDifference(run: Run, replay: Run): void {
   throw new TestClusterError('WRONG_STATE', message, { cause: run.scheduler.failure });
 }
 
-/** Leaves out each fault without which the run fails with the same message, except numbers. */
+/** Leaves out each fault without which the run fails with the same message, except for ids. */
 async function minimise(full: Run, perform: Perform): Promise<Run> {
-  const kindOf = ({ scheduler }: Run) => scheduler.failure?.message.split('\n')[0]!.replace(/^\S+ crashed|\d+/g, '');
+  const kindOf = ({ scheduler }: Run) =>
+    scheduler.failure?.message.split('\n')[0]!.replace(/^\S+ crashed|[\w-]{20,}|\w*\d\w*/g, '');
   let run = full;
   for (const number of [...full.injector.injected.keys()].reverse()) {
     const others = new Map(run.injector.injected);
@@ -95,6 +98,8 @@ async function minimise(full: Run, perform: Perform): Promise<Run> {
 }
 
 function report({ seed, injector, scheduler: { failure, trace } }: Run, isWhole: boolean): Error {
+  for (const error of [failure, failure?.cause as Error | undefined])
+    if (typeof error?.stack === 'string') Reflect.set(error, 'stack', withSourcePositions(error.stack));
   const count = injector.injected.size;
   const head = `Seed ${seed} fails with ${count || 'no'} fault${count === 1 ? '' : 's'}: ${failure?.message}`;
   const lines = isWhole

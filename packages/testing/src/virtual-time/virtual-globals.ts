@@ -43,34 +43,77 @@ let lastId = 2 ** 30;
 
 /** The handle that `setTimeout`, `setInterval` and `setImmediate` return. */
 class VirtualTimer {
-  readonly ref = (): this => this;
-  readonly unref = (): this => this;
-  readonly hasRef = (): boolean => true;
-  readonly refresh: () => this;
+  readonly #owner: VirtualProcess;
+  readonly #ms: number | undefined;
+  readonly #callback: Callback;
+  readonly #values: unknown[];
+  readonly #repeats: boolean;
   #generation = 0;
   #id: number | undefined;
+  #isPending = false;
+  #hasRef = true;
 
-  constructor(schedule: (fire: () => void) => void, callback: Callback, values: unknown[], repeats = false) {
+  /** @param ms - Undefined for an immediate. */
+  constructor(owner: VirtualProcess, ms: number | undefined, callback: Callback, values: unknown[], repeats = false) {
     if (typeof callback !== 'function') throw new TypeError('The "callback" argument must be of type function');
-    this.refresh = () => {
-      if (this.#generation < 0) return this;
-      const generation = (this.#generation += 1);
-      const fire = (): void => {
-        if (generation !== this.#generation) return;
-        callback(...values);
-        // As in Node.js, all intervals that elapse during a pause cause one callback after it.
-        if (repeats) schedule(fire);
-      };
-      schedule(fire);
-      return this;
-    };
+    this.#owner = owner;
+    this.#ms = ms;
+    this.#callback = callback;
+    this.#values = values;
+    this.#repeats = repeats;
     this.refresh();
+  }
+
+  refresh(): this {
+    if (this.#generation < 0) return this;
+    const generation = (this.#generation += 1);
+    const fire = (): void => {
+      if (generation !== this.#generation) return;
+      this.#setState(this.#repeats, this.#hasRef);
+      try {
+        this.#callback(...this.#values);
+      } finally {
+        // As in Node.js, all intervals that elapse during a pause cause one callback after it.
+        if (this.#repeats) this.#schedule(fire);
+      }
+    };
+    this.#schedule(fire);
+    return this.#setState(true, this.#hasRef);
+  }
+
+  ref(): this {
+    return this.#setState(this.#isPending, true);
+  }
+
+  unref(): this {
+    return this.#setState(this.#isPending, false);
+  }
+
+  /** Always true, or the client would wait for `beforeExit`, which no simulated process emits. */
+  hasRef(): boolean {
+    return true;
   }
 
   close(): this {
     this.#generation = -1;
     timersById.delete(this.#id);
+    return this.#setState(false, this.#hasRef);
+  }
+
+  #schedule(fire: () => void): void {
+    if (this.#ms === undefined) this.#owner.nextTurn(fire);
+    else this.#owner.afterMs(this.#ms, fire);
+  }
+
+  #setState(isPending: boolean, hasRef: boolean): this {
+    this.#owner.references += Number(isPending && hasRef) - Number(this.#isPending && this.#hasRef);
+    this.#isPending = isPending;
+    this.#hasRef = hasRef;
     return this;
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 
   [Symbol.toPrimitive](): number {
@@ -80,7 +123,7 @@ class VirtualTimer {
 }
 
 /** As in Node.js, a delay that is out of range counts as 1 ms. */
-const after = (owner: VirtualProcess, ms: number) => (fire: () => void) => owner.afterMs(ms < 2 ** 31 ? +ms : 1, fire);
+const inRange = (ms: number): number => (ms < 2 ** 31 ? +ms : 1);
 const findTimer = (_: unknown, timer: unknown): VirtualTimer | undefined =>
   timer instanceof VirtualTimer ? timer : timersById.get(typeof timer === 'string' ? Number(timer) : timer);
 const close = (timer: VirtualTimer): void => void timer.close();
@@ -89,11 +132,10 @@ const close = (timer: VirtualTimer): void => void timer.close();
 export function replaceTimers(object: object, { process }: Sources): (() => void)[] {
   return [
     replace(object, process, {
-      setTimeout: (owner, call: Callback, ms: number, ...values) => new VirtualTimer(after(owner, ms), call, values),
+      setTimeout: (owner, call: Callback, ms: number, ...values) => new VirtualTimer(owner, inRange(ms), call, values),
       setInterval: (owner, call: Callback, ms: number, ...values) =>
-        new VirtualTimer(after(owner, ms), call, values, true),
-      setImmediate: (owner, call: Callback, ...values) =>
-        new VirtualTimer((fire) => owner.nextTurn(fire), call, values),
+        new VirtualTimer(owner, inRange(ms), call, values, true),
+      setImmediate: (owner, call: Callback, ...values) => new VirtualTimer(owner, undefined, call, values),
     }),
     replace(object, findTimer, { clearTimeout: close, clearInterval: close, clearImmediate: close }),
   ];

@@ -45,6 +45,8 @@ export class VirtualProcess {
   wallOffsetMs = 0;
   /** The longest delay of timers and event loop iterations, in units of virtual time. */
   lateMax: number;
+  /** The number of timers and calls that would keep a real process from exiting. */
+  references = 0;
   #isAlive = true;
   #isPaused = false;
   #held: { readonly kind: Kind; readonly callback: () => void }[] = [];

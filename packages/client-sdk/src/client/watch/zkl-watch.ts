@@ -236,7 +236,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   onBatch(batch: SharedBatch): void {
     if (this.#ended || this.#isSuspended) return;
     // A watch that still waits for its snapshot has no position yet.
-    const step = this.#batches.step(batch, this.#wantsSnapshot ? undefined : this.#buffered);
+    const step = this.stepOf(batch, this.#wantsSnapshot ? undefined : this.#buffered);
     if (step === undefined) return;
     this.#buffered = step.zxid;
     if (step.kind !== 'reset') return this.#buffer.push(step);
@@ -270,8 +270,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#run?.remove(this.place);
   }
 
-  stepOf(batch: SharedBatch, told: bigint): WatchStep | undefined {
-    return this.#batches.step(batch, told);
+  stepOf(batch: SharedBatch, told: bigint | undefined): WatchStep | undefined {
+    const step = this.#batches.step(batch, told);
+    if (step !== undefined) this.#caller.clusterAccess.options.observer?.onWatchStep?.(this.#path, step);
+    return step;
   }
 
   onSingle(handedOut: bigint, isCalled: boolean): void {

@@ -1,3 +1,4 @@
+import type { WatchStep } from '../../base/api/watch.js';
 import type { ObservedOperation, Operation } from './operation.js';
 
 /**
@@ -18,4 +19,6 @@ export interface ClientObserver {
    * interest.
    */
   onLockHeld(path: string, token: bigint): ((isLost: boolean) => void) | undefined;
+  /** The watch of `path` has received something. */
+  onWatchStep?(path: string, step: WatchStep): void;
 }

@@ -1,0 +1,78 @@
+/** Stops virtual time while cryptography, compression or a compiler works on another thread. */
+import nodeCrypto from 'node:crypto';
+import type { Transform } from 'node:stream';
+import zlib from 'node:zlib';
+import { replace } from '../virtual-time/virtual-globals.js';
+import { running, type ScheduledProcess } from './scheduler.js';
+import { siteOf } from './trace.js';
+
+type Call = (...values: unknown[]) => unknown;
+type Wrapper = (owner: ScheduledProcess, real: Call, values: unknown[], self: unknown) => unknown;
+
+/** Like `replace`, for wrappers that call the original. Skips what this Node.js does not have. */
+export function wrap(object: object, names: readonly string[], wrapper: Wrapper): void {
+  for (const name of names) {
+    const real = Reflect.get(object, name) as Call | undefined;
+    if (typeof real !== 'function') continue;
+    replace(object, (self) => running() && { self }, {
+      [name]: ({ self }: { self: unknown }, ...values: unknown[]) => wrapper(running()!, real.bind(self), values, self),
+    });
+  }
+}
+
+const WITH_CALLBACK = [
+  'argon2',
+  'checkPrime',
+  'decapsulate',
+  'diffieHellman',
+  'encapsulate',
+  'generateKey',
+  'generateKeyPair',
+  'generatePrime',
+  'hkdf',
+  'pbkdf2',
+  'scrypt',
+  'sign',
+  'verify',
+];
+
+const lastJobs = new WeakMap<ScheduledProcess, Promise<unknown>>();
+
+/** Results are delivered in the order of the calls, whichever thread finishes first. */
+function awaitJob<T>(owner: ScheduledProcess, job: T): Promise<Awaited<T>> {
+  const settled = Promise.allSettled([lastJobs.get(owner), job]).then(
+    () => new Promise((resolve) => process.nextTick(resolve)),
+  );
+  lastJobs.set(owner, settled);
+  return owner.scheduler.outside({ what: 'a job of the thread pool', site: siteOf(awaitJob) }, async () => {
+    await settled;
+    return job;
+  });
+}
+
+export function installThreadPool(): void {
+  const withPromise: Wrapper = (owner, real, values) => awaitJob(owner, real(...values));
+  // `digest` is already computed on this thread.
+  const subtle = Object.keys(Object.getPrototypeOf(crypto.subtle) as object).filter((name) => name !== 'digest');
+  wrap(crypto.subtle, subtle, withPromise);
+  wrap(Object(Reflect.get(globalThis, 'WebAssembly')) as object, ['compile', 'instantiate'], withPromise);
+  wrap(nodeCrypto, WITH_CALLBACK, (owner, real, values) => {
+    if (typeof values.at(-1) !== 'function') return real(...values);
+    const callback = values.pop() as Call;
+    let finish: (results: unknown[]) => void;
+    const job = new Promise<unknown[]>((resolve) => (finish = resolve));
+    real(...values, (...results: unknown[]) => finish(results));
+    return void awaitJob(owner, job).then((results) => process.nextTick(callback, ...results));
+  });
+
+  // All compressors inherit one implementation of the `Transform` interface.
+  let base = (Reflect.get(zlib, 'Gzip') as { prototype: object }).prototype;
+  while (!Object.hasOwn(base, '_transform')) base = Object.getPrototypeOf(base) as object;
+  wrap(base, ['_transform'], ({ scheduler }, real, [chunk, encoding, callback], self) => {
+    const stream = self as Transform;
+    // A stream whose buffer is full waits for its reader, which may need time to pass.
+    const isPending = (): boolean => !stream.destroyed && stream.readableLength < stream.readableHighWaterMark;
+    scheduler.waits.set(stream, { what: 'compression', site: {}, isPending });
+    return real(chunk, encoding, (error: unknown) => (scheduler.waits.delete(stream), (callback as Call)(error)));
+  });
+}

@@ -1,0 +1,124 @@
+import assert from 'node:assert/strict';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Client } from '@zkl/client-sdk';
+import { simulate, type Scenario, type Simulation } from '@zkl/testing/simulation';
+import { beforeAll, describe, expect, test } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
+import { fileOf, modules } from './load-program.js';
+import { expectFault, repeat, startAll, survive } from './support.js';
+
+const options = { seeds: 3, minimise: false, ioTimeoutMs: 240_000 };
+let pool: Database;
+
+const reset = (sim: Simulation) =>
+  sim.outside(() => pool.query('TRUNCATE accounts; INSERT INTO accounts VALUES (1, 0, 0), (2, 0, 0)'));
+const balances = async (sim: Simulation): Promise<number[]> =>
+  (await sim.outside(() => pool.query('SELECT balance FROM accounts ORDER BY id'))).rows.map(({ balance }) =>
+    Number(balance),
+  );
+
+async function inTransaction(
+  db: Database,
+  work: (connection: Pick<Database, 'query'>) => Promise<void>,
+): Promise<void> {
+  const connection = await db.connect();
+  try {
+    await connection.query('BEGIN');
+    await work(connection);
+    await connection.query('COMMIT');
+  } catch (error) {
+    await connection.query('ROLLBACK');
+    throw error;
+  } finally {
+    connection.release();
+  }
+}
+
+const transfers =
+  (locking: string): Scenario =>
+  async (sim) => {
+    await reset(sim);
+    let done = 0;
+    startAll(sim, (p) => {
+      const db = p.postgres(pool);
+      return repeat(p, async () => {
+        await inTransaction(db, async (connection) => {
+          const { rows } = await connection.query(`SELECT balance FROM accounts WHERE id = 1 ${locking}`);
+          await connection.query('UPDATE accounts SET balance = $1 WHERE id = 1', [Number(rows[0]!.balance) - 1]);
+          await sleep(2_000);
+          await connection.query('UPDATE accounts SET balance = balance + 1 WHERE id = 2');
+        });
+        done += 1;
+      });
+    });
+    await survive(sim, () => done);
+    const [from, to] = await balances(sim);
+    assert.equal(from! + to!, 0, 'the sum has changed');
+    assert.ok(to! >= done);
+  };
+
+describe.skipIf(postgresBin === undefined)('with PostgreSQL', () => {
+  beforeAll(async () => {
+    const cleanup = new Cleanup();
+    pool = await openDatabase(cleanup, 'CREATE TABLE accounts (id int, balance int, token bigint)');
+    return () => cleanup[Symbol.asyncDispose]();
+  });
+
+  test('transactions wait for row locks, and roll back when their process is killed', async () => {
+    const lines: string[] = [];
+    await simulate(transfers('FOR UPDATE'), { ...options, onTrace: (trace) => lines.push(...trace) });
+    expect(lines.join('\n')).toMatch(/waits for a database lock/);
+    expect(lines.join('\n')).toMatch(/(\w) is killed\n(.*\n){0,2}.* rolls back the transaction of \1/);
+  });
+
+  test('transactions interleave, so a read without a lock loses updates', async () => {
+    await expect(simulate(transfers(''), options)).rejects.toThrow(/^Seed 1 .* the sum has changed/);
+  });
+
+  test.each([
+    ['', '40P01'],
+    ['NOWAIT', '55P03'],
+  ])('one of two opposite transactions fails: %s %s', async (mode, code) => {
+    await simulate(async (sim) => {
+      await reset(sim);
+      const outcomes: string[] = [];
+      for (const first of [1, 2])
+        sim.process(`p${first}`, (p) =>
+          inTransaction(p.postgres(pool), async (connection) => {
+            for (const id of [first, 3 - first])
+              await connection
+                .query(`SELECT FROM accounts WHERE id = ${id} FOR UPDATE ${mode}`)
+                .then(() => sleep(1_000));
+          }).then(
+            () => outcomes.push('committed'),
+            (error: { code: string }) => outcomes.push(error.code),
+          ),
+        );
+      await sim.faults(1_000, ['clockJump']);
+      await sim.sleep(3_000);
+      assert.deepEqual(outcomes, [code, 'committed']);
+    }, options);
+  });
+
+  test('the SQL of docs/locks.md loses no deposit', async () => {
+    type Deposit = (client: Client, db: Pick<Database, 'query'>, id: number, amount: number) => Promise<void>;
+    const file = fileOf('docs/locks.md', '// deposit.ts');
+    await simulate(async (sim) => {
+      await reset(sim);
+      let deposits = 0;
+      const query: Database['query'] = async (text, values) => {
+        const result = await pool.query(text, values);
+        if (text.includes('SET balance') && result.rowCount > 0)
+          assert.equal(values![2], (deposits += 1), 'a deposit was lost');
+        return result;
+      };
+      const unlessLost = (error: Error): void => void (/^the lock is lost/.test(error.message) || expectFault(error));
+      startAll(sim, async (p) => {
+        const [client, { deposit }] = [p.client(), await p.run<{ deposit: Deposit }>(file, { modules })];
+        return repeat(p, () => deposit(client, p.remote({ query }), 1, 1).catch(unlessLost), 3_000);
+      });
+      await survive(sim, () => deposits);
+    }, options);
+  });
+});
