@@ -20,13 +20,16 @@ setInterval(() => {
   session.post('Runtime.evaluate', { expression }, () => session.disconnect());
 }, 1_000);`;
 
+/** Taken before its replacement is installed, which would end only the simulated process. */
+const kill = process.kill.bind(process);
+
 let secondsLeft: Int32Array | undefined;
 
 function report(): void {
   if (process.getBuiltinModule('node:inspector').url() !== undefined) return;
   const advice = 'It ran for longer than ioTimeoutMs and cannot be stopped, so the test process ends';
   writeSync(2, `simulate(): the code is in a loop that never yields ${placeOf(siteOf(report))}. ${advice}\n`);
-  process.kill(process.pid, 'SIGKILL');
+  kill(process.pid, 'SIGKILL');
 }
 
 /** Ends the process unless it is called again within this time. Without a time, stops watching. */
