@@ -129,11 +129,17 @@ const HOLDING: Partial<WorldSettings> = {
 export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('watch-resume-skips', 20, ['watches-are-slices'], { ...WATCHING, faults: only('clientBreaks'), faultEvery: 800 }),
   // With small buffers, the delayed events would block the stream and fail another check first.
-  bug('watch-tells-after-the-reply', 10, ['events-come-first'], {
-    ...WATCHING,
-    streamBytesMax: 1 << 18,
-    bounds: USUAL_BOUNDS,
-  }),
+  bug(
+    'watch-tells-after-the-reply',
+    10,
+    ['events-come-first'],
+    {
+      ...WATCHING,
+      streamBytesMax: 1 << 18,
+      bounds: USUAL_BOUNDS,
+    },
+    2,
+  ),
   bug('watch-splits-a-transaction', 10, ['watches-are-slices'], WATCHING),
   bug('watch-tells-another-previous-value', 20, ['watches-are-slices'], WATCHING),
   bug('watch-resets-without-snapshot', 20, ['watches-are-slices'], WATCHING),
