@@ -98,30 +98,21 @@ export function liveValue<T>(client: Client, path: string, options: LiveValueOpt
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
   checkClient('liveValue', client, 'watch');
   const { signal, waitMs } = resolveOptions(path, options);
-  const diagnostics = diagnosticsOf(client);
-  const onError = options.onError === undefined ? undefined : diagnostics.guard('onError', options.onError, path);
-  const codec = toCodec(options.schema);
+  const onError = errorHandlerOf(client, path, options.onError);
   requirePath(path);
-  const decode = (data: Uint8Array | null): Promise<Decoded<T>> =>
-    convert(path, 'The data cannot be decoded', async () => {
-      const value = await codec.decode(data);
-      return value === undefined ? fallback : { shown: new ProtectedValue(value), data };
-    });
   const fallback: Decoded<T> = { shown: new ProtectedValue(options.default), data: undefined };
+  const { decode, encode } = createCoder(path, toCodec(options.schema), fallback);
   let current = fallback;
-  const listeners = new Listeners<[value: T, previous: T]>(diagnostics, 'onChange', path);
+  const listeners = new Listeners<[value: T, previous: T]>(diagnosticsOf(client), 'onChange', path);
   const closing = new AbortController();
   const loaded = withResolvers<void>();
   const { wake, next } = createNotifier();
   let [zxid, isStarting] = [-1n, true];
-  let encoding: Promise<unknown> = Promise.resolve();
   let watch: Watch | undefined;
 
   function report(err: ZklError): void {
     live.error = err;
-    if (onError !== undefined) return onError(err);
-    const what = `The live value ${path} keeps its previous value`;
-    diagnostics.report({ event: 'live_value_failed', path, err }, what);
+    onError(err);
   }
 
   function apply({ value = fallback, error }: TypedEvent<Decoded<T>>): void {
@@ -166,6 +157,41 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     },
     onChange: (callback) => listeners.add(callback),
     async set(value, call) {
+      const written = await client.put(path, await encode(value, current), call);
+      while (zxid < written.zxid && watch?.isCurrent === true) await next();
+    },
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+  const timer = waitMs === Infinity ? undefined : setTimeout(loaded.resolve, waitMs);
+  follow().catch(loaded.reject);
+  await loaded.promise.finally(() => clearTimeout(timer));
+  isStarting = false;
+  return live;
+}
+
+function errorHandlerOf(client: Client, path: string, onError?: (error: ZklError) => void): (error: ZklError) => void {
+  const diagnostics = diagnosticsOf(client);
+  if (onError !== undefined) return diagnostics.guard('onError', onError, path);
+  const what = `The live value ${path} keeps its previous value`;
+  return (err) => diagnostics.report({ event: 'live_value_failed', path, err }, what);
+}
+
+interface Coder<T> {
+  readonly decode: (data: Uint8Array | null) => Promise<Decoded<T>>;
+  /** Encodes `value` as an edit of `current`. */
+  readonly encode: (value: T, current: Decoded<T>) => ReturnType<typeof encodeEdit>;
+}
+
+function createCoder<T>(path: string, codec: Codec<T>, fallback: Decoded<T>): Coder<T> {
+  let encoding: Promise<unknown> = Promise.resolve();
+  return {
+    decode: (data) =>
+      convert(path, 'The data cannot be decoded', async () => {
+        const value = await codec.decode(data);
+        return value === undefined ? fallback : { shown: new ProtectedValue(value), data };
+      }),
+    encode(value, current) {
       if (current.shown.mayLackEdits(value))
         throw badArguments(
           'Edits of a live value do not stay in it, so nothing was written',
@@ -181,17 +207,9 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
       // Encoding takes a varying time, and writes must be sent in the order of the calls.
       const encoded = encoding.then(() => encodeEdit(path, codec, edit));
       encoding = encoded.catch(() => undefined);
-      const written = await client.put(path, await encoded, call);
-      while (zxid < written.zxid && watch?.isCurrent === true) await next();
+      return encoded;
     },
-    close,
-    [Symbol.asyncDispose]: close,
   };
-  const timer = waitMs === Infinity ? undefined : setTimeout(loaded.resolve, waitMs);
-  follow().catch(loaded.reject);
-  await loaded.promise.finally(() => clearTimeout(timer));
-  isStarting = false;
-  return live;
 }
 
 function resolveOptions<T>(
