@@ -223,16 +223,18 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     ['one-holder'],
     {
       ...HOLDING,
-      clients: 4,
-      faults: only('clientPauses', 'clientBreaks'),
-      faultEvery: 300,
-      faultLasts: 2_000,
+      clients: 6,
+      actors: 0,
+      faultEvery: 0,
+      thinkMs: 300,
+      safetyMs: 8_000,
+      // The next waiter must hear of the wrong deletion before the holder does.
+      network: { latencyMin: 1, latencySpread: 120, noticeMax: 10, splitRate: 0 },
       sessionTimeoutMs: 2_000,
-      thinkMs: 100,
       // Use the usual buffer sizes: with small ones, the lock would change hands too seldom.
       bounds: USUAL_BOUNDS,
     },
-    263,
+    7,
   ),
   bug('lease-withdrawn-unconditionally', 20, ['one-holder', 'client-knows-first'], {
     ...HOLDING,
