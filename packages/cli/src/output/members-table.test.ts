@@ -47,10 +47,15 @@ describe('the table of members', () => {
     expect(formatMembers(listOf([...members, joining]), style)).toContain('a voter when server 3 has caught up');
   });
 
+  test('does not claim that a member which is out of sync is catching up', () => {
+    const list = listOf([member(1), member(2, { health: { counts: false, lagBytes: 0, silentMs: 0 } })]);
+    expect(formatMembers(list, style)).toMatch(/│ no +│[^]*server 2 .* or has a disk problem/);
+  });
+
   test('claims nothing about health without a leader', () => {
     const list = listOf([member(1, { health: undefined })], { leaderId: 0, failuresTolerated: undefined });
     expect(formatMembers(list, style)).not.toContain('in sync');
-    expect(formatMembers(list, style)).toMatch(/there is no leader: start .* or restore/);
+    expect(formatMembers(list, style)).toMatch(/server 1, which has no leader: see `status` for the cause$/);
     expect(jsonMembers(list)).toMatchObject({ leader: null, failuresTolerated: null, members: [{ counts: null }] });
   });
 });

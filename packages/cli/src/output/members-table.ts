@@ -7,7 +7,6 @@ import { wrap } from './wrap.js';
 import { hexZxid } from '../base/zxid.js';
 
 const head = ['id', 'address', 'role', 'in sync', 'lag'];
-const NO_LEADER_ADVICE = 'start a majority of the voters, or restore the cluster if they are lost';
 
 /** Formats the member list, and below it how many failures the cluster tolerates. */
 export function formatMembers(list: ClusterMembers, style: Style, columns?: number): string {
@@ -70,7 +69,7 @@ function cells({ serverId, address, role, connected, health }: Member, list: Clu
   if (health === undefined) return [...front, '', ''];
   if (!connected) return [...front, style.bad(`no, silent for ${Math.round(health.silentMs / 1_000)} s`), ''];
   const lag = health.lagBytes === 0 ? '-' : `${health.lagBytes.toLocaleString('en')} bytes`;
-  return [...front, health.counts ? 'yes' : style.warn('no, catching up'), lag];
+  return [...front, health.counts ? 'yes' : style.warn('no'), lag];
 }
 
 type Line = [text: string, how: keyof Style];
@@ -84,7 +83,7 @@ function tolerance(list: ClusterMembers): Line {
   if (failuresTolerated !== undefined)
     return [`${size}; the cluster tolerates the loss of ${counted(failuresTolerated, 'voter')}`, 'good'];
   if (leaderId === 0)
-    return [`${size}, according to server ${serverId}; there is no leader: ${NO_LEADER_ADVICE}`, 'bad'];
+    return [`${size}, according to server ${serverId}, which has no leader: see \`status\` for the cause`, 'bad'];
   const why =
     leaderId === serverId
       ? 'the leader does not report their health: it is not serving yet, or runs an earlier release'
@@ -102,7 +101,11 @@ function notes(list: ClusterMembers): Line[] {
     ({ role, wantsVote, connected, health }) =>
       role === 'observer' && wantsVote && connected && health?.counts === false,
   );
-  const lines: Line[] = [];
+  const behind = idsOf(({ connected, health }) => connected && health?.counts === false);
+  const lines = behind.map((id): Line => [
+    `server ${id} has not caught up, or has a disk problem: see \`status\``,
+    'warn',
+  ]);
   if (list.changing) lines.push(['a membership change is in progress', 'warn']);
   else if (spare.length > 0 && silent !== undefined) {
     const when = `after timing.replaceAfterMs of silence, or at once with \`members remove ${silent}\``;

@@ -42,7 +42,8 @@ export async function askLeader(
     try {
       const reply = await askAt(address, request, dial, limits);
       if (reply.kind !== 'retry') return reply;
-      retry = reply;
+      // The leader is asked first if it is known. A server without one must not replace its reason.
+      if (retry?.kind !== 'retry' || retry.message === NO_LEADER) retry = reply;
     } catch (error) {
       failures.push(peerErrorOf(error, 'MALFORMED_FRAME'));
     }

@@ -1,5 +1,6 @@
-import { isZklError, type ClusterMembers, type Member } from '@zkl/client-sdk';
+import type { ClusterMembers, Member } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
+import { preferLeadersList } from '../../cluster/leaders-list.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
@@ -87,13 +88,7 @@ async function asNextStarted(connection: Context['connection'], members: readonl
 async function readMembers(context: Context, timeoutMs?: number): Promise<ClusterMembers> {
   const { cluster } = await context.connection.client();
   const list = await cluster.members({ ...callOptions(context), ...(timeoutMs !== undefined && { timeoutMs }) });
-  if (list.leaderId === 0 || list.leaderId === list.serverId) return list;
-  try {
-    return await cluster.members({ serverId: list.leaderId, signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS });
-  } catch (error) {
-    if (!isZklError(error) || error.code === 'ABORTED') throw error;
-    return list;
-  }
+  return preferLeadersList(cluster, list, { signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS });
 }
 
 async function remove(context: Context, words: readonly string[]): Promise<void> {

@@ -60,7 +60,10 @@ export class MemberRequests {
   async onRequest(from: RemoteIdentity, request: MemberRequest): Promise<MemberReply> {
     if (this.#core.node.status.role === 'leading') return this.#controller.handle(request, from);
     const leader = this.#leaderAddress;
-    return leader === undefined ? retry(NO_LEADER) : { kind: 'redirect', address: formatAddress(leader) };
+    if (leader !== undefined) return { kind: 'redirect', address: formatAddress(leader) };
+    if (this.#core.node.status.withdrawn === undefined) return retry(NO_LEADER);
+    // The others probably have a leader, so the advice to restore would be wrong.
+    return retry(`Server ${this.#core.membership.selfId} has withdrawn because of its disk. Use another server.`);
   }
 
   /** Makes pending requests give up after their current attempt. */
