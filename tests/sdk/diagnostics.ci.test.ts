@@ -3,6 +3,7 @@ import { createServer, type AddressInfo } from 'node:net';
 import { createClient, jsonCodec, leaderTerms, liveValue, runOnce, withLock, withPartitions } from '@zkl/client-sdk';
 import type { Client, ClientLogFields } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, afterEach, describe, expect, it, vi } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
@@ -159,6 +160,30 @@ it('a lost quorum is reported once to a client that only watches', { tags: 'vari
   expect(events().length).toBeLessThanOrEqual(4);
   await two.start(1);
   await until(() => live.isCurrent && events().at(-1) === 'connection_restored');
+});
+
+it('an outage ends when a server resumes the watches during an election', async () => {
+  await using two = await Cluster.start(2, { timing: { leaderGraceMs: 60_000 } });
+  const { logger, find, events } = recorder();
+  await using proxy = await TcpProxy.start(two.endpoints[1]!);
+  await using client = createClient({ endpoints: [proxy.address], discover: false, timeoutMs: PATIENCE_MS, logger });
+  await liveValue(client, '/flags', { schema: jsonCodec(), default: 0 });
+  await two.server(1).stop({ graceful: false });
+  await until(() => two.server(2).status().role === 'looking');
+  proxy.cut();
+  await find('connection_restored');
+  expect(events()).toEqual(['connection_lost', 'connection_restored']);
+});
+
+it('a job that has returned but cannot be recorded at shutdown is reported as such', async () => {
+  await using own = await Cluster.start(1);
+  const { logger, find } = recorder();
+  const client = createClient({ endpoints: own.endpoints, drainTimeoutMs: 50, logger });
+  await new Promise((resolve, reject) => {
+    runOnce(client, 'bill', 1, () => own.kill().then(resolve)).catch(reject);
+  });
+  await client.close();
+  expect((await find('still_running')).message).toMatch(/bill for 1 has returned, .* may run again/);
 });
 
 describe('the stack of an error', () => {

@@ -97,6 +97,7 @@ export async function runOnce<T>(
       // Repeating a finished job is allowed, but recording an unfinished one would lose it.
       if (usedSignal?.aborted === true || SessionHolding.endOf(held) !== undefined) throw held.signal.reason;
       if (drainOf(session).isInterrupted(task)) throw drainOf(session).closing.reason;
+      task.stuckMessage = `${task.name} has returned, but zkl has not confirmed the record of its success, so it may run again. Check that a majority of the servers is reachable`;
       await record(session, entry, done, keepMs);
       return { ran: true, value };
     });

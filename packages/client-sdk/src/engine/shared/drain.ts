@@ -30,6 +30,8 @@ export interface Task {
   readonly onStuck?: ((error: DOMException) => void) | undefined;
   /** Its return is recorded as a success, so a shutdown must not make it return early unnoticed. */
   readonly isJob?: boolean;
+  /** Replaces the text of the report, once the function has returned and the task waits for zkl. */
+  stuckMessage?: string;
   /** Whether a nested `withLock` with these arguments would wait for this task. */
   readonly blocks?: (client: object, path: string) => boolean;
 }
@@ -233,7 +235,7 @@ export class Drain {
     if (this.#reported.has(task)) return;
     this.#reported.add(task);
     const { name, path, onStuck } = task;
-    const message = `${name} is still running ${when}`;
+    const message = task.stuckMessage ?? `${name} is still running ${when}`;
     if (onStuck !== undefined) onStuck(waitTimeout(message));
     else this.#diagnostics.report({ event: 'still_running', ...(path && { path }) }, message);
   }

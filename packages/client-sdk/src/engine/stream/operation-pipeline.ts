@@ -387,7 +387,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       // A callback may have ended the pipeline, or an error reply may have closed the stream.
       if (this.#connection.open !== open) return;
     }
-    this.#onServed();
+    this.#onServed(replies);
     if (this.#gap !== undefined && this.#gap.held === this.#queue.inFlight.last) {
       if (this.#gap.held !== undefined) return this.#connection.reopen();
       this.#closeGap();
@@ -482,11 +482,13 @@ export class OperationPipeline implements StreamConnectionEvents {
     return Math.min(attemptTimeoutMs, this.#options.session?.silenceMs() ?? attemptTimeoutMs);
   }
 
-  #onServed(): void {
+  #onServed(replies?: readonly Reply[]): void {
     this.#connection.served();
     const { serverId, leaderId } = this.#connection.origin;
-    // A server without a leader answers local reads and watch requests, but the outage continues.
-    if (leaderId !== 0) this.#options.options.diagnostics.onServed(this, serverId);
+    // A server without a leader answers local reads, but the outage continues. It starts a watch
+    // only during a short election, after which an idle stream receives no further reply.
+    if (leaderId !== 0 || replies?.some(({ kind }) => kind === 'watching') === true)
+      this.#options.options.diagnostics.onServed(this, serverId);
   }
 
   /** Records that an operation in flight has received its reply. */
