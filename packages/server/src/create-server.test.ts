@@ -5,9 +5,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
+import { jsonCodec, liveValue } from '@zkl/client-sdk';
 import { LogStoreError, openDataFolder } from '@zkl/log-store';
 import { RegisterService } from '@zkl/protocol';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { createServer, type CreateServerOptions } from './create-server.js';
 import { deferred } from './base/deferred.js';
 import { ServerError, type ServerErrorCode } from './base/server-error.js';
@@ -222,4 +223,20 @@ describe('a server that cannot start', () => {
     expect(failed.message).toMatch(/^port = -1: /m);
     expect(failed.message).toMatch(/^clusterId = "no spaces": /m);
   });
+});
+
+it.each(['its logger', 'a process warning'])("reports a failure in a server's client through %s", async (target) => {
+  const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+  onTestFinished(() => warning.mockRestore());
+  const logger = target === 'its logger' && { info: vi.fn(), warn: vi.fn() };
+  const client = await (await start({ logger })).client();
+  const live = await liveValue(client, '/value', { schema: jsonCodec(), default: 0 });
+  live.onChange(() => {
+    throw new Error('odd value');
+  });
+  await client.put('/value', '1');
+  const { calls } = (logger ? logger.warn : warning).mock;
+  await expect
+    .poll((): unknown => calls.flat(), { timeout: 10_000 })
+    .toContainEqual(expect.stringContaining('odd value'));
 });

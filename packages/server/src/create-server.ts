@@ -48,11 +48,17 @@ export async function createServer(options: OrHostname<CreateServerOptions>): Pr
   const problem = problemOf({ telemetry, childProcess, telemetryModule: resolved.telemetryModule });
   if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
   const log = logger === false ? silentLogger : logger ? adaptLogger(logger) : processLogger(resolved);
+  // Silencing the server must not hide the failures of the application's own callbacks.
+  const clientLogger = logger || undefined;
   try {
-    if (childProcess === true) return ZklServer.of(await ChildServer.start(resolved, log));
+    if (childProcess === true) return ZklServer.of(await ChildServer.start(resolved, log), clientLogger);
     const server = await LocalServer.start(resolved, log, { telemetry });
     const { serverId, clusterId } = server.options;
-    return ZklServer.of(server, logger === false ? undefined : monitorHost(log.child({ serverId, clusterId })));
+    return ZklServer.of(
+      server,
+      clientLogger,
+      logger === false ? undefined : monitorHost(log.child({ serverId, clusterId })),
+    );
   } catch (error) {
     throw explainToWorker(error);
   }

@@ -1,5 +1,6 @@
 import type { Client } from '@zkl/client-sdk';
 import type { ServerStatus } from './api/services/cluster-service.js';
+import type { ApplicationLogger } from './base/application-logger.js';
 import type { Logger } from './base/logger.js';
 import type { ServerError } from './base/server-error.js';
 import { EmbeddedClients, type EmbeddedClientOptions } from './embedded-clients.js';
@@ -25,20 +26,22 @@ export interface StopOptions {
 export class ZklServer implements AsyncDisposable {
   readonly #backend: ServerBackend;
   readonly #onStop: (() => void) | undefined;
+  readonly #clientLogger: ApplicationLogger | undefined;
   /** They stay in the application, so that one that hangs loses its locks with either back end. */
   readonly #clients = new EmbeddedClients();
   #stopping: Promise<void> | undefined;
 
-  private constructor(backend: ServerBackend, onStop?: () => void) {
+  private constructor(backend: ServerBackend, clientLogger?: ApplicationLogger, onStop?: () => void) {
     this.#backend = backend;
+    this.#clientLogger = clientLogger;
     this.#onStop = onStop;
     // The back end logs an error of this stop.
     backend.failed.then(() => this.stop({ graceful: false })).catch(() => undefined);
   }
 
   /** @internal */
-  static of(backend: ServerBackend, onStop?: () => void): ZklServer {
-    return new ZklServer(backend, onStop);
+  static of(backend: ServerBackend, clientLogger?: ApplicationLogger, onStop?: () => void): ZklServer {
+    return new ZklServer(backend, clientLogger, onStop);
   }
 
   /**
@@ -85,10 +88,12 @@ export class ZklServer implements AsyncDisposable {
   /**
    * Creates a client of this server's cluster. It knows the members' addresses, and trusts the
    * server's CA if TLS is on. A policy applies to it as to any client, so pass `credentials` then.
-   * `stop` closes it first, which releases its locks and leaderships.
+   * `stop` closes it first, which releases its locks and leaderships. Its default `logger` is the
+   * one given to `createServer`, unless that is `false`.
    */
   client(options: EmbeddedClientOptions = {}): Promise<Client> {
-    return this.#clients.create(this.#backend.options, this.address, this.#backend.members, options);
+    const { logger = this.#clientLogger } = options;
+    return this.#clients.create(this.#backend.options, this.address, this.#backend.members, { ...options, logger });
   }
 
   /** Returns the server's status. With `childProcess` it is a copy, renewed every 100 ms. */
