@@ -76,7 +76,15 @@ function nameOf(client: SessionClient | undefined): string {
 }
 
 function stateOf({ ending, silent, client }: SessionInfo, style: Style): string {
-  const state = ending ? 'ending' : silent ? 'silent' : client?.connected === false ? 'disconnected' : '';
+  // A lease of LockService never has a stream, and so no name. It is healthy until it is silent.
+  const mayBeLease = client?.protocol === 'zkl' && client.name === '';
+  const state = ending
+    ? 'ending'
+    : silent
+      ? 'silent'
+      : client?.connected === false && !mayBeLease
+        ? 'disconnected'
+        : '';
   return state && style.warn(state);
 }
 
