@@ -3,11 +3,13 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
+import { expectWarning } from '../support/warnings.js';
 import { APP_GRANT, POLICY, startGuarded, tokenOf } from './support.js';
 
 const PATH = '/top/app/lock';
 
 it('a lock becomes free again after its holder and its waiter briefly lost their grant', async () => {
+  using _warning = expectWarning('ZKL_RECIPE_FAILED');
   await using cleanup = new Cleanup();
   const { baseUrl, setPolicy } = await startGuarded(cleanup);
   await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });

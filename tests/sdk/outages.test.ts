@@ -118,7 +118,7 @@ describe.concurrent('a cluster outage that is longer than every timeout', () => 
       };
       const standing = [
         stand(leaderTerms(client, '/leader', { signal: stop.signal })),
-        stand(leaderTerms(closed, '/leader')),
+        stand(leaderTerms(closed, '/other-leader')),
       ];
       await outlastCalls(client);
       stop.abort();

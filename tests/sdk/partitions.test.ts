@@ -8,6 +8,7 @@ import { withResolvers } from '../../packages/client-sdk/src/base/signals/with-r
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
+import { expectWarning } from '../support/warnings.js';
 import { TestWorkers, untilRevoked, type Owned, type TestWorker } from './partition-workers.js';
 
 let cluster: Cluster;
@@ -154,6 +155,7 @@ describe('a partition handler', () => {
   });
 
   it('a partition handler that throws after an abort does not stop its worker, unless onError throws', async () => {
+    using _warning = expectWarning('ZKL_CALLBACK_FAILED');
     await using group = new TestWorkers('/late');
     const failure = new Error('flush failed');
     const handler = (owned: Owned) => untilRevoked(owned).then(() => Promise.reject(failure));
@@ -223,6 +225,7 @@ describe('a partition worker', () => {
   });
 
   it('a partition worker recovers when another client overwrites or deletes its znodes', async () => {
+    using _warning = expectWarning('ZKL_INVALID_DATA');
     await using group = new TestWorkers('/damaged');
     const worker = group.start(client, 2);
     await group.untilCounts(2);
@@ -236,6 +239,7 @@ describe('a partition worker', () => {
   });
 
   it('no partition moves when another client overwrites the assignment with garbage', async () => {
+    using _warning = expectWarning('ZKL_INVALID_DATA');
     await using group = new TestWorkers('/garbage');
     group.start(client, 6);
     await group.untilCounts(6);

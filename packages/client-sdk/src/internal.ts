@@ -3,7 +3,7 @@
  */
 export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
 export type { ClientObserver } from './engine/shared/client-observer.js';
-export type { ObservedOperation, Operation } from './engine/shared/operation.js';
+export { Operation, type ObservedOperation } from './engine/shared/operation.js';
 export { PATIENTLY } from './recipes/internal/own-znode.js';
 export { Drain } from './engine/shared/drain.js';
 export { SessionHolding } from './recipes/internal/holding.js';

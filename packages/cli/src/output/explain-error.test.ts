@@ -12,7 +12,7 @@ describe('an error tells what happened, whether the write took effect, and what 
     const explanation = explainError(zklError({ path: '/a', zxid: (1n << 32n) | 9n }), true);
     expect(explanation).toMatchObject({ code: 'BAD_VERSION', exitCode: 1, happened: 'it has version 4 (/a).' });
     expect(explanation.effect).toBe('none: it was ordered at zxid 0x100000009 (1:9) and rejected by every server');
-    expect(explanation.hint).toContain('stat');
+    expect(explanation.hint).toContain('`get`, then retry with its current mzxid');
     expect(explanation.json).toEqual({
       error: {
         ...{
