@@ -19,6 +19,10 @@ it('a healthy majority of cores serves despite every kind of permanent fault', a
   expect([...PERMANENT_FAULTS, 'allDisksSlow'].filter((kind) => !totals.counts.has(`permanent ${kind}`))).toEqual([]);
 });
 
+it('a crashing server with the longest log does not keep deposing leaders that have slow disks', async () => {
+  expect((await runSeed(CORE_LEVEL, 13_276, MODE)).failure).toBeUndefined();
+});
+
 it('a healthy majority of servers keeps writes, watches, locks and sessions working', async () => {
   const totals = await runMany(WORLD_LEVEL, { ...MODE, from: 1, seeds: 6, servers: 3 });
   expect(failuresOf('world', totals)).toEqual([]);

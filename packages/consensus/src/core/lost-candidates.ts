@@ -38,10 +38,10 @@ export class LostCandidates {
     this.#avoidedUntil.clear();
   }
 
-  /** Whether to ignore votes for a candidate. A quorum of others has all committed writes too. */
-  avoids(candidate: ServerId): boolean {
-    const { id, now, quorums, reachable } = this.#view;
-    if (now >= (this.#avoidedUntil.get(candidate) ?? 0)) return false;
+  /** Whether a candidate's votes are ignored at a tick. A quorum of others has all commits too. */
+  avoids(candidate: ServerId, at: number = this.#view.now): boolean {
+    const { id, quorums, reachable } = this.#view;
+    if (at >= (this.#avoidedUntil.get(candidate) ?? 0)) return false;
     return quorums.isQuorum((peer) => peer === id || (peer !== candidate && reachable.has(peer)));
   }
 }
