@@ -44,7 +44,7 @@ export const PLANTED_NODE_BUGS: readonly PlantedBug<NodeSettings>[] = [
     faultLasts: 400,
   }),
   bug('disk-folder-never-synced', 30),
-  { ...bug('disk-errors-ignored', 60, 'ZOOKEEPER-4882'), from: 65 },
+  { ...bug('disk-errors-ignored', 60, 'ZOOKEEPER-4882'), from: 160 },
   bug('driver-applies-uncommitted', 20),
   bug('driver-serves-reads-before-applied', 60, '', {
     ...BUSY,
