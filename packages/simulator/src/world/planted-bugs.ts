@@ -1,3 +1,4 @@
+import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './bounds.js';
@@ -22,8 +23,13 @@ const bug = (
 ): PlantedWorldBug => ({ switches: [name], from, within, knownAs: '', by, override: { ...SMALL, ...override } });
 
 /** A bug in how servers manage members. The seed draws the size of the cluster. */
-function memberBug(name: string, by: readonly string[], from: number): PlantedWorldBug {
-  const override = { sessionEndEveryMs: 0, partitions: undefined, leaderAfterCalls: 0 };
+function memberBug(
+  name: string,
+  by: readonly string[],
+  from: number,
+  settings: Partial<WorldSettings> = {},
+): PlantedWorldBug {
+  const override = { sessionEndEveryMs: 0, partitions: undefined, leaderAfterCalls: 0, ...settings };
   return { switches: [name], from, within: 30, knownAs: '', by, override, members: true };
 }
 
@@ -320,7 +326,23 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     pinnedShare: 0,
     safetyMs: 5_000,
   }),
-  memberBug('id-is-reused', ['one-server-per-id'], 40),
+  // A server must join after the one with the highest id was removed, which is otherwise rare.
+  memberBug('id-is-reused', ['one-server-per-id'], 1, {
+    servers: 3,
+    faultEvery: 0,
+    operatorErrors: [],
+    safetyMs: 6_000,
+    members: {
+      spareMachines: 2,
+      actions: ['join', 'remove'],
+      changeEvery: 400 * UNITS_PER_MS,
+      cleanUpAfter: 10 * UNITS_PER_MS,
+      observerRate: 0,
+      interruptRate: 0,
+      replaceAfterMs: 1_500,
+      isRestored: false,
+    },
+  }),
   memberBug('observer-gets-a-vote', ['votes-are-kept'], 24),
   memberBug('removal-confirmed-early', ['member-requests-hold'], 1),
   memberBug('stop-keeps-the-vote', ['replacement-is-safe'], 42),
