@@ -1,20 +1,53 @@
 import { expect, it } from 'vitest';
 import { CoreContext } from './core-context.js';
 import { Leader } from './leader.js';
-import { ZXID_ZERO } from './zxid.js';
+import { ZXID_ZERO, type Zxid } from './zxid.js';
+
+function createContext(): CoreContext {
+  const ticks = { heartbeat: 1, election: 8, sync: 32, settle: 2, resendMin: 1, resendMax: 8 };
+  const bytes = { windowBytes: 1_000, recentBytes: 1_000, inflightBytes: 1_000, appendBytes: 1_000 };
+  return new CoreContext(
+    { id: 2, voters: [1, 2, 3], ticks, ...bytes, random: () => 0, emptyFolderVotes: 'auto' },
+    { acceptedEpoch: 4, currentEpoch: 4, lastZxid: { epoch: 4, counter: 11 }, committed: ZXID_ZERO, damaged: false },
+  );
+}
 
 it.each([
   ['within its log', 5],
   ['beyond its log', 14],
 ])('a leader ignores an ack %s that was sent before it restarted', (_name, counter) => {
-  const ticks = { heartbeat: 1, election: 8, sync: 32, settle: 2, resendMin: 1, resendMax: 8 };
-  const bytes = { windowBytes: 1_000, recentBytes: 1_000, inflightBytes: 1_000, appendBytes: 1_000 };
-  const ctx = new CoreContext(
-    { id: 2, voters: [1, 2, 3], ticks, ...bytes, random: () => 0, emptyFolderVotes: 'auto' },
-    { acceptedEpoch: 4, currentEpoch: 4, lastZxid: { epoch: 4, counter: 11 }, committed: ZXID_ZERO, damaged: false },
-  );
-  const leader = new Leader(ctx);
+  const leader = new Leader(createContext());
   leader.onMessage(1, { kind: 'followerInfo', attempt: 7, acceptedEpoch: 4, standing: 'voter' });
   leader.onMessage(1, { kind: 'ack', attempt: 7, zxid: { epoch: 4, counter } });
   expect(leader.learners.get(1)?.durable).toEqual(ZXID_ZERO);
+});
+
+it.each([8, 100])('a log read of %i ticks does not shorten the timeout of the snapshot after it', (readTicks) => {
+  const ctx = createContext();
+  const leader = new Leader(ctx);
+  const [attempt, epoch, standing] = [7, 5, 'voter'] as const;
+  function join(id: number, lastZxid: Zxid): void {
+    leader.onMessage(id, { kind: 'followerInfo', attempt, acceptedEpoch: 4, standing });
+    leader.onMessage(id, { kind: 'ackEpoch', attempt, epoch, counts: true, currentEpoch: 4, lastZxid, standing });
+  }
+  function run(ticks: number): void {
+    for (let tick = 0; tick < ticks; tick++) {
+      ctx.now++;
+      leader.onMessage(3, { kind: 'pong', attempt, barrier: 0 });
+      leader.onTick();
+    }
+  }
+  join(3, ctx.last);
+  leader.onPersisted(ctx.outbox.batch);
+  leader.flush();
+  leader.onMessage(3, { kind: 'ackNewLeader', attempt, epoch, zxid: ctx.last });
+  expect(leader.serving).toBe(true);
+
+  join(1, { epoch: 4, counter: 1 });
+  run(readTicks);
+  leader.onHistory(1, attempt, { kind: 'gone' });
+  run(ctx.ticks.sync - 1);
+  expect(leader.learners.get(1)?.stage).toBe('snapshot');
+  run(1);
+  expect(leader.learners.has(1)).toBe(false);
 });

@@ -70,6 +70,8 @@ export class LearnerProgress {
   admission: Zxid | undefined;
   committedSent: Zxid = ZXID_ZERO;
   lastHeard: number;
+  /** The tick at which the latest read from disk for this learner began. */
+  historyAskedAt = 0;
   /** The number of the newest read barrier (ReadIndex round) that the learner has confirmed. */
   barrier = 0;
   readonly #inflight: { end: Zxid; bytes: number }[] = [];

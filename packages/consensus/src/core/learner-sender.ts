@@ -113,11 +113,16 @@ export class LearnerSender {
 
   #askHistory(learner: LearnerProgress, after: Zxid): void {
     learner.stage = 'history';
+    learner.historyAskedAt = this.#ctx.now;
     const { id: to, attempt } = learner;
     this.#ctx.outbox.readHistory.push({ to, attempt, after, maxBytes: this.#ctx.options.appendBytes });
   }
 
   #askSnapshot(learner: LearnerProgress): void {
+    // An unsynchronized learner had nothing to respond to while the log was read. If a stalled read
+    // counted as its silence, every attempt could time out before the snapshot's first chunk.
+    const { now, ticks } = this.#ctx;
+    if (!learner.synced && now - learner.historyAskedAt >= ticks.election) learner.lastHeard = now;
     learner.stage = 'snapshot';
     learner.syncSent = false;
     this.#ctx.outbox.sendSnapshot.push({ to: learner.id, attempt: learner.attempt });
