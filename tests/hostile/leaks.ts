@@ -54,7 +54,7 @@ function overHttp2(contentType: string, { method, binary, json }: Call, connecti
       cleanup.add(() => session.destroy());
       for (let sent = 0; sent < calls && !session.closed && !session.destroyed; sent += 20) {
         const request = () => session.request({ ...headers, authorization: `Bearer ${tokenOf('app')}` });
-        await Promise.all(Array.from({ length: 20 }, () => started(request())));
+        await Promise.all(Array.from({ length: Math.min(calls, 20) }, () => started(request())));
       }
     }
   };
@@ -116,7 +116,8 @@ export const LEAKS: readonly (readonly [name: string, limit: 'memoryBytes' | 'bu
   ['direct watches', 'memoryBytes', direct(WATCH, 20, 1_000)],
   ['ZooKeeper watches', 'memoryBytes', zookeeperWatches],
   ['unread JSON responses', 'bufferedBytes', overHttp2('application/json', GET, 3, 20)],
-  ['unread gRPC responses', 'bufferedBytes', overHttp2('application/grpc', GET, 15, 20)],
+  // Beyond 16 MiB on one connection, the server would not start the next response.
+  ['unread gRPC responses', 'bufferedBytes', overHttp2('application/grpc', GET, 20, 15)],
   ['unread Connect streams', 'bufferedBytes', overHttp2('application/connect+proto', READS, 4, 20)],
   ['unread gRPC streams', 'bufferedBytes', overHttp2('application/grpc', READS, 8, 20)],
   ['unread direct responses', 'bufferedBytes', direct(GET, 15, 20)],

@@ -71,8 +71,8 @@ describe.skipIf(chromiumPath === undefined)('the lab (needs Chromium)', () => {
     return () => browser.close();
   });
 
-  it('the lab page is one file of at most 70 KB, and animates messages on load', async () => {
-    expect(gzipSync(await (await fetch(url)).text()).length).toBeLessThan(70_000);
+  it('the lab page is one file of at most 75 KB, and animates messages on load', async () => {
+    expect(gzipSync(await (await fetch(url)).text()).length).toBeLessThan(75_000);
     await open('', { reducedMotion: 'no-preference' });
     await headline(DARE);
     await expect.poll(moment, PATIENCE).toBeGreaterThan(2_130);

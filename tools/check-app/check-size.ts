@@ -1,4 +1,4 @@
-import { lstatSync, readdirSync } from 'node:fs';
+import { lstatSync, readdirSync, realpathSync } from 'node:fs';
 import { join } from 'node:path';
 
 const CLIENT_BYTES_MAX = 4_000_000;
@@ -11,7 +11,9 @@ const CLIENT_BYTES_MAX = 4_000_000;
  */
 export function checkSize(app: string): string {
   const entries = readdirSync(join(app, 'node_modules'), { recursive: true, withFileTypes: true });
-  const stats = entries.map(({ parentPath, name }) => lstatSync(join(parentPath, name)));
+  // Node.js 26 follows pnpm's symbolic links, and so lists each file twice.
+  const paths = new Set(entries.map(({ parentPath, name }) => join(realpathSync(parentPath), name)));
+  const stats = [...paths].map((path) => lstatSync(path));
   const files = stats.filter((stat) => stat.isFile());
   const bytes = files.reduce((sum, { size }) => sum + size, 0);
   const diskBytes = stats.reduce((sum, { blocks }) => sum + blocks * 512, 0);
