@@ -3,7 +3,14 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
 import { BuiltRelease } from './programs.js';
-import { isInHistory, PREVIOUS_RELEASE, RELEASE_0_1, RELEASE_0_2, type Release } from './release-source.js';
+import {
+  isInHistory,
+  PREVIOUS_RELEASE,
+  RELEASE_0_1,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  type Release,
+} from './release-source.js';
 
 async function build(release: Release): Promise<BuiltRelease> {
   const built = await BuiltRelease.build(release);
@@ -12,7 +19,7 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each([RELEASE_0_1, RELEASE_0_2, PREVIOUS_RELEASE])(
+  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, PREVIOUS_RELEASE])(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
     async (release) => {
       const built = await build(release);
@@ -20,8 +27,10 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     },
   );
 
-  it('no call of a current client fails during a rolling upgrade from release 0.1 and a rollback', async () =>
-    expectRollingUpgrade(await build(RELEASE_0_1), { createClient, Lock }));
+  it.each([RELEASE_0_1, RELEASE_0_3])(
+    'no call of a current client fails during a rolling upgrade from release $name and a rollback',
+    async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
+  );
 
   it('a server of release 0.1 refuses a data directory of a later format, and says why', async () => {
     const { status, output } = await startOnFormat(await build(RELEASE_0_1), 2);

@@ -17,8 +17,8 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release
     expectRollingUpgrade(last, { createClient, Lock }));
 
   it('servers of the previous release refuse a data directory of a later format, and say why', async () => {
-    const { status, output } = await startOnFormat(last, 6);
-    expect(output).toContain('format 6, but this version reads formats up to 5');
+    const { status, output } = await startOnFormat(last, 7);
+    expect(output).toContain('format 7, but this version reads formats up to 6');
     expect(status).toBe(2);
   });
 });
