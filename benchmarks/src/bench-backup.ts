@@ -9,6 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client } from '@zkl/client-sdk';
+import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { withCluster } from './bench-cluster.js';
 import { Latencies } from './latencies.js';
@@ -133,7 +134,9 @@ async function measureRestore(program: string, file: string, dataFolder: string,
   const startedMs = performance.now();
   await runNode([program, 'restore', file, '--copy', '--no-wait', ...flags]);
   const restored = secondsSince(startedMs);
-  const server = spawn(process.execPath, [program, ...flags], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const server = spawn(process.execPath, [YOUNG_GENERATION_FLAG, program, ...flags], {
+    stdio: ['ignore', 'pipe', 'inherit'],
+  });
   const ended = once(server, 'exit');
   try {
     for await (const line of createInterface({ input: server.stdout })) {

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ensureAuthority, ensureCertificate } from '@zkl/server/certificates';
+import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
 import { policyWith } from '../../policy-with.js';
 import { keyOf } from '../../sdk-load/protocol.js';
 import { askHttp, metricIn, type Place, type Role, type ServerKind } from './system.js';
@@ -26,7 +27,10 @@ export function zklServers(program: string, extra: readonly string[] = []): Serv
       const members = all.map((each) => `${each.id}=${endpoint(each)}`).join(',');
       const flags = ['--server-id', String(place.id), '--members', members, '--data-folder', place.folder];
       const first = isNew ? ['--initial-cluster-state', 'always'] : [];
-      return { command: process.execPath, args: [program, ...flags, ...first, '--log-level', 'warn', ...extra] };
+      return {
+        command: process.execPath,
+        args: [YOUNG_GENERATION_FLAG, program, ...flags, ...first, '--log-level', 'warn', ...extra],
+      };
     },
     role: (place) => roleAt(endpoint(place)),
   };

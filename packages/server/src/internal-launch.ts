@@ -1,0 +1,2 @@
+/** What zkl's own programs need to start a process. Importing it does not load the server. */
+export { YOUNG_GENERATION_FLAG } from './base/young-generation.js';
