@@ -150,7 +150,7 @@ export class Project {
     const allowedCodes = isEndless ? [0, 130, null] : [how === 'fails' ? 1 : Number(code)];
     expect(await command.exited, `${line}\n${command.output()}`).toBeOneOf(allowedCodes);
     expect(command.output(), line).toContain(text);
-    if (line.includes('zkl cluster start')) {
+    if (line.includes('zkl cluster start') && how !== 'fails') {
       await using cluster = await this.openCluster();
       this.#ports = cluster.endpoints.map((endpoint) => endpoint.split(':')[1]!);
     }

@@ -4,17 +4,49 @@ import { drainOf } from '@zkl/client-sdk/internal';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
+import { freePort } from '../support/ports.js';
 import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { fileOf } from '../simulation/load-program.js';
-import { Project, readPage } from './follow-page.js';
+import { blocksOf, Project, readPage } from './follow-page.js';
 
-test('the quick start does what it says', async () => {
+test('the README and then the quick start do what they say, in separate terminals', async () => {
   await using cleanup = new Cleanup();
   const project = await Project.create(cleanup);
   await project.linkPackages();
-  const replaceLine = (line: string) => (line.startsWith('npm install') ? Promise.resolve() : undefined);
-  expect(await project.follow(await readPage('docs/quick-start.md'), { replaceLine })).toContain('migrating');
+  await project.addProgram('npm', 'true');
+
+  const [program, commands] = blocksOf(await readPage('README.md'));
+  const [, serve, run] = commands!.text.split('\n');
+  const port = await freePort();
+  await project.save('app.mjs', program!.text);
+  const server = project.start(`ZKL_PORT=${port} ${serve}`);
+  await server.printed('serving');
+  expect(await project.run(`ZKL_ENDPOINTS=127.0.0.1:${port} ${run}`)).toContain('leading with');
+
+  const page = await readPage('docs/quick-start.md');
+  const [setup = '', services = '', changes = '', end = ''] = page.split(/^(?:Run these lines|In a third|Finally)/m);
+  // Both pages use one port, so the reader must be told before the first command.
+  await project.run(`npx zkl cluster start --port-base ${port} # fails: PORT_IN_USE`);
+  expect(setup.split('```')[0]).toMatch(/`zkl-server`.*stop it with Ctrl-C/s);
+  server.kill('SIGINT');
+  await server.exited;
+  await project.follow(setup);
+
+  // A script's variables reach no other terminal.
+  await project.save('terminal.sh', blocksOf(services)[0]!.text);
+  const promisedIn = (step: string): string => /`(the leader says \w+)`/.exec(step)![1]!;
+  const first = project.start('bash terminal.sh');
+  await first.printed(promisedIn(services));
+  const second = project.start('bash terminal.sh');
+  await second.printed('migrating');
+  expect(second.output()).not.toContain('the leader says');
+  first.kill('SIGINT');
+  await second.printed(promisedIn(services));
+
+  await project.follow(changes);
+  await second.printed(promisedIn(changes));
+  await project.follow(end);
 });
 
 test.each(['locks', 'leader', 'scheduled-jobs', 'live-configuration', 'service-discovery', 'partitions'])(

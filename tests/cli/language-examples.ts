@@ -16,10 +16,9 @@ export async function buildExamples(cleanup: Cleanup): Promise<Project> {
   await project.addProgram('python3', 'exec /usr/bin/python3 "$@"');
   await project.run(`export GOPATH=${join(project.directory, '../../..')}:/usr/share/gocode`);
   for (const setting of ['GO111MODULE=off', 'CGO_ENABLED=0']) await project.run(`export ${setting}`);
-  // A copy of the files stands in for installing @zkl/protocol.
-  await project.addProgram('npm', 'true');
+  // A copy of the files stands in for installing the single package.
   const proto = 'proto/zkl/v1';
-  await cp(join(ROOT, proto), join(project.directory, 'node_modules/@zkl/protocol', proto), { recursive: true });
+  await cp(join(ROOT, proto), join(project.directory, 'node_modules/@zkl/client-sdk', proto), { recursive: true });
   await project.follow(await readPage('docs/other-languages.md'));
   for (const language of ['python', 'go']) {
     await cp(join(ROOT, 'examples', language), project.directory, { recursive: true });

@@ -70,7 +70,7 @@ export function errorsPage(): string {
     '  write with an `unknown` outcome is retryable only if it has a `write_id`.',
     '- No server sends a code that is marked **Reserved**, so applications need not handle it.',
     '',
-    'The SDK adds some codes of its own: see [the client](../client.md#errors).',
+    'The SDK adds some codes of its own: see [the client](client.md#errors).',
     '',
     ...markdownTable(['code', 'number', 'Connect code', 'outcome', 'retryable', 'what to do'], rows),
     '',

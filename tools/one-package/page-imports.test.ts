@@ -1,0 +1,42 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { expect, test } from 'vitest';
+import { publicPackages } from '../packages.js';
+import { libraryEntries, nameInOne, sourcesOf, userName } from './entries.js';
+
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const packages = publicPackages(root);
+const published = sourcesOf(packages);
+const installed = new Set(libraryEntries(packages).map(({ name }) => userName(name)));
+
+/** The imports that fail with the single package, and have no comment that says what to do. */
+function unexplainedImports(page: string): string[] {
+  const imports = page.matchAll(/\b(?:from|import|require)[ (]['"](@zkl\/[^'"]+)['"](?=(.*))/g);
+  return [...imports].flatMap(([, name = '', rest = '']) => {
+    if (installed.has(name)) return [];
+    if (!published.has(name)) return `${name} does not exist`;
+    const other = userName(nameInOne(name));
+    const comment = installed.has(other) ? `// installed from git: ${other}` : '// needs the separate packages';
+    return rest.endsWith(comment) ? [] : `${name} lacks ${comment}`;
+  });
+}
+
+test("every import on a page works with the README's installation, or says what to write", () => {
+  const pages = execFileSync('git', ['ls-files', '*.md'], { cwd: root, encoding: 'utf8' }).trim().split('\n');
+  expect(pages).toContain('docs/operating/embedded.md');
+  const problems = pages.flatMap((page) =>
+    unexplainedImports(readFileSync(join(root, page), 'utf8')).map((problem) => `${page}: ${problem}`),
+  );
+  expect(problems).toEqual([]);
+});
+
+test.each([
+  "import { createServer } from '@zkl/server';",
+  "require('@zkl/testing'); // installed from git: @zkl/client-sdk/server",
+  "import { x } from '@zkl/client-sdk/missing';",
+  "import '@zkl/wire'; // installed from git: @zkl/client-sdk/wire",
+])('reports %s', (line) => {
+  expect(unexplainedImports(line)).toHaveLength(1);
+});
