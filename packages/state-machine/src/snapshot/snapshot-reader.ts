@@ -13,7 +13,6 @@ import {
   LEVEL_OF_CHECKPOINTS,
   LEVEL_OF_ZOOKEEPER,
   LEVEL_PLANS,
-  LEVEL_RELEASES,
   VALUE_BYTES_LIMIT_MAX,
   type ClusterLimits,
 } from '@zkl/wire';
@@ -308,7 +307,7 @@ function readRules(reader: ByteReader, limits: ClusterLimits): ClusterRules {
   const parentId = readId(reader);
   if (level > LEVEL_MAX)
     throw new SnapshotDamagedError(
-      `the snapshot has feature level ${level}, but release ${LEVEL_RELEASES[LEVEL_MAX]} supports levels up to ${LEVEL_MAX}`,
+      `the snapshot has feature level ${level}, but this release supports levels up to ${LEVEL_MAX}`,
     );
   const isPossible =
     level >= 1 && plan !== undefined && bits <= (RULES_PLAN | RULES_NAMED | RULES_RESTORED) && arePossible(limits);
