@@ -6,7 +6,8 @@ const DOCUMENT = 'docs/reference/semantics.md';
 interface Row {
   readonly what: string;
   readonly file: string;
-  readonly name: string;
+  /** Absent if the guarantee is the name of the test. */
+  readonly name: string | undefined;
 }
 
 /** The rows that name a test: `| guarantee | file: name of the test |`. */
@@ -14,7 +15,8 @@ function rows(): Row[] {
   return readFileSync(DOCUMENT, 'utf8')
     .split('\n')
     .map(
-      (line) => /^\| (?<what>.*?) +\| (?<file>\S+\.test\.ts): (?<name>.*?) +\|$/.exec(line)?.groups as Row | undefined,
+      (line) =>
+        /^\| (?<what>.*?) +\| (?<file>\S+\.test\.ts)(?:: (?<name>.*?))? +\|$/.exec(line)?.groups as Row | undefined,
     )
     .filter((row) => row !== undefined);
 }
@@ -27,8 +29,11 @@ describe('the semantics page', () => {
     expect(bodies.length).toBeGreaterThan(50);
   });
 
-  it.each(rows())('$what', ({ file, name }) => {
-    const source = readFileSync(file, 'utf8').replaceAll("\\'", "'");
-    expect(source).toContain(name);
-  });
+  it.each(rows())(
+    '$what',
+    ({ what, file, name = what.replace('**zkl**: ', '').replace(/^./, (first) => first.toLowerCase()) }) => {
+      const source = readFileSync(file, 'utf8').replaceAll("\\'", "'");
+      expect(source).toContain(name);
+    },
+  );
 });

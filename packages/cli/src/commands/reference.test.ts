@@ -12,17 +12,41 @@ const COLUMNS = 100;
 
 const cell = (text: string): string => text.replace(/\|/g, '\\|');
 
+type Option = NonNullable<CommandSpec['options']>[number];
+
+/** The first command that has this option with this meaning. Only its section explains it. */
+const homeOf = ({ flags, summary }: Option): CommandSpec =>
+  commandTable.find(({ options }) => options?.some((other) => other.flags === flags && other.summary === summary))!;
+
+function linkTo(spec: CommandSpec): string {
+  const anchor = usageOf(spec)
+    .replaceAll(/[^\w -]/g, '')
+    .replaceAll(' ', '-');
+  return `[\`${spec.name}\`](#${anchor})`;
+}
+
+function optionLines(spec: CommandSpec): string[] {
+  const { options = [] } = spec;
+  const own = options.filter((option) => homeOf(option) === spec);
+  const rows = own.map(({ flags, summary }) => `| \`${cell(flags)}\` | ${cell(summary)} |`);
+  const lines = rows.length === 0 ? [] : ['| option | meaning |', '| --- | --- |', ...rows, ''];
+  for (const home of new Set(options.map(homeOf))) {
+    if (home === spec) continue;
+    const shared = options.filter((option) => homeOf(option) === home).map(({ flags }) => `\`${flags}\``);
+    lines.push(wrap(`As in ${linkTo(home)}: ${shared.join(', ')}.`, COLUMNS), '');
+  }
+  return lines;
+}
+
 function section(spec: CommandSpec): string {
   const lines = [`## \`${usageOf(spec)}\``, ''];
   const where = spec.only === 'shell' ? ' In the shell only.' : '';
   lines.push(wrap(`${spec.summary[0]?.toUpperCase()}${spec.summary.slice(1)}.${where}`, COLUMNS), '');
   if (spec.teaches !== undefined) lines.push(wrap(spec.teaches, COLUMNS), '');
-  if (spec.options) {
-    lines.push('| option | meaning |', '| --- | --- |');
-    for (const { flags, summary } of spec.options) lines.push(`| \`${flags}\` | ${cell(summary)} |`);
-    lines.push('');
-  }
-  if (spec.examples) lines.push('```text', ...spec.examples.map((example) => `zkl> ${example}`), '```', '');
+  lines.push(...optionLines(spec));
+  // An example without arguments only repeats the heading.
+  if (spec.examples?.some((example) => example !== spec.name))
+    lines.push('```text', ...spec.examples.map((example) => `zkl> ${example}`), '```', '');
   return lines.join('\n');
 }
 

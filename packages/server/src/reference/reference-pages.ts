@@ -7,7 +7,6 @@
 import { Code } from '@connectrpc/connect';
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/state-machine';
 import { CONNECT_CODES } from '../api/rpc/connect-error.js';
-import { EXIT_CODES } from '../base/server-error.js';
 import { describeOptions } from '../options/describe-options.js';
 import { markdownTable } from './markdown-table.js';
 
@@ -40,8 +39,9 @@ export function optionsPage(): string {
 
 /** Generates docs/reference/errors.md from the table of error codes. */
 export function errorsPage(): string {
-  const rows = ERROR_CODE_NAMES.map((name) => {
-    const { number, outcome, retryable, hint, reserved } = ERROR_CODES[name];
+  const reserved = ERROR_CODE_NAMES.filter((name) => ERROR_CODES[name].reserved);
+  const rows = ERROR_CODE_NAMES.filter((name) => !reserved.includes(name)).map((name) => {
+    const { number, outcome, retryable, hint } = ERROR_CODES[name];
     const numberCell = String(number);
     return [
       `\`${name}\``,
@@ -49,10 +49,9 @@ export function errorsPage(): string {
       connectName(CONNECT_CODES[name]),
       outcome,
       retryable ? 'yes' : 'no',
-      reserved ? `**Reserved.** ${hint}` : hint,
+      hint,
     ];
   });
-  const exits = Object.entries(EXIT_CODES).map(([name, code]) => [`\`${name}\``, String(code)]);
   return [
     '# Errors',
     '',
@@ -68,18 +67,19 @@ export function errorsPage(): string {
     "  in the error's detail takes precedence. For reads it is always `rejected`.",
     '- `retryable` is true if the same request may succeed later and is safe to resend unchanged. A',
     '  write with an `unknown` outcome is retryable only if it has a `write_id`.',
-    '- No server sends a code that is marked **Reserved**, so applications need not handle it.',
     '',
     'The SDK adds some codes of its own: see [the client](client.md#errors).',
     '',
     ...markdownTable(['code', 'number', 'Connect code', 'outcome', 'retryable', 'what to do'], rows),
     '',
+    'These codes are reserved. No server sends them, so applications need not handle them:',
+    '',
+    ...reserved.map((name) => `- \`${name}\``),
+    '',
     '## Startup failures and fatal errors',
     '',
-    '`createServer` rejects with a `ServerError` that has one of these codes, and `server.failed`',
-    'resolves with one. The `zkl-server` process exits with the corresponding exit code.',
-    '',
-    ...markdownTable(['code', 'exit code'], exits),
+    '`createServer` rejects with a `ServerError`, and `server.failed` resolves with one. Its `code` is a',
+    'reason from the table of [exit codes](../operating/troubleshoot.md#exit-codes).',
     '',
   ].join('\n');
 }
