@@ -58,11 +58,6 @@ describe('dataDir and dataFolder', () => {
     expect(load({ flags: { dataDir: 'a', dataFolder: 'a' } }).options.dataFolder).toBe('a');
   });
 
-  it('ignores ZKL_DATA_DIR with a warning, as earlier releases do', () => {
-    const { options, unknownVariables } = load({ environment: { ZKL_DATA_DIR: 'a' }, yaml: { dataFolder: 'b' } });
-    expect([options.dataFolder, unknownVariables]).toEqual(['b', ['ZKL_DATA_DIR']]);
-  });
-
   it.each(NAMES)('reports an invalid %s under that name', (name) => {
     expect(() => resolveOptions({ [name]: '' })).toThrow(`${name} = "": invalid value`);
     expect(() => load({ yaml: { [name]: '' } })).toThrow(`${name} = "" (from ${file}): invalid value`);

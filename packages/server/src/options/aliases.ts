@@ -2,9 +2,8 @@ import { OptionError } from './option-error.js';
 
 /**
  * Top-level options that have two names. Maps the documented name to the key in the resolved
- * options. The schema declares both, so each has a flag, and a validation error shows the name that
- * the user typed. They share the older name's environment variable: earlier releases ignore unknown
- * variables, so a new one could move an upgraded server to an empty directory.
+ * options. The schema declares both, so each has a flag and a variable, and a validation error
+ * shows the name that the user typed.
  */
 const ALIASES: ReadonlyMap<string, string> = new Map([['dataDir', 'dataFolder']]);
 

@@ -1,5 +1,4 @@
 import { z } from 'zod';
-import { resolvedKey } from './aliases.js';
 import { optionsSchema } from './define-options.js';
 import { optionMeta, type OptionKind } from './option-kinds.js';
 
@@ -44,7 +43,7 @@ function describe(key: string, schema: z.core.$ZodType): OptionDescription {
   return {
     key,
     flag: `--${kebabCase(key)}`,
-    environment: `ZKL_${kebabCase(resolvedKey(key)).replaceAll('-', '_').toUpperCase()}`,
+    environment: `ZKL_${kebabCase(key).replaceAll('-', '_').toUpperCase()}`,
     kind: meta.kind,
     allowed: meta.allowed,
     fallback: meta.fallback ?? fallbackOf(schema),

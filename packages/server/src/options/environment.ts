@@ -1,13 +1,15 @@
 import { describeOptions, type OptionDescription } from './describe-options.js';
+import { OptionError } from './option-error.js';
 
 /** Environment variables, as in `process.env`. */
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-/**
- * `ZKL_` variables that are not server options: ZKL_CONFIG names the configuration file, and the
- * rest belong to the `zkl` CLI.
- */
+/** A second name for ZKL_AUTH_POLICY_FILE. Ignoring it would leave the server open to everyone. */
+export const POLICY_VARIABLE = 'ZKL_POLICY_FILE';
+
+/** `ZKL_` variables whose names follow from no option. All but the first two belong to clients. */
 const OTHER_VARIABLES: readonly string[] = [
+  POLICY_VARIABLE,
   'ZKL_CONFIG',
   'ZKL_ENDPOINTS',
   'ZKL_HISTORY',
@@ -31,11 +33,24 @@ const SERVICE_ADDRESS = /^(?:tcp|udp|sctp):\/\//;
  * empty, or was injected by Kubernetes for a Service.
  */
 export function optionVariable(option: OptionDescription, environment: Environment): string | undefined {
+  if (option.allowed === 'a path') return pathVariable(option.key, option.environment, environment);
   const value = environment[option.environment];
   if (value === undefined || isServiceVariable(option.environment, value)) return undefined;
   // Compose files and templates set a variable to the empty string when they have no value for it,
   // so empty means unset. For a list option, it means the empty list.
   return value.trim() === '' && option.kind !== 'list' ? undefined : value;
+}
+
+/**
+ * Returns the path in a variable, without the quotes and white space that some readers of env files
+ * keep, such as `docker run --env-file`. Other values stay as they are: a secret may have quotes.
+ * Throws an OptionError for the option `key` if the quotes do not enclose the whole value.
+ */
+export function pathVariable(key: string, name: string, environment: Environment): string | undefined {
+  const path = environment[name]?.trim().replace(/^(["'])(.*)\1$/s, '$2') ?? '';
+  if (!/^["']/.test(path)) return path || undefined;
+  const problem = 'the path starts with a quote: write only the path, without quotes or a comment';
+  throw new OptionError([{ key, value: JSON.stringify(environment[name]), problem, allowed: undefined, origin: name }]);
 }
 
 /**

@@ -1,7 +1,9 @@
 import { checkAliases, resolvedKey } from './aliases.js';
 import type { ServerOptionsInput } from './define-options.js';
 import { describeOptions } from './describe-options.js';
-import { optionVariable, unknownVariables, type Environment } from './environment.js';
+import { optionVariable, pathVariable, POLICY_VARIABLE, unknownVariables, type Environment } from './environment.js';
+import { checkFormerDataDirectory } from './former-data-directory.js';
+import { OptionError } from './option-error.js';
 import { fromText } from './option-text.js';
 import { readOptionsFile } from './options-file.js';
 import { resolveOptions, type OptionOrigins, type ServerOptions } from './resolve-options.js';
@@ -34,6 +36,8 @@ export interface LoadedOptions {
   readonly emptyFile: string | undefined;
 }
 
+const POLICY_KEY = 'auth.policyFile';
+
 interface Given {
   readonly value: unknown;
   readonly origin: string;
@@ -45,25 +49,53 @@ interface Given {
  */
 export function loadOptions(sources: OptionSources): LoadedOptions {
   const { environment, flags } = sources;
-  const file = sources.file ?? (environment['ZKL_CONFIG'] || undefined);
+  const file = sources.file ?? pathVariable('config', 'ZKL_CONFIG', environment);
   const entries = file === undefined ? [] : readOptionsFile(file);
   const fromFile = new Map<string, Given>(entries.map(([key, value]) => [key, { value, origin: file ?? '' }]));
   const fromEnvironment = new Map<string, Given>();
   const fromFlags = new Map<string, Given>();
+  const flagged = new Set([...flags.keys()].map(resolvedKey));
   for (const option of describeOptions()) {
-    const variable = optionVariable(option, environment);
+    const variable = flagged.has(resolvedKey(option.key)) ? undefined : optionVariable(option, environment);
     const flag = flags.get(option.key);
     if (flag !== undefined) fromFlags.set(option.key, { value: fromText(option, flag), origin: option.flag });
     if (variable !== undefined)
       fromEnvironment.set(option.key, { value: fromText(option, variable), origin: option.environment });
   }
+  // The container image sets ZKL_DATA_FOLDER, so the two variables must not conflict.
+  if (fromEnvironment.has('dataDir')) fromEnvironment.delete('dataFolder');
   const given = mergeSources([fromFile, fromEnvironment, fromFlags]);
+  if (!flagged.has(POLICY_KEY)) addPolicyVariable(given, environment);
+  const options = resolveOptions(nest(given), originsOf(given));
+  const origins = new Map([...given].map(([key, { origin }]) => [resolvedKey(key), origin]));
+  if (!flagged.has('dataFolder')) {
+    const inFile = fromFile.get('dataDir') ?? fromFile.get('dataFolder');
+    checkFormerDataDirectory(
+      { path: options.dataFolder, origin: origins.get('dataFolder') },
+      environment,
+      inFile?.value,
+    );
+  }
   return {
-    options: resolveOptions(nest(given), originsOf(given)),
-    origins: new Map([...given].map(([key, { origin }]) => [resolvedKey(key), origin])),
+    options,
+    origins,
     unknownVariables: unknownVariables(environment),
     emptyFile: entries.length === 0 ? file : undefined,
   };
+}
+
+/** Release 0.4 ignores the variable, so it must not replace the policy that a server has used. */
+function addPolicyVariable(given: Map<string, Given>, environment: Environment): void {
+  const value = pathVariable(POLICY_KEY, POLICY_VARIABLE, environment);
+  if (value === undefined) return;
+  const other = given.get(POLICY_KEY);
+  if (other === undefined) given.set(POLICY_KEY, { value, origin: POLICY_VARIABLE });
+  else if (other.value !== value) {
+    const problem = `conflicts with ${JSON.stringify(other.value)} (from ${other.origin}): set only one of the two`;
+    throw new OptionError([
+      { key: POLICY_KEY, value: JSON.stringify(value), problem, allowed: undefined, origin: POLICY_VARIABLE },
+    ]);
+  }
 }
 
 /** A later source overrides an earlier one, whichever name of an option each of them uses. */

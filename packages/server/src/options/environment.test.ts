@@ -1,0 +1,84 @@
+import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join, resolve } from 'node:path';
+import { afterEach, beforeEach, expect, it } from 'vitest';
+import { describeOptions } from './describe-options.js';
+import { optionVariable } from './environment.js';
+import { loadOptions, type LoadedOptions } from './load-options.js';
+
+type Values = Record<string, string>;
+
+const home = process.cwd();
+let directory = '';
+beforeEach(() => process.chdir((directory = mkdtempSync(join(tmpdir(), 'zkl-variables-')))));
+afterEach(() => {
+  process.chdir(home);
+  rmSync(directory, { recursive: true });
+});
+
+function load(environment: Values, inFile: object = {}, flags: Values = {}): LoadedOptions {
+  writeFileSync('zkl.yaml', JSON.stringify(inFile));
+  const withFile = { ZKL_CONFIG: '"zkl.yaml"', ...environment };
+  return loadOptions({ flags: new Map(Object.entries(flags)), environment: withFile, file: undefined });
+}
+
+function storeData(path: string): void {
+  mkdirSync(path);
+  writeFileSync(join(path, 'meta'), '');
+}
+
+it('every flag has the variable of the same name, and only paths lose their quotes', () => {
+  for (const option of describeOptions()) {
+    const name = `ZKL_${option.flag.slice(2).replaceAll('-', '_').toUpperCase()}`;
+    const isPath = /_(FILE|DIR|FOLDER|MODULE)$/.test(name);
+    for (const text of ['"/a b"', "'/a b'\r"])
+      expect(optionVariable(option, { [name]: text }), name).toBe(isPath ? '/a b' : text);
+  }
+});
+
+it.each(['"/a', '"/a" # the volume', `"'/a'"`])('refuses the path %s, unless a flag overrides it', (text) => {
+  expect(() => load({ ZKL_DATA_FOLDER: text })).toThrow('starts with a quote');
+  expect(load({ ZKL_DATA_FOLDER: text }, {}, { dataDir: 'a' }).options.dataFolder).toBe('a');
+});
+
+it.each<[string, Values, object]>([
+  ['zkl-data', { ZKL_DATA_DIR: 'new' }, {}],
+  ['old', { ZKL_DATA_DIR: 'new' }, { dataDir: 'old' }],
+  ['old', { ZKL_DATA_DIR: 'new' }, { dataFolder: 'old' }],
+  ['old', { ZKL_DATA_DIR: 'new', ZKL_DATA_FOLDER: 'old' }, { dataDir: 'other' }],
+  ["'new'", { ZKL_DATA_FOLDER: "'new'" }, {}],
+  ["''", { ZKL_DATA_FOLDER: "''" }, { dataDir: 'new' }],
+])('does not abandon the data that release 0.4 keeps in %s with %j and %j', (former, environment, inFile) => {
+  const chosen = (flags?: Values): string => load(environment, inFile, flags).options.dataFolder;
+  const refusal = `use ${JSON.stringify(resolve(former))}, which has data`;
+  expect(chosen()).toBe('new');
+  storeData(former);
+  expect(chosen).toThrow(refusal);
+  expect(chosen({ dataDir: former })).toBe(former);
+  renameSync(former, 'new');
+  expect(chosen()).toBe('new');
+  storeData(former);
+  expect(chosen).toThrow(refusal);
+});
+
+it('accepts another path to the same directory, and an unused volume', () => {
+  storeData('zkl-data');
+  symlinkSync(resolve('zkl-data'), 'link', 'junction');
+  expect(load({ ZKL_DATA_DIR: 'link' }).options.dataFolder).toBe('link');
+  mkdirSync('volume/lost+found', { recursive: true });
+  expect(load({ ZKL_DATA_DIR: 'new', ZKL_DATA_FOLDER: 'volume' }).options.dataFolder).toBe('new');
+});
+
+it('ZKL_POLICY_FILE sets a policy, but replaces none', () => {
+  const short = { ZKL_POLICY_FILE: 'a' };
+  expect(load(short)).toMatchObject({ options: { auth: { policyFile: 'a' } }, unknownVariables: [] });
+  expect(load({ ...short, ZKL_AUTH_POLICY_FILE: 'a' }).options.auth.policyFile).toBe('a');
+  expect(load(short, {}, { 'auth.policyFile': 'b' }).options.auth.policyFile).toBe('b');
+  expect(() => load({ ...short, ZKL_AUTH_POLICY_FILE: 'b' })).toThrow('conflicts with "b"');
+  expect(() => load(short, { auth: { policyFile: 'b' } })).toThrow('conflicts with "b" (from zkl.yaml)');
+});
+
+it('takes nothing from the variables of a client, or from the flags of a restore', () => {
+  const names = ['CA_FILE', 'CERT_FILE', 'KEY_FILE', 'TOKEN_FILE', 'UNTIL', 'COPY', 'NO_WAIT'];
+  expect(load(Object.fromEntries(names.map((name) => [`ZKL_${name}`, 'true']))).origins.size).toBe(0);
+});
