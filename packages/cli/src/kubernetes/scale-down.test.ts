@@ -80,6 +80,12 @@ it('believes only a serving leader that the pod is not a member', async () => {
   expect(await runHook(4, { replicas: [3], lists: [{ members }] }).result).toEqual({ leaves: true, removed: [] });
 });
 
+it('asks the other servers if one has withdrawn and knows no leader', async () => {
+  const withdrawn = { serverId: 2, leaderId: 0, failuresTolerated: undefined };
+  const { result } = runHook(4, { replicas: [3], lists: [withdrawn, {}, withdrawn] }, { waitMs: 0 });
+  expect(await result).toEqual({ leaves: true, removed: [4, 5] });
+});
+
 it.each([
   ['before the removal', [3, 5], 0],
   ['before a retry', [3, 3, 5], 1],

@@ -4,6 +4,7 @@
  */
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Client, type Member } from '@zkl/client-sdk';
+import { preferLeadersList } from '../cluster/leaders-list.js';
 import { CommandError } from '../output/explain-error.js';
 import { AccessDenied, type Ordinals } from './kubernetes-api.js';
 import { parsePodAddress, type PodAddress } from './pod-address.js';
@@ -91,9 +92,7 @@ async function attempt({ pod, readOrdinals, connect, signal }: ScaleDownOptions)
 /** The list of any other server may be too old to contain a pod that has just joined. */
 async function leadersMembers(cluster: Cluster, signal: AbortSignal | undefined): Promise<readonly Member[]> {
   const options = { signal, timeoutMs: CALL_TIMEOUT_MS };
-  let list = await cluster.members(options);
-  if (list.leaderId !== 0 && list.leaderId !== list.serverId)
-    list = await cluster.members({ ...options, serverId: list.leaderId });
+  const list = await preferLeadersList(cluster, await cluster.members(options), options);
   if (list.failuresTolerated === undefined) throw new Error('no leader of release 0.3 or later is serving');
   if (list.changing) throw new Error('another membership change is in progress');
   return list.members;
