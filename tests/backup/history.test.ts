@@ -174,3 +174,20 @@ it('znodes can be exported from a single backup file, and unusable input is expl
     expect([code > 0, stdout, stderr]).toEqual([true, '', expect.stringContaining(message)]);
   }
 });
+
+it('a chroot applies to a backup as it does to the cluster', async () => {
+  await using cleanup = new Cleanup();
+  const { client, directory, endpoint } = await startSite(cleanup);
+  const run = (...words: string[]) => runInProcess(`zkl://${endpoint}/shop`, words);
+  await client.transaction().create('/a', 'outside').create('/shop').create('/shop/a', 'old').commit();
+  await catchUp(client, directory);
+  await run('set', '/a', 'new');
+  await catchUp(client, directory);
+  for (const path of ['/', '/a']) {
+    const { stdout } = await run('export', path, '--from', directory);
+    expect(stdout).toContain('"value": "new"');
+    expect(stdout).toBe((await run('export', path)).stdout);
+    const lines = (await run('history', path, '-R', '--from', directory, '--json')).lines();
+    expect(lines.filter(({ value }) => value)).toMatchObject(['old', 'new'].map((value) => ({ path: '/a', value })));
+  }
+});

@@ -21,6 +21,7 @@ test("a copy of a local cluster's directory is a separate cluster, and never aff
   ]);
   expect((await zkl(['cluster', 'status', ...inCopy])).json()).toEqual([
     expect.objectContaining({ id: 1, role: 'down', reason: 'stopped' }),
+    expect.objectContaining({ ok: false }),
   ]);
   expect((await zkl(['cluster', 'stop', ...inCopy])).json()[0]).toMatchObject({ stopped: [] });
   expect((await zkl(['cluster', 'kill', '1', ...inCopy])).json()[0]).toMatchObject({ ok: false });

@@ -90,6 +90,10 @@ test('a local cluster can be started, used, killed, restarted, stopped and destr
   expect(second.json().map(({ address }) => address)).toEqual(servers.map(({ address }) => address));
   expect((await zkl(['read', '--json', ...at])).json()).toEqual([expect.objectContaining({ value: '43', version: 2 })]);
 
+  const shell = await zkl(['--json', ...at], { stdin: 'kill leader\nread\n' });
+  expect(shell.json()).toMatchObject([{ ok: true, command: 'cluster kill' }, { value: '43' }]);
+  expect(shell.json()[1]?.leader).not.toBe(shell.json()[0]?.server);
+
   const destroyed = await zkl(['cluster', 'destroy', ...at]);
   expect(destroyed.code).toBe(0);
   expect(existsSync(folder.path)).toBe(false);
@@ -101,9 +105,10 @@ test('`cluster status` waits for a running server as long as --timeout says', { 
   await using cluster = await startProcessCluster({ folder: folder.path, size: 1 });
   const [server] = await cluster.status();
   process.kill(server!.pid!, 'SIGSTOP');
-  const { stdout } = await zkl(['cluster', 'status', '--timeout', '123', '--json', '--data-dir', folder.path]);
+  const { stdout, code } = await zkl(['cluster', 'status', '--timeout', '123', '--json', '--data-dir', folder.path]);
   process.kill(server!.pid!, 'SIGCONT');
   expect(stdout).toContain('within 123 ms');
+  expect(code).toBe(1);
 });
 
 test('`cluster start` names a port that is in use', async () => {

@@ -168,3 +168,15 @@ describe('completion in the shell', () => {
     expect(found.slice(NAMES_MAX)).toEqual(['ab ', 'b ']);
   });
 });
+
+test('`write` and `guess` join their words, but take no path', async () => {
+  const { stdout, stderr } = await script('write a  b', 'write /c d', 'guess "a b"', 'guess a b');
+  expect(stdout.match(/^hit/gm)).toHaveLength(2);
+  expect(stderr).toContain('the register has no path');
+});
+
+test('`kill` spares the local cluster if the shell is connected to endpoints', async () => {
+  const { stdin, ended } = start(['--data-dir', cluster.path('local')]);
+  stdin.end('kill leader');
+  expect((await ended).stderr).toContain('given as endpoints cannot be killed');
+});

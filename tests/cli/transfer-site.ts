@@ -4,6 +4,7 @@ import { Writable } from 'node:stream';
 import { type Client, createClient } from '@zkl/client-sdk';
 import { Connection } from '../../packages/cli/src/framework/context.js';
 import { type Invocation, parseInvocation } from '../../packages/cli/src/framework/program.js';
+import { toSettings } from '../../packages/cli/src/framework/settings.js';
 import { commandTable } from '../../packages/cli/src/commands/table.js';
 import { Output } from '../../packages/cli/src/output/output.js';
 import { runCommand } from '../../packages/cli/src/shell/run-invocation.js';
@@ -21,7 +22,7 @@ export interface Hooks {
 }
 
 /**
- * Runs a `zkl` command in this process, against real servers given as comma-separated endpoints.
+ * Runs a `zkl` command in this process, against real servers given as for `--endpoints`.
  */
 export async function runInProcess(endpoints: string, words: readonly string[], hooks: Hooks = {}) {
   const texts = { stdout: '', stderr: '' };
@@ -30,8 +31,8 @@ export async function runInProcess(endpoints: string, words: readonly string[], 
   const parsed = parseInvocation(commandTable, words, { where: 'oneShot', version: '', colors: false }) as Invocation;
   const streams = { out: stream('stdout'), error: stream('stderr') };
   const output = new Output({ json: parsed.globals.json === true, colors: false, streams });
-  const access = hooks.tokenFile === undefined ? undefined : { tokenFile: hooks.tokenFile };
-  await using connection = new Connection({ endpoints: endpoints.split(','), timeoutMs: PATIENCE_MS, access });
+  const flags = { endpoints, timeout: PATIENCE_MS, tokenFile: hooks.tokenFile };
+  await using connection = new Connection(toSettings(flags, {}));
   const abort = new AbortController();
   addHooks(await connection.client(), hooks, () => abort.abort());
   const code = await runCommand(

@@ -6,15 +6,16 @@
 
 import { statSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
-import { ACCESS_FILES, accessOf } from './framework/access.js';
+import { ACCESS_FILES } from './framework/access.js';
 import { commandTable } from './commands/table.js';
-import { Connection, type Settings } from './framework/context.js';
+import { Connection } from './framework/context.js';
 import { Interruptions } from './framework/interruptions.js';
-import { type GlobalOptions, parseInvocation } from './framework/program.js';
+import { parseInvocation } from './framework/program.js';
+import { toSettings } from './framework/settings.js';
 import { answerRequest } from './completion/answer-request.js';
 import { COMPLETE_COMMAND } from './completion/scripts.js';
 import { checkArguments } from './input/check-arguments.js';
-import { EXIT_INTERRUPTED, EXIT_OK } from './output/explain-error.js';
+import { EXIT_INTERRUPTED, EXIT_OK, EXIT_UNKNOWN } from './output/explain-error.js';
 import { Output } from './output/output.js';
 import { wantsColors } from './output/style.js';
 import { historyPath } from './shell/history-file.js';
@@ -58,7 +59,10 @@ export async function main(words: readonly string[], environment: Environment): 
       const context = { connection, output, signal, interruptions, timeoutMs: globals.timeout };
       return await runCommand(spec, context, args, options);
     }
+    // A closed standard output ends the process with this code, in the middle of a script.
+    process.exitCode = EXIT_UNKNOWN;
     const code = await openShell(connection, output, environment, { colors, signal });
+    process.exitCode = undefined;
     return signal.aborted && code === EXIT_OK ? EXIT_INTERRUPTED : code;
   } catch (error) {
     return showError(output, error, { isWrite: false });
@@ -94,10 +98,7 @@ async function printCompletions(request: readonly string[], { stdout, variables 
     table: commandTable,
     variables,
     connect: async (flags, lineVariables) => {
-      // The parser reads this variable from the process, but the line may assign another value.
-      const { ZKL_ENDPOINTS: assigned } = lineVariables;
-      const words = assigned === variables.ZKL_ENDPOINTS ? flags : [`--endpoints=${assigned}`, ...flags];
-      const parsed = parseInvocation([], words, { where: 'oneShot', version: manifest.version, colors: false });
+      const parsed = parseInvocation([], flags, { where: 'oneShot', version: manifest.version, colors: false });
       const settings = toSettings('globals' in parsed ? parsed.globals : {}, lineVariables);
       // Reading a named pipe would block, or take a secret that is meant for the command itself.
       for (const file of ACCESS_FILES.flatMap(({ key }) => settings.access?.[key] ?? []))
@@ -110,9 +111,4 @@ async function printCompletions(request: readonly string[], { stdout, variables 
   stdout.write(lines.map((line) => `${line}\n`).join(''));
   void connection?.reset().catch(() => undefined);
   return EXIT_OK;
-}
-
-function toSettings(globals: GlobalOptions, variables: NodeJS.ProcessEnv): Settings {
-  const { endpoints, folder, server, timeout, query = {} } = globals;
-  return { endpoints, folder, server, timeoutMs: timeout ?? 10_000, access: accessOf(globals, query, variables) };
 }

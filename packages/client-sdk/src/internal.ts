@@ -1,5 +1,5 @@
 /**
- * What zkl's adapters and `simulate()` need of the client. This entry may change in any release.
+ * What zkl's other packages need of the client. This entry may change in any release.
  */
 export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
 export type { ClientObserver } from './engine/shared/client-observer.js';
@@ -8,3 +8,4 @@ export { PATIENTLY } from './recipes/internal/own-znode.js';
 export { Drain } from './engine/shared/drain.js';
 export { SessionHolding } from './recipes/internal/holding.js';
 export { diagnosticsOf, drainOf } from './recipes/internal/lasting.js';
+export { clientVariable, parseEndpoints } from './environment.js';

@@ -3,8 +3,8 @@ import { COMPLETE_COMMAND } from '../completion/scripts.js';
 import { main } from '../main.js';
 
 // EPIPE on standard output means that the reader has seen enough (`zkl ls / | head`), so exit. The
-// exit code is 0, unless a user's command has been started. After EPIPE on standard error, or EIO
-// from a closed terminal, the command keeps running and that output is discarded.
+// exit code is 0, unless the work in progress has set another. After EPIPE on standard error, or
+// EIO from a closed terminal, the command keeps running and that output is discarded.
 for (const stream of [process.stdout, process.stderr]) {
   stream.on('error', (error: NodeJS.ErrnoException) => {
     if (error.code === 'EPIPE' && stream === process.stdout) process.exit();

@@ -62,7 +62,7 @@ commands, except those marked as shell only. These options can come before or af
 | option | environment | meaning |
 | --- | --- | --- |
 | \`--endpoints <list>\` | \`ZKL_ENDPOINTS\` | the servers, as host:port,host:port, as a connection string such as \`zkls://host:port/?caFile=ca.pem\`, or as a DNS SRV name: zkl+srv://name; default: those of the nearest local cluster, or else 127.0.0.1:7001 |
-| \`--data-dir <path>\` | | directory of the local cluster, which holds the data and logs of all its servers; default: the nearest \`.zkl\`. \`--folder\` is an alias |
+| \`--data-dir <path>\` | | directory of the local cluster, which holds the data and logs of all its servers; default: the nearest \`.zkl\`. \`--folder\` is an alias. \`ZKL_DATA_DIR\` applies only to \`zkl-server\` |
 ${ACCESS_FILES.map(({ flag, variable, summary }) => `| \`${flag} <path>\` | \`${variable}\` | ${summary} |`).join('\n')}
 | | \`ZKL_TOKEN\` | the bearer token itself, used if no token file is given |
 | \`--server <id>\` | | send requests to this server only |
@@ -73,8 +73,10 @@ In a shell, \`--server\`, \`--timeout\` and \`--json\` can also be given for a s
 is selected when the shell starts.
 
 A flag overrides the connection string, which overrides an environment variable. The connection
-string accepts \`caFile\`, \`certFile\`, \`keyFile\`, \`tokenFile\`, \`serverName\` and \`clearText\`. On a
-local cluster with TLS, a command without a token or certificate authenticates as \`ops\`.
+string is [that of the SDK](client.md), with all its options. With a chroot, as in
+\`zkl://host:7001/shop\`, every znode path is relative to it; \`backup\` and \`console\` still cover the
+whole tree. On a local cluster with TLS, a command without a token or certificate authenticates as
+\`ops\`.
 
 ## Quoting
 
@@ -170,7 +172,7 @@ When \`watch\` runs a command and is interrupted, it waits for the job and exits
 
 A shell that reads from a file or pipe (\`zkl < commands.txt\`) runs every line, even after a failure.
 It exits with 3 if any line did, otherwise with 130 if any line did, otherwise with 1 if any line
-failed. An interactive shell exits with 0.
+failed. A closed standard output ends it with 3. An interactive shell exits with 0.
 
 ## Running a command
 
@@ -207,7 +209,8 @@ CR. A line in any other encoding is rejected: save the file as UTF-8. When the o
 terminal, \`ls\` prints only the names. With \`--json\`, a final object reports the count and the zxid.
 
 With \`--json\`, \`locks\` and \`sessions\` print one line for each lock or session, and a summary as the
-last line. \`sessions ID\` prints only the session.
+last line. \`sessions ID\` prints only the session. If the server has no leader, the last line has a
+\`warning\`.
 
 | line | main fields |
 | --- | --- |

@@ -1,11 +1,14 @@
 import { expect, it } from 'vitest';
-import { accessOf, accessOfQuery, clientAccess } from './access.js';
+import { clientAccess } from './access.js';
+import { toSettings } from './settings.js';
 
 const LOCAL = { caFile: 'ca.pem', certFile: 'ops.pem', keyFile: 'ops.key' };
 
 it('takes a flag before the connection string, and that before a variable', () => {
   const variables = { ZKL_CA_FILE: 'c', ZKL_CERT_FILE: 'c', ZKL_KEY_FILE: 'c', ZKL_TOKEN_FILE: '', ZKL_TOKEN: 't\n' };
-  expect(clientAccess(accessOf({ caFile: 'a' }, accessOfQuery('?caFile=b&certFile=b'), variables))).toEqual({
+  expect(
+    clientAccess(toSettings({ caFile: 'a', endpoints: 'h:1?caFile=b&certFile=b&clearText=false' }, variables).access),
+  ).toEqual({
     tls: { caFile: 'a', certFile: 'b', keyFile: 'c' },
     credentials: { token: 't', clearText: false },
   });
@@ -23,7 +26,7 @@ it('is ops of a local cluster only when nothing else is shown', () => {
 
 it('refuses half a pair, and a token in a connection string', () => {
   expect(() => clientAccess({ keyFile: 'b' }, LOCAL)).toThrow('must be given together');
-  expect(() => accessOfQuery('?token=hidden')).toThrow(/^unknown option "token" in --endpoints$/);
+  expect(() => toSettings({ endpoints: 'h:1?token=hidden' }, {})).toThrow(/^(?!.*hidden).*unknown option "token"/);
 });
 
 it('says how to pass a file that contains the certificate and its key', () => {

@@ -1,4 +1,5 @@
 import type { NodeClientOptions, TlsOptions } from '@zkl/client-sdk';
+import { clientVariable } from '@zkl/client-sdk/internal';
 import { UsageError } from '../output/explain-error.js';
 
 /** How the command verifies servers, and how it authenticates to them. */
@@ -39,27 +40,11 @@ export const ACCESS_FILES = [
   },
 ] as const;
 
-const QUERY_NAMES = [...ACCESS_FILES.map(({ key }) => key), 'serverName', 'clearText'];
-
-/** Parses the query part of a connection string. @throws UsageError */
-export function accessOfQuery(query: string): Access {
-  const values = Object.fromEntries(new URLSearchParams(query));
-  const unknown = Object.keys(values).find((name) => !QUERY_NAMES.includes(name));
-  if (unknown !== undefined) {
-    throw new UsageError(`unknown option "${unknown}" in --endpoints`, `The options are ${QUERY_NAMES.join(', ')}.`);
-  }
-  const { clearText = 'false' } = values;
-  if (clearText !== 'true' && clearText !== 'false') {
-    throw new UsageError(`invalid value "${clearText}" for clearText`, 'Use true or false.');
-  }
-  return { ...values, clearText: clearText === 'true' };
-}
-
 /**
  * Merges the settings. Precedence: flags, the connection string, non-empty environment variables.
  */
 export function accessOf(flags: Access, query: Access, variables: NodeJS.ProcessEnv): Access {
-  const variable = (name: string): string | undefined => variables[name]?.trim() || undefined;
+  const variable = (name: string): string | undefined => clientVariable(variables, name);
   const files: Access = Object.fromEntries(
     ACCESS_FILES.map(({ key, variable: name }) => [key, flags[key] ?? query[key] ?? variable(name)]),
   );

@@ -4,6 +4,7 @@ import { type CallOptions, type Client, createClient, type NodeClientOptions, ty
 import { openProcessCluster } from '../cluster/start-process-cluster.js';
 import type { ProcessCluster } from '../cluster/process-cluster.js';
 import { CLUSTER_FOLDER, findClusterFolder } from '../cluster/cluster-file.js';
+import { identifyEndpoints } from '../cluster/identify-endpoints.js';
 import { type Facts, formatFacts, jsonFacts } from '../output/facts.js';
 import type { JsonObject, Output } from '../output/output.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
@@ -22,6 +23,8 @@ export interface Settings {
   /** The deadline of each call, in ms. Default 10,000. */
   readonly timeoutMs: number;
   readonly access?: Access | undefined;
+  /** The chroot and the remaining options of the connection string. */
+  readonly clientOptions?: Partial<NodeClientOptions> | undefined;
 }
 
 /** The shell's working directory: an absolute znode path. */
@@ -92,7 +95,10 @@ export class Connection implements AsyncDisposable {
     const target = await this.#target();
     if (server !== undefined) await requireMember(target, server, timeoutMs);
     // Commands report outages themselves, on their own output.
-    return createClient({ ...target, ...options, server, timeoutMs, logger: false });
+    const client = createClient({ ...target, ...options, server, timeoutMs, logger: false });
+    // A pinned client retries, so its calls need not wait for this.
+    if (server !== undefined && this.settings.endpoints) void identifyEndpoints(client);
+    return client;
   }
 
   /** The current or most recent session; undefined if none was ever opened. */
@@ -125,6 +131,12 @@ export class Connection implements AsyncDisposable {
     return true;
   }
 
+  /** Whether requests go to a local cluster, rather than to endpoints or the default server. */
+  async isLocal(): Promise<boolean> {
+    const { endpoints, folder } = this.settings;
+    return endpoints === undefined && (folder ?? (await findClusterFolder(process.cwd()))) !== undefined;
+  }
+
   /** The local cluster. @throws ClusterError NO_CLUSTER, CLUSTER_FILE_INVALID. */
   async cluster(): Promise<ProcessCluster> {
     return openProcessCluster(await this.folder());
@@ -155,8 +167,8 @@ export class Connection implements AsyncDisposable {
 
   /** The client options for reaching the cluster: endpoints, TLS and credentials. */
   async #target(): Promise<NodeClientOptions> {
-    const { endpoints, access } = this.settings;
-    if (endpoints) return { endpoints, ...clientAccess(access) };
+    const { endpoints, access, clientOptions } = this.settings;
+    if (endpoints) return { ...clientOptions, endpoints, ...clientAccess(access) };
     const folder = this.settings.folder ?? (await findClusterFolder(process.cwd()));
     if (folder === undefined) {
       if (await isListening(DEFAULT_SERVER)) return { endpoints: [DEFAULT_ENDPOINT], ...clientAccess(access) };

@@ -26,7 +26,7 @@ export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {
   };
 }
 
-/** `write <value>`. */
+/** `get <path>`. */
 export function usageOf({ name, args }: CommandSpec): string {
   return args === undefined ? name : `${name} ${args}`;
 }

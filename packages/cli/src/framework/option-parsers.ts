@@ -1,3 +1,5 @@
+import { isZklError, type NodeClientOptions } from '@zkl/client-sdk';
+import { parseEndpoints } from '@zkl/client-sdk/internal';
 import { UsageError } from '../output/explain-error.js';
 
 /** Returns a parser for an integer in `min .. max`. The parser throws UsageError. */
@@ -62,22 +64,14 @@ export function byteSize(name: string): (text: string) => number {
 /** Parses a session timeout, up to the client's maximum. The server may grant a shorter one. */
 export const sessionTimeout = duration('--session-timeout', 86_400_000);
 
-/**
- * Parses `host:port,host:port`, a `zkl://` or `zkls://` connection string, or `zkl+srv://name`.
- * Ignores the query part. The client validates the individual addresses.
- *
- * @throws UsageError
- */
-export function endpoints(text: string): string[] {
-  const [servers = ''] = text.split('?');
-  const scheme = /^\s*zkls:\/\/[^/]*\/?\s*$/i.test(servers) ? 'https://' : '';
-  const list = servers
-    .replace(/^\s*zkls?:\/\/([^/]*)\/?\s*$/i, '$1')
-    .split(',')
-    .map((entry) => entry.trim())
-    .filter((entry) => entry !== '');
-  if (list.length > 0) return list.map((entry) => scheme + entry);
-  throw new UsageError('the list of endpoints is empty', 'Use host:port,host:port, or zkl+srv://name.');
+/** Parses `--endpoints` as the SDK parses `ZKL_ENDPOINTS`. @throws UsageError */
+export function endpoints(text: string): NodeClientOptions {
+  try {
+    return parseEndpoints(text) as NodeClientOptions;
+  } catch (error) {
+    if (!isZklError(error)) throw error;
+    throw new UsageError(error.message.replace(`${error.code}: `, ''), 'Correct --endpoints or ZKL_ENDPOINTS.');
+  }
 }
 
 /**

@@ -51,7 +51,7 @@ describe('a command line', () => {
   });
 
   test('takes the options that every command has before it and behind it', () => {
-    const globals = { json: true, endpoints: ['h1:1', 'h2:2'], server: 2, timeout: 500, folder: 'f' };
+    const globals = { json: true, endpoints: 'h1:1,h2:2', server: 2, timeout: 500, folder: 'f' };
     expect(parse('--json --endpoints h1:1,h2:2 --server 2 --timeout 500 --folder f read').globals).toMatchObject(
       globals,
     );
@@ -67,11 +67,6 @@ describe('a command line', () => {
     },
   );
 
-  test('takes endpoints as programs write them', () => {
-    expect(parse('--endpoints zkl://h1:1,h2:2/ read').globals.endpoints).toEqual(['h1:1', 'h2:2']);
-    expect(parse('--endpoints zkl+srv://crew read').globals.endpoints).toEqual(['zkl+srv://crew']);
-  });
-
   test('without a command is a shell', () => {
     expect(parse('').spec).toBeUndefined();
     expect(parse('--json')).toMatchObject({ spec: undefined, globals: { json: true } });
@@ -80,7 +75,7 @@ describe('a command line', () => {
   test.each([
     ['wriet 3', "unknown command 'wriet' (Did you mean write?)"],
     ['write', "missing required argument 'value'"],
-    ['write 1 2', 'too many arguments'],
+    ['get /a /b', 'too many arguments'],
     ['read --bar', "unknown option '--bar'"],
     ['get /a --consistency eventual', '"eventual" is not a consistency level'],
     ['read --at-least 3', '"3" is not a zxid'],
@@ -88,7 +83,6 @@ describe('a command line', () => {
     ['cluster start --size 0', '--size must be an integer from 1 to 15, not "0"'],
     ['cluster start --size 2.5', 'not "2.5"'],
     ['cluster explode', "unknown command 'explode'"],
-    ['--endpoints , read', 'the list of endpoints is empty'],
     ['exit', "unknown command 'exit'"],
     ['jobs', "unknown command 'jobs'"],
     ['create /a --ttl 5', '--ttl must be a duration from 1ms'],
@@ -114,6 +108,7 @@ describe('a command line', () => {
     ['cp -r /a /b', 'always included'],
     ['--timeout 5 find / -name a', '--name'],
     ['ls -la', '--stat'],
+    ['restart 2', '`cluster restart`'],
     ['cat /a', '`get`'],
     ['mkdir -p /a', '`create -p`'],
     ['put /a {a: 1}', 'single quotes'],
@@ -126,7 +121,7 @@ describe('a command line', () => {
 
   test('shows help and version', () => {
     expect(printed('--version')).toBe('1.2.3\n');
-    expect(printed('write --help')).toContain('write <value>\n  set the register');
+    expect(printed('write --help')).toContain('write <value...>\n  set the register');
     expect(printed('--help')).toMatch(/Usage: zkl .*cluster .*Exit codes:/s);
     expect(printed('--help')).toMatch(/^Locks and sessions:\n {2}lock .*^Security:\n/ms);
     expect(printed('--help')).not.toMatch(/^Commands:/m);

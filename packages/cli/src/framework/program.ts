@@ -1,7 +1,7 @@
 import { Command, CommanderError, Option } from 'commander';
 import { UsageError } from '../output/explain-error.js';
 import { createStyle } from '../output/style.js';
-import { ACCESS_FILES, accessOfQuery, type Access } from './access.js';
+import { ACCESS_FILES, type Access } from './access.js';
 import type { CommandSpec, OptionSpec, ValueType } from './command.js';
 import { explain } from './help-command.js';
 import * as parsers from './option-parsers.js';
@@ -18,10 +18,9 @@ export interface Invocation {
 }
 
 export interface GlobalOptions extends Access {
-  /** The options from the query part of a connection string in `--endpoints`. */
-  readonly query?: Access;
   readonly json?: boolean;
-  readonly endpoints?: readonly string[];
+  /** As typed: see `toSettings`. */
+  readonly endpoints?: string;
   readonly folder?: string;
   readonly server?: number;
   readonly timeout?: number;
@@ -138,17 +137,6 @@ function groupOf(program: Command, groups: Map<string, Command>, name: string): 
   return group;
 }
 
-/** An empty ZKL_ENDPOINTS counts as unset, but an empty `--endpoints` is an error. */
-function endpointsOption(program: Command): Option {
-  const summary =
-    'servers, as host:port,host:port, zkls://... or zkl+srv://name (default: the nearest local cluster, or else 127.0.0.1:7001)';
-  const option = new Option('--endpoints <list>', summary).argParser((text) => {
-    program.setOptionValue('query', accessOfQuery(text.trim().replace(/^[^?]*/, '')));
-    return parsers.endpoints(text);
-  });
-  return process.env.ZKL_ENDPOINTS?.trim() === '' ? option : option.env('ZKL_ENDPOINTS');
-}
-
 function createProgram({ where, version, colors, shellByDefault = true }: ParseOptions): Command {
   const program = new Command('zkl');
   program
@@ -168,7 +156,10 @@ function createProgram({ where, version, colors, shellByDefault = true }: ParseO
   if (where === 'shell') return program;
   program
     .version(version, '-V, --version', 'print the version')
-    .addOption(endpointsOption(program))
+    .option(
+      '--endpoints <list>',
+      'servers, as host:port,host:port or a connection string (default: the nearest local cluster, or else 127.0.0.1:7001) (env: ZKL_ENDPOINTS)',
+    )
     .option('--data-dir, --folder <path>', 'directory of the local cluster (default: the nearest .zkl)');
   for (const { flag, variable, summary } of ACCESS_FILES)
     program.option(`${flag} <path>`, `${summary} (env: ${variable})`);

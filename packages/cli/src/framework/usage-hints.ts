@@ -18,7 +18,7 @@ const HINTS: readonly (readonly [mistake: RegExp, hint: string])[] = [
   [/^(cp|mv) (-[rRa]|--recursive)$/, 'Omit it: the descendants are always included.'],
   [/^find -name$/, 'Use --name, with two dashes.'],
   [/^ls -\w*l/, 'Use --stat to show details.'],
-  [/^(put|set|create|write) \.\.\.$/, `Put data with spaces or quotes in single quotes: '{"a": 1}'.`],
+  [/^(put|set|create) \.\.\.$/, `Put data with spaces or quotes in single quotes: '{"a": 1}'.`],
 ];
 
 /**
@@ -33,7 +33,9 @@ export function toUsageError(
   error: CommanderError,
   help: string,
 ): UsageError {
-  const equivalent = EQUIVALENTS.get(command);
+  const isUnknown = error.message.includes(`unknown command '${command}'`);
+  const equivalent =
+    EQUIVALENTS.get(command) ?? table.find(({ name }) => isUnknown && name === `cluster ${command}`)?.name;
   if (equivalent) return new UsageError(`unknown command '${command}'`, `Use \`${equivalent}\`. ${help}`);
   const message = error.message.replace(/^error: /, '').replace(/\n/g, ' ');
   const what = error.code === 'commander.excessArguments' ? '...' : /^unknown option '(.+)'/s.exec(message)?.[1];

@@ -26,7 +26,9 @@ const NO_MAJORITY =
  */
 export function formatCluster(rows: readonly ServerRow[], style: Style, columns?: number): string {
   const groups = groupByHistory(rows);
-  if (groups.length < 2) return formatGroup(rows, rows.length, style, columns, true);
+  // The rows may include a mapped port that does not respond, or lack undiscovered members.
+  const size = newestList(rows)?.members.length ?? rows.length;
+  if (groups.length < 2) return formatGroup(rows, size, style, columns, true);
   const silent = rows.filter(({ status }) => status === undefined);
   const first = `THESE SERVERS FORM ${groups.length} SEPARATE CLUSTERS, with different cluster UUIDs: decide which cluster is the right one, and check the addresses and data directories of the other servers`;
   return [

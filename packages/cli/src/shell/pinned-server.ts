@@ -1,4 +1,5 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
+import { identifyEndpoints } from '../cluster/identify-endpoints.js';
 
 /** A running server responds to a status request within this time, even without a quorum. */
 const ANSWER_TIMEOUT_MS = 2_000;
@@ -13,6 +14,7 @@ const QUESTIONS = 2;
  */
 export async function isUp(client: Client, serverId: number, signal: AbortSignal): Promise<boolean> {
   for (let asked = 0; asked < QUESTIONS; asked += 1) {
+    if (asked > 0) await identifyEndpoints(client, signal);
     try {
       await client.cluster.status({ serverId, signal, timeoutMs: ANSWER_TIMEOUT_MS });
       return true;

@@ -160,7 +160,7 @@ class Shell {
 
   async #runInvocation({ spec, args, options, globals }: Invocation, output: Output, signal: AbortSignal) {
     if (!spec) throw new UsageError('there is no command on this line', 'See `help`.');
-    const isOfCluster = spec.name.startsWith('cluster ');
+    const isOfCluster = spec.name.startsWith('cluster ') || spec.name === 'kill';
     // `connect` pins the whole shell, so it ignores a per-command `--server`.
     const server = spec.name === 'connect' ? undefined : globals.server;
     if (server === undefined && !isOfCluster && spec.name !== 'connect') await this.#leaveDeadServer(output, signal);

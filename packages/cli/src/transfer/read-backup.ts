@@ -1,5 +1,6 @@
 import type { LoadedBackup, Moment, Until } from '@zkl/server/backup';
 import { formatZxid } from '../base/zxid.js';
+import type { Context } from '../framework/context.js';
 import { zxid } from '../framework/option-parsers.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
 import { type Entry, toAbsolute, toRelative } from './entry.js';
@@ -33,6 +34,11 @@ export function toBigint({ epoch, counter }: Moment['zxid']): bigint {
 /** Such as `zxid 0x100000002 (1:2), written 2026-03-14T09:30:00.000Z`. */
 export function describeMoment({ zxid: at, timeMs }: Moment): string {
   return `zxid ${formatZxid(toBigint(at))}${timeMs === 0 ? '' : `, written ${new Date(timeMs).toISOString()}`}`;
+}
+
+/** A backup holds the whole tree, whereas the paths of a command are relative to its chroot. */
+export function pathInBackup({ connection }: Context, path: string): string {
+  return toAbsolute(connection.settings.clientOptions?.chroot ?? '/', toRelative('/', path));
 }
 
 /**

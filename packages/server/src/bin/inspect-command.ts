@@ -2,14 +2,14 @@ import type { Command } from 'commander';
 import { formatZxid, type Zxid } from '@zkl/consensus';
 import { inspectFolder, type FolderInspection, type InspectedSegment, type InspectedSnapshot } from '@zkl/log-store';
 import { isFollowFolder } from '../backup/follow-files.js';
-import { EXIT_CODES } from '../base/server-error.js';
+import { EXIT_CODES, ServerError } from '../base/server-error.js';
 import { formatTable } from './format-table.js';
 import { inspectFollowFolder } from './inspect-follow.js';
 import { describeMemberList, recordPrinter } from './inspect-records.js';
 
 /**
  * Adds `zkl-server inspect <directory>`, which prints the contents of a data directory without
- * modifying it. Exits with 4 if the data is damaged.
+ * modifying it. Exits with 4 if the data is damaged, and with 2 if there is none.
  */
 export function addInspectCommand(program: Command): void {
   program
@@ -25,6 +25,8 @@ export function addInspectCommand(program: Command): void {
         flags.json === true ? JSON.stringify(toJson(inspection), undefined, indentOf(flags)) : describe(inspection),
       );
       if (isDamaged(inspection)) process.exitCode = EXIT_CODES.DAMAGE;
+      else if (inspection.identity === undefined && inspection.segments.length + inspection.snapshots.length === 0)
+        throw new ServerError('CONFIGURATION', `${folder} has no data of a server: check the path`);
     });
 }
 

@@ -1,6 +1,6 @@
 import type { Client } from '@zkl/client-sdk';
 import { runLoad, type LoadKind, type LoadResult, type Operations } from '../../bench/run-load.js';
-import { EXIT_INTERRUPTED, UsageError } from '../../output/explain-error.js';
+import { CommandError, EXIT_INTERRUPTED, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
 import type { CommandSpec } from '../../framework/command.js';
@@ -30,7 +30,7 @@ export const benchCommand: CommandSpec = {
     'it exits, even after Ctrl-C. Each request starts when an earlier one completes, so ' +
     'throughput depends on --in-flight: concurrent writes share one disk sync, which makes ' +
     'many callers faster in total than one. There is no rate limit, so be careful with a ' +
-    'cluster that others use.',
+    'cluster that others use. The command fails if all writes or all reads do.',
   examples: [
     'bench',
     'bench reads --consistency local',
@@ -129,9 +129,19 @@ async function bench(
       signal,
     });
     show(context, { command: 'bench', kind, clients: clients.length, inFlight, valueBytes }, result);
-    return signal.aborted ? EXIT_INTERRUPTED : undefined;
+    return signal.aborted ? EXIT_INTERRUPTED : requireSuccesses(result);
   } finally {
     await first.deleteRecursive(folder);
+  }
+}
+
+/** Some errors are part of a measurement, as during a failover. Only errors are no measurement. */
+function requireSuccesses(result: LoadResult): void {
+  for (const name of ['writes', 'reads'] as const) {
+    const { durations, errors, errorCount } = result[name];
+    if (durations.count > 0 || errorCount === 0) continue;
+    const message = `all ${errorCount} measured ${name} failed: ${[...errors.keys()].join(', ')}`;
+    throw new CommandError('BENCH_FAILED', message, 'Check the cluster with `status`, and your grants with `whoami`.');
   }
 }
 

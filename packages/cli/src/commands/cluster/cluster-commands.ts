@@ -4,6 +4,7 @@ import type { ProcessCluster } from '../../cluster/process-cluster.js';
 import { sizeOf } from '../../cluster/exit-meaning.js';
 import { followLog, readLogTail } from '../../cluster/server-log.js';
 import { startProcessCluster } from '../../cluster/start-process-cluster.js';
+import { CommandError } from '../../output/explain-error.js';
 import type { ServerRow } from '../../output/server-row.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { consoleHint } from './console-command.js';
@@ -49,12 +50,19 @@ export const clusterCommands: readonly CommandSpec[] = [
   {
     name: 'cluster status',
     summary: 'show every server and its process, including servers that are down',
+    teaches: 'As with `status`, the exit code is 0 if any server responds, and 1 if none does.',
     examples: ['cluster status'],
     run: async (context) => {
       await using cluster = await context.connection.cluster();
       const timeoutMs = context.timeoutMs ?? context.connection.settings.timeoutMs;
-      showRows(context.output, 'cluster status', (await cluster.status({ timeoutMs })).map(rowOf));
+      const members = await cluster.status({ timeoutMs });
+      showRows(context.output, 'cluster status', members.map(rowOf));
       noteOrigin(context, cluster);
+      if (members.some(({ status }) => status)) return;
+      const hint = members.some(({ process }) => process === 'running')
+        ? 'See `cluster logs <id>`, or increase --timeout.'
+        : 'Start the servers with `cluster start`.';
+      throw new CommandError('CONNECTION_LOSS', `no server of the cluster in ${cluster.folder} responds`, hint);
     },
   },
   {

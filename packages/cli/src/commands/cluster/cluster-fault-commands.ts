@@ -1,7 +1,7 @@
 import { type CatchUp, describeCatchUp, restartAndCatchUp } from '../../cluster/catch-up.js';
 import { type FailoverEvent, killLeader } from '../../cluster/failover.js';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
-import { CommandError } from '../../output/explain-error.js';
+import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import type { Style } from '../../output/style.js';
 import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
@@ -41,15 +41,21 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
       'writes wait until a majority is running again.',
     examples: ['cluster kill 3', 'cluster kill follower'],
     argTypes: ['server'],
+    run: (context, [wanted = '']) => kill(context, wanted),
+  },
+  {
+    name: 'kill',
+    args: '<server>',
+    summary: 'short for `cluster kill`, as in `kill leader`',
+    argTypes: ['server'],
+    only: 'shell',
     run: async (context, [wanted = '']) => {
-      await using cluster = await context.connection.cluster();
-      const id = await findServer(cluster, wanted);
-      const { pid } = cluster.member(id);
-      await cluster.kill(id, 'SIGKILL');
-      context.output.answer(
-        { command: 'cluster kill', server: id, pid: pid ?? null },
-        () => `killed server ${id} (pid ${pid})`,
-      );
+      const hint = `To kill a server of the local cluster, use \`cluster kill ${wanted}\`.`;
+      if (context.shell?.jobs.list().some(({ id }) => String(id) === wanted))
+        throw new UsageError(`${wanted} is also a background job`, `To stop it, use \`stop ${wanted}\`. ${hint}`);
+      if (context.connection.settings.endpoints !== undefined)
+        throw new UsageError('servers that are given as endpoints cannot be killed', hint);
+      await kill(context, wanted);
     },
   },
   {
@@ -66,10 +72,23 @@ export const clusterFaultCommands: readonly CommandSpec[] = [
     run: async (context, [wanted]) => {
       await using cluster = await context.connection.cluster();
       if (wanted === undefined) return await restartAll(context, cluster);
-      showCatchUp(context, await restartAndCatchUp(cluster, serverId(wanted), { signal: context.signal }));
+      const caughtUp = await restartAndCatchUp(cluster, serverId(wanted), { signal: context.signal });
+      showCatchUp(context, caughtUp);
+      // Without a majority, waiting for the others is all that a restarted server can do.
+      if (caughtUp.status.serving || !caughtUp.hasMajority) return;
+      const message = `server ${caughtUp.id} is running but not serving, although a majority is up`;
+      throw new CommandError('NOT_SERVING', message, `See \`cluster status\` and \`cluster logs ${caughtUp.id}\`.`);
     },
   },
 ];
+
+async function kill({ connection, output }: Context, wanted: string): Promise<void> {
+  await using cluster = await connection.cluster();
+  const id = await findServer(cluster, wanted);
+  const { pid } = cluster.member(id);
+  await cluster.kill(id, 'SIGKILL');
+  output.answer({ command: 'cluster kill', server: id, pid: pid ?? null }, () => `killed server ${id} (pid ${pid})`);
+}
 
 /** Resolves a server id, `leader` or `follower` to an id. */
 async function findServer(cluster: ProcessCluster, wanted: string): Promise<number> {

@@ -47,7 +47,8 @@ async function preStop({ connection, output, signal }: Context, waitMs: number):
       signal,
       readOrdinals: () => readOrdinals(api, pod.statefulSet, signal),
       connect: async (ordinals) => {
-        toPods ??= new Connection({ ...connection.settings, endpoints: endpointsOf(pod, ordinals) });
+        const { access, timeoutMs } = connection.settings;
+        toPods ??= new Connection({ access, timeoutMs, endpoints: endpointsOf(pod, ordinals) });
         return (await toPods.client()).cluster;
       },
     });

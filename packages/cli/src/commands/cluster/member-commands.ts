@@ -1,5 +1,6 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
+import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
 import type { CommandSpec } from '../../framework/command.js';
@@ -80,15 +81,20 @@ export async function showMembers(
 
 /** A resized local cluster gives each server `initialClusterState: existing` at its next start. */
 async function asNextStarted(connection: Context['connection'], members: readonly Member[]): Promise<Member[]> {
-  await using local = connection.settings.endpoints === undefined ? await connection.cluster() : undefined;
+  await using local = (await connection.isLocal()) ? await connection.cluster() : undefined;
   return members.map((member) => ({ ...member, mayBootstrap: member.mayBootstrap && local?.isResized !== true }));
 }
 
 /** The leader's view of the members if it responds, because only the leader knows their health. */
 async function readMembers(context: Context, timeoutMs?: number): Promise<ClusterMembers> {
-  const { cluster } = await context.connection.client();
+  const client = await context.connection.client();
+  const { cluster } = client;
   const list = await cluster.members({ ...callOptions(context), ...(timeoutMs !== undefined && { timeoutMs }) });
-  return preferLeadersList(cluster, list, { signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS });
+  const call = { signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS };
+  const best = await preferLeadersList(cluster, list, call);
+  if (best.serverId === best.leaderId || (context.connection.settings.endpoints?.length ?? 0) < 2) return best;
+  await identifyEndpoints(client, context.signal);
+  return preferLeadersList(cluster, best, call);
 }
 
 async function remove(context: Context, words: readonly string[]): Promise<void> {

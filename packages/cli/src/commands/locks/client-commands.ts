@@ -7,6 +7,7 @@ import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatSpan } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
 import { formatTable } from '../../output/table.js';
+import { answerReport } from './answer-report.js';
 
 /** Selects sessions by their last client. Every field that is set must match. */
 export interface ClientFilter {
@@ -35,7 +36,7 @@ async function clients(context: Context): Promise<void> {
   const list = await new Inspector(await connection.client()).listClients(callOptions(context));
   if (output.json) for (const client of list.clients) output.answer({ command: 'clients', ...client }, () => '');
   const missing = list.missing.map((server) => ({ ...server }));
-  output.answer({ command: 'clients', clients: list.clients.length, missing }, () => {
+  await answerReport(context, { command: 'clients', clients: list.clients.length, missing }, () => {
     const room = { columns: output.columns, optional: ['servers', 'memory', 'failures', 'refused'] };
     return [
       list.clients.length === 0

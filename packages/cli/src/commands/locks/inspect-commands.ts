@@ -7,6 +7,7 @@ import { hexZxid } from '../../base/zxid.js';
 import type { CommandSpec, OptionSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { integerIn, zxid } from '../../framework/option-parsers.js';
+import { answerReport } from './answer-report.js';
 import { clientsCommand, endSessionsOf, ipAddress, type ClientFilter } from './client-commands.js';
 
 type Options = Readonly<Record<string, unknown>>;
@@ -95,7 +96,7 @@ async function locks(context: Context, [path = '/']: readonly string[], options:
   });
   const deadlocks = findDeadlocks(items).map((group) => group.map((lock) => lock.path));
   if (output.json) for (const lock of items) output.answer({ command: 'locks', ...jsonLock(lock) }, () => '');
-  output.answer({ command: 'locks', locks: items.length, more, deadlocks }, () => {
+  await answerReport(context, { command: 'locks', locks: items.length, more, deadlocks }, () => {
     if (items.length === 0) return `no ${filter.contended ? 'contended ' : ''}locks at or below ${showName(path)}`;
     return [
       formatLocks(items, output.style, output.columns),
@@ -122,7 +123,7 @@ async function sessions(context: Context, options: Options): Promise<void> {
   items.sort((a, b) => (a.sessionId < b.sessionId ? -1 : 1));
   if (output.json)
     for (const session of items) output.answer({ command: 'sessions', ...jsonSession(session) }, () => '');
-  output.answer({ command: 'sessions', sessions: items.length, total, more }, () => {
+  await answerReport(context, { command: 'sessions', sessions: items.length, total, more }, () => {
     if (items.length === 0) return 'no sessions';
     const count =
       items.length < total && more
@@ -138,7 +139,7 @@ async function oneSession(context: Context, id: bigint): Promise<void> {
   const [session] = (await inspector.listSessions({ ...callOptions(context), sessionIds: [id], ephemeralsMax: 1_000 }))
     .sessions;
   if (session === undefined) throw noSuchSession(id);
-  output.answer({ command: 'sessions', ...jsonSession(session) }, () => {
+  await answerReport(context, { command: 'sessions', ...jsonSession(session) }, () => {
     const hidden = session.ephemeralCount - session.ephemerals.length;
     return [
       formatSessions([session], output.style, output.columns),

@@ -3,8 +3,8 @@ import { formatZxid, hexZxid } from '../../base/zxid.js';
 import type { Context } from '../../framework/context.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';
-import { isBelow, toAbsolute } from '../../transfer/entry.js';
-import { describeMoment, parseMoment, toBigint, znodesOf } from '../../transfer/read-backup.js';
+import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
+import { describeMoment, parseMoment, pathInBackup, toBigint, znodesOf } from '../../transfer/read-backup.js';
 import { requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
 
@@ -28,6 +28,7 @@ interface Line extends Moment {
 export async function showBackupHistory(context: Context, path: string, options: BackupHistoryOptions): Promise<void> {
   const { output, signal } = context;
   requirePath(path);
+  const stored = pathInBackup(context, path);
   const { isAfter, replayChanges } = await import('@zkl/server/backup');
   const since = options.since === undefined ? undefined : await parseMoment('--since', options.since);
   const counts = { changes: 0, gaps: 0 };
@@ -40,8 +41,8 @@ export async function showBackupHistory(context: Context, path: string, options:
   };
   const { from, to, warnings } = await replayChanges(options.from, since, {
     onState: (state) => {
-      if (state.get(path).kind === 'error') return;
-      for (const { path: relative, data, stat } of znodesOf(state, path)) {
+      if (state.get(stored).kind === 'error') return;
+      for (const { path: relative, data, stat } of znodesOf(state, stored)) {
         const line = { path: toAbsolute(path, relative), zxid: stat.mzxid, timeMs: stat.mtimeMs };
         earlier.set(line.path, { ...line, change: 'existing', caller: '', data: data?.slice() ?? null });
         if (options.recursive !== true) break;
@@ -49,8 +50,8 @@ export async function showBackupHistory(context: Context, path: string, options:
     },
     onChange: (view, timeMs) => {
       signal.throwIfAborted();
-      const changed = view.path;
-      if (changed !== path && !(options.recursive === true && isBelow(changed, path))) return;
+      if (view.path !== stored && !(options.recursive === true && isBelow(view.path, stored))) return;
+      const changed = toAbsolute(path, toRelative(stored, view.path));
       const { type: change, zxid, caller, data } = view;
       const line = { change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null };
       if (since === undefined || isAfter(line, since)) {

@@ -9,7 +9,7 @@ import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
-import { isZxidLike, parseMoment, readBackupSubtree } from '../../transfer/read-backup.js';
+import { isZxidLike, parseMoment, pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
@@ -57,9 +57,8 @@ interface Options {
 async function readSource(context: Context, path: string, { at, from }: Options): Promise<Source> {
   if (from !== undefined) {
     requirePath(path);
-    return new Source(
-      await readBackupSubtree(from, path, at === undefined ? undefined : await parseMoment('--at', at)),
-    );
+    const until = at === undefined ? undefined : await parseMoment('--at', at);
+    return new Source({ ...(await readBackupSubtree(from, pathInBackup(context, path), until)), root: path });
   }
   if (at === undefined || isZxidLike(at)) return Source.read(context, path, at === undefined ? undefined : zxid(at));
   throw new UsageError(`"${at}" is not a zxid`, 'Use the format that zkl prints, such as 1:2. A time requires --from.');

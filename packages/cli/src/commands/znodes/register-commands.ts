@@ -1,5 +1,6 @@
 import type { ReadOptions } from '@zkl/client-sdk';
 import { jsonValue, showValue } from '../../output/bytes.js';
+import { UsageError } from '../../output/explain-error.js';
 import { hexZxid, formatZxid } from '../../base/zxid.js';
 import type { CommandSpec, OptionSpec } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
@@ -28,7 +29,7 @@ export function toReadOptions(options: Readonly<Record<string, unknown>>): Requi
 export const registerCommands: readonly CommandSpec[] = [
   {
     name: 'write',
-    args: '<value>',
+    args: '<value...>',
     summary: 'set the register, a single value that the whole cluster replicates',
     teaches:
       'The leader assigns the next zxid to the write and proposes it to the followers. Each ' +
@@ -36,9 +37,10 @@ export const registerCommands: readonly CommandSpec[] = [
       'committed and you get the response. From then on it survives the failure of any minority ' +
       'of the servers, including the leader. Every server accepts writes: a follower forwards ' +
       'them to the leader.',
-    examples: ['write 42', 'write "two words"', 'write ""'],
+    examples: ['write 42', 'write two words', 'write ""'],
     isWrite: true,
-    run: async (context, [value = '']) => {
+    run: async (context, words) => {
+      const value = valueOf(words);
       const client = await context.connection.client();
       const { result, elapsedMs } = await timed(() => client.register.write(value, { ...callOptions(context) }));
       const facts = { ...attribution(result), version: result.version, elapsedMs };
@@ -49,7 +51,7 @@ export const registerCommands: readonly CommandSpec[] = [
   },
   {
     name: 'guess',
-    args: '<value>',
+    args: '<value...>',
     summary: 'check whether the register has this value',
     teaches:
       'A guess goes through the leader and the log like a write. It therefore has its own zxid ' +
@@ -57,7 +59,8 @@ export const registerCommands: readonly CommandSpec[] = [
       'that position. It changes only the counters of guesses and hits.',
     examples: ['guess 42'],
     isWrite: true,
-    run: async (context, [value = '']) => {
+    run: async (context, words) => {
+      const value = valueOf(words);
       const client = await context.connection.client();
       const { result, elapsedMs } = await timed(() => client.register.guess(value, { ...callOptions(context) }));
       const { matched, version } = result;
@@ -115,6 +118,12 @@ export function attribution(result: {
   readonly leader: number | undefined;
 } {
   return { zxid: result.zxid, server: result.serverId, leader: result.leaderId };
+}
+
+/** Joins the words with spaces, unless they look like the arguments of `put`. */
+function valueOf(words: readonly string[]): string {
+  if (words.length === 1 || !words[0]?.startsWith('/')) return words.join(' ');
+  throw new UsageError('the register has no path', 'To write a znode, use `put`. If this is one value, quote it.');
 }
 
 function showText(value: string): string {

@@ -56,7 +56,7 @@ export class Cluster implements ClusterApi {
     const reports = await Promise.all(
       this.#servers().map((endpoint) => this.#report(endpoint, { ...options, timeoutMs: remainingMs })),
     );
-    return reports.sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
+    return onePerServer(reports).sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
   }
 
   async whoami(options: CallOptions = {}): Promise<Identity> {
@@ -169,7 +169,7 @@ export class Cluster implements ClusterApi {
     }
   }
 
-  /** One endpoint per server, even if several lead to it. */
+  /** One endpoint per server, as far as it is known which server an endpoint leads to. */
   #servers(): readonly Endpoint[] {
     const { router } = this.#clusterAccess;
     const servers = router.endpoints.filter(
@@ -190,4 +190,23 @@ export class Cluster implements ClusterApi {
       return { kind: 'failed', address, serverId: endpoint.serverId, error };
     }
   }
+}
+
+/**
+ * Behind a mapped port a server has two addresses, and only its response shows that. Servers of
+ * different clusters may have the same id, and a failed report does not name its cluster.
+ */
+function onePerServer(reports: readonly ServerStatusReport[]): ServerStatusReport[] {
+  const answered = reports.filter((report) => report.kind === 'ok');
+  const isOneCluster = new Set(answered.flatMap(({ status }) => status.history ?? [])).size < 2;
+  return reports.filter((report) => {
+    const first = answered.find(
+      ({ serverId, status }) =>
+        serverId === report.serverId &&
+        (report.kind === 'ok'
+          ? status.history === report.status.history && status.clusterId === report.status.clusterId
+          : isOneCluster),
+    );
+    return (first ?? report) === report;
+  });
 }

@@ -1,0 +1,27 @@
+import type { NodeClientOptions } from '@zkl/client-sdk';
+import { clientVariable } from '@zkl/client-sdk/internal';
+import { accessOf, type Access } from './access.js';
+import type { Settings } from './context.js';
+import * as parsers from './option-parsers.js';
+import type { GlobalOptions } from './program.js';
+
+/**
+ * Merges the flags, the connection string and the variables, in this order of precedence.
+ * `--data-dir` has no variable: ZKL_DATA_DIR names a server's directory, which a command such as
+ * `cluster destroy` must not touch.
+ *
+ * @throws UsageError
+ */
+export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): Settings {
+  const text = flags.endpoints ?? clientVariable(variables, 'ZKL_ENDPOINTS');
+  const parsed: Partial<NodeClientOptions> = text === undefined ? {} : parsers.endpoints(text);
+  const { endpoints, server, timeoutMs = 10_000, tls, credentials, ...clientOptions } = parsed;
+  return {
+    endpoints,
+    folder: flags.folder,
+    server: flags.server ?? server,
+    timeoutMs: flags.timeout ?? timeoutMs,
+    access: accessOf(flags, { ...tls, ...credentials } as Access, variables),
+    clientOptions,
+  };
+}

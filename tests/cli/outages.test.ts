@@ -1,0 +1,61 @@
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
+import { expect, it } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startCluster } from '../support/cluster.js';
+import { PATIENCE_MS } from '../support/until.js';
+import { startZkl } from './run-zkl.js';
+import { runInProcess, startSite } from './transfer-site.js';
+
+const patiently = { timeout: PATIENCE_MS };
+
+it('behind mapped ports each server counts once, and reports mention a lost quorum', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await startCluster(cleanup, 3);
+  const proxies = await Promise.all(cluster.endpoints.map(async (target) => cleanup.use(await TcpProxy.start(target))));
+  const run = (...words: string[]) => runInProcess(proxies.map(({ address }) => address).join(), words);
+  const textOf = (command: string) => async () => (await run(command)).stdout;
+  await expect
+    .poll(async () => (await run('status', '--json')).lines().map(({ id }) => id), patiently)
+    .toEqual([1, 2, 3]);
+  await expect.poll(textOf('locks'), patiently).toBe('no locks at or below /\n');
+
+  await cluster.kill([3]);
+  await expect.poll(textOf('status'), patiently).toMatch(/2 of 3 \w+ are serving, quorum is 2/);
+
+  await cluster.kill([2]);
+  for (const command of ['locks', 'sessions', 'clients']) {
+    await expect.poll(textOf(command), patiently).toContain('warning: server 1 has no leader');
+    const { code, lines } = await run(command, '--json');
+    expect([code, lines().at(-1)?.['warning']]).toEqual([0, expect.stringContaining('quorum')]);
+  }
+});
+
+it('`bench` fails if every measured request does', async () => {
+  await using cleanup = new Cleanup();
+  const { client, run } = await startSite(cleanup);
+  const running = run('bench --znodes 1 --in-flight 1 --warmup-seconds 2 --seconds 1'.split(' '));
+  const deleteItsZnode = async (): Promise<unknown> => {
+    const { children } = await client.listChildren('/');
+    return client.delete(`${children.find(({ name }) => name.startsWith('zkl-bench'))?.path}/0`);
+  };
+  await expect.poll(deleteItsZnode, { ...patiently, interval: 1 }).toBeDefined();
+  const { code, stderr } = await running;
+  expect([code, stderr]).toEqual([1, expect.stringContaining('measured writes failed: NO_NODE')]);
+});
+
+it('a script that a closed output cuts short does not succeed', async () => {
+  const { command, args, options } = startZkl.commandLine([]);
+  const child = spawn(command, args, { ...options, ...patiently });
+  child.stdout.destroy();
+  child.stdin.write('help\n');
+  expect(await once(child, 'exit')).toEqual([3, null]);
+});
+
+it('`zkl-server inspect` fails for a directory without data', async () => {
+  await using cleanup = new Cleanup();
+  const args = [process.env['ZKL_SERVER_PROGRAM']!, 'inspect', await temporaryDirectory(cleanup)];
+  const { status, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', ...patiently });
+  expect([status, stderr]).toEqual([2, expect.stringContaining('has no data')]);
+});
