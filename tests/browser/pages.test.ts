@@ -102,6 +102,24 @@ describe.skipIf(chromiumPath === undefined)(`the client in a page of Chromium${m
     expect(told).toEqual({ values: ['1', '2', '3', '4', '5'], mirrored: '5' });
   });
 
+  it('withLock in a page keeps its session between calls, until the client is closed', async () => {
+    const states = await page.evaluate(async (addresses) => {
+      const own = zkl.createClient({ endpoints: addresses, sessionTimeoutMs: 60_000 });
+      const open = own.session.bind(own);
+      const sessions: Session[] = [];
+      own.session = async (options) => {
+        const session = await open(options);
+        sessions.push(session);
+        return session;
+      };
+      for (const path of ['/first', '/second']) await zkl.withLock(own, path, () => undefined);
+      const idle = sessions.map(({ state }) => state);
+      await own.close();
+      return { idle, closed: sessions.map(({ state }) => state) };
+    }, endpoints());
+    expect(states).toEqual({ idle: ['connected'], closed: ['closed'] });
+  });
+
   it('a browser client holds a session with an ephemeral znode, and a lock that another page waits for', async () => {
     const other = await browser.open(endpoints());
     await page.evaluate(async () => {

@@ -1,6 +1,7 @@
-import { withLock, type Client, type Held } from '@zkl/client-sdk';
+import { withLock, type Client, type Held, type Session } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
 import { startTestCluster } from './index.js';
+import { onSession } from './test-client.js';
 
 const timeoutMs = 120_000;
 
@@ -39,4 +40,21 @@ test('isolate cuts one client off until the network is healed', async () => {
   cluster.heal();
   await write;
   expect((await second.get('/late')).text()).toBe('x');
+});
+
+test('withLock replaces an idle session that expired unnoticed, and the cluster closes the new one', async () => {
+  await using cluster = await startTestCluster({ servers: 1, timeoutMs });
+  const client = cluster.client({ timeoutMs, sessionTimeoutMs: timeoutMs, logger: false });
+  const sessions: Session[] = [];
+  onSession(client, (session) => sessions.push(session));
+  await withLock(client, '/lock', () => undefined);
+
+  cluster.isolate(client);
+  await cluster.expireSession(sessions[0]!);
+  const next = withLock(client, '/lock', () => 'ran');
+  cluster.heal();
+
+  expect(await next).toBe('ran');
+  await cluster.close();
+  expect(sessions.map(({ signal }) => signal.aborted)).toEqual([true, true]);
 });

@@ -21,7 +21,7 @@ function closeIdle(): void {
 
 /**
  * The session that all `withLock` and `runOnce` calls on one client share. It is opened for the
- * first call, and closed shortly after the last.
+ * first call, and closed a minute after the last.
  */
 class SharedSession {
   readonly #client: Pick<Client, 'session'>;
