@@ -2,6 +2,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
+import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -101,4 +102,8 @@ it('the systemd options are valid, and list the same machines as the backup and 
   const addresses = Object.values((parse(readSource(file)) as { members: Record<string, string> }).members);
   expect(readSource('deploy/systemd/backup.env')).toContain(`ZKL_ENDPOINTS=${addresses.join(',')}\n`);
   expect(blocksOf('deploy', 'systemd')[0]).toContain(addresses.join(' ').replaceAll(':7001', ''));
+});
+
+it.each(['image/Dockerfile', 'systemd/zkl.service'])('%s limits the young generation', (file) => {
+  expect(readSource(`deploy/${file}`)).toContain(`NODE_OPTIONS=${YOUNG_GENERATION_FLAG}\n`);
 });

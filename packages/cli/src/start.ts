@@ -1,5 +1,6 @@
 import { ClusterError } from './cluster/errors.js';
-import { CLUSTER_FOLDER, CLUSTER_SIZE_MAX, readClusterFile } from './cluster/cluster-file.js';
+import { CLUSTER_FOLDER, readClusterFile } from './cluster/cluster-file.js';
+import { CLUSTER_SIZE_MAX } from './cluster/cluster-size.js';
 import type { ProcessCluster } from './cluster/process-cluster.js';
 import { openProcessCluster, startProcessCluster } from './cluster/start-process-cluster.js';
 import { consoleHint } from './commands/cluster/console-command.js';

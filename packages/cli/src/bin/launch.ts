@@ -12,4 +12,6 @@ if (Number.parseInt(process.versions.node, 10) < 20) {
   );
   process.exit(2);
 }
+const { enableCompileCache } = await import('@zkl/server/internal/launch');
+enableCompileCache();
 await import('./zkl.js');

@@ -1,58 +1,14 @@
 import { open, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
-import { z } from 'zod';
+import type { z } from 'zod';
 import { renameFile } from '@zkl/client-sdk/backup';
 import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
-import { folderIdentitySchema } from './folder-identity.js';
+import type * as schemas from './cluster-schema.js';
 
 /** The default directory of a local cluster, and the name of the file that describes it. */
 export const CLUSTER_FOLDER = '.zkl';
 export const CLUSTER_FILE = 'cluster.json';
-
-/** Maximum size of a local cluster. More servers would only compete for the same disk. */
-export const CLUSTER_SIZE_MAX = 15;
-
-/** @throws ClusterError INVALID_OPTION unless a local cluster can have this many servers. */
-export function requireClusterSize(size: number): void {
-  if (Number.isInteger(size) && size >= 1 && size <= CLUSTER_SIZE_MAX) return;
-  const hint = 'Use an odd number: 3 servers tolerate one failure, and 5 tolerate two.';
-  throw new ClusterError(
-    'INVALID_OPTION',
-    `a local cluster must have 1 to ${CLUSTER_SIZE_MAX} servers, not ${size}`,
-    hint,
-  );
-}
-
-const processSchema = z.strictObject({ pid: z.int().positive(), startTime: z.string().min(1) });
-
-const memberSchema = z.strictObject({
-  id: z.int().min(1).max(65_535),
-  host: z.string().min(1),
-  port: z.int().min(1).max(65_535),
-  dataFolder: z.string().min(1),
-  logFile: z.string().min(1),
-  process: processSchema.nullable(),
-  isJoining: z.literal(true).optional(),
-});
-
-const clusterSchema = z
-  .strictObject({
-    format: z.literal(1),
-    clusterId: z.string().min(1),
-    createdAt: z.iso.datetime(),
-    configFile: z.string().min(1).nullable(),
-    folder: folderIdentitySchema.optional(),
-    tls: z.strictObject({ caFile: z.string(), certFile: z.string(), keyFile: z.string() }).optional(),
-    policyFile: z.string().min(1).optional(),
-    zookeeper: z.literal(true).optional(),
-    isResized: z.literal(true).optional(),
-    members: z.array(memberSchema).min(1).max(CLUSTER_SIZE_MAX),
-  })
-  .refine(
-    ({ members }) => new Set(members.map(({ id }) => id)).size === members.length,
-    'two members have the same id',
-  );
 
 /**
  * `cluster.json` describes a local cluster, so that later `zkl` processes can find and stop its
@@ -73,10 +29,10 @@ const clusterSchema = z
  *   start time, or null if the server was stopped. `isJoining` marks the new servers of a resize
  *   that has not finished.
  */
-export type ClusterFile = z.infer<typeof clusterSchema>;
+export type ClusterFile = z.infer<typeof schemas.clusterSchema>;
 
 /** One entry of `members` in `cluster.json`. */
-export type ClusterFileMember = z.infer<typeof memberSchema>;
+export type ClusterFileMember = z.infer<typeof schemas.memberSchema>;
 
 /**
  * @param folder - The directory that contains `cluster.json`.
@@ -96,16 +52,18 @@ export async function readClusterFile(folder: string): Promise<ClusterFile | und
   // An editor may have saved the file as UTF-16, or with a byte-order mark.
   const text = decodeText(bytes);
   if (text === undefined) throw invalid(path, 'it is encoded in neither UTF-8 nor UTF-16', undefined);
+  const { clusterSchema, describeProblem } = await import('./cluster-schema.js');
   try {
     return clusterSchema.parse(JSON.parse(text));
   } catch (error) {
-    throw invalid(path, error instanceof z.ZodError ? z.prettifyError(error) : (error as Error).message, error);
+    throw invalid(path, describeProblem(error), error);
   }
 }
 
 /** Replaces the file atomically: readers see the old or the new content, even after a crash. */
 export async function writeClusterFile(folder: string, cluster: ClusterFile): Promise<void> {
   const path = join(folder, CLUSTER_FILE);
+  const { clusterSchema } = await import('./cluster-schema.js');
   const temporary = `${path}.${process.pid}.tmp`;
   try {
     const file = await open(temporary, 'w');

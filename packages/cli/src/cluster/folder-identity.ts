@@ -1,10 +1,7 @@
 import { realpath, stat } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { z } from 'zod';
-
-const number = z.string().regex(/^\d{1,20}$/);
-
-export const folderIdentitySchema = z.strictObject({ path: z.string().min(1), device: number, inode: number });
+import type { z } from 'zod';
+import type { folderIdentitySchema } from './cluster-schema.js';
 
 /**
  * Identifies the directory in which a cluster was started. The device and inode survive a move, but

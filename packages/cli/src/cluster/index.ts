@@ -3,7 +3,8 @@
  * servers outlive the process that started them, so `cluster.json` records their addresses and
  * process ids, and any later process can find, inspect and stop them.
  */
-export { CLUSTER_FILE, CLUSTER_FOLDER, CLUSTER_SIZE_MAX, findClusterFolder } from './cluster-file.js';
+export { CLUSTER_FILE, CLUSTER_FOLDER, findClusterFolder } from './cluster-file.js';
+export { CLUSTER_SIZE_MAX } from './cluster-size.js';
 export type { Origin } from './cluster-state.js';
 export type { ClusterTls } from './cluster-tls.js';
 export { ClusterError, type ClusterErrorCode } from './errors.js';

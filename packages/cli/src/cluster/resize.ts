@@ -8,7 +8,7 @@
 import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { createClient, type Client, type ClusterMembers } from '@zkl/client-sdk';
-import { requireClusterSize } from './cluster-file.js';
+import { requireClusterSize } from './cluster-size.js';
 import { withClusterLock } from './cluster-lock.js';
 import type { ClusterState } from './cluster-state.js';
 import { serverTlsFilesOf, withTls, type ClusterTls } from './cluster-tls.js';

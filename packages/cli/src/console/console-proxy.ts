@@ -6,7 +6,7 @@
  */
 import { createHash, randomBytes, timingSafeEqual } from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Client } from '@zkl/client-sdk';
 import { Relay, unauthorizedError } from '@zkl/client-sdk/channels';
@@ -28,6 +28,8 @@ export async function startConsoleProxy(
   { port, onLink }: ConsoleProxyOptions,
 ): Promise<AsyncDisposable> {
   const { serveConsole } = await import('@zkl/console');
+  // Importing node:http also loads Node.js's fetch, which would slow down every command.
+  const { createServer } = await import('node:http');
   const relay = new Relay(client);
   const secret = randomText();
   let code = '';

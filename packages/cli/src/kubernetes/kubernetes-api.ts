@@ -2,7 +2,6 @@ import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { get } from 'node:https';
 import { join } from 'node:path';
-import { z } from 'zod';
 import { UsageError } from '../output/explain-error.js';
 
 /** Where Kubernetes mounts the credentials of a pod's service account. */
@@ -60,17 +59,13 @@ export async function apiOfPod(
   return { host, port: Number(port), namespace, ca, token };
 }
 
-const count = z.int().nonnegative();
-const statefulSetSchema = z.object({
-  spec: z.object({ replicas: count, ordinals: z.object({ start: count.optional() }).optional() }),
-});
-
 /**
  * Reads which pods a StatefulSet should have. One that was deleted has none.
  *
  * @throws AccessDenied, or another Error if a later attempt may succeed.
  */
 export async function readOrdinals(api: KubernetesApi, name: string, signal?: AbortSignal): Promise<Ordinals> {
+  const { statefulSetSchema } = await import('./stateful-set-schema.js');
   const path = `/apis/apps/v1/namespaces/${encodeURIComponent(api.namespace)}/statefulsets/${name}`;
   const failure = `cannot read the StatefulSet ${name} from the Kubernetes API`;
   const { status, body } = await fetchText(api, path, signal).catch((error: Error) => {

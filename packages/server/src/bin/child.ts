@@ -6,6 +6,7 @@ import { VIEW_EVERY_MS, type Call, type FromChild, type ToChild } from '../embed
 import { toPlainError } from '../embedded/plain-error.js';
 import { LocalServer } from '../local-server.js';
 import type { ServerOptions } from '../options/resolve-options.js';
+import { finishLoading } from './finish-loading.js';
 import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
 
 /** Runs a server as the parent process directs. The parent ends this process. */
@@ -50,6 +51,7 @@ class ServerHost {
 
   async #start(options: ServerOptions): Promise<void> {
     this.#telemetry = await loadTelemetry(options.telemetryModule, this.#logger);
+    await finishLoading(options);
     const server = await LocalServer.start(options, this.#logger, { telemetry: this.#telemetry });
     this.#server = server;
     this.#report({ kind: 'started', options: server.options });

@@ -2,6 +2,7 @@
  * Entry point of the child process of `createServer({ childProcess: true })`. It ties the process
  * to the application before it takes the time to load the server.
  */
+import { enableCompileCache } from '../base/compile-cache.js';
 import { provideToBase64 } from './to-base64.js';
 import { tuneV8 } from './tune-v8.js';
 
@@ -16,6 +17,8 @@ process.on('disconnect', die);
 if (!process.connected) die();
 
 provideToBase64();
-tuneV8();
+enableCompileCache();
 const { serveParent } = await import('./child.js');
+// Only after the imports: once a flag changes, V8 rejects the precompiled code of Node.js itself.
+tuneV8();
 serveParent();

@@ -9,6 +9,8 @@ import { provideToBase64 } from './to-base64.js';
 
 if (typeof zlib.crc32 === 'function') {
   provideToBase64();
+  const { enableCompileCache } = await import('../base/compile-cache.js');
+  enableCompileCache();
   await import('./zkl-server.js');
 } else {
   const found = `${process.execPath} is Node.js ${process.versions.node}`;

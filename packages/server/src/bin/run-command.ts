@@ -4,6 +4,7 @@ import { createProcessLogger, type ProcessLogger } from '../base/logger.js';
 import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
+import { finishLoading } from './finish-loading.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 import { loadTelemetry } from './telemetry-module.js';
 
@@ -37,6 +38,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     process.exit(code);
   };
   const telemetry = await loadTelemetry(options.telemetryModule, log.logger);
+  await finishLoading(options);
   let server: ZklServer | undefined;
   let stop: (() => Promise<void>) | undefined;
   let stopping: Promise<void> | undefined;

@@ -29,7 +29,8 @@ function described<T extends z.ZodType>(schema: T, meta: OptionMeta): T {
   return schema;
 }
 
-const grouped = (value: number): string => value.toLocaleString('en-US');
+// `toLocaleString` would load locale data at every start.
+const grouped = (value: number): string => String(value).replace(/\B(?=(?:\d{3})+$)/g, ',');
 
 /** An integer option in `min .. max`. */
 export const integer = (min: number, max: number, fallback: number, doc: string) =>

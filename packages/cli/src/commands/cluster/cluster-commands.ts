@@ -1,4 +1,4 @@
-import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-file.js';
+import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-size.js';
 import type { MemberStatus } from '../../cluster/member-status.js';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
 import { sizeOf } from '../../cluster/exit-meaning.js';

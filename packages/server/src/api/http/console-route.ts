@@ -1,9 +1,13 @@
+import type * as WebConsole from '@zkl/console';
 import type { HttpRequest, HttpResponse } from './http-types.js';
 
 const DISABLED = {
   off: 'The web console is disabled. Start the server with --console on, or run zkl console.\n',
   auto: 'The web console is disabled, because anyone who can reach this server has full access. Set an access policy, start the server with --console on, or run zkl console.\n',
 };
+
+/** Imported on demand, so that a server without the console has no copy of its files. */
+export const importConsole = (): Promise<typeof WebConsole> => import('@zkl/console');
 
 /** True for the paths of the web console's static files, and for those that redirect to them. */
 export function isConsolePath(path: string): boolean {
@@ -27,8 +31,7 @@ export function consoleRoute(option: 'auto' | 'on' | 'off', isOpen: () => boolea
       response.end(DISABLED[option]);
       return;
     }
-    // The files are loaded lazily, so they take no memory until the first request.
-    import('@zkl/console')
+    importConsole()
       .then(({ serveConsole }) => serveConsole(path, request, response))
       .catch(() => response.destroy());
   };

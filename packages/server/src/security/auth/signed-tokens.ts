@@ -1,4 +1,4 @@
-import type { JWTVerifyGetKey } from 'jose';
+import type * as Jose from 'jose';
 import { FairQueue } from './fair-queue.js';
 import { ALGORITHMS, type SigningKey } from './key-set.js';
 import type { PresentedToken } from './tokens.js';
@@ -20,13 +20,16 @@ const COMPARED_CLAIMS = new Map([
 const CLAIM_CHARS_MAX = 256;
 const CLAIMS_MISSING = 'A JWT must have a subject (sub) and an expiration time (exp).';
 
+/** Imported on demand, because most servers do not use JWTs. */
+export const importJose = (): Promise<typeof Jose> => import('jose');
+
 /** Verifies JSON Web Tokens, and caches the valid ones. */
 export class SignedTokens {
   readonly #expected: { readonly issuer: string; readonly audience: string };
   /** Verified tokens and verifications in progress, both keyed by the hash of the token. */
   readonly #remembered = new Map<string, PresentedToken>();
   readonly #waiting = new Map<string, Promise<PresentedToken>>();
-  readonly #imported = new WeakMap<SigningKey, JWTVerifyGetKey>();
+  readonly #imported = new WeakMap<SigningKey, Jose.JWTVerifyGetKey>();
   #keys: readonly SigningKey[] = [];
   readonly #queue = new FairQueue();
 
@@ -72,8 +75,7 @@ export class SignedTokens {
    * closes the connections that use the token.
    */
   async #verify(text: string): Promise<PresentedToken> {
-    // Import jose lazily, because most servers do not use JWTs.
-    const { createLocalJWKSet, errors, jwtVerify } = await import('jose');
+    const { createLocalJWKSet, errors, jwtVerify } = await importJose();
     const options = { ...this.#expected, algorithms: ALGORITHMS, clockTolerance: CLOCK_TOLERANCE_MS / 1000 };
     for (const key of this.#keys) {
       const imported = this.#imported.get(key) ?? createLocalJWKSet({ keys: [key.jwk] });
