@@ -7,6 +7,8 @@ import { promisify } from 'node:util';
 import type { Browser, Page } from 'playwright-core';
 import { beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../../tools/lab/bundle.js';
+import { pathOnSite } from '../../tools/site/pages.js';
+import { findFiles } from '../../tools/test-tiers.js';
 import { chromiumPath, launchChromium } from '../browser/browser.js';
 import { scrollsSideways, serveFiles } from './support.js';
 
@@ -69,6 +71,17 @@ it('the site renders placeholders and braces as text', async () => {
   expect(stdout).toBe('<p>&lt;path&gt; is <em>not</em> HTML: &lt;b&gt; :x: &#123;&#123; x }} {.a}</p>\n');
 });
 
+it.each([
+  ['no text alternative', 'A->>B: ack', /needs an accTitle/],
+  ['a malformed arrow', 'accTitle: a\naccDescr: b\nA=>B: ack', /unsupported statement/],
+  ['an undeclared participant', 'accTitle: a\naccDescr: b\nA->>C: ack', /unsupported statement/],
+])('a diagram with %s fails the build', async (_, statements, message) => {
+  const script = `(await import('./diagram.ts')).drawDiagram(process.argv[1])`;
+  const source = `sequenceDiagram\nparticipant A\nparticipant B\n${statements}`;
+  const drawn = node(['--import', 'tsx', '--input-type=module', '--eval', script, source], PROJECT);
+  await expect(drawn).rejects.toThrow(message);
+});
+
 it('the VitePress project, which `npm run typecheck` skips, has no type errors', async () => {
   await expect(node(['node_modules/typescript/bin/tsc'], PROJECT)).resolves.toMatchObject({ stdout: '' });
 });
@@ -125,6 +138,22 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
       'new Set([...document.querySelectorAll("pre span")].map((span) => getComputedStyle(span).color)).size',
     );
     expect(colors).toBeGreaterThan(3);
+  });
+
+  it('the site draws every diagram, with a text alternative and in the colours of the theme', async () => {
+    const pages = findFiles(/\.md$/, 'docs/')
+      .map((path) => ({ path, count: readFileSync(join(ROOT, path), 'utf8').split(/^```mermaid$/m).length - 1 }))
+      .filter(({ count }) => count > 0);
+    expect(pages).not.toEqual([]);
+    for (const { path, count } of pages) {
+      const page = await open(pathOnSite(path).replace(/md$/, 'html'), DESKTOP);
+      expect(await page.getByRole('img', { name: /\w\. \w/ }).locator('svg:visible').count(), path).toBe(count);
+      const isLegible = `[...document.querySelectorAll('.diagram text')].every(
+        (text) => getComputedStyle(text).fill === getComputedStyle(document.body).color)`;
+      expect(await page.evaluate(isLegible), path).toBe(true);
+      await page.evaluate('document.documentElement.classList.add("dark")');
+      expect(await page.evaluate(isLegible), path).toBe(true);
+    }
   });
 
   it('the site shows double braces as they are written', async () => {

@@ -1,6 +1,7 @@
 /** Makes VitePress render Markdown as GitHub does, so that the pages need no syntax of its own. */
 import type { MarkdownOptions } from 'vitepress';
 import { slugOf } from '../../tidy/doc-links.js';
+import { drawDiagram } from './diagram.js';
 
 type Renderer = Parameters<NonNullable<MarkdownOptions['config']>>[0];
 
@@ -22,6 +23,7 @@ export const markdown: MarkdownOptions = {
   anchor: { slugify: slugOf },
   config(md) {
     allowSomeHtml(md);
+    drawDiagrams(md);
     escapeInterpolation(md);
     labelTableCells(md);
     openLabWithoutRouter(md);
@@ -52,6 +54,18 @@ function allowSomeHtml(md: Renderer): void {
     if (!silent) state.push('html_inline', '', 0).content = html;
     state.pos += html.length;
     return true;
+  });
+}
+
+/** A wide diagram scrolls on a phone, and `tabindex` lets a keyboard scroll it too. */
+function drawDiagrams(md: Renderer): void {
+  md.core.ruler.push('draw_diagrams', ({ tokens }) => {
+    for (const token of tokens.filter(({ type, info }) => type === 'fence' && info === 'mermaid')) {
+      const { svg, width, label } = drawDiagram(token.content);
+      const attributes = `role="img" aria-label="${md.utils.escapeHtml(label)}" tabindex="0" style="--width: ${width}px"`;
+      token.type = 'html_block';
+      token.content = `<div v-pre class="diagram" ${attributes}>${svg}</div>\n`;
+    }
   });
 }
 
