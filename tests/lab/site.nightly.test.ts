@@ -147,7 +147,13 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     expect(pages).not.toEqual([]);
     for (const { path, count } of pages) {
       const page = await open(pathOnSite(path).replace(/md$/, 'html'), DESKTOP);
-      expect(await page.getByRole('img', { name: /\w\. \w/ }).locator('svg:visible').count(), path).toBe(count);
+      expect(
+        await page
+          .getByRole('img', { name: /\w\. \w/ })
+          .locator('svg:visible')
+          .count(),
+        path,
+      ).toBe(count);
       const isLegible = `[...document.querySelectorAll('.diagram text')].every(
         (text) => getComputedStyle(text).fill === getComputedStyle(document.body).color)`;
       expect(await page.evaluate(isLegible), path).toBe(true);

@@ -6,7 +6,7 @@ import { PLANTED_BUGS } from './core/planted-bugs.js';
 
 const stories = new URL('../../consensus/testdata/', import.meta.url);
 const page = readFileSync(new URL('../../../docs/internals/planted-bugs.md', import.meta.url), 'utf8');
-const [bugTables, knownTable] = page.split('## Known bugs in ZooKeeper');
+const [, knownTable] = page.split('## Known bugs in ZooKeeper');
 const planted = new Set([...PLANTED_BUGS, ...PLANTED_NODE_BUGS].flatMap(({ switches }) => switches));
 
 /** The ZooKeeper bugs that guided the design. None may be dropped from the list. */
@@ -27,7 +27,7 @@ describe('the list of known ZooKeeper bugs', () => {
       expect(switches.length > 0 || noSwitch !== undefined).toBe(true);
       for (const story of names) expect(existsSync(new URL(`${story}.txt`, stories)), story).toBe(true);
       for (const name of switches) expect(planted, name).toContain(name);
-      for (const name of switches) expect(bugTables, name).toContain(`\`${name}\``);
+      for (const name of switches) expect(knownTable, name).toContain(`\`${name}\``);
       const number = /\d+$/.exec(knownAs[0]!)?.[0] ?? knownAs[0]!;
       expect(knownTable, knownAs[0]).toContain(number);
     },

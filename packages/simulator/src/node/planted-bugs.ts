@@ -29,7 +29,7 @@ const CHANGING = { servers: 3, changeEvery: 400, faultEvery: 2_000, faultLasts: 
 
 /**
  * The bugs in storage, driver, request handling and client that the node level must detect, each
- * within a number of seeds. docs/internals/planted-bugs.md describes each.
+ * within a number of seeds. reference/bug-descriptions.ts describes each.
  */
 export const PLANTED_NODE_BUGS: readonly PlantedBug<NodeSettings>[] = [
   bug('store-acknowledges-before-sync', 30, 'ZOOKEEPER-3911'),

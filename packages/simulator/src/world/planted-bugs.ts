@@ -130,7 +130,7 @@ const HOLDING: Partial<WorldSettings> = {
 
 /**
  * The bugs that the simulation of whole servers must detect, each within a number of seeds.
- * docs/internals/planted-bugs.md describes each.
+ * reference/bug-descriptions.ts describes each.
  */
 export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('watch-resume-skips', 20, ['watches-are-slices'], { ...WATCHING, faults: only('clientBreaks'), faultEvery: 800 }),
