@@ -70,5 +70,6 @@ export function unpack(tarball: string, into: string): void {
 
 async function pack(into: string, options: readonly string[]): Promise<readonly Packed[]> {
   const args = ['pack', '--json', '--loglevel=error', '--pack-destination', into, ...options];
-  return JSON.parse(await runProgram('npm', args)) as Packed[];
+  // npm 12 prints an object by package name, and earlier versions an array.
+  return Object.values(JSON.parse(await runProgram('npm', args)) as Record<string, Packed>);
 }

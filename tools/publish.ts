@@ -8,11 +8,21 @@ import { join } from 'node:path';
 import { packOne } from './packages.js';
 import { publishAll } from './release/publish.js';
 
+/** GitHub shows lines with its prefix in the summary of a run that has succeeded. */
+const WARNING = process.env['GITHUB_ACTIONS'] === 'true' ? '::warning::' : 'Warning: ';
+
 const directory = mkdtempSync(join(tmpdir(), 'zkl-single-'));
 try {
   // Pack first, so that a failed build publishes nothing.
   const { filename } = await packOne(directory);
-  publishAll(join(directory, filename), process.argv.slice(2), 'inherit');
+  for (const [name, outcome] of await publishAll(join(directory, filename), process.argv.slice(2), 'inherit')) {
+    if (outcome === 'exists') console.log(`${name} was skipped: the registry has this version.`);
+    if (outcome === 'failed')
+      console.warn(`${WARNING}Publishing ${name} failed: see npm's error above. The @zkl packages work without it.`);
+  }
+} catch (error) {
+  console.error(error instanceof Error ? error.message : error);
+  process.exitCode = 1;
 } finally {
   rmSync(directory, { recursive: true, force: true });
 }

@@ -104,7 +104,11 @@ async function tryBuild(registryManagers: readonly Manager[], tarballManagers: r
   const single = join(root, (await packOne(root)).filename);
   const registry = await startRegistry(join(root, 'registry'));
   try {
-    if (!(await step('all packages are published', () => publishAll(single, registry.publishOptions, 'pipe')))) return;
+    const publish = async (): Promise<void> => {
+      for (const [name, outcome] of await publishAll(single, registry.publishOptions, 'pipe'))
+        if (outcome !== 'published') throw new Error(`${name}: ${outcome}`);
+    };
+    if (!(await step('all packages are published', publish))) return;
     for (const manager of registryManagers) await tryRegistry(manager, registry);
     for (const manager of tarballManagers) {
       await trySingle(manager, `file:${single}`, CLIENT);

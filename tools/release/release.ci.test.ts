@@ -19,6 +19,8 @@ beforeEach(() => {
   write('.', { name: 'zkl', version: '0.2.0', private: true, workspaces: ['packages/*'] });
   write('packages/wire', { name: '@zkl/wire', version: '0.2.0' });
   write('packages/server', { name: '@zkl/server', version: '0.2.0', dependencies: { '@zkl/wire': '0.2.0' } });
+  mkdirSync(join(root, 'deploy'));
+  writeFileSync(join(root, 'deploy/kustomization.yaml'), "newTag: '0.2.0'\n");
   git('init', '--quiet');
   git('config', 'user.name', 'Somebody');
   git('config', 'user.email', 'somebody@example.org');
@@ -40,6 +42,7 @@ it('gives all packages the version, and names the commits since the last release
     dependencies: { '@zkl/wire': '0.3.0' },
   });
   expect(read('package-lock.json')).not.toContain('0.2.0');
+  expect(read('deploy/kustomization.yaml')).toBe("newTag: '0.3.0'\n");
   expect(read('CHANGELOG.md')).toBe(
     '# Changelog\n\n## 0.3.0 (2026-12-24)\n\n- Locks are fair\n\n## 0.2.0 (2026-12-24)\n\n- The first release.\n',
   );
@@ -64,8 +67,8 @@ it('changes nothing if the version or the work tree is not right', () => {
 });
 
 it.each([
-  ['v0.3.0', '--provenance'],
-  ['v0.3.0-rc.1', '--provenance --tag next'],
+  ['v0.3.0', '--access public'],
+  ['v0.3.0-rc.1', '--access public --tag next'],
 ])('publishes %s with a command that ends in %s', (tag, ending) => {
   const workflow = readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8');
   const [command] = /npm run publish:all .*/.exec(workflow)!;
