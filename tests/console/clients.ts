@@ -1,5 +1,7 @@
+import { once } from 'node:events';
 import { createClient, type NodeClientOptions, type Session } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
 import type { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 
@@ -16,4 +18,28 @@ export async function waitInQueue(session: Session, path: string, acquire = () =
   acquired.catch(() => undefined);
   await until(`a waiter for ${path}`, async () => (await length()) > before);
   return { acquired };
+}
+
+/**
+ * Starts three workers for 12 partitions. The first owns all, and its handlers ignore their signals
+ * until the returned function is called.
+ */
+export async function blockHandover(cleanup: Cleanup, options: NodeClientOptions, path: string): Promise<() => void> {
+  const [stop, unblock] = [new AbortController(), new AbortController()];
+  const unblocked = once(unblock.signal, 'abort');
+  let started = 0;
+  const handler = ({ signal }: { readonly signal: AbortSignal }): Promise<unknown> => {
+    started += 1;
+    return Promise.all([once(signal, 'abort'), unblocked]);
+  };
+  for (const name of ['worker-1', 'worker-2', 'worker-3']) {
+    const client = cleanup.use(createClient({ ...options, name, logger: false }));
+    withPartitions(client, path, 12, handler, { signal: stop.signal, onError: () => undefined }).catch(() => undefined);
+    await until('an owner of all partitions', () => started >= 12);
+  }
+  cleanup.add(() => {
+    stop.abort();
+    unblock.abort();
+  });
+  return () => unblock.abort();
 }

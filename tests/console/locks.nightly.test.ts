@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { createClient } from '@zkl/client-sdk';
+import { acquireLease, createClient } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withPartitions } from '@zkl/client-sdk/recipes/partitions';
@@ -9,7 +9,7 @@ import { describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, startServer } from '../support/cluster.js';
 import { openSession as openZooKeeperSession, startZklServer } from '../zookeeper/harness.js';
-import { openSession, waitInQueue } from './clients.js';
+import { blockHandover, openSession, waitInQueue } from './clients.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, tabTo, useChromium } from './harness.js';
 
 const MARKUP = '<img src=x onerror=alert(1)>';
@@ -84,6 +84,51 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await screenshot(page, 'locks-no-quorum');
   });
 
+  it('a stuck handover is a problem until its owner releases the partitions', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const unblock = await blockHandover(cleanup, { endpoints: [baseUrl], sessionTimeoutMs: 6_000 }, '/orders');
+    const page = await open(baseUrl, '#/cluster');
+    await page.getByText('A handover of partitions is stuck in /orders.').waitFor();
+    await screenshot(page, 'cluster-handover');
+    await page.getByRole('link', { name: 'Show the workers' }).click();
+    await page.getByText('worker-1 did not release 8 partitions').waitFor();
+    await page.getByText('worker-3 owns 0, waits for 4').waitFor();
+    await expectAccessible(page);
+    await expectNoOverflow(page);
+    unblock();
+    await page.getByText(/^12 partitions · 3 workers$/).waitFor();
+    expect(await page.getByText('Handover stuck').count()).toBe(0);
+  });
+
+  it('the sessions page has one row for each client, and shows a lease as healthy', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const named = (name: string) => cleanup.use(createClient({ endpoints: [baseUrl], name }));
+    for (const name of ['web-1', 'web-2', 'web-3']) {
+      const client = named(name);
+      for (const job of ['mail', 'import', 'report', 'index'])
+        await new Lock(await client.session({ timeoutMs: 120_000 }), `/locks/${name}/${job}`).acquire();
+    }
+    await acquireLease(named('deploy'), '/locks/deploy', { ttlMs: 120_000 });
+    const page = await open(baseUrl, '#/sessions');
+    await page.getByRole('heading', { name: '13 sessions.' }).waitFor();
+    const rows = page.locator('tbody tr');
+    expect(await rows.count()).toBe(4);
+    const lease = rows.filter({ hasText: '/locks/deploy' });
+    expect(await lease.innerText()).toContain('alive');
+    expect(await lease.locator('.tag').count()).toBe(0);
+
+    await page.getByRole('button', { name: '4 sessions of web-2' }).click();
+    await rows.filter({ hasText: '/web-2/report' }).getByRole('button', { name: 'End session' }).click();
+    await page.getByRole('dialog').getByRole('button', { name: 'End session' }).click();
+    await rows.first().getByText('1 of 4').waitFor();
+    expect(await rows.nth(1).innerText()).toMatch(/ends in.*web-2\/report/s);
+    await screenshot(page, 'sessions-grouped');
+    await expectAccessible(page);
+    await expectNoOverflow(page);
+  });
+
   it('the locks page shows Curator and kazoo locks, and counts down for a silent holder', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, address } = await startZklServer(cleanup, { console: 'on' });
@@ -147,22 +192,28 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
       await new Lock(session, `/jobs/${n}`).acquire();
     }
     const page = await open(baseUrl, '#/locks');
-    for (const [name, rows] of [
-      ['Locks', page.locator('.lock')],
-      ['Sessions', page.locator('tbody tr')],
-    ] as const) {
-      await page.getByRole('link', { name }).click();
-      await expect.poll(() => rows.count()).toBe(50);
-      await page.getByRole('button', { name: 'Next' }).click();
-      await expect.poll(() => rows.count()).toBe(10);
-      await screenshot(page, `paged-${name}`);
-      await page.getByRole('searchbox').fill(name === 'Locks' ? 'jobs/42' : 'WORKER-42');
-      await expect.poll(() => rows.allInnerTexts()).toEqual([expect.stringContaining('worker-42')]);
-    }
+    const [locks, clients] = [page.locator('.lock'), page.locator('tbody tr')];
+    await expect.poll(() => locks.count()).toBe(50);
+    await page.getByRole('button', { name: 'Next' }).click();
+    await expect.poll(() => locks.count()).toBe(10);
+    await page.getByRole('searchbox').fill('jobs/42');
+    await expect.poll(() => locks.allInnerTexts()).toEqual([expect.stringContaining('worker-42')]);
+
+    const batch = cleanup.use(createClient({ endpoints: [baseUrl], name: 'batch' }));
+    await Promise.all(Array.from({ length: 450 }, () => batch.session({ timeoutMs: 120_000 })));
+    const sessionsShown = async (): Promise<number> =>
+      (await clients.allInnerTexts()).reduce((sum, row) => sum + Number(/(\d+) sessions/.exec(row)?.[1] ?? 1), 0);
+    await page.getByRole('link', { name: 'Sessions' }).click();
+    await expect.poll(sessionsShown).toBe(500);
+    await page.getByRole('button', { name: 'Next' }).click();
+    await expect.poll(sessionsShown).toBe(10);
+    await page.getByRole('searchbox').fill('WORKER-42');
+    await expect.poll(() => clients.allInnerTexts()).toEqual([expect.stringContaining('worker-42')]);
+
     await page.getByRole('link', { name: 'Clients' }).click();
     await expect
       .poll(() => page.locator('tbody tr').allInnerTexts())
-      .toEqual([expect.stringMatching(/^127\.0\.0\.1\s+\d+\s+60\s/)]);
+      .toEqual([expect.stringMatching(/^127\.0\.0\.1\s+\d+\s+510\s/)]);
     await screenshot(page, 'clients');
     await expectAccessible(page);
     await page.goto(`${baseUrl}/console/#/sessions/0x1`);

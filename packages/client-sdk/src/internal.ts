@@ -1,5 +1,6 @@
 /**
  * What zkl's other packages need of the client. This entry may change in any release.
+ * The console bundles it for browsers, so it must not import modules of Node.js.
  */
 export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
 export type { ClientObserver } from './engine/shared/client-observer.js';
@@ -9,3 +10,4 @@ export { Drain } from './engine/shared/drain.js';
 export { SessionHolding } from './recipes/internal/holding.js';
 export { diagnosticsOf, drainOf } from './recipes/internal/lasting.js';
 export { clientVariable, parseEndpoints } from './environment.js';
+export { isDisconnected } from './inspect/is-disconnected.js';

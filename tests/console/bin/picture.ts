@@ -7,7 +7,7 @@ import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { launchChromium } from '../../browser/browser.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { startCluster, type Cluster } from '../../support/cluster.js';
-import { openSession, waitInQueue } from '../clients.js';
+import { blockHandover, openSession, waitInQueue } from '../clients.js';
 
 const pathOf = (name: string): string => fileURLToPath(new URL(`../../../docs/${name}`, import.meta.url));
 
@@ -55,7 +55,8 @@ await page.getByText('replicas agree').waitFor();
 await page.evaluate('document.fonts.ready');
 await page.screenshot({ path: pathOf('console.png') });
 await writing;
-await page.setViewportSize({ width: 1440, height: 680 });
+await blockHandover(cleanup, { endpoints: cluster.endpoints }, '/orders');
+await page.setViewportSize({ width: 1440, height: 780 });
 await page.getByRole('link', { name: 'Locks' }).click();
-await page.getByText('Deadlock?').first().waitFor();
+await page.getByText('did not release 8 partitions').waitFor();
 await page.screenshot({ path: pathOf('console-locks.png') });

@@ -1,4 +1,5 @@
 import type { LockEntry, LockInfo, SessionClient, SessionInfo } from '@zkl/client-sdk/inspect';
+import { isDisconnected } from '@zkl/client-sdk/internal';
 import { jsonValue, showName, showValue } from './bytes.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
@@ -76,15 +77,7 @@ function nameOf(client: SessionClient | undefined): string {
 }
 
 function stateOf({ ending, silent, client }: SessionInfo, style: Style): string {
-  // A lease of LockService never has a stream, and so no name. It is healthy until it is silent.
-  const mayBeLease = client?.protocol === 'zkl' && client.name === '';
-  const state = ending
-    ? 'ending'
-    : silent
-      ? 'silent'
-      : client?.connected === false && !mayBeLease
-        ? 'disconnected'
-        : '';
+  const state = ending ? 'ending' : silent ? 'silent' : isDisconnected(client) ? 'disconnected' : '';
   return state && style.warn(state);
 }
 

@@ -33,33 +33,70 @@ function kindOf({ path, holders, waiters, isElection }: LockInfo): readonly [Ico
   return isElection ? [Crown, 'leader election'] : KINDS[(holders[0] ?? waiters[0])?.mode ?? 'exclusive'];
 }
 
+interface Worker {
+  readonly entry: LockEntry;
+  owned: number;
+  awaited: number;
+}
+
+function workersOf(rows: readonly LockRow[]): Worker[] {
+  const workers = new Map<bigint, Worker>();
+  const workerOf = (entry: LockEntry): Worker => {
+    const worker = workers.get(entry.sessionId) ?? { entry, owned: 0, awaited: 0 };
+    workers.set(entry.sessionId, worker);
+    return worker;
+  };
+  for (const { lock } of rows) {
+    for (const entry of lock.holders) workerOf(entry).owned += 1;
+    for (const entry of lock.waiters) workerOf(entry).awaited += 1;
+  }
+  return [...workers.values()];
+}
+
+function StuckHandover({ locks, nowMs }: { readonly locks: readonly LockInfo[]; readonly nowMs: number }) {
+  const sinceMs = Math.min(...locks.map(({ waiters }) => waiters[0]?.createdAtMs ?? nowMs));
+  const holders = locks.flatMap((lock) => lock.holders);
+  const owners = new Set(holders.map(({ sessionId }) => sessionId)).size;
+  return (
+    <p class="handover warn">
+      <Icon of={TriangleAlert} /> <b>Handover stuck for {duration(nowMs - sinceMs)}.</b>{' '}
+      {owners === 1 ? <ClientName entry={holders[0]!} /> : plural(owners, 'worker')} did not release{' '}
+      {plural(locks.length, 'partition')}. A handler must return when its signal is aborted.
+    </p>
+  );
+}
+
 /** The partitions of a group, as the number that each worker owns. A button lists them all. */
 export function GroupItem({ group, rows, ...shared }: GroupRow & Pick<LockItemProps, 'nowMs' | 'onEnd'>) {
   const [isOpen, setOpen] = useState(false);
-  const owners = new Map<bigint, { readonly entry: LockEntry; readonly owned: number }>();
-  for (const entry of rows.flatMap(({ lock }) => lock.holders))
-    owners.set(entry.sessionId, { entry, owned: (owners.get(entry.sessionId)?.owned ?? 0) + 1 });
+  const workers = workersOf(rows);
+  const stuck = rows.flatMap(({ lock, problem }) => (problem === 'stuck' ? lock : []));
   const moving = rows.filter(({ lock }) => lock.waiterCount > 0).length;
   return (
     <>
-      <li class="lock">
+      <li class={`lock ${stuck.length > 0 ? 'stuck' : ''}`}>
         <div class="lock-name">
           <Icon of={LayoutGrid} />
           <PathLink path={group} />
           <small>
-            {plural(rows.length, 'partition')} · {plural(owners.size, 'worker')}
+            {plural(rows.length, 'partition')} · {plural(workers.length, 'worker')}
             {moving > 0 && ` · ${count(moving)} changing owner`}
           </small>
         </div>
         <ul class="owners" aria-label="Workers">
-          {[...owners.values()].slice(0, OWNERS_SHOWN_MAX).map(({ entry, owned }) => (
+          {workers.slice(0, OWNERS_SHOWN_MAX).map(({ entry, owned, awaited }) => (
             <li key={entry.path}>
-              <ClientName entry={entry} /> <small>owns {count(owned)}</small>
+              <ClientName entry={entry} />{' '}
+              <small>
+                owns {count(owned)}
+                {awaited > 0 && `, waits for ${count(awaited)}`}
+              </small>
             </li>
           ))}
-          {owners.size > OWNERS_SHOWN_MAX && <li class="quiet">{count(owners.size - OWNERS_SHOWN_MAX)} more</li>}
+          {workers.length > OWNERS_SHOWN_MAX && <li class="quiet">{count(workers.length - OWNERS_SHOWN_MAX)} more</li>}
         </ul>
         <div>
+          {stuck.length > 0 && <StuckHandover locks={stuck} nowMs={shared.nowMs} />}
           <button class="small" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
             {isOpen ? 'Hide' : 'Show'} partitions
           </button>
@@ -81,6 +118,7 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
         {waitsFor === undefined ? (
           <small>
             {kind}
+            {problem === 'stuck' && <span class="warn"> · handover stuck</span>}
             {waiterCount > 0 && ` · ${plural(waiterCount, 'waiter')}`}
           </small>
         ) : (

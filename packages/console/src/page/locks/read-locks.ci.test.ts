@@ -1,11 +1,12 @@
 import type { ListLocksOptions, LockEntry, LockInfo } from '@zkl/client-sdk/inspect';
 import { expect, it } from 'vitest';
-import { readLocks, type LockView } from './read-locks.js';
+import { foldGroups, readLocks, type LockView } from './read-locks.js';
 
 const SILENT = 99;
 
 function lock(path: string, holder: number, ...waiters: number[]): LockInfo {
-  const entry = (id: number) => ({ sessionId: BigInt(id), session: { silent: id === SILENT } }) as LockEntry;
+  const entry = (id: number) =>
+    ({ sessionId: BigInt(id), createdAtMs: 0, session: { silent: id === SILENT, timeoutMs: 4_000 } }) as LockEntry;
   return { path, holders: [entry(holder)], waiters: waiters.map(entry), holderCount: 1, waiterCount: waiters.length };
 }
 
@@ -36,6 +37,15 @@ it('sorts deadlocks, silent holders and contended locks first, with one call if 
   const view = await readLocks(server, { roots: ['/'] });
   expect(summary(view)).toEqual(['/z/1 deadlock /z/2', '/z/2 deadlock /z/1', '/c silent', '/b', '/a']);
   expect([server.calls, view.isComplete, view.isFullyExamined]).toEqual([1, true, true]);
+});
+
+it("calls a handover stuck after its holder's session timeout, and keeps it in its group", async () => {
+  const server = serverOf([lock('/a', 1, 2), lock('/g/partitions/0', 1), lock('/g/partitions/1', 1, 2)]);
+  const at = (nowMs: number) => readLocks(server, { roots: ['/'], nowMs });
+  expect(summary(await at(4_000))).toEqual(['/a', '/g/partitions/1', '/g/partitions/0']);
+  const late = await at(4_001);
+  expect(summary(late)).toEqual(['/g/partitions/1 stuck', '/a', '/g/partitions/0']);
+  expect(foldGroups(late.rows)).toMatchObject([{ group: '/g', rows: { length: 2 } }, { lock: { path: '/a' } }]);
 });
 
 it('shows a deadlock on the first page although its locks sort last', async () => {

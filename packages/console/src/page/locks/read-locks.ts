@@ -6,6 +6,8 @@ const PAGE_SIZE = 50;
 const PARTITIONS_PAGE_SIZE = 200;
 /** A response may be empty although more follow. This limits the calls per root and poll. */
 const CALLS_MAX = 8;
+/** The SDK's default, assumed for sessions that the caller may not observe. */
+const SESSION_TIMEOUT_MS = 10_000;
 
 /** A position in the locks of several subtrees. */
 export interface LockCursor {
@@ -17,11 +19,16 @@ export interface LockQuery extends Pick<ListLocksOptions, 'contended' | 'contain
   /** The subtrees that the caller may read. */
   readonly roots: readonly string[];
   readonly from?: LockCursor | undefined;
+  /** The time on the servers' clock. Without it, no handover counts as stuck. */
+  readonly nowMs?: number | undefined;
 }
+
+/** From the most urgent to the least. */
+const PROBLEMS = ['deadlock', 'silent', 'stuck'] as const;
 
 export interface LockRow {
   readonly lock: LockInfo;
-  readonly problem: 'deadlock' | 'silent' | undefined;
+  readonly problem: (typeof PROBLEMS)[number] | undefined;
   /** In a deadlock: a lock of the cycle that a holder of this one waits for. */
   readonly waitsFor: string | undefined;
 }
@@ -38,7 +45,7 @@ export interface LockView {
 type Source = Pick<Inspector, 'listLocks'>;
 
 /** Reads one page. If it does not have all locks, those with waiters are read too. */
-export async function readLocks(source: Source, query: LockQuery): Promise<LockView> {
+export async function readLocks(source: Source, { nowMs, ...query }: LockQuery): Promise<LockView> {
   const { locks, next } = await readPage(source, query);
   const isFirstOfAll = query.from === undefined && !query.contains;
   const hasAllContended = isFirstOfAll && next === undefined;
@@ -47,7 +54,7 @@ export async function readLocks(source: Source, query: LockQuery): Promise<LockV
     : await readPage(source, { roots: query.roots, signal: query.signal, contended: true });
   const known = new Map([...contended.locks, ...locks].map((lock) => [lock.path, lock]));
   const listed = new Set(locks);
-  const rows = diagnose([...known.values()]).filter(
+  const rows = diagnose([...known.values()], nowMs).filter(
     ({ lock, problem }) => listed.has(lock) || (isFirstOfAll && problem),
   );
   return { rows, next, isComplete: hasAllContended && !query.contended, isFullyExamined: contended.next === undefined };
@@ -64,11 +71,13 @@ export interface GroupRow {
   readonly rows: LockRow[];
 }
 
-/** Puts the partitions of each group into one row, except those that need attention. */
+/**
+ * Puts the partitions of each group into one row, except those with a deadlock or a silent holder.
+ */
 export function foldGroups(rows: readonly LockRow[]): (LockRow | GroupRow)[] {
   const groups = new Map<string, GroupRow>();
   return rows.flatMap((row): (LockRow | GroupRow)[] => {
-    const group = row.problem === undefined ? groupOf(row.lock.path) : undefined;
+    const group = row.problem === undefined || row.problem === 'stuck' ? groupOf(row.lock.path) : undefined;
     if (group === undefined) return [row];
     if (groups.get(group)?.rows.push(row)) return [];
     const folded = { group, rows: [row] };
@@ -93,7 +102,16 @@ async function readPage(source: Source, { roots, from, ...options }: LockQuery) 
   return { locks, next: rootIndex < roots.length ? { rootIndex, cursor } : undefined };
 }
 
-function diagnose(locks: readonly LockInfo[]): LockRow[] {
+/**
+ * A worker waits only for a partition that is assigned to it. The previous owner's client warns if
+ * its handler has not stopped within one session timeout, and this applies the same limit.
+ */
+function isStuckHandover({ path, holders: [holder], waiters: [waiter] }: LockInfo, nowMs: number | undefined): boolean {
+  if (nowMs === undefined || waiter === undefined || groupOf(path) === undefined) return false;
+  return nowMs - waiter.createdAtMs > (holder?.session?.timeoutMs ?? SESSION_TIMEOUT_MS);
+}
+
+function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRow[] {
   const cycles = new Map(findDeadlocks(locks).flatMap((cycle) => cycle.map((lock) => [lock, cycle] as const)));
   const rows = locks.map((lock): LockRow => {
     const isHolder = (id: bigint): boolean => lock.holders.some(({ sessionId }) => sessionId === id);
@@ -101,9 +119,10 @@ function diagnose(locks: readonly LockInfo[]): LockRow[] {
       .get(lock)
       ?.find((other) => other !== lock && other.waiters.some((w) => isHolder(w.sessionId)));
     const isSilent = lock.holders.some(({ session }) => session?.silent === true || session?.ending === true);
-    return { lock, problem: awaited ? 'deadlock' : isSilent ? 'silent' : undefined, waitsFor: awaited?.path };
+    const has = { deadlock: awaited !== undefined, silent: isSilent, stuck: isStuckHandover(lock, nowMs) };
+    return { lock, problem: PROBLEMS.find((problem) => has[problem]), waitsFor: awaited?.path };
   });
   const rank = ({ lock, problem }: LockRow): number =>
-    problem === 'deadlock' ? 0 : problem === 'silent' ? 1 : lock.waiterCount > 0 ? 2 : 3;
+    problem ? PROBLEMS.indexOf(problem) : PROBLEMS.length + (lock.waiterCount > 0 ? 0 : 1);
   return rows.sort((a, b) => rank(a) - rank(b) || (a.lock.path < b.lock.path ? -1 : 1));
 }

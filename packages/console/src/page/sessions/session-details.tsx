@@ -3,7 +3,7 @@ import { count, hex, messageOf, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
 import { linkTo } from '../frame/links.js';
 import { Empty } from '../ui/empty.js';
-import { PathLink } from '../ui/path-link.js';
+import { EntryLink } from '../ui/path-link.js';
 import { clientLabel } from './client-label.js';
 import { EndSessionFailures } from './end-session.js';
 import { SessionTable } from './session-table.js';
@@ -37,7 +37,7 @@ export function SessionDetails({ sessionId }: { readonly sessionId: bigint }) {
             <ul class="owned-paths">
               {session.ephemerals.toSorted().map((path) => (
                 <li key={path}>
-                  <PathLink path={path} />
+                  <EntryLink path={path} />
                 </li>
               ))}
               {hidden > 0 && <li class="quiet">{count(hidden)} not shown</li>}

@@ -1,20 +1,22 @@
 import type { SessionInfo } from '@zkl/client-sdk/inspect';
+import { isDisconnected } from '@zkl/client-sdk/internal';
+import { ChevronDown, ChevronRight } from 'lucide';
 import { useState } from 'preact/hooks';
 import { count, escapeControls, hex } from '../format.js';
 import { mayInCluster } from '../frame/connection.js';
 import { linkTo } from '../frame/links.js';
-import { PathLink } from '../ui/path-link.js';
+import { Icon } from '../ui/icon.js';
+import { EntryLink } from '../ui/path-link.js';
 import { clientLabel } from './client-label.js';
 import { EndSessionDialog } from './end-session.js';
+import { groupSessions, isExpiring, type SessionGroup } from './group-sessions.js';
 import { SessionState } from './session-state.js';
 
 const COLUMNS = ['Client', 'Caller', 'Address', 'Server', 'Session', 'Timeout', 'State', 'Ephemeral znodes'];
 
-/** Sessions that are silent or ending come first. */
+/** Has one row for each client, which expands if the client has several sessions. */
 export function SessionTable({ sessions }: { readonly sessions: readonly SessionInfo[] }) {
   const [ending, setEnding] = useState<SessionInfo>();
-  const rank = (session: SessionInfo): number => (session.silent || session.ending ? 0 : 1);
-  const sorted = sessions.toSorted((a, b) => rank(a) - rank(b) || Number(a.sessionId - b.sessionId));
   return (
     <section class="card session-table" tabindex={0} aria-label="Sessions">
       <table>
@@ -26,8 +28,8 @@ export function SessionTable({ sessions }: { readonly sessions: readonly Session
           </tr>
         </thead>
         <tbody>
-          {sorted.map((session) => (
-            <SessionRow key={session.sessionId} session={session} onEnd={() => setEnding(session)} />
+          {groupSessions(sessions).map((group) => (
+            <ClientRows key={group.key} sessions={group.sessions} onEnd={setEnding} />
           ))}
         </tbody>
       </table>
@@ -36,44 +38,118 @@ export function SessionTable({ sessions }: { readonly sessions: readonly Session
   );
 }
 
-function SessionRow({ session, onEnd }: { readonly session: SessionInfo; readonly onEnd: () => void }) {
-  const { sessionId, client, timeoutMs, ephemerals, ephemeralCount } = session;
-  const label = clientLabel(session);
-  const [path] = ephemerals;
+type Sessions = Pick<SessionGroup, 'sessions'>;
+type OnEnd = (session: SessionInfo) => void;
+
+const distinct = (values: readonly (string | number)[]): string => [...new Set(values)].join(', ');
+
+function ClientRows({ sessions, onEnd }: Sessions & { readonly onEnd: OnEnd }) {
+  const [isOpen, setOpen] = useState(false);
+  const [first] = sessions;
+  if (sessions.length === 1) return <SessionRow session={first} onEnd={onEnd} />;
+  const { name, protocol } = first.client ?? {};
+  const label = name ? clientLabel(first) : protocol === 'zookeeper' ? 'ZooKeeper clients' : 'Unnamed clients';
   return (
-    <tr>
+    <>
+      <tr>
+        <td class="session-client" title={label}>
+          {label}
+        </td>
+        <OriginCells sessions={sessions} />
+        <td>
+          <button
+            class="small"
+            aria-expanded={isOpen}
+            aria-label={`${sessions.length} sessions of ${label}`}
+            onClick={() => setOpen(!isOpen)}
+          >
+            <Icon of={isOpen ? ChevronDown : ChevronRight} /> {sessions.length} sessions
+          </button>
+        </td>
+        <StateCells sessions={sessions} />
+        {mayInCluster('operate') && <td />}
+      </tr>
+      {isOpen &&
+        sessions.map((session) => <SessionRow key={session.sessionId} session={session} onEnd={onEnd} isNested />)}
+    </>
+  );
+}
+
+function SessionRow({
+  session,
+  onEnd,
+  isNested,
+}: {
+  readonly session: SessionInfo;
+  readonly onEnd: OnEnd;
+  readonly isNested?: boolean;
+}) {
+  const [id, label] = [hex(session.sessionId), clientLabel(session)];
+  return (
+    <tr class={isNested ? 'nested' : ''}>
       <td class="session-client">
-        <a href={linkTo('sessions', `/${hex(sessionId)}`)} title={label}>
+        <a href={linkTo('sessions', `/${id}`)} title={label}>
           {label}
         </a>
       </td>
-      <td class="session-caller">{escapeControls(client?.caller || '–')}</td>
+      <OriginCells sessions={[session]} />
       <td>
-        <code>{client?.address || '–'}</code>
+        <code>{id}</code>
       </td>
-      <td>
-        {client?.serverId ?? '–'} {client?.connected === false && <span class="tag">no stream</span>}
-      </td>
-      <td>
-        <code>{hex(sessionId)}</code>
-      </td>
-      <td>{count(timeoutMs / 1_000)} s</td>
-      <td>
-        <SessionState session={session} />
-      </td>
-      <td class="session-paths">
-        <div>
-          {path === undefined ? count(ephemeralCount) : <PathLink path={path} />}
-          {path !== undefined && ephemeralCount > 1 && <span class="tag">+{count(ephemeralCount - 1)}</span>}
-        </div>
-      </td>
+      <StateCells sessions={[session]} />
       {mayInCluster('operate') && (
         <td>
-          <button class="small" aria-label={`End session of ${label}`} onClick={onEnd}>
+          <button class="small" aria-label={`End session of ${label}`} onClick={() => onEnd(session)}>
             End session
           </button>
         </td>
       )}
     </tr>
+  );
+}
+
+function OriginCells({ sessions }: Sessions) {
+  const [{ client }] = sessions;
+  return (
+    <>
+      <td class="session-caller">{escapeControls(client?.caller || '–')}</td>
+      <td>
+        <code>{client?.address || '–'}</code>
+      </td>
+      <td>
+        {distinct(sessions.map((session) => session.client?.serverId ?? '–'))}{' '}
+        {sessions.some((session) => isDisconnected(session.client)) && <span class="tag">disconnected</span>}
+      </td>
+    </>
+  );
+}
+
+function StateCells({ sessions }: Sessions) {
+  const seconds = sessions.map(({ timeoutMs }) => timeoutMs / 1_000);
+  const [shortest, longest] = [Math.min(...seconds), Math.max(...seconds)];
+  const expiring = sessions.filter(isExpiring).length;
+  const [path] = sessions.flatMap(({ ephemerals }) => ephemerals);
+  const owned = sessions.reduce((sum, { ephemeralCount }) => sum + ephemeralCount, 0);
+  return (
+    <>
+      <td>
+        {shortest < longest && `${count(shortest)} to `}
+        {count(longest)} s
+      </td>
+      <td>
+        <SessionState session={sessions[0]} />{' '}
+        {expiring > 0 && expiring < sessions.length && (
+          <span class="tag">
+            {expiring} of {sessions.length}
+          </span>
+        )}
+      </td>
+      <td class="session-paths">
+        <div>
+          {path === undefined ? count(owned) : <EntryLink path={path} />}
+          {path !== undefined && owned > 1 && <span class="tag">+{count(owned - 1)}</span>}
+        </div>
+      </td>
+    </>
   );
 }

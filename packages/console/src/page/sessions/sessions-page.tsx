@@ -12,7 +12,8 @@ import { MATCHES_MAX, parseSessionId, searchSessions } from './search-sessions.j
 import { SessionDetails } from './session-details.js';
 import { SessionTable } from './session-table.js';
 
-const PAGE_SIZE = 50;
+/** The server's maximum, because only the sessions of one page can be grouped by client. */
+const PAGE_SIZE = 500;
 
 export function SessionsPage() {
   const sessionId = parseSessionId(route.value.path.slice(1));
@@ -56,6 +57,9 @@ function SessionList() {
         </div>
       )}
       <Pager paging={paging} next={page?.next} />
+      {(page?.next ?? paging.cursor) !== undefined && (
+        <p class="footnote">A client may have more sessions on other pages. The search covers all pages.</p>
+      )}
       {search.ids?.length === MATCHES_MAX && <p class="footnote">These are the first {MATCHES_MAX} matches.</p>}
     </main>
   );

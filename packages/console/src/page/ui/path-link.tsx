@@ -1,11 +1,17 @@
 import { escapeControls } from '../format.js';
 import { linkTo } from '../frame/links.js';
-import { nameOf } from '../paths.js';
+import { nameOf, parentOf } from '../paths.js';
 
-/** A link to a znode in the tree. */
-export const PathLink = ({ path }: { readonly path: string }) => (
+/** A link to a znode in the tree. The name of `emphasized`, the path or an ancestor, is bold. */
+export const PathLink = ({ path, emphasized = path }: { readonly path: string; readonly emphasized?: string }) => (
   <a class="path" href={linkTo('tree', path)}>
-    <span>{escapeControls(path.slice(0, path.lastIndexOf('/') + 1))}</span>
-    {escapeControls(nameOf(path))}
+    <span>{escapeControls(emphasized.slice(0, emphasized.lastIndexOf('/') + 1))}</span>
+    {escapeControls(nameOf(emphasized))}
+    {emphasized !== path && <span>{escapeControls(path.slice(emphasized.length))}</span>}
   </a>
+);
+
+/** A link to an ephemeral znode. Of a queue entry, only the parent has a meaningful name. */
+export const EntryLink = ({ path }: { readonly path: string }) => (
+  <PathLink path={path} emphasized={/\d{10}$/.test(path) ? parentOf(path) : path} />
 );

@@ -1,0 +1,9 @@
+import type { SessionClient } from './session-types.js';
+
+/**
+ * Whether a session's client has lost its connection. A lease of `LockService` never has a stream,
+ * and therefore no client name. It is healthy until it is silent.
+ */
+export function isDisconnected(client: SessionClient | undefined): boolean {
+  return client?.connected === false && !(client.protocol === 'zkl' && client.name === '');
+}

@@ -1,0 +1,36 @@
+import type { SessionInfo } from '@zkl/client-sdk/inspect';
+import { clientLabel } from './client-label.js';
+
+/** The sessions of one client. */
+export interface SessionGroup {
+  readonly key: string;
+  readonly sessions: [SessionInfo, ...SessionInfo[]];
+}
+
+const collator = new Intl.Collator('en', { numeric: true });
+
+export const isExpiring = ({ silent, ending }: SessionInfo): boolean => silent || ending;
+
+/**
+ * Groups sessions by client, with the expiring ones and their groups first. A client chooses its
+ * own name, so the caller and the address must match too.
+ */
+export function groupSessions(sessions: readonly SessionInfo[]): SessionGroup[] {
+  const sorted = sessions.toSorted(
+    (a, b) =>
+      Number(isExpiring(b)) - Number(isExpiring(a)) ||
+      collator.compare(clientLabel(a), clientLabel(b)) ||
+      Number(a.sessionId - b.sessionId),
+  );
+  const groups = new Map<string, SessionGroup>();
+  for (const session of sorted) {
+    const { client, sessionId } = session;
+    const key = client
+      ? JSON.stringify([client.protocol, client.name, client.caller, client.address])
+      : String(sessionId);
+    const group = groups.get(key);
+    if (group === undefined) groups.set(key, { key, sessions: [session] });
+    else group.sessions.push(session);
+  }
+  return [...groups.values()];
+}
