@@ -129,13 +129,22 @@ export class Diagnostics {
       this.#write('info', { event: 'connection_restored' }, `The client is connected to zkl server ${serverId}`);
   }
 
-  /** Returns the function that a recipe calls with each error after which it tries again. */
-  trackRetries(): (error: unknown) => void {
-    const sinceMs = performance.now();
+  /**
+   * Returns the function that a recipe calls with each error after which it tries again.
+   *
+   * @param waitsFromStart - Whether the loop only waits for zkl. Other loops also lead or queue
+   *   between errors, so their wait begins with an error, and ends if no further one follows in time.
+   */
+  trackRetries(waitsFromStart: boolean): (error: unknown) => void {
+    let sinceMs = performance.now();
+    let lastMs = -Infinity;
     let isReported = false;
     return (error) => {
-      this.#retried = { error, atMs: performance.now() };
-      if (isReported || performance.now() - sinceMs < this.timeoutMs) return;
+      const atMs = performance.now();
+      if (!waitsFromStart && atMs - lastMs > this.timeoutMs + RETRIED_CURRENT_MS) [sinceMs, isReported] = [atMs, false];
+      lastMs = atMs;
+      this.#retried = { error, atMs };
+      if (isReported || atMs - sinceMs < this.timeoutMs) return;
       isReported = true;
       if (this.#outage?.isReportedAsLong !== true) this.#reportLongWait(error, sinceMs);
     };

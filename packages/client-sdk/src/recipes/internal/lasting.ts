@@ -34,8 +34,12 @@ export function drainOf(calls: object): Drain {
  * Returns the function that a retry loop awaits after each error. It waits before the next attempt,
  * and reports a loop that has been failing for the client's timeout.
  */
-export function retryPause(calls: object, signal: AbortSignal | undefined): (error: unknown) => Promise<void> {
-  const report = internalsOf(calls).diagnostics?.trackRetries();
+export function retryPause(
+  calls: object,
+  signal: AbortSignal | undefined,
+  { waitsFromStart = false }: { waitsFromStart?: boolean } = {},
+): (error: unknown) => Promise<void> {
+  const report = internalsOf(calls).diagnostics?.trackRetries(waitsFromStart);
   return (error) => {
     report?.(error);
     return pause(signal);
@@ -53,7 +57,7 @@ export function isPassing(error: unknown): boolean {
  * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
 export async function openPatiently(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
-  const pauseAfter = retryPause(client, options.signal);
+  const pauseAfter = retryPause(client, options.signal, { waitsFromStart: true });
   for (;;) {
     try {
       return await client.session(options);
