@@ -40,6 +40,15 @@ test('each start evaluates the own modules afresh, at their own locations', asyn
   expect(new Set(prints)).toEqual(new Set(['prints: 1 db.cjs main.mjs']));
 });
 
+test('the output of loggers goes to the trace', async () => {
+  const source = `import pino from 'pino';
+    pino().info('sync');
+    pino(pino.destination({ sync: false })).info('async');
+    await new Promise((resolve) => process.stderr.write('plain\\n', resolve));`;
+  const trace = await traceOf(source, 'clockJump');
+  for (const text of ['"sync"', '"async"', 'plain']) expect(trace).toMatch(new RegExp(`a prints: .*${text}`));
+});
+
 test('a module and a global can be replaced', async () => {
   const trace = await traceOf("import db from './db.cjs'; await db.add(await fetch('data:,'));", 'kill', (p) => ({
     modules: { ...modules, './db.cjs': { default: p.remote({ add: () => 1 }) } },

@@ -3,7 +3,7 @@
  */
 import { replace, type Sources } from '../virtual-time/virtual-globals.js';
 import { running } from './scheduler.js';
-import { wrap } from './thread-pool.js';
+import { wrap } from './wrap.js';
 
 type Zoned = Record<'toPlainDateTime' | 'toPlainDate' | 'toPlainTime', () => unknown>;
 interface TemporalApi {
@@ -58,6 +58,8 @@ function replaceDates({ wallClock }: Sources): void {
 
 function replacePerformance(): void {
   mapGetter<number>(Object.getPrototypeOf(performance) as object, 'timeOrigin', (real) => running()?.originMs ?? real);
+  for (const name of ['duration', 'idleTime'])
+    mapGetter<number>(performance.nodeTiming, name, (real) => running()?.monotonicMs() ?? real);
   // The creation of an event cannot be intercepted, so it gets the time of the first read.
   const stamps = new WeakMap<object, number>();
   mapGetter<number>(Event.prototype, 'timeStamp', (real, event) => {

@@ -9,6 +9,7 @@ import { TestClusterError } from '../errors.js';
 import type { RunOptions } from './api.js';
 import { bundle, type External, type Host } from './bundle.js';
 import { check } from './check.js';
+import { captureOutput } from './output.js';
 import { context, type ScheduledProcess } from './scheduler.js';
 import { addSourceMap } from './source-maps.js';
 
@@ -56,7 +57,7 @@ function hostOf({ scheduler }: ScheduledProcess, entry: string, modules: Readonl
 
 /** The output of hundreds of starts is only of use in the trace. */
 function consoleOf(process: ScheduledProcess): object {
-  const log = (...values: unknown[]): void => process.log('prints:', format(...values).split('\n')[0]!);
+  const log = (...values: unknown[]): void => process.print(format(...values));
   return { ...console, log, debug: log, info: log, warn: log, error: log };
 }
 
@@ -89,6 +90,7 @@ export async function runEntryFile<T>(
       );
       throw cause;
     });
+  captureOutput(process);
   await program(host, ...Object.values(globals));
   return host.exports as T;
 }

@@ -1,12 +1,13 @@
 /** Detects what would escape virtual time, and fails the run instead. */
 import { createHook } from 'node:async_hooks';
-import { writeSync } from 'node:fs';
 import { Server, Socket } from 'node:net';
 import { BroadcastChannel, MessagePort, Worker } from 'node:worker_threads';
 import { TestClusterError } from '../errors.js';
 import { replace } from '../virtual-time/virtual-globals.js';
+import { isLoadingModule, onPromise } from './runner-imports.js';
 import { running, type ScheduledProcess } from './scheduler.js';
 import { placeOf, siteOf } from './trace.js';
+import { writeFatal } from './write-fatal.js';
 
 /** Async resources that depend on other programs or on real time. */
 const UNCONTROLLED =
@@ -50,7 +51,7 @@ function stopLoop(owner: ScheduledProcess, resource: object): void {
   const { work, failure = failLoop(owner) } = owner.scheduler;
   Object.assign(resource, { constructor: Object, then: () => resource });
   if (work < WORK_MAX + 1_000) return;
-  writeSync(2, `${failure.message}\n`);
+  writeFatal(failure.message);
   throw failure;
 }
 
@@ -58,8 +59,10 @@ function init(id: number, type: string, _trigger: number, resource: object): voi
   const owner = running();
   if (owner === undefined) return;
   if ((owner.scheduler.work += 1) > WORK_MAX) stopLoop(owner, resource);
-  if (type === 'PROMISE' || type === 'zkl.timer' || type === 'TickObject') return;
-  if (UNCONTROLLED.test(type)) failIo(owner, type);
+  if (type === 'PROMISE') return onPromise(resource);
+  if (type === 'zkl.timer' || type === 'TickObject') return;
+  // Vitest 3 sets a timeout for each request of a module.
+  if (UNCONTROLLED.test(type) && !isLoadingModule()) failIo(owner, type);
   if (type === 'MESSAGEPORT') ownPorts.add(resource);
   if (!AWAITED.test(type)) return;
   owner.scheduler.waits.set(id, { what: type, site: siteOf(init) });

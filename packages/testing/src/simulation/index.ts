@@ -1,7 +1,13 @@
 import { syncBuiltinESMExports } from 'node:module';
+import { installFileTimes } from './file-times.js';
 import { installGuards } from './guards.js';
+import { installKeys } from './keys.js';
+import { installLoad } from './load.js';
 import { installNodeGlobals } from './node-globals.js';
+import { installOutput } from './output.js';
 import { installProcessGlobals } from './process-globals.js';
+import { installRealValues } from './real-values.js';
+import { installRunnerImports } from './runner-imports.js';
 import { installThreadPool } from './thread-pool.js';
 
 export type {
@@ -21,6 +27,12 @@ export { simulate } from './simulate.js';
 // Outside a simulation each replacement calls the original.
 installNodeGlobals();
 installProcessGlobals();
+installLoad();
+installFileTimes();
+installOutput();
+installKeys();
+installRealValues();
 installThreadPool();
+installRunnerImports();
 installGuards();
 syncBuiltinESMExports();

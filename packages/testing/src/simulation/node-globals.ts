@@ -127,6 +127,8 @@ export function installNodeGlobals(): void {
     randomFill: orCallback(fill),
     randomFillSync: fill,
   });
+  for (const alias of ['pseudoRandomBytes', 'prng', 'rng'])
+    if (alias in nodeCrypto) Reflect.set(nodeCrypto, alias, nodeCrypto.randomBytes);
   replace(nodeCrypto, sources.random, {
     randomInt: orCallback((random, a: number, b?: number) =>
       b === undefined ? random.below(a) : random.between(a, b - 1),

@@ -40,6 +40,7 @@ export function sender(injector: FaultInjector, app: Target, process: ScheduledP
     const record = (kind: string, outcome: () => string): void =>
       scheduler.record(() => `${app.name}: ${method}(${sent.map(show).join(', ')}) ${outcome()}`, {
         site,
+        call: { by: app.name, method },
         key: `${app.name} ${method} ${kind}`,
       });
     const fault = process.isAlive ? injector.onCall(app, 'remote', method) : { isUnsent: true };

@@ -6,7 +6,7 @@ import type { ClientInterceptor } from '@zkl/client-sdk/internal';
 import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
 import { isAssertion } from './is-assertion.js';
-import { placeOf, type Site, type TraceEvent } from './trace.js';
+import { placeOf, shorten, type Site, type TraceEvent } from './trace.js';
 import { expectProgress } from './watchdog.js';
 
 /** Whom the running code belongs to: a process, or a real call that is being served. */
@@ -16,6 +16,13 @@ export const context: AsyncLocalStorage<{
   isRemote?: boolean;
 }> = new AsyncLocalStorage();
 export const running = (): ScheduledProcess | undefined => context.getStore()?.process;
+
+/** Like `running`, but not for the scenario and the servers. A remote call gets their process. */
+export function runningApplication(): ScheduledProcess | undefined {
+  const { process, serving, isRemote = false } = context.getStore() ?? {};
+  if (isRemote) return serving?.world;
+  return process === process?.scheduler.world ? undefined : process;
+}
 
 /** Real work for which virtual time stands still. */
 interface Wait {
@@ -31,8 +38,6 @@ const BATCH = 64;
  * past, or a real timer that a remote call has left behind might wait years for its deadline.
  */
 const WALL_START_MS = Date.UTC(2023, 11, 31, 23, 59, 30);
-/** Vitest loads modules through messages to another process, which no async hook reports. */
-const vitest = Reflect.get(globalThis, '__vitest_worker__') as { resolvingModules?: Set<string> } | undefined;
 
 /** Runs the events of one simulation, each in a real immediate. */
 export class Scheduler {
@@ -41,6 +46,8 @@ export class Scheduler {
   readonly world: ScheduledProcess;
   readonly trace: TraceEvent[] = [];
   readonly waits: Map<unknown, Wait> = new Map();
+  /** The first use of each source of values that the seed does not control. */
+  readonly realValues: Map<string, Site> = new Map();
   /** They free real resources after the run. */
   readonly cleanups: (() => Promise<void>)[] = [];
   /** Promises, ticks and clock reads since the start of the event. */
@@ -52,6 +59,7 @@ export class Scheduler {
   #event = 2;
   #numbers: Random | undefined;
   #bytes: Random | undefined;
+  #keys: Random | undefined;
 
   constructor(seed: number) {
     this.#seed = seed;
@@ -76,7 +84,12 @@ export class Scheduler {
     return (this.#bytes ??= new Random(this.#seed, 2 ** 30 + this.#event));
   }
 
-  record(text: () => string, details?: Pick<TraceEvent, 'mark' | 'key' | 'site'>): void {
+  /** The source of keys. It is separate, because a key may be generated in the first run only. */
+  get keys(): Random {
+    return (this.#keys ??= new Random(this.#seed, 2 ** 29 + this.#event));
+  }
+
+  record(text: () => string, details?: Omit<TraceEvent, 'atMs' | 'text'>): void {
     if (this.failure === undefined) this.trace.push({ atMs: this.nowMs, text, ...details });
   }
 
@@ -127,14 +140,14 @@ export class Scheduler {
 
   #pendingWait(): Wait | undefined {
     if (this.waits.size > 0) for (const wait of this.waits.values()) if (wait.isPending?.() !== false) return wait;
-    return vitest?.resolvingModules?.size ? { what: 'import()', site: {} } : undefined;
+    return undefined;
   }
 
   readonly #step = (): void => {
     if (this.#isOver || this.#pendingWait() !== undefined) return;
     this.work = 0;
     this.#event += 1;
-    this.#numbers = this.#bytes = undefined;
+    this.#numbers = this.#bytes = this.#keys = undefined;
     this.machine.queue.runNext(Infinity);
   };
 }
@@ -164,6 +177,11 @@ export class ScheduledProcess extends VirtualProcess {
   log(action: string, details: string, isMarked = false): void {
     const key = `${this.name} ${action}`;
     if (this.isAlive) this.scheduler.record(() => `${key} ${details}`, { key, mark: isMarked ? '*' : undefined });
+  }
+
+  print(output: string): void {
+    const text = (): string => `${this.name} prints: ${shorten(output.trim().split('\n')[0]!)}`;
+    if (this.isAlive) this.scheduler.record(text, { isOutput: true });
   }
 
   waitFor<T>(what: string, acquired: Promise<T>): Promise<T> {

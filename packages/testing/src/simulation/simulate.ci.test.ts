@@ -1,7 +1,11 @@
 import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
+import fs from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { Socket } from 'node:net';
+import os from 'node:os';
+import { join } from 'node:path';
+import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { scheduler, setInterval as every, setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import { gzip } from 'node:zlib';
@@ -182,6 +186,78 @@ describe('a process', () => {
     expect([...(first![4] as Uint16Array)].map(Boolean)).toEqual([false, true, true, false]);
   });
 
+  test('has working keys that the seed decides', async () => {
+    const { subtle } = crypto;
+    const draw = async (): Promise<unknown[]> => {
+      const data = Buffer.from('data');
+      const pairs = [
+        crypto.generateKeyPairSync('ed25519'),
+        crypto.generateKeyPairSync('ed448'),
+        await promisify(crypto.generateKeyPair)('ec', { namedCurve: 'P-521' }),
+      ];
+      for (const { publicKey, privateKey } of pairs)
+        assert.ok(crypto.verify(null, data, publicKey, crypto.sign(null, data, privateKey)));
+      const ecdsa = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' };
+      const web = await subtle.generateKey(ecdsa, false, ['sign', 'verify']);
+      assert.ok(await subtle.verify(ecdsa, web.publicKey, await subtle.sign(ecdsa, web.privateKey, data), data));
+      assert.equal(web.privateKey.extractable, false);
+      return [
+        ...pairs.map(({ publicKey }) => publicKey.export({ format: 'jwk' })),
+        await subtle.exportKey('jwk', web.publicKey),
+        await subtle.exportKey('jwk', await subtle.generateKey({ name: 'HMAC', hash: 'SHA-256' }, true, ['sign'])),
+        (await promisify(crypto.generateKey)('aes', { length: 128 })).export(),
+        crypto.createECDH('secp256k1').generateKeys('hex', 'compressed'),
+        crypto.generateKeyPairSync('x25519', {
+          publicKeyEncoding: { type: 'spki', format: 'pem' },
+          privateKeyEncoding: { type: 'pkcs8', format: 'pem' },
+        }),
+        crypto.pseudoRandomBytes(8),
+      ];
+    };
+    const [first, again, other] = await Promise.all([1, 1, 2].map((seed) => inProcess(draw, { ...ONE, seed })));
+    expect(again).toEqual(first);
+    first!.forEach((value, at) => expect(other![at]).not.toEqual(value));
+  });
+
+  test('sees its files age in virtual time', async () => {
+    const directory = fs.mkdtempSync(join(os.tmpdir(), 'zkl-times-'));
+    onTestFinished(() => fs.rmSync(directory, { recursive: true }));
+    const at = (name: string): string => join(directory, name);
+    const ages = await inProcess(async () => {
+      fs.writeFileSync(at('draft'), 'a');
+      await promisify(fs.mkdir)(at('lock'));
+      await using log = await fs.promises.open(at('log'), 'a');
+      await sleep(2_000);
+      await log.write('a');
+      fs.renameSync(at('draft'), at('final'));
+      fs.mkdirSync(at('lock'), { recursive: true });
+      await fs.promises.writeFile(at('old'), 'a');
+      await fs.promises.utimes(at('old'), new Date(), new Date(Date.now() - 8_000));
+      await sleep(1_000);
+      const times = [
+        fs.statSync(at('final'), { bigint: true }).mtimeMs,
+        (await promisify(fs.stat)(at('lock'))).mtime,
+        (await log.stat()).birthtimeMs,
+        (await fs.promises.stat(at('log'))).mtimeMs,
+        fs.statSync(at('old')).mtime,
+      ];
+      return times.map((time) => Math.round((Date.now() - Number(time)) / 1_000));
+    });
+    expect(ages).toEqual([3, 3, 3, 1, 9]);
+  });
+
+  test('measures a load of 1 %', async () => {
+    const measured = await inProcess(async () => {
+      const [cpu, loop, delay] = [process.cpuUsage(), performance.eventLoopUtilization(), monitorEventLoopDelay()];
+      delay.enable();
+      await sleep(2_000);
+      delay.reset();
+      const { active } = performance.eventLoopUtilization(loop);
+      return [process.cpuUsage(cpu).user / 1e3, active, delay.mean / 1e6, os.loadavg()[0]! * 100].map(Math.round);
+    });
+    expect(measured).toEqual([20, 20, 10, 1]);
+  });
+
   test('waits for files, modules, hashes and compression while time stands still', async () => {
     const elapsedMs = await inProcess(async (_, sim) => {
       const startMs = sim.nowMs;
@@ -335,6 +411,17 @@ describe('rejects', () => {
     const hang = (p: SimulatedProcess) => p.remote({ lockRow: () => new Promise(ignore) }).lockRow();
     await expect(inProcess(hang, { ...ONE, ioTimeoutMs: 1 })).rejects.toThrow(
       new RegExp(`lockRow\\(\\) did not finish.* at ${here}`),
+    );
+  });
+
+  test('a run that depends on a real value, and names its source', async () => {
+    const prime = (): number => Number(crypto.generatePrimeSync(48, { bigint: true }));
+    await expect(simulate(calling(prime), ONE)).rejects.toThrow(
+      new RegExp(`differ:[^]*does not control crypto.generatePrimeSync\\(\\) at ${here}`),
+    );
+    await simulate(
+      calling(() => prime() > 0),
+      ONE,
     );
   });
 

@@ -3,6 +3,7 @@ import type { Scenario, SimulateOptions, SimulateResult } from './api.js';
 import { check } from './check.js';
 import type { Injected } from './faults.js';
 import { ioHook } from './guards.js';
+import { realValuesOf } from './real-values.js';
 import { perform as performRun, type Run } from './run.js';
 import { running } from './scheduler.js';
 import { withSourcePositions } from './source-maps.js';
@@ -80,7 +81,9 @@ function rejectDifference(run: Run, replay: Run): void {
   const found = outcomes.concat(difference(run.scheduler.trace, replay.scheduler.trace) ?? []).join('\n');
   const advice = 'Create or reset all state inside the scenario: module variables and databases outlive a run.';
   if (found === '') return;
-  const message = `two runs of seed ${run.seed} differ:\n${found}\n${advice}`;
+  const real = realValuesOf(run.scheduler);
+  if (real.length > 0) real.push('If the code depends on such a value, give it a fixed one in the test.');
+  const message = [`two runs of seed ${run.seed} differ:`, found, ...real, advice].join('\n');
   throw new TestClusterError('WRONG_STATE', message, { cause: run.scheduler.failure });
 }
 

@@ -2,23 +2,9 @@
 import nodeCrypto from 'node:crypto';
 import type { Transform } from 'node:stream';
 import zlib from 'node:zlib';
-import { replace } from '../virtual-time/virtual-globals.js';
-import { running, type ScheduledProcess } from './scheduler.js';
+import type { ScheduledProcess } from './scheduler.js';
 import { siteOf } from './trace.js';
-
-type Call = (...values: unknown[]) => unknown;
-type Wrapper = (owner: ScheduledProcess, real: Call, values: unknown[], self: unknown) => unknown;
-
-/** Like `replace`, for wrappers that call the original. Skips what this Node.js does not have. */
-export function wrap(object: object, names: readonly string[], wrapper: Wrapper): void {
-  for (const name of names) {
-    const real = Reflect.get(object, name) as Call | undefined;
-    if (typeof real !== 'function') continue;
-    replace(object, (self) => running() && { self }, {
-      [name]: ({ self }: { self: unknown }, ...values: unknown[]) => wrapper(running()!, real.bind(self), values, self),
-    });
-  }
-}
+import { wrap, type Call, type Wrapper } from './wrap.js';
 
 const WITH_CALLBACK = [
   'argon2',

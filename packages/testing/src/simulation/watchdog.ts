@@ -1,8 +1,8 @@
 /** Reports a synchronous endless loop from another thread, because the loop blocks this one. */
-import { writeSync } from 'node:fs';
 import { runInThisContext } from 'node:vm';
 import { isMainThread, Worker } from 'node:worker_threads';
 import { placeOf, siteOf } from './trace.js';
+import { writeFatal } from './write-fatal.js';
 
 const REPORT = 'zkl.simulation.reportLoop';
 /** A busy machine can delay any callback by seconds. */
@@ -28,7 +28,7 @@ let secondsLeft: Int32Array | undefined;
 function report(): void {
   if (process.getBuiltinModule('node:inspector').url() !== undefined) return;
   const advice = 'It ran for longer than ioTimeoutMs and cannot be stopped, so the test process ends';
-  writeSync(2, `simulate(): the code is in a loop that never yields ${placeOf(siteOf(report))}. ${advice}\n`);
+  writeFatal(`simulate(): the code is in a loop that never yields ${placeOf(siteOf(report))}. ${advice}`);
   kill(process.pid, 'SIGKILL');
 }
 

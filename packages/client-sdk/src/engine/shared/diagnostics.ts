@@ -133,7 +133,7 @@ export class Diagnostics {
    * Returns the function that a recipe calls with each error after which it tries again.
    *
    * @param waitsFromStart - Whether the loop only waits for zkl. Other loops also lead or queue
-   *   between errors, so their wait begins with an error, and ends if no further one follows in time.
+   *   between errors, so their wait begins with an error, and ends if no other follows in time.
    */
   trackRetries(waitsFromStart: boolean): (error: unknown) => void {
     let sinceMs = performance.now();
