@@ -2,6 +2,7 @@ import type { NodeLimits } from '@zkl/consensus';
 import type { FrontEndLimits } from '@zkl/zookeeper';
 import type { PeerLimits } from '../peer/peer-limits.js';
 import type { IdentityDelays } from '../replica/identity/identity-delays.js';
+import type { WriteWindowLimits } from './request/write-window.js';
 import type { StreamLimits } from './stream/stream-limits.js';
 
 /**
@@ -10,6 +11,7 @@ import type { StreamLimits } from './stream/stream-limits.js';
 export interface ServerBounds {
   /** The limits on pending operations, responses and events in one session stream. */
   readonly stream: StreamLimits;
+  readonly window?: WriteWindowLimits | undefined;
   /** The approximate size of one piece of the initial snapshot that a watch receives. */
   readonly snapshotPieceBytes: number;
   /** The most session heartbeats that a follower sends to the leader in one batch. */

@@ -54,6 +54,12 @@ export function drawWorldBounds(seed: number): WorldBounds {
       snapshotPieceBytes: random.pick([1, 1_000, server.snapshotPieceBytes]),
       touchesMax: random.pick([1, 2, server.touchesMax]),
       joinWaitMs: new Random(seed, 2_301).pick([1, 5, 200]),
+      window: new Random(seed, 2_304).pick([
+        { queueBytes: 1, freeBytes: 0, rounds: 0 },
+        { queueBytes: 1, freeBytes: 700, rounds: 0 },
+        { queueBytes: 600, freeBytes: 0, rounds: 2 },
+        undefined,
+      ]),
       supportsAwaitTurn: new Random(seed, 2_303).chance(0.7),
       rollbackDelayMs: new Random(seed, 2_302).pick([2_000, 3_000]),
       peers: {

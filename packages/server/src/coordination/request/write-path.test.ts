@@ -6,6 +6,7 @@ import type { ForwardReply } from '../../peer/forward-reply.js';
 import { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalReply } from '../../base/proposal.js';
 import { submitWrite, type WritePathDependencies, type WriteReply } from './write-path.js';
+import { WriteWindow } from './write-window.js';
 
 const RESULT: Result = { kind: 'deleted', zxid: { epoch: 1, counter: 7 } };
 const LEADING: Status = { role: 'leading', serving: true, epoch: 1, leader: 1 };
@@ -45,6 +46,7 @@ function play(script: Script): {
     asked,
     dependencies: {
       view,
+      window: new WriteWindow(),
       leaderGraceMs: 150,
       quorumReachable: () => script.quorumReachable ?? false,
       propose: (_operation, done) => {

@@ -7,10 +7,12 @@ import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
 import { LeaderWait, noLeader, type QuorumCheck } from './leader-wait.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
 import { afterRefusal, leaderForWrites, Backoff } from './write-rule.js';
+import { WriteSender, type WriteWindow } from './write-window.js';
 
 /** The server components that carry a unary write to the leader. */
 export interface WritePathDependencies {
   readonly view: ClusterView;
+  readonly window: WriteWindow;
   readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
   readonly forward: (to: ServerId, operation: Uint8Array, done: (reply: ForwardReply) => void) => void;
   readonly whenApplied: (zxid: Zxid, done: () => void) => () => void;
@@ -59,12 +61,13 @@ class PendingWrite {
   readonly #request: WriteRequest;
   readonly #done: (reply: WriteReply) => void;
   readonly #leaderWait: LeaderWait;
+  readonly #sender: WriteSender<WriteRequest>;
   #deadline: NodeJS.Timeout | undefined;
   #stopWaitingForApply: (() => void) | undefined;
   #settled = false;
   readonly #backoff = new Backoff();
   #pause: NodeJS.Timeout | undefined;
-  /** True while backing off because the leader was overloaded, or out of disk space or memory. */
+  /** True while waiting for the window, or backing off because the leader had no capacity. */
   #isFull = false;
   /** True while an attempt has been sent to the leader and its response has not arrived. */
   #inFlight = false;
@@ -80,6 +83,7 @@ class PendingWrite {
     this.#request = request;
     this.#done = done;
     this.#leaderWait = new LeaderWait(dependencies.view, dependencies.leaderGraceMs);
+    this.#sender = new WriteSender(dependencies.window, () => this.#send());
   }
 
   start(): void {
@@ -89,15 +93,22 @@ class PendingWrite {
 
   #attempt(): void {
     if (this.#settled) return;
+    this.#isFull = true;
+    this.#sender.submit(this.#request);
+  }
+
+  #send(): void {
+    this.#isFull = false;
     const leader = leaderForWrites(this.#dependencies.view);
-    if (leader === undefined) return this.#awaitLeader();
-    return leader === 0 ? this.#propose() : this.#forward(leader);
+    if (leader !== undefined) return leader === 0 ? this.#propose() : this.#forward(leader);
+    this.#endAttempt(false);
+    return this.#awaitLeader();
   }
 
   #propose(): void {
     this.#inFlight = true;
     this.#dependencies.propose(this.#request.operation, (reply) => {
-      this.#inFlight = false;
+      this.#endAttempt(reply.kind === 'applied');
       if (reply.kind === 'applied') this.#settle({ kind: 'result', result: reply.result });
       else this.#onNoResult(reply);
     });
@@ -106,10 +117,15 @@ class PendingWrite {
   #forward(leader: ServerId): void {
     this.#inFlight = true;
     this.#dependencies.forward(leader, this.#request.operation, (reply) => {
-      this.#inFlight = false;
+      this.#endAttempt(reply.kind === 'result');
       if (reply.kind === 'result') this.#onForwarded(reply.result);
       else this.#onNoResult(reply);
     });
+  }
+
+  #endAttempt(isCommitted: boolean): void {
+    this.#inFlight = false;
+    this.#sender.onResponse(this.#request, isCommitted);
   }
 
   #onForwarded(bytes: Uint8Array): void {
@@ -148,10 +164,7 @@ class PendingWrite {
     }
     if (next === 'findLeader') return this.#awaitLeader();
     this.#isFull = true;
-    this.#pause = setTimeout(() => {
-      this.#isFull = false;
-      this.#attempt();
-    }, this.#backoff.next());
+    this.#pause = setTimeout(() => this.#attempt(), this.#backoff.next());
   }
 
   #awaitLeader(): void {
@@ -196,6 +209,7 @@ class PendingWrite {
 
   finish(): void {
     this.#settled = true;
+    this.#sender.takeBacklog();
     clearTimeout(this.#deadline);
     clearTimeout(this.#pause);
     this.#leaderWait.cancel();

@@ -5,6 +5,7 @@ import type { ForwardReply } from '../../peer/forward-reply.js';
 import { until } from '../../testing/peer-cluster.js';
 import { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalReply } from '../../base/proposal.js';
+import { WriteWindow } from '../request/write-window.js';
 import { StreamWrite } from './stream-write.js';
 import { WritePipeline } from './write-pipeline.js';
 import { testOwners } from '../../testing/test-owners.js';
@@ -41,7 +42,7 @@ const applied = (counter: number): ProposalReply => ({
 });
 const outOfOrder: Result = { kind: 'error', zxid: { epoch: 1, counter: 9 }, code: 'OUT_OF_ORDER', path: undefined };
 
-function setUp() {
+function setUp(window = new WriteWindow()) {
   const view = new ClusterView();
   view.update(leading(1));
   const sent: { number: number; reply: (reply: ProposalReply) => void }[] = [];
@@ -49,6 +50,7 @@ function setUp() {
   const pipeline = new WritePipeline(
     {
       view,
+      window,
       propose: (operation, reply) => void sent.push({ number: operation[0]!, reply }),
       forward: (to, operation, reply) => void forwarded.push({ to, number: operation[0]!, reply }),
     },
@@ -158,5 +160,31 @@ describe('the writes of a stream', () => {
     const only = write(1);
     sent[0]!.reply({ kind: 'refused', reason: 'diskFull' });
     expect(only).toMatchObject({ state: 'done', failure: 'DISK_FULL', mayBeApplied: false });
+  });
+});
+
+describe('writes that wait for the window', () => {
+  const oneAtATime = () => setUp(new WriteWindow({ queueBytes: 1, freeBytes: 0, rounds: 0 }));
+
+  it('do not overtake one that was refused', async () => {
+    const { write, numbers, sent } = oneAtATime();
+    for (const number of [1, 2, 3]) write(number, { hasWriteId: false, ordered: false });
+    sent[0]!.reply({ kind: 'refused', reason: 'overloaded' });
+    for (const at of [1, 2, 3]) {
+      await until(() => sent.length > at, 'the next write');
+      sent[at]!.reply(applied(at));
+    }
+    expect(numbers()).toEqual([1, 1, 2, 3]);
+  });
+
+  it('go to a new leader after the one that was in flight', async () => {
+    const { write, numbers, sent, change } = oneAtATime();
+    for (const number of [1, 2]) write(number);
+    change(leading(2));
+    sent[0]!.reply({ kind: 'unknown' });
+    await until(() => sent.length === 2, 'the first write');
+    sent[1]!.reply(applied(1));
+    await until(() => sent.length === 3, 'the second write');
+    expect(numbers()).toEqual([1, 1, 2]);
   });
 });

@@ -4,11 +4,13 @@ import type { ForwardReply } from '../../peer/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
 import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-rule.js';
+import { WriteSender, type WriteWindow } from '../request/write-window.js';
 import type { StreamWrite } from './stream-write.js';
 
 /** The server components that carry a stream's writes to the leader. */
 export interface WritePipelineDependencies {
   readonly view: ClusterView;
+  readonly window: WriteWindow;
   readonly propose: (operation: Uint8Array, done: (reply: ProposalReply) => void) => void;
   readonly forward: (to: ServerId, operation: Uint8Array, done: (reply: ForwardReply) => void) => void;
 }
@@ -31,6 +33,8 @@ export class WritePipeline {
   readonly #onDone: () => void;
   /** The writes in request order, starting with the oldest one that has not completed. */
   #writes: StreamWrite[] = [];
+  readonly #sender: WriteSender<StreamWrite>;
+  /** Includes the writes that wait for the window. */
   #inFlight = 0;
   /** True while some writes wait to be sent or resent. New writes must queue behind them. */
   #holding = false;
@@ -45,6 +49,7 @@ export class WritePipeline {
   constructor(dependencies: WritePipelineDependencies, onDone: () => void) {
     this.#dependencies = dependencies;
     this.#onDone = onDone;
+    this.#sender = new WriteSender(dependencies.window, (write) => this.#transmit(write));
   }
 
   /** True while writes are waiting because this server knows no leader. */
@@ -68,6 +73,7 @@ export class WritePipeline {
     if (this.#inFlight > 0 && (leaderId !== this.#leader || epoch !== this.#epoch)) {
       this.#round += 1;
       this.#inFlight = 0;
+      this.#sender.takeBacklog();
       for (const write of this.#writes) if (write.state === 'inFlight') this.#onUnknown(write);
       this.#dropDone();
       this.#onDone();
@@ -79,6 +85,7 @@ export class WritePipeline {
   end(): void {
     this.#ended = true;
     this.#round += 1;
+    this.#sender.takeBacklog();
     clearTimeout(this.#timer);
     this.#writes = [];
   }
@@ -89,22 +96,32 @@ export class WritePipeline {
   }
 
   #send(write: StreamWrite): void {
-    const target = leaderForWrites(this.#dependencies.view);
-    if (target === undefined) {
+    if (leaderForWrites(this.#dependencies.view) === undefined) {
       this.#holding = true;
       return;
     }
     write.state = 'inFlight';
     this.#inFlight += 1;
+    this.#sender.submit(write);
+  }
+
+  #transmit(write: StreamWrite): void {
+    const target = leaderForWrites(this.#dependencies.view);
     const round = this.#round;
-    if (target === 0) {
+    if (target === undefined) {
+      // The leader was lost while this write waited for the window.
+      this.#sender.onResponse(write, false);
+      this.#onNoResult(write, { kind: 'refused', reason: 'notLeader' });
+    } else if (target === 0) {
       this.#dependencies.propose(write.operation, (reply) => {
+        this.#sender.onResponse(write, reply.kind === 'applied');
         if (round !== this.#round) return;
         if (reply.kind === 'applied') this.#onResult(write, reply.result);
         else this.#onNoResult(write, reply);
       });
     } else {
       this.#dependencies.forward(target, write.operation, (reply) => {
+        this.#sender.onResponse(write, reply.kind === 'result');
         if (round !== this.#round) return;
         if (reply.kind === 'result') this.#onForwarded(write, reply.result);
         else this.#onNoResult(write, reply);
@@ -203,9 +220,18 @@ export class WritePipeline {
   }
 
   #settle(): void {
+    if (this.#holding) this.#recallBacklog();
     this.#dropDone();
     this.#onDone();
     this.#resend();
+  }
+
+  /** The writes that wait for the window must not overtake one that has to be resent. */
+  #recallBacklog(): void {
+    for (const write of this.#sender.takeBacklog()) {
+      write.state = 'waiting';
+      this.#inFlight -= 1;
+    }
   }
 
   /** Drops finished writes early, so that V8 does not promote them to the old generation. */

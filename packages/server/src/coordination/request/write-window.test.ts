@@ -1,0 +1,88 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { WriteSender, WriteWindow } from './write-window.js';
+
+beforeEach(() => void vi.useFakeTimers({ toFake: ['setTimeout', 'performance'] }));
+afterEach(() => void vi.useRealTimers());
+
+const MB = new Uint8Array(1_000_000);
+const SMALL = new Uint8Array(100);
+
+/** A cluster that commits 100 MB a second in order, and responds after a further delay. */
+function clusterWith(delayMs: number) {
+  const window = new WriteWindow();
+  let idleAtMs = 0;
+  const stall = (ms: number) => (idleAtMs = Math.max(idleAtMs, performance.now()) + ms);
+  const writer = (operation: Uint8Array, inFlight: number) => {
+    const latencies: number[] = [];
+    const submit = () => sender.submit({ operation, atMs: performance.now() });
+    const sender: WriteSender<{ operation: Uint8Array; atMs: number }> = new WriteSender(window, (write) => {
+      const respond = () => {
+        latencies.push(performance.now() - write.atMs);
+        sender.onResponse(write, true);
+        submit();
+      };
+      setTimeout(respond, stall(operation.length / 100_000) + delayMs - performance.now());
+    });
+    for (let count = 0; count < inFlight; count++) submit();
+    return latencies;
+  };
+  return { writer, stall, flood: () => Array.from({ length: 32 }, () => writer(MB, 4)) };
+}
+
+it.each([1, 40, 100])('keeps the queue short and the cluster busy, with a delay of %i ms', async (delayMs) => {
+  const { writer, flood } = clusterWith(delayMs);
+  const lock = writer(SMALL, 1);
+  await vi.advanceTimersByTimeAsync(2 * delayMs);
+  const bulk = flood();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(Math.max(...lock)).toBeLessThan(2 * delayMs + 35);
+  expect(bulk.flat().length).toBeGreaterThan(900);
+  expect(Math.min(...bulk.map(({ length }) => length))).toBeGreaterThan(26);
+});
+
+it('does not take a stalled disk for a distant server', async () => {
+  const { writer, flood, stall } = clusterWith(1);
+  const lock = writer(SMALL, 1);
+  await vi.advanceTimersByTimeAsync(5);
+  stall(2_000);
+  await vi.advanceTimersByTimeAsync(5);
+  flood();
+  await vi.advanceTimersByTimeAsync(10_000);
+  expect(lock.filter((ms) => ms > 45)).toHaveLength(1);
+});
+
+it('does not let many small writes starve a large one', async () => {
+  const { writer } = clusterWith(20);
+  for (let count = 0; count < 300; count++) writer(MB.subarray(0, 7_000), 1);
+  const large = writer(MB, 1);
+  await vi.advanceTimersByTimeAsync(100);
+  expect(large.length).toBeGreaterThan(0);
+});
+
+it('gives senders similar shares of bytes, whatever the size of their writes', async () => {
+  const { writer } = clusterWith(1);
+  const [large, medium] = [writer(MB, 16), writer(MB.subarray(0, 50_000), 320)];
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(medium.length / 20 / large.length).toBeGreaterThan(0.6);
+});
+
+it('sends a burst of small writes before its sender has a turn', async () => {
+  const { writer, flood } = clusterWith(1);
+  flood();
+  const burst = writer(SMALL, 30);
+  await vi.advanceTimersByTimeAsync(150);
+  expect(burst.length).toBeGreaterThanOrEqual(30);
+});
+
+it('counts the writes of a sender that has ended until their response, and drops its backlog', async () => {
+  const window = new WriteWindow({ queueBytes: 1, freeBytes: 0, rounds: 0 });
+  const sent: string[] = [];
+  const [first, second] = ['first', 'second'].map((name) => new WriteSender(window, () => sent.push(name)));
+  for (const sender of [first, first, second]) sender!.submit({ operation: SMALL });
+  expect(first!.takeBacklog()).toHaveLength(1);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(sent).toEqual(['first']);
+  first!.onResponse({ operation: SMALL }, true);
+  await vi.advanceTimersByTimeAsync(0);
+  expect(sent).toEqual(['first', 'second']);
+});

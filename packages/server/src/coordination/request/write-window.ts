@@ -1,0 +1,190 @@
+/** The sizes of a `WriteWindow`. */
+export interface WriteWindowLimits {
+  /** The size of the window in a cluster whose network and disks have no latency. */
+  readonly queueBytes: number;
+  /** Each sender may always have this much in flight, so a lock never waits for the window. */
+  readonly freeBytes: number;
+  /** The round trips that it grows by. In group commit, one batch fills while another is synced. */
+  readonly rounds: number;
+}
+
+const LIMITS: WriteWindowLimits = { queueBytes: 1536 * 1024, freeBytes: 8 * 1024, rounds: 2 };
+/** The fixed cost of a write, as the number of bytes that take about as long to replicate. */
+const WRITE_BYTES = 512;
+
+interface Write {
+  readonly operation: Uint8Array;
+}
+
+/** A sender with a backlog. It calls `dequeue` when that is empty. */
+interface Sender {
+  /** Sends one write, and returns its cost. */
+  sendNext(): number;
+  sendFree(): void;
+}
+
+/** The one write whose latency is being measured. */
+interface Sample {
+  readonly write: Write;
+  readonly sentAtMs: number;
+  /** The bytes in the window, if this write filled it. */
+  readonly fullBytes: number | undefined;
+  /** True while the window has stayed empty, so that this server has caused no queue. */
+  isUnqueued: boolean;
+}
+
+/**
+ * Keeps the leader's log queue short. Nothing can overtake a write that has a zxid, so a backlog
+ * waits here instead, where its senders take turns.
+ *
+ * A fixed window would limit the throughput of distant servers and slow disks. So it grows with
+ * the bandwidth-delay product: what the cluster commits in the latency of a write without a queue.
+ */
+export class WriteWindow {
+  readonly limits: WriteWindowLimits;
+  /** In flight beyond the free bytes. If those counted, small writes could starve a large one. */
+  #bytes = 0;
+  #bytesMax: number;
+  /** It never rises during a flood, or servers would take each other's queues for distance. */
+  #baseLatencyMs = Infinity;
+  #sample: Sample | undefined;
+  /** The senders with a backlog, in round-robin order. */
+  readonly #waiting = new Set<Sender>();
+  /** What the first of them has sent in its turn. */
+  #turnBytes = 0;
+  /** Those that have had a response, so that their next write may be free. */
+  readonly #answered = new Set<Sender>();
+  #isScheduled = false;
+
+  constructor(limits: WriteWindowLimits = LIMITS) {
+    this.limits = limits;
+    this.#bytesMax = limits.queueBytes;
+  }
+
+  get isOpen(): boolean {
+    return this.#waiting.size === 0 && this.#bytes < this.#bytesMax;
+  }
+
+  /** Queues a sender for a turn. One that is already queued keeps its place. */
+  enqueue(sender: Sender): void {
+    this.#waiting.add(sender);
+  }
+
+  dequeue(sender: Sender): void {
+    this.#waiting.delete(sender);
+  }
+
+  take(write: Write, bytes: number): void {
+    this.#bytes += bytes;
+    const fullBytes = this.#bytes >= this.#bytesMax ? this.#bytes : undefined;
+    const sample = this.#sample;
+    if (sample === undefined || (fullBytes !== undefined && sample.fullBytes === undefined))
+      this.#sample = { write, sentAtMs: performance.now(), fullBytes, isUnqueued: this.#bytes === 0 };
+    else if (bytes > 0) sample.isUnqueued = false;
+  }
+
+  release(sender: Sender, write: Write, bytes: number, isCommitted: boolean): void {
+    this.#bytes -= bytes;
+    if (write === this.#sample?.write) {
+      if (isCommitted) this.#resize(this.#sample);
+      this.#sample = undefined;
+    }
+    if (this.#waiting.size === 0) return;
+    this.#answered.add(sender);
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    // The sender must handle its response first: after a refusal it holds back its later writes.
+    queueMicrotask(() => this.#giveTurns());
+  }
+
+  #resize({ sentAtMs, fullBytes, isUnqueued }: Sample): void {
+    const latencyMs = performance.now() - sentAtMs;
+    if (latencyMs === 0) return;
+    // The base at most doubles, so that one stall does not count as the cluster's latency.
+    this.#baseLatencyMs = Math.min(latencyMs, (isUnqueued ? 2 : 1) * this.#baseLatencyMs);
+    if (fullBytes === undefined) return;
+    const bytesPerMs = fullBytes / latencyMs;
+    this.#bytesMax = this.limits.queueBytes + this.limits.rounds * bytesPerMs * this.#baseLatencyMs;
+  }
+
+  #giveTurns(): void {
+    this.#isScheduled = false;
+    for (const sender of this.#answered) {
+      this.#answered.delete(sender);
+      sender.sendFree();
+    }
+    // A turn is about as long as the largest write, so that senders get similar shares of bytes.
+    const turnBytesMax = this.limits.queueBytes / 2;
+    for (const sender of this.#waiting) {
+      while (this.#waiting.has(sender) && this.#turnBytes < turnBytesMax) {
+        if (this.#bytes >= this.#bytesMax) return;
+        this.#turnBytes += sender.sendNext();
+      }
+      this.#turnBytes = 0;
+      if (this.#waiting.delete(sender)) this.#waiting.add(sender);
+    }
+  }
+}
+
+/** The writes of one stream or unary call, which pass through the window in order. */
+export class WriteSender<W extends Write> implements Sender {
+  readonly #window: WriteWindow;
+  readonly #send: (write: W) => void;
+  readonly #backlog: W[] = [];
+  #bytes = 0;
+
+  constructor(window: WriteWindow, send: (write: W) => void) {
+    this.#window = window;
+    this.#send = send;
+  }
+
+  submit(write: W): void {
+    if (this.#backlog.length === 0 && (this.#isFree(write) || this.#window.isOpen)) return this.#begin(write);
+    this.#backlog.push(write);
+    this.#window.enqueue(this);
+  }
+
+  /** Call it once for each write that was sent. A cancelled write is still in the leader's queue. */
+  onResponse(write: W, isCommitted: boolean): void {
+    this.#window.release(this, write, this.#setBytes(this.#bytes - costOf(write)), isCommitted);
+  }
+
+  /** Removes and returns the writes that have not been sent. */
+  takeBacklog(): W[] {
+    if (this.#backlog.length > 0) this.#window.dequeue(this);
+    return this.#backlog.splice(0);
+  }
+
+  sendNext(): number {
+    const write = this.#backlog.shift()!;
+    const cost = costOf(write);
+    if (this.#backlog.length === 0) this.#window.dequeue(this);
+    this.#begin(write);
+    return cost;
+  }
+
+  sendFree(): void {
+    while (this.#backlog.length > 0 && this.#isFree(this.#backlog[0]!)) this.sendNext();
+  }
+
+  #isFree(write: W): boolean {
+    return this.#bytes + costOf(write) <= this.#window.limits.freeBytes;
+  }
+
+  #begin(write: W): void {
+    this.#window.take(write, this.#setBytes(this.#bytes + costOf(write)));
+    this.#send(write);
+  }
+
+  /** Sets the bytes in flight, and returns by how much that changes the part that is not free. */
+  #setBytes(bytes: number): number {
+    const { freeBytes } = this.#window.limits;
+    const before = Math.max(freeBytes, this.#bytes);
+    this.#bytes = bytes;
+    return Math.abs(Math.max(freeBytes, bytes) - before);
+  }
+}
+
+function costOf({ operation }: Write): number {
+  return operation.byteLength + WRITE_BYTES;
+}
