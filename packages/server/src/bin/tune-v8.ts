@@ -7,8 +7,7 @@ type Flags = Readonly<Record<string, number>>;
  * Lets the old generation, and the buffers that V8 counts with it, grow further between major
  * garbage collections. The server keeps its data off the V8 heap, so the heap is small (about 25
  * MiB). With V8's default, network buffers trigger four major collections per second, which free
- * little and pause all writes. See docs/internals/decisions/0009-runtime-settings.md for
- * measurements.
+ * little and pause all writes. See docs/internals/decisions/0009-runtime-settings.md.
  */
 const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
 
@@ -22,6 +21,8 @@ const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
  */
 const COMPILE_SOONER_BY_BYTECODE: Flags = { '--interrupt-budget': 20_000 };
 const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 };
+/** Node.js 24 adds Maglev, a much cheaper compiler, so that one starts early instead. */
+const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-invocations-after-ic-update': 30 };
 
 /**
  * Flags by V8 major version, for Node.js 20, 22, 24 and 26. Other versions get no flags, because V8
@@ -30,8 +31,8 @@ const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 
 const FLAGS: Readonly<Record<string, Flags>> = {
   11: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_BYTECODE },
   12: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
-  13: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
-  14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
+  13: { ...COLLECT_LATER, ...MAGLEV_SOONER },
+  14: { ...COLLECT_LATER, ...MAGLEV_SOONER },
 };
 
 /** Returns the flags to set for the V8 version `v8`. */

@@ -144,7 +144,9 @@ export class WriteSender<W extends Write> implements Sender {
     this.#window.enqueue(this);
   }
 
-  /** Call it once for each write that was sent. A cancelled write is still in the leader's queue. */
+  /**
+   * Call it once for each write that was sent. A cancelled write is still in the leader's queue.
+   */
   onResponse(write: W, isCommitted: boolean): void {
     this.#window.release(this, write, this.#setBytes(this.#bytes - costOf(write)), isCommitted);
   }
