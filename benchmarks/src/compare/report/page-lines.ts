@@ -1,5 +1,5 @@
 import { spreadOfMetric, type Results } from '../results.js';
-import { COLD_RATE } from '../rows/load-rows.js';
+import { LIGHT_RATE } from '../rows/load-rows.js';
 
 /** The titles of the page's plots, by file name. */
 export const PLOTS = {
@@ -30,6 +30,7 @@ export function pageLines(results: Results): PageLine[] {
     ['writes-256-tls', 'rate', '256 in flight, mutual TLS and 1,000 grants', 'writes/s', 'writes'],
     ['writes-1024', 'rate', 'One client, 1,024 in flight', 'writes/s', 'writes'],
     ['clients-256', 'rate', '256 clients with a connection each', 'writes/s', 'writes'],
+    ['flood-bulk', 'rate', 'A flood: 32 clients, each with four 1 MB values in flight', 'writes/s'],
     ['reads-linearizable-256', 'rate', 'Linearizable reads, 256 in flight', 'reads/s'],
     ['reads-local-256', 'rate', 'Local reads, 256 in flight', 'reads/s'],
     ['foreign-set-64', 'rate', 'Unary gRPC from grpc-go, 64 in flight', 'writes/s'],
@@ -38,7 +39,11 @@ export function pageLines(results: Results): PageLine[] {
     ['writes-1', 'p50', 'One write at a time, p50', 'ms', 'latency'],
     ['writes-1', 'p99', 'One write at a time, p99', 'ms', 'latency'],
     ['writes-1-busy', 'p50', 'One write at a time beside two busy loops, p50', 'ms', 'latency'],
-    ['writes-cold', 'p50', `${COLD_RATE} writes/s on new servers, without a warm-up, p50`, 'ms'],
+    ['writes-cold', 'p50', `${LIGHT_RATE} writes/s on new servers, p50`, 'ms'],
+    ['writes-cold', 'p99', `${LIGHT_RATE} writes/s on new servers, p99`, 'ms'],
+    ['writes-light', 'p50', `${LIGHT_RATE} writes/s on warm servers, p50`, 'ms'],
+    ['writes-light', 'p99', `${LIGHT_RATE} writes/s on warm servers, p99`, 'ms'],
+    ['flood', 'p50', 'A small write beside the flood, p50', 'ms'],
     ['tail', 'p99', `A steady ${count(tailRate)} writes/s, p99`, 'ms'],
     ['watches', 'p50', `A change reaches ${count(watchers)} watchers, p50`, 'ms'],
     ['failover-kill', 'median', 'Leader killed, until the next acknowledged write', 'ms', 'failover'],

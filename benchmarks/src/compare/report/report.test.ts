@@ -87,7 +87,7 @@ test('a report replaces only the text between the markers, and embeds its plots'
 test('slow groups run once by default, and in every round if they are chosen', () => {
   const names = (chosen: string[] | undefined, round: number): string[] =>
     groupsOfRound(chosen, round).map(({ name }) => name);
-  const everyRound = ['writes', 'tls', 'clients+reads+watches+tail+foreign', 'failover'];
+  const everyRound = ['writes', 'tls', 'clients+reads+watches+tail+foreign', 'flood', 'failover'];
   expect(names(undefined, 0)).toEqual([...everyRound, 'memory', 'restart', 'idle']);
   expect(names(undefined, 1)).toEqual(everyRound);
   expect(names(['snapshot', 'idle', 'tail'], 1)).toEqual(['writes', 'tail', 'idle', 'snapshot']);

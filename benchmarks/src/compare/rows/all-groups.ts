@@ -1,5 +1,6 @@
 import { snapshot, transfer } from './background.js';
 import { failover } from './failover.js';
+import { flood } from './flood.js';
 import { idle } from './idle.js';
 import { clusterSizes, loadGroup, sharedRows, single, tls, writes } from './load-rows.js';
 import type { RowGroup } from './row-group.js';
@@ -10,7 +11,7 @@ const slow = [memory, restart, idle];
 const notOnPage = [single, snapshot, transfer, clusterSizes];
 
 const namesOf = (groups: readonly RowGroup[]): string[] => groups.map(({ name }) => name);
-const everyRound = [...namesOf([writes, tls]), ...Object.keys(sharedRows), failover.name];
+const everyRound = [...namesOf([writes, tls]), ...Object.keys(sharedRows), ...namesOf([flood, failover])];
 
 /** The values of `--rows` that the page shows, and the others. */
 export const defaultNames: readonly string[] = [...everyRound, ...namesOf(slow)];
@@ -35,6 +36,6 @@ export function groupsOfRound(chosen: readonly string[] | undefined, round: numb
   return [
     ...only([writes, tls]),
     ...(shared.length > 0 ? [sharedGroup] : []),
-    ...only([failover, ...slow, ...notOnPage]),
+    ...only([flood, failover, ...slow, ...notOnPage]),
   ];
 }

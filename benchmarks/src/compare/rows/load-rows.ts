@@ -19,8 +19,8 @@ const CONNECTIONS: Readonly<Record<SystemName, number>> = { zkl: 1, etcd: 4, zoo
 /** The rate of `tail` in a run without peers, in writes per second. */
 const TAIL_RATE_ALONE = 5_000;
 
-/** Writes per second on new servers. */
-export const COLD_RATE = 45;
+/** Writes per second of a nearly idle cluster. */
+export const LIGHT_RATE = 45;
 
 /** One run of a load generator. */
 interface LoadRow {
@@ -89,9 +89,10 @@ function startBusyLoops(count: number, cluster: Cluster): AsyncDisposable {
 }
 
 export const writes = loadGroup('writes', [
-  { id: 'writes-cold', args: () => ({ op: 'set', rate: COLD_RATE, connections: 1 }), isCold: true },
+  { id: 'writes-cold', args: () => ({ op: 'set', rate: LIGHT_RATE, connections: 1 }), isCold: true },
   // Single writes come last, because they are too few to warm up a JIT compiler.
   ...[64, 256, 1_024, 1].map((inFlight) => ({ id: `writes-${inFlight}`, args: pipelined('set', inFlight) })),
+  { id: 'writes-light', args: () => ({ op: 'set', rate: LIGHT_RATE, connections: 1 }) },
   { id: 'writes-1-busy', args: pipelined('set', 1), busyLoops: 2 },
 ]);
 
