@@ -8,6 +8,7 @@ import { LocalServer } from '../local-server.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { finishLoading } from './finish-loading.js';
 import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
+import { tuneV8 } from './tune-v8.js';
 
 /** Runs a server as the parent process directs. The parent ends this process. */
 export function serveParent(): void {
@@ -53,6 +54,7 @@ class ServerHost {
     this.#telemetry = await loadTelemetry(options.telemetryModule, this.#logger);
     await finishLoading(options);
     const server = await LocalServer.start(options, this.#logger, { telemetry: this.#telemetry });
+    tuneV8();
     this.#server = server;
     this.#report({ kind: 'started', options: server.options });
     setInterval(() => this.#unsentViews === 0 && this.#sendView(), VIEW_EVERY_MS);

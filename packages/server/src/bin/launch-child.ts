@@ -4,7 +4,6 @@
  */
 import { enableCompileCache } from '../base/compile-cache.js';
 import { provideToBase64 } from './to-base64.js';
-import { tuneV8 } from './tune-v8.js';
 
 // A terminal, systemd and PM2 signal every process of an application. The application needs its
 // server to release its locks, so it alone decides when the server stops.
@@ -19,6 +18,4 @@ if (!process.connected) die();
 provideToBase64();
 enableCompileCache();
 const { serveParent } = await import('./child.js');
-// Only after the imports: once a flag changes, V8 rejects the precompiled code of Node.js itself.
-tuneV8();
 serveParent();

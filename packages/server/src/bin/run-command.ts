@@ -7,6 +7,7 @@ import { exitWith } from './exit.js';
 import { finishLoading } from './finish-loading.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
 import { loadTelemetry } from './telemetry-module.js';
+import { tuneV8 } from './tune-v8.js';
 
 /** Exit code when a second signal interrupts the graceful shutdown. */
 const EXIT_FORCED = 1;
@@ -70,6 +71,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     log.flush();
     exitWith(error);
   }
+  tuneV8();
   // Exit immediately, without a graceful shutdown: after a failed fsync the server must not
   // acknowledge any more writes.
   void server.failed.then((reason) => {

@@ -42,7 +42,10 @@ export function flagsFor(v8: string): Flags {
 
 /**
  * Sets the V8 flags, except those that the user passed to Node.js. The flags affect the whole
- * process, so only `zkl-server` calls this, never an embedded server.
+ * process, so a server inside an application never calls this.
+ *
+ * Call it after startup. Otherwise V8 optimizes code that will not run again, and rejects the
+ * precompiled code of Node.js itself.
  */
 export function tuneV8(given: readonly string[] = process.execArgv): void {
   const names = new Set(given.map((argument) => argument.replaceAll('_', '-').split('=')[0]));

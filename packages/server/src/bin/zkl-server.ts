@@ -21,6 +21,10 @@ const program = new Command('zkl-server')
   .version(VERSION)
   .showHelpAfterError('(zkl-server run --help lists the options)')
   .addHelpText('after', commonOptionsHelp)
+  .hook('preAction', (_program, command) => {
+    // `run` sets the flags itself, once its server has started.
+    if (command.name() !== 'run') tuneV8();
+  })
   .exitOverride();
 addRunCommand(program);
 addInspectCommand(program);
@@ -31,7 +35,6 @@ addPolicyCommands(program);
 
 try {
   requireNode({ disk: true, network: true });
-  tuneV8();
   await program.parseAsync();
 } catch (error) {
   exitWith(error);
