@@ -38,7 +38,6 @@ it('a lock waiter whose watch is refused removes its queue entry', async () => {
   await using client = createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } });
   const [holder, waiter] = await Promise.all([client.session(), client.session()]);
   await new Lock(holder, PATH).acquire();
-  // This leaves a gap in the sequence numbers of the queue entries.
   await new Lock(waiter, PATH).tryAcquire();
   await waiter.watch('/top/app/a').ready();
 

@@ -166,7 +166,7 @@ export class ServerRun {
       const address = formatAddress(this.#context.ownAddress());
       logger.info({ event: 'serving', role, epoch, leader, address }, 'joined a quorum; serving clients');
       this.#context.onServing();
-    } else if (!caughtUp && before.serving) {
+    } else if (!caughtUp && before.serving && !view.stopping) {
       logger.warn({ event: 'not_serving', reason: lookingBecause, epoch }, 'lost the quorum; not serving clients');
     }
   }

@@ -45,12 +45,14 @@ export const treeViewCommand: CommandSpec = {
       limit: (options.limit as number | undefined) ?? LIMIT_DEFAULT,
       shown: 0,
       isTruncated: false,
+      unreadable: [],
     };
     const { result, elapsedMs } = await timed(() => drawChildren(walk, path, '', 1));
-    const { shown, isTruncated } = walk;
+    const { shown, isTruncated, unreadable } = walk;
     const facts = { ...attribution(result), consistency: read.consistency, elapsedMs };
     const count = `${countOf(shown, 'znode', 'znodes')}${isTruncated ? '; there are more: see --limit and --depth' : ''}`;
-    await answer(context, facts, { command: 'tree', path, descendants: shown, more: isTruncated }, () => [
+    const summary = { command: 'tree', path, descendants: shown, more: isTruncated };
+    await answer(context, facts, { ...summary, ...(unreadable.length > 0 && { unreadable }) }, () => [
       output.style.quiet(count),
     ]);
   },
@@ -65,6 +67,8 @@ interface Walk {
   shown: number;
   /** Whether `limit` has left a znode out. */
   isTruncated: boolean;
+  /** The znodes whose children the caller may not list. */
+  readonly unreadable: string[];
 }
 
 /** Holds one page per ancestor, and fetches no more names than the limit still allows. */
@@ -106,9 +110,11 @@ async function drawChild(walk: Walk, child: Child, indent: string, depth: number
   try {
     await drawChildren(walk, path, below, depth + 1);
   } catch (error) {
-    if (isZklError(error, 'NO_AUTH')) drawLine(output, `${below}└── ${output.style.warn('… no permission to read')}`);
     // NO_NODE means that the child was deleted after its parent was listed.
-    else if (!isZklError(error, 'NO_NODE')) throw error;
+    if (isZklError(error, 'NO_NODE')) return;
+    if (!isZklError(error, 'NO_AUTH')) throw error;
+    walk.unreadable.push(path);
+    drawLine(output, `${below}└── ${output.style.warn('… no permission to read')}`);
   }
 }
 
