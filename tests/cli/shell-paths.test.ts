@@ -180,3 +180,9 @@ test('`kill` spares the local cluster if the shell is connected to endpoints', a
   stdin.end('kill leader');
   expect((await ended).stderr).toContain('given as endpoints cannot be killed');
 });
+
+test('`get --raw` ends its line only on a terminal', async () => {
+  await client.create('/raw', 'hello');
+  expect((await one('get', '/raw', '--raw')).stdout).toBe('hello');
+  expect((await start(['get', '/raw', '--raw'], true).ended).stdout).toBe('hello\n');
+});

@@ -66,6 +66,9 @@ export async function main(words: readonly string[], environment: Environment): 
     return signal.aborted && code === EXIT_OK ? EXIT_INTERRUPTED : code;
   } catch (error) {
     return showError(output, error, { isWrite: false });
+  } finally {
+    // npx erases an unfinished line when it exits.
+    if (output.isTerminal) output.endLine();
   }
 }
 

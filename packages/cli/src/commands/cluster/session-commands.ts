@@ -38,7 +38,7 @@ export const sessionCommands: readonly CommandSpec[] = [
       'cluster UUIDs belong to different clusters and are shown in separate tables, each with ' +
       'its own majority. If a server cannot be asked directly, another one reports its status. ' +
       'The exit code is 0 if any server responds, even if there is no leader, ' +
-      'and 1 if none does. To test for a quorum, run a linearizable read such as `stat /`.',
+      'and 1 if none does. To test for a quorum, run `stat` on a znode that you may read.',
     examples: ['status'],
     run: status,
   },

@@ -22,8 +22,8 @@ export const historyCommand: CommandSpec = {
   teaches:
     'Versions are listed newest first, each with its zxid and its caller. The caller is - if the ' +
     'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
-    '100,000 changes of the whole tree (limits.historyChangesMax), in memory only, and the last ' +
-    'line shows how far back that reaches. The latest writes to persistent znodes are kept too. ' +
+    '100,000 changes of the whole tree, up to 64 MiB, in memory only, and the last line shows how ' +
+    'far back that reaches. Locks do not displace the latest writes to persistent znodes. ' +
     '--from replays a directory of `backup follow` instead, ' +
     'oldest first. That needs no server, but about as much memory as one. `get --at` reads one ' +
     'version in full, `set --from-zxid` restores it, and `export --at` a whole subtree.',
@@ -76,7 +76,7 @@ async function showVersions(context: Context, path: string, options: Options): P
     return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
-    output.note(output.style.quiet('callers are shown only with an access policy, to those with the right observe'));
+    output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));
 }
 
 function formatVersion(
