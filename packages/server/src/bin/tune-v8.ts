@@ -21,7 +21,7 @@ const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
  */
 const COMPILE_SOONER_BY_BYTECODE: Flags = { '--interrupt-budget': 20_000 };
 const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 };
-/** Node.js 24 adds Maglev, a much cheaper compiler, so that one starts early instead. */
+/** Node.js 24 adds Maglev, a much cheaper compiler, which can start after a few calls. */
 const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-invocations-after-ic-update': 30 };
 
 /**
@@ -31,8 +31,8 @@ const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-i
 const FLAGS: Readonly<Record<string, Flags>> = {
   11: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_BYTECODE },
   12: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
-  13: { ...COLLECT_LATER, ...MAGLEV_SOONER },
-  14: { ...COLLECT_LATER, ...MAGLEV_SOONER },
+  13: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER },
+  14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER },
 };
 
 /** Returns the flags to set for the V8 version `v8`. */
