@@ -34,10 +34,12 @@ it.each([1, 40, 100])('keeps the queue short and the cluster busy, with a delay 
   const lock = writer(SMALL, 1);
   await vi.advanceTimersByTimeAsync(2 * delayMs);
   const bulk = flood();
-  await vi.advanceTimersByTimeAsync(10_000);
-  expect(Math.max(...lock)).toBeLessThan(2 * delayMs + 35);
-  expect(bulk.flat().length).toBeGreaterThan(900);
-  expect(Math.min(...bulk.map(({ length }) => length))).toBeGreaterThan(26);
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(lock.toSorted((a, b) => a - b)[lock.length >> 1]).toBeLessThan(2 * delayMs + 35);
+  // After a probe, the whole window is sent at once.
+  expect(Math.max(...lock)).toBeLessThan(3 * delayMs + 35);
+  expect(bulk.flat().length).toBeGreaterThan(2_700);
+  expect(Math.min(...bulk.map(({ length }) => length))).toBeGreaterThan(80);
 });
 
 it('does not take a stalled disk for a distant server', async () => {
@@ -49,6 +51,16 @@ it('does not take a stalled disk for a distant server', async () => {
   flood();
   await vi.advanceTimersByTimeAsync(10_000);
   expect(lock.filter((ms) => ms > 45)).toHaveLength(1);
+});
+
+it('corrects the latency of a server whose only earlier write was slow', async () => {
+  const { writer, flood, stall } = clusterWith(1);
+  stall(200);
+  const lock = writer(SMALL, 1);
+  await vi.advanceTimersByTimeAsync(201.5);
+  flood();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(lock.at(-1)).toBeLessThan(35);
 });
 
 it('does not let many small writes starve a large one', async () => {

@@ -1,16 +1,20 @@
 /** The sizes of a `WriteWindow`. */
 export interface WriteWindowLimits {
-  /** The size of the window in a cluster whose network and disks have no latency. */
+  /** The size of the window in a cluster with a fast network and fast disks. */
   readonly queueBytes: number;
   /** Each sender may always have this much in flight, so a lock never waits for the window. */
   readonly freeBytes: number;
-  /** The round trips that it grows by. In group commit, one batch fills while another is synced. */
+  /** The round trips that it covers. In group commit, one batch fills while another is synced. */
   readonly rounds: number;
 }
 
 const LIMITS: WriteWindowLimits = { queueBytes: 1536 * 1024, freeBytes: 8 * 1024, rounds: 2 };
 /** The fixed cost of a write, as the number of bytes that take about as long to replicate. */
 const WRITE_BYTES = 512;
+/** A probe shrinks the window to this share of `queueBytes` for one round. */
+const PROBE_SHARE = 1 / 8;
+/** The rounds between two probes double up to this number. */
+const PROBE_INTERVAL_MAX = 64;
 
 interface Write {
   readonly operation: Uint8Array;
@@ -36,17 +40,12 @@ interface Sample {
 /**
  * Keeps the leader's log queue short. Nothing can overtake a write that has a zxid, so a backlog
  * waits here instead, where its senders take turns.
- *
- * A fixed window would limit the throughput of distant servers and slow disks. So it grows with
- * the bandwidth-delay product: what the cluster commits in the latency of a write without a queue.
  */
 export class WriteWindow {
   readonly limits: WriteWindowLimits;
   /** In flight beyond the free bytes. If those counted, small writes could starve a large one. */
   #bytes = 0;
-  #bytesMax: number;
-  /** It never rises during a flood, or servers would take each other's queues for distance. */
-  #baseLatencyMs = Infinity;
+  readonly #size: WindowSize;
   #sample: Sample | undefined;
   /** The senders with a backlog, in round-robin order. */
   readonly #waiting = new Set<Sender>();
@@ -58,11 +57,11 @@ export class WriteWindow {
 
   constructor(limits: WriteWindowLimits = LIMITS) {
     this.limits = limits;
-    this.#bytesMax = limits.queueBytes;
+    this.#size = new WindowSize(limits);
   }
 
   get isOpen(): boolean {
-    return this.#waiting.size === 0 && this.#bytes < this.#bytesMax;
+    return this.#waiting.size === 0 && this.#bytes < this.#size.bytes;
   }
 
   /** Queues a sender for a turn. One that is already queued keeps its place. */
@@ -76,7 +75,7 @@ export class WriteWindow {
 
   take(write: Write, bytes: number): void {
     this.#bytes += bytes;
-    const fullBytes = this.#bytes >= this.#bytesMax ? this.#bytes : undefined;
+    const fullBytes = bytes > 0 && this.#bytes >= this.#size.bytes ? this.#bytes : undefined;
     const sample = this.#sample;
     if (sample === undefined || (fullBytes !== undefined && sample.fullBytes === undefined))
       this.#sample = { write, sentAtMs: performance.now(), fullBytes, isUnqueued: this.#bytes === 0 };
@@ -86,7 +85,7 @@ export class WriteWindow {
   release(sender: Sender, write: Write, bytes: number, isCommitted: boolean): void {
     this.#bytes -= bytes;
     if (write === this.#sample?.write) {
-      if (isCommitted) this.#resize(this.#sample);
+      if (isCommitted) this.#size.onCommitted(this.#sample);
       this.#sample = undefined;
     }
     if (this.#waiting.size === 0) return;
@@ -95,16 +94,6 @@ export class WriteWindow {
     this.#isScheduled = true;
     // The sender must handle its response first: after a refusal it holds back its later writes.
     queueMicrotask(() => this.#giveTurns());
-  }
-
-  #resize({ sentAtMs, fullBytes, isUnqueued }: Sample): void {
-    const latencyMs = performance.now() - sentAtMs;
-    if (latencyMs === 0) return;
-    // The base at most doubles, so that one stall does not count as the cluster's latency.
-    this.#baseLatencyMs = Math.min(latencyMs, (isUnqueued ? 2 : 1) * this.#baseLatencyMs);
-    if (fullBytes === undefined) return;
-    const bytesPerMs = fullBytes / latencyMs;
-    this.#bytesMax = this.limits.queueBytes + this.limits.rounds * bytesPerMs * this.#baseLatencyMs;
   }
 
   #giveTurns(): void {
@@ -117,12 +106,48 @@ export class WriteWindow {
     const turnBytesMax = this.limits.queueBytes / 2;
     for (const sender of this.#waiting) {
       while (this.#waiting.has(sender) && this.#turnBytes < turnBytesMax) {
-        if (this.#bytes >= this.#bytesMax) return;
+        if (this.#bytes >= this.#size.bytes) return;
         this.#turnBytes += sender.sendNext();
       }
       this.#turnBytes = 0;
       if (this.#waiting.delete(sender)) this.#waiting.add(sender);
     }
+  }
+}
+
+/**
+ * A fixed window would limit the throughput of distant servers and slow disks. So it grows with
+ * the bandwidth-delay product: what the cluster commits in the latency of a write without a queue.
+ * As in TCP BBR, an occasional probe drains the queue, in case that latency was overestimated.
+ */
+class WindowSize {
+  bytes: number;
+  readonly #limits: WriteWindowLimits;
+  /** It never rises during a flood, or servers would take each other's queues for distance. */
+  #baseLatencyMs = Infinity;
+  #bytesPerMs = 0;
+  #probeInterval = 1;
+  #roundsSinceProbe = 0;
+
+  constructor(limits: WriteWindowLimits) {
+    this.#limits = limits;
+    this.bytes = limits.queueBytes;
+  }
+
+  onCommitted({ sentAtMs, fullBytes, isUnqueued }: Sample): void {
+    const latencyMs = performance.now() - sentAtMs;
+    if (latencyMs === 0) return;
+    // The base at most doubles, so that one stall does not count as the cluster's latency.
+    this.#baseLatencyMs = Math.min(latencyMs, (isUnqueued ? 2 : 1) * this.#baseLatencyMs);
+    if (fullBytes === undefined) return;
+    const { queueBytes, rounds } = this.#limits;
+    const wasProbe = this.bytes < queueBytes;
+    if (!wasProbe) this.#bytesPerMs = fullBytes / latencyMs;
+    this.bytes = Math.max(queueBytes, rounds * this.#bytesPerMs * this.#baseLatencyMs);
+    if (this.bytes === queueBytes || ++this.#roundsSinceProbe < this.#probeInterval) return;
+    this.bytes = PROBE_SHARE * queueBytes;
+    this.#roundsSinceProbe = 0;
+    this.#probeInterval = Math.min(PROBE_INTERVAL_MAX, 2 * this.#probeInterval);
   }
 }
 

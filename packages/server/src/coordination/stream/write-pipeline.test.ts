@@ -171,7 +171,7 @@ describe('writes that wait for the window', () => {
     for (const number of [1, 2, 3]) write(number, { hasWriteId: false, ordered: false });
     sent[0]!.reply({ kind: 'refused', reason: 'overloaded' });
     for (const at of [1, 2, 3]) {
-      await until(() => sent.length > at, 'the next write');
+      await until(() => sent.length > at);
       sent[at]!.reply(applied(at));
     }
     expect(numbers()).toEqual([1, 1, 2, 3]);
@@ -182,9 +182,9 @@ describe('writes that wait for the window', () => {
     for (const number of [1, 2]) write(number);
     change(leading(2));
     sent[0]!.reply({ kind: 'unknown' });
-    await until(() => sent.length === 2, 'the first write');
+    await until(() => sent.length === 2);
     sent[1]!.reply(applied(1));
-    await until(() => sent.length === 3, 'the second write');
+    await until(() => sent.length === 3);
     expect(numbers()).toEqual([1, 1, 2]);
   });
 });
