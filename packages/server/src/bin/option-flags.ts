@@ -1,5 +1,5 @@
 import { Option, type Command } from 'commander';
-import { describeOptions, type OptionDescription } from '../options/describe-options.js';
+import { describeOptions, variableOf, type OptionDescription } from '../options/describe-options.js';
 import { loadOptions, type LoadedOptions } from '../options/load-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
 
@@ -39,7 +39,7 @@ export function commonOptionsHelp(): string {
 export function addOptionFlags(command: Command): Command {
   command.option('-c, --config <file>', 'YAML or JSON configuration file. ZKL_CONFIG');
   for (const option of describeOptions()) {
-    const help = `${option.doc} Allowed: ${option.allowed}. Default: ${option.fallback}. ${option.environment}`;
+    const help = `${option.doc} Allowed: ${option.allowed}. Default: ${option.fallback}. ${variableOf(option.key)}`;
     command.addOption(new Option(`${option.flag} ${PLACEHOLDERS[option.kind]}`, help));
   }
   return command;

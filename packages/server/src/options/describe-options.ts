@@ -1,4 +1,5 @@
 import { z } from 'zod';
+import { resolvedKey } from './aliases.js';
 import { optionsSchema } from './define-options.js';
 import { optionMeta, type OptionKind } from './option-kinds.js';
 
@@ -8,7 +9,10 @@ export interface OptionDescription {
   readonly key: string;
   /** The command-line flag, such as `--limits-value-bytes-max`. */
   readonly flag: string;
-  /** The environment variable, such as `ZKL_LIMITS_VALUE_BYTES_MAX`. */
+  /**
+   * The environment variable, such as `ZKL_LIMITS_VALUE_BYTES_MAX`. If the option has an alias, it
+   * is the variable that every release reads.
+   */
   readonly environment: string;
   readonly kind: OptionKind;
   readonly allowed: string;
@@ -21,6 +25,11 @@ export interface OptionDescription {
 /** Describes all options, in the order of the schema. An alias has an entry of its own. */
 export function describeOptions(): readonly OptionDescription[] {
   return describeShape(optionsSchema.shape, '');
+}
+
+/** The variable that is named like this key. Each name of an option has its own. */
+export function variableOf(key: string): string {
+  return `ZKL_${kebabCase(key).replaceAll('-', '_').toUpperCase()}`;
 }
 
 function describeShape(shape: Readonly<Record<string, z.core.$ZodType>>, prefix: string): OptionDescription[] {
@@ -43,7 +52,7 @@ function describe(key: string, schema: z.core.$ZodType): OptionDescription {
   return {
     key,
     flag: `--${kebabCase(key)}`,
-    environment: `ZKL_${kebabCase(key).replaceAll('-', '_').toUpperCase()}`,
+    environment: variableOf(resolvedKey(key)),
     kind: meta.kind,
     allowed: meta.allowed,
     fallback: meta.fallback ?? fallbackOf(schema),

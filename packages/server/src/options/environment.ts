@@ -1,4 +1,4 @@
-import { describeOptions, type OptionDescription } from './describe-options.js';
+import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
 import { OptionError } from './option-error.js';
 
 /** Environment variables, as in `process.env`. */
@@ -33,9 +33,10 @@ const SERVICE_ADDRESS = /^(?:tcp|udp|sctp):\/\//;
  * empty, or was injected by Kubernetes for a Service.
  */
 export function optionVariable(option: OptionDescription, environment: Environment): string | undefined {
-  if (option.allowed === 'a path') return pathVariable(option.key, option.environment, environment);
-  const value = environment[option.environment];
-  if (value === undefined || isServiceVariable(option.environment, value)) return undefined;
+  const name = variableOf(option.key);
+  if (option.allowed === 'a path') return pathVariable(option.key, name, environment);
+  const value = environment[name];
+  if (value === undefined || isServiceVariable(name, value)) return undefined;
   // Compose files and templates set a variable to the empty string when they have no value for it,
   // so empty means unset. For a list option, it means the empty list.
   return value.trim() === '' && option.kind !== 'list' ? undefined : value;
@@ -58,7 +59,7 @@ export function pathVariable(key: string, name: string, environment: Environment
  * an unknown flag, such a variable is not an error: it may be meant for another program.
  */
 export function unknownVariables(environment: Environment): string[] {
-  const known = new Set([...describeOptions().map((option) => option.environment), ...OTHER_VARIABLES]);
+  const known = new Set([...describeOptions().map(({ key }) => variableOf(key)), ...OTHER_VARIABLES]);
   return Object.entries(environment)
     .filter(([name, value]) => name.startsWith('ZKL_') && !known.has(name) && !isServiceVariable(name, value ?? ''))
     .map(([name]) => name);

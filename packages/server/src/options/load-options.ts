@@ -1,6 +1,6 @@
 import { checkAliases, resolvedKey } from './aliases.js';
 import type { ServerOptionsInput } from './define-options.js';
-import { describeOptions } from './describe-options.js';
+import { describeOptions, variableOf } from './describe-options.js';
 import { optionVariable, pathVariable, POLICY_VARIABLE, unknownVariables, type Environment } from './environment.js';
 import { checkFormerDataDirectory } from './former-data-directory.js';
 import { OptionError } from './option-error.js';
@@ -60,7 +60,7 @@ export function loadOptions(sources: OptionSources): LoadedOptions {
     const flag = flags.get(option.key);
     if (flag !== undefined) fromFlags.set(option.key, { value: fromText(option, flag), origin: option.flag });
     if (variable !== undefined)
-      fromEnvironment.set(option.key, { value: fromText(option, variable), origin: option.environment });
+      fromEnvironment.set(option.key, { value: fromText(option, variable), origin: variableOf(option.key) });
   }
   // The container image sets ZKL_DATA_FOLDER, so the two variables must not conflict.
   if (fromEnvironment.has('dataDir')) fromEnvironment.delete('dataFolder');

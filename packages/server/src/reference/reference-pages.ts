@@ -7,14 +7,14 @@
 import { Code } from '@connectrpc/connect';
 import { ERROR_CODE_NAMES, ERROR_CODES } from '@zkl/state-machine';
 import { CONNECT_CODES } from '../api/rpc/connect-error.js';
-import { describeOptions } from '../options/describe-options.js';
+import { describeOptions, variableOf } from '../options/describe-options.js';
 import { markdownTable } from './markdown-table.js';
 
 /** Generates docs/reference/options.md from the options schema. */
 export function optionsPage(): string {
-  const rows = describeOptions().map(({ key, environment, fallback, allowed, doc }) => [
+  const rows = describeOptions().map(({ key, fallback, allowed, doc }) => [
     `\`${key}\``,
-    `\`${environment}\``,
+    `\`${variableOf(key)}\``,
     fallback,
     allowed,
     doc,
