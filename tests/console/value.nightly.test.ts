@@ -198,8 +198,9 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     await dialog(page).getByLabel('Append a sequence number').check();
     await dialog(page).getByLabel('Time to live').fill('5');
     await expectText(dialog(page), 'Enter a number with a unit');
-    await dialog(page).getByLabel('Time to live').fill('1s');
-    await expectText(dialog(page), 'zkl create /app/job- payload --sequential --ttl 1s');
+    // The znode must outlive the loading of its page on a busy machine.
+    await dialog(page).getByLabel('Time to live').fill('5s');
+    await expectText(dialog(page), 'zkl create /app/job- payload --sequential --ttl 5s');
     await expectAccessible(page);
     await screenshot(page, 'value-create');
     await confirm(page, 'Create');
