@@ -192,15 +192,15 @@ describe.skipIf(!hasChromium)("the console's value page", () => {
     await button(dialog(page), 'Cancel').click();
 
     await startChild('job-');
+    await page.getByRole('heading', { name: '/app/job-' }).waitFor();
     await append(page, 'payload');
     await button(page, 'Review and save').click();
     await dialog(page).getByLabel('TTL').check();
     await dialog(page).getByLabel('Append a sequence number').check();
     await dialog(page).getByLabel('Time to live').fill('5');
     await expectText(dialog(page), 'Enter a number with a unit');
-    // The znode must outlive the loading of its page on a busy machine.
-    await dialog(page).getByLabel('Time to live').fill('5s');
-    await expectText(dialog(page), 'zkl create /app/job- payload --sequential --ttl 5s');
+    await dialog(page).getByLabel('Time to live').fill('1s');
+    await expectText(dialog(page), 'zkl create /app/job- payload --sequential --ttl 1s');
     await expectAccessible(page);
     await screenshot(page, 'value-create');
     await confirm(page, 'Create');
