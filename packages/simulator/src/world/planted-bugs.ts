@@ -202,7 +202,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     aimAtLeader: 0.8,
     callTimeoutMs: 10_000,
   }),
-  bug('transaction-in-part', 10, ['answers-are-history', 'exactly-once']),
+  bug('transaction-in-part', 20, ['answers-are-history', 'exactly-once']),
   bug(
     'reads-are-local',
     30,
