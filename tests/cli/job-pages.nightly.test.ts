@@ -26,7 +26,7 @@ test('the README and then the quick start do what they say, in separate terminal
 
   const page = await readPage('docs/quick-start.md');
   const [setup = '', services = '', changes = '', end = ''] = page.split(/^(?:Run these lines|In a third|Finally)/m);
-  // Both pages use one port, so the reader must be told before the first command.
+  // Both pages use one port, so the step that frees it must precede the first command.
   await project.run(`npx zkl cluster start --port-base ${port} # fails: PORT_IN_USE`);
   expect(setup.split('```')[0]).toMatch(/`zkl-server`.*stop it with Ctrl-C/s);
   server.kill('SIGINT');
