@@ -8,25 +8,27 @@ const MB = new Uint8Array(1_000_000);
 const SMALL = new Uint8Array(100);
 
 /** A cluster that commits 100 MB a second in order, and responds after a further delay. */
-function clusterWith(delayMs: number) {
+function clusterWith(initialDelayMs: number) {
+  let delayMs = initialDelayMs;
   const window = new WriteWindow();
   let idleAtMs = 0;
   const stall = (ms: number) => (idleAtMs = Math.max(idleAtMs, performance.now()) + ms);
-  const writer = (operation: Uint8Array, inFlight: number) => {
+  const writer = (operation: Uint8Array, inFlight: number, untilMs = Infinity) => {
     const latencies: number[] = [];
     const submit = () => sender.submit({ operation, atMs: performance.now() });
     const sender: WriteSender<{ operation: Uint8Array; atMs: number }> = new WriteSender(window, (write) => {
       const respond = () => {
         latencies.push(performance.now() - write.atMs);
         sender.onResponse(write, true);
-        submit();
+        if (performance.now() < untilMs) submit();
       };
       setTimeout(respond, stall(operation.length / 100_000) + delayMs - performance.now());
     });
     for (let count = 0; count < inFlight; count++) submit();
     return latencies;
   };
-  return { writer, stall, flood: () => Array.from({ length: 32 }, () => writer(MB, 4)) };
+  const setDelay = (ms: number) => (delayMs = ms);
+  return { writer, stall, setDelay, flood: () => Array.from({ length: 32 }, () => writer(MB, 4)) };
 }
 
 it.each([1, 40, 100])('keeps the queue short and the cluster busy, with a delay of %i ms', async (delayMs) => {
@@ -60,6 +62,18 @@ it('corrects the latency of a server whose only earlier write was slow', async (
   await vi.advanceTimersByTimeAsync(201.5);
   flood();
   await vi.advanceTimersByTimeAsync(1_000);
+  expect(lock.at(-1)).toBeLessThan(35);
+});
+
+it('shrinks after a slow period, although no later flood fills it', async () => {
+  const { writer, setDelay } = clusterWith(200);
+  const lock = writer(SMALL, 1);
+  writer(MB, 64, performance.now() + 10_000);
+  await vi.advanceTimersByTimeAsync(12_000);
+  setDelay(1);
+  await vi.advanceTimersByTimeAsync(300);
+  writer(MB, 24);
+  await vi.advanceTimersByTimeAsync(5_000);
   expect(lock.at(-1)).toBeLessThan(35);
 });
 

@@ -139,11 +139,16 @@ class WindowSize {
     if (latencyMs === 0) return;
     // The base at most doubles, so that one stall does not count as the cluster's latency.
     this.#baseLatencyMs = Math.min(latencyMs, (isUnqueued ? 2 : 1) * this.#baseLatencyMs);
-    if (fullBytes === undefined) return;
     const { queueBytes, rounds } = this.#limits;
     const wasProbe = this.bytes < queueBytes;
-    if (!wasProbe) this.#bytesPerMs = fullBytes / latencyMs;
-    this.bytes = Math.max(queueBytes, rounds * this.#bytesPerMs * this.#baseLatencyMs);
+    if (fullBytes !== undefined && !wasProbe) this.#bytesPerMs = fullBytes / latencyMs;
+    const targetBytes = Math.max(queueBytes, rounds * this.#bytesPerMs * this.#baseLatencyMs);
+    if (fullBytes === undefined) {
+      // A window that grew in a slow period may be too large ever to fill again.
+      this.bytes = Math.min(this.bytes, targetBytes);
+      return;
+    }
+    this.bytes = targetBytes;
     if (this.bytes === queueBytes || ++this.#roundsSinceProbe < this.#probeInterval) return;
     this.bytes = PROBE_SHARE * queueBytes;
     this.#roundsSinceProbe = 0;
