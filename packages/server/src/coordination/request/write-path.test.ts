@@ -83,6 +83,15 @@ describe('submitWrite', () => {
     expect(asked).toEqual({ proposals: 1, forwards: 0 });
   });
 
+  it('reports a missing quorum while writes to the lost leader fill the window', async () => {
+    const { view, dependencies } = play({ status: FOLLOWING, forwards: [undefined] });
+    const narrow = { ...dependencies, window: new WriteWindow({ queueBytes: 1, freeBytes: 0, rounds: 0 }) };
+    const unanswered = submit(narrow, true, 200);
+    view.update(LOOKING);
+    expect(await submit(narrow)).toMatchObject({ failure: { code: 'NO_QUORUM', outcome: 'rejected' } });
+    await unanswered;
+  });
+
   it('forwards from a follower, and answers once it has applied the result itself', async () => {
     const result: ForwardReply = { kind: 'result', result: encodeResult(RESULT) };
     expect(await submit(play({ status: FOLLOWING, forwards: [result] }).dependencies)).toEqual({

@@ -93,6 +93,9 @@ class PendingWrite {
 
   #attempt(): void {
     if (this.#settled) return;
+    this.#isFull = false;
+    // Writes to a lost leader may still fill the window, which must not hide a missing quorum.
+    if (leaderForWrites(this.#dependencies.view) === undefined) return this.#awaitLeader();
     this.#isFull = true;
     this.#sender.submit(this.#request);
   }
