@@ -71,6 +71,9 @@ export async function removeOwn(
   return branch === 'then';
 }
 
+/** The sessions in which `giveBack` has failed, so that a znode may still block other clients. */
+export const sessionsWithFailedRelease: WeakSet<Session> = new WeakSet();
+
 /**
  * Like `removeOwn`, but also succeeds if the session has ended or the client is closed. If the
  * cluster refuses the delete, for example because of a mistake in the policy, this throws and keeps
@@ -82,6 +85,7 @@ export async function giveBack(session: Session, own: OwnZnode, isRetry = false)
     await removeOwn(session, own, PATIENTLY);
   } catch (error) {
     if (isZklError(error, 'SESSION_EXPIRED') || isZklError(error, 'CLIENT_CLOSED')) return;
+    sessionsWithFailedRelease.add(session);
     const { path } = own;
     if (!isRetry && !session.signal.aborted)
       diagnosticsOf(session).report(

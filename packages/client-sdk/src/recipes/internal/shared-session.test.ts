@@ -1,5 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
+import { giveBack } from './own-znode.js';
 import { SessionUse } from './shared-session.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -8,14 +9,20 @@ afterEach(() => void vi.useRealTimers());
 function setUp() {
   const { signal } = new AbortController();
   const close = vi.fn<Session['close']>().mockResolvedValue();
-  const session = { signal, close, remainingMs: 10_000, timeoutMs: 10_000, setIdle: () => undefined };
+  const session = {
+    signal,
+    close,
+    remainingMs: 10_000,
+    timeoutMs: 10_000,
+    setIdle: vi.fn<(isIdle: boolean) => void>(),
+  };
   const client = { session: () => Promise.resolve(session as unknown as Session) };
   const useOnce = async (): Promise<void> => {
     const use = new SessionUse(client, '/lock', false);
     await use.retry(signal, () => Promise.resolve());
     use.leave();
   };
-  return { close, useOnce };
+  return { client, session, close, useOnce };
 }
 
 it('closes the session a minute after its last use', async () => {
@@ -36,4 +43,27 @@ it('closes an idle session when the process is about to exit', async () => {
   await vi.advanceTimersByTimeAsync(0);
   expect(close).toHaveBeenCalledOnce();
   expect(vi.getTimerCount()).toBe(0);
+});
+
+it('lets the process exit if another call comes while a function is overdue', async () => {
+  const { client, session } = setUp();
+  await new SessionUse(client, '/overdue', false).retry(session.signal, () => Promise.resolve());
+  // A closing client does this when it stops waiting for the function.
+  session.setIdle(true);
+  new SessionUse(client, '/lock', false).leave();
+  expect(session.setIdle).toHaveBeenLastCalledWith(true);
+});
+
+it('closes the session soon after a refused release, which frees the lock', async () => {
+  const { client, session, close } = setUp();
+  const transaction = (): never => {
+    throw new Error('refused');
+  };
+  Object.assign(session, { transaction, diagnostics: { report: () => undefined } });
+  const use = new SessionUse(client, '/lock', false);
+  const releasing = use.retry(session.signal, (open) => giveBack(open, { path: '/lock/lock-1', czxid: 1n }));
+  await expect(releasing).rejects.toThrow('refused');
+  use.leave();
+  await vi.advanceTimersByTimeAsync(1_000);
+  expect(close).toHaveBeenCalledOnce();
 });

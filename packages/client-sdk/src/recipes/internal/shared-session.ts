@@ -1,6 +1,7 @@
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';
+import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 import { trackRun } from './duplicate-runs.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
@@ -41,7 +42,8 @@ class SharedSession {
   /** Registers a user of the session. Returns a function that unregisters it. */
   join(): () => void {
     this.#users += 1;
-    this.#wake();
+    // A session with other users is idle only if a closing client has stopped waiting for them.
+    if (this.#users === 1) this.#wake();
     // After an outage or a pause of the process, the session could expire under its next lock.
     const open = this.#users === 1 ? this.#open : undefined;
     if (open !== undefined && open.remainingMs < open.timeoutMs / 2) this.#close();
@@ -55,7 +57,8 @@ class SharedSession {
     if (this.#session === undefined) return;
     const session = internalsOf(this.#open ?? {});
     session.setIdle?.(true);
-    this.#idle = backgroundTimeout(this.#close, session.setIdle ? IDLE_MS : SHORT_IDLE_MS);
+    const mayHoldLock = this.#open !== undefined && sessionsWithFailedRelease.has(this.#open);
+    this.#idle = backgroundTimeout(this.#close, session.setIdle && !mayHoldLock ? IDLE_MS : SHORT_IDLE_MS);
     // Browsers and simulated processes have neither such timers nor this event.
     if ((this.#idle as { hasRef?: () => boolean }).hasRef?.() !== false) return;
     if (idle.add(this.#close).size === 1) globalThis.process?.on('beforeExit', closeIdle);
