@@ -112,6 +112,7 @@ describe('createServer', () => {
       expect.arrayContaining(['listening', 'looking', 'leading', 'serving', 'stopping', 'stopped']),
     );
     expect(events.indexOf('listening')).toBeLessThan(events.indexOf('serving'));
+    expect(events).not.toContain('not_serving');
     expect(JSON.stringify(lines)).not.toContain('horse');
   });
 
