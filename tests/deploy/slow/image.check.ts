@@ -37,7 +37,7 @@ it('the image builds without a network, and serves as its user on a read-only ro
   const { Env, Entrypoint, User } = (JSON.parse(await buildah('inspect', '--type=image', 'zkl')) as Inspected).OCIv1
     .config;
   // The fast tests parse the Dockerfile themselves, so check that they get the real settings.
-  const env = Object.fromEntries(Env.map((line) => line.split('=') as [string, string]));
+  const env = Object.fromEntries(Env.map((line) => line.split(/=(.*)/, 2) as [string, string]));
   expect({ env, entrypoint: Entrypoint, user: User }).toEqual(imageSettings());
 
   const files = await buildah('mount', await buildah('from', '--pull-never', 'localhost/zkl'));
