@@ -63,7 +63,7 @@ describe('the memory budget', () => {
   });
 
   it.each([
-    { heapBytes: 1e9, keptMb: 300 },
+    { heapBytes: 1e9, keptMb: 200 },
     { heapBytes: 5e7, keptMb: 33 },
   ])('keeps $keptMb MB of buffers without streams, with a heap of $heapBytes bytes', ({ heapBytes, keptMb }) => {
     const { table, ownerAt } = testOwners(clientMemory(heapBytes));

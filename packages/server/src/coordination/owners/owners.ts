@@ -69,14 +69,13 @@ export class Owners {
   }
 
   /**
-   * What buffers may hold now: the budget that streams and watches have left. Beyond their
-   * guaranteed part they get at most half the budget, because the buffers of closed connections
-   * stay in memory until the next garbage collection, and can take as much again.
+   * What buffers may hold now. They never get the unused share of streams and watches, because the
+   * buffers of closed connections stay in memory until the next garbage collection, and can take
+   * twice as much again.
    */
   get bufferedBytesMax(): number {
     const { bufferedBytes: budget, memoryBytes } = this.max;
-    const share = Math.max(budget - memoryBytes, budget / 2);
-    return Math.max(0, Math.min(share, budget - this.total.memoryBytes));
+    return Math.max(0, budget - Math.max(memoryBytes, this.total.memoryBytes));
   }
 
   /** Returns a client's owner. Keep it only while something is charged to it. */
