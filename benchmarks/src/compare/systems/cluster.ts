@@ -1,4 +1,4 @@
-import { spawnSync, type ChildProcess } from 'node:child_process';
+import type { ChildProcess } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -136,8 +136,6 @@ export class Cluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#processes.values()].map(endProcess));
     await rm(this.#folder, { recursive: true, force: true, maxRetries: 3 });
-    // Otherwise the next system's log syncs could wait while the file system frees these files.
-    spawnSync('sync', ['--file-system', tmpdir()]);
   }
 
   #logOf(id: number): string {
