@@ -4,7 +4,7 @@ import type { Generator } from '../generators/generator.js';
 import { spreadOf, type Metrics } from '../results.js';
 import type { Cluster } from '../systems/cluster.js';
 import type { SystemName } from '../systems/system.js';
-import { epochMs, gapsSince, steady } from './flow.js';
+import { epochMs, gapsSince, longestPauseMs, steady } from './flow.js';
 import { STARTING_SECONDS, type RowGroup } from './row-group.js';
 
 /** Writes per second while leaders fail. */
@@ -29,7 +29,7 @@ const flowArgs = (system: SystemName) => ({
 /** ZooKeeper's leader is frozen once per round, because its followers wait 10 s every time. */
 const freezesOf = ({ settings }: Bench, system: SystemName): number => (system === 'zookeeper' ? 1 : settings.freezes);
 
-/** The time from the leader's failure to the next acknowledged write, under a steady load. */
+/** For how long a steady load gets no acknowledgement after the leader's failure. */
 export const failover: RowGroup = {
   name: 'failover',
   seconds: (bench, system) =>
@@ -64,8 +64,8 @@ async function loseLeader(cluster: Cluster, generator: Generator, signal: 'SIGKI
 }
 
 /**
- * The time from `atMs` to the end of the longest gap that began within a second of it. Resolves
- * once writes have been acknowledged for another second.
+ * The longest pause that began within a second of `atMs`. Resolves once writes have been
+ * acknowledged for another second.
  */
 async function recovery(generator: Generator, atMs: number): Promise<number> {
   const deadline = epochMs() + RECOVERY_TIMEOUT_MS;
@@ -77,11 +77,7 @@ async function recovery(generator: Generator, atMs: number): Promise<number> {
       .all('window')
       .some((event) => Number(event['at']) > quietSince + 2 * WINDOW_MS && Number(event['ops']) > 0);
     if (epochMs() < quietSince + 1_000 || !flowing) continue;
-    const longest = gaps.reduce((best, gap) => (gap.to - gap.from > best.to - best.from ? gap : best), {
-      from: atMs,
-      to: atMs + GAP_MS,
-    });
-    return longest.to - atMs;
+    return Math.max(GAP_MS, longestPauseMs(gaps, atMs));
   }
   throw new Error(`no write was acknowledged for ${RECOVERY_TIMEOUT_MS} ms`);
 }

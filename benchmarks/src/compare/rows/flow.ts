@@ -23,6 +23,15 @@ export function gapsSince(generator: Generator, atMs: number): Gap[] {
     .filter(({ to }) => to > atMs);
 }
 
+/**
+ * The length of the longest gap, without its part before the failure. The first gap would be too
+ * short if a last response of the old leader ends it. The time until the longest gap ends would be
+ * too long if that gap is a disk stall after the failover.
+ */
+export function longestPauseMs(gaps: readonly Gap[], failedAtMs: number): number {
+  return Math.max(0, ...gaps.map(({ from, to }) => to - Math.max(from, failedAtMs)));
+}
+
 /** The windows with acknowledged writes that lie entirely within a period. */
 export function windowsIn(generator: Generator, fromMs: number, toMs: number, windowMs: number): GeneratorEvent[] {
   return generator.all('window').filter((event) => {
