@@ -31,6 +31,8 @@ export class ReplicatedLimits {
   readonly #clientIds: Charges<{ readonly clientId: string; readonly atMs: number }>;
   /** For each open without a result, the time at which its session would have expired. */
   readonly #opening = new WeakMap<Owner, number[]>();
+  /** The same for the opens that may use only the first half of the reserve, the oldest first. */
+  readonly #openingInHalf = new Map<Owner, number>();
 
   /** @param clientsMax - The state machine's limit, without its reserve. */
   constructor(state: ZnodeStateMachine, clientsMax = DEFAULT_LIMITS.clientsMax) {
@@ -48,16 +50,18 @@ export class ReplicatedLimits {
    * little. The state machine decides, so the limit is exact and a retry gets the same result.
    */
   opening(owner: Owner, timeoutMs: number): number {
-    const { rules, sessionCount } = this.#state;
+    const { rules } = this.#state;
     const isNear = this.#isNearSessionsMax;
     owner.table.max.sessions = rules.limits.sessionsMax;
     this.#sessions.sweep(isNear ? CHECKS_NEAR_LIMIT : 2);
     const nowMs = performance.now();
     const opening = this.#opening.get(owner)?.filter((untilMs) => untilMs > nowMs) ?? [];
     this.#opening.set(owner, opening);
-    // `sessionCount` lacks the opens in flight, so a larger owner may have only one of those.
-    const isWithinHalf = isNear && opening.length === 0 && owner.mayUseHalfReserve('sessions', 1, sessionCount + 1);
-    if (!isWithinHalf && !owner.mayUseReserve('sessions', opening.length + 1)) return timeoutMs;
+    if (!owner.mayUseReserve('sessions', opening.length + 1)) {
+      // `held` lacks the opens in flight, so a larger owner may have only one of those.
+      if (!isNear || opening.length > 0 || !this.#fitsHalfReserve(owner, nowMs)) return timeoutMs;
+      this.#openingInHalf.set(owner, nowMs + timeoutMs);
+    }
     opening.push(nowMs + timeoutMs);
     return isNear && rules.level >= LEVEL_OF_RESERVES ? timeoutMs + MAY_USE_RESERVE : timeoutMs;
   }
@@ -65,6 +69,7 @@ export class ReplicatedLimits {
   /** Takes the result of a `sessionOpen`. Returns the failure if the limit has refused it. */
   onOpenResult({ owner, permit }: Client, result: Result): Failure | undefined {
     this.#opening.get(owner)?.shift();
+    this.#openingInHalf.delete(owner);
     if (result.kind === 'sessionOpened') {
       this.#sessions.add(formatZxid(result.session), result.session, owner, 'admitted');
       this.onOpened?.(result.session, { owner, permit });
@@ -146,6 +151,20 @@ export class ReplicatedLimits {
 
   get #isNearSessionsMax(): boolean {
     return 2 * this.#state.sessionCount >= this.#state.rules.limits.sessionsMax;
+  }
+
+  /**
+   * The state machine knows only the whole reserve, so this assumes the worst case: other opens
+   * fill the limit first, and then all that were admitted to the first half succeed.
+   */
+  #fitsHalfReserve(owner: Owner, nowMs: number): boolean {
+    for (const [other, untilMs] of this.#openingInHalf) {
+      if (untilMs > nowMs) break;
+      this.#openingInHalf.delete(other);
+    }
+    const { rules, sessionCount } = this.#state;
+    const total = Math.max(sessionCount, rules.limits.sessionsMax) + this.#openingInHalf.size + 1;
+    return owner.mayUseHalfReserve('sessions', 1, total);
   }
 
   #has(clientId: string): boolean {
