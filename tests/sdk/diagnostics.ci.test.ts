@@ -122,9 +122,14 @@ describe('a wait that times out', () => {
 });
 
 it('an outage is logged with the session and the lock that it costs, and a mirror is not current', async () => {
-  await using own = await Cluster.start(1, { timing: { maxSessionTimeoutMs: 2_000 } });
+  await using own = await Cluster.start(1);
   const { logger, find, events } = recorder();
-  await using client = createClient({ endpoints: own.endpoints, timeoutMs: PATIENCE_MS, logger });
+  await using client = createClient({
+    endpoints: own.endpoints,
+    sessionTimeoutMs: 2_000,
+    timeoutMs: PATIENCE_MS,
+    logger,
+  });
   await withLock(client, '/released', nothing);
   const mirror = await client.mirror('/config');
   const session = await client.session();

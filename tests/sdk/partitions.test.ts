@@ -268,9 +268,15 @@ describe('a partition worker', () => {
     await group.untilCounts(2);
   });
 
-  // The three limits are reached by the worker's watch, the coordinator's watch and a lock's watch,
-  // respectively.
-  it.each([1, 3, 5])('withPartitions rejects if the server allows only %i watches', async (watchesPerStreamMax) => {
+  it('withPartitions keeps its partitions if only the watches of their locks are refused', async () => {
+    await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax: 5 } });
+    await using group = new TestWorkers('/watches');
+    group.start(limited.client(), 2);
+    await group.untilCounts(2);
+  });
+
+  // The limits are reached by the worker's watch and by the coordinator's watch.
+  it.each([1, 3])('withPartitions rejects if the server allows only %i watches', async (watchesPerStreamMax) => {
     await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax } });
     await using group = new TestWorkers('/watches');
     await expect(group.start(limited.client(), 2).finished).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });

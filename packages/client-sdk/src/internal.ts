@@ -11,3 +11,5 @@ export { SessionHolding } from './recipes/internal/holding.js';
 export { diagnosticsOf, drainOf } from './recipes/internal/lasting.js';
 export { clientVariable, parseEndpoints } from './environment.js';
 export { isDisconnected } from './inspect/is-disconnected.js';
+export { SignalUse } from './engine/shared/signal-use.js';
+export { outsideTasks } from './engine/shared/tasks.js';

@@ -96,13 +96,13 @@ describe('@Locked', () => {
   const entriesOf = async (name: string): Promise<number> => (await client.exists(`/locks/${name}`))?.numChildren ?? 0;
 
   /** A method body that runs until `finish` is called. */
-  function blocked() {
+  function blocked(signalOf = () => currentLock()!.signal) {
     let finish!: () => void;
     let onStart!: (signal: AbortSignal) => void;
     const finished = new Promise<void>((resolve) => (finish = resolve));
     const started = new Promise<AbortSignal>((resolve) => (onStart = resolve));
     const work = (): Promise<void> => {
-      onStart(currentLock()!.signal);
+      onStart(signalOf());
       return finished;
     };
     return { work, started, finish };
@@ -145,7 +145,7 @@ describe('@Locked', () => {
   it('lets a running call finish at shutdown, and rejects a waiting one', async () => {
     const app = await start(Guarded);
     const guarded = app.get(Guarded);
-    const { work, started, finish } = blocked();
+    const { work, started, finish } = blocked(() => new AbortController().signal);
     const running = guarded.run('e', () => work().then(() => guarded.run('f', () => 'done')));
     await started;
     const waiting = guarded.run('e', token);

@@ -1,9 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OnApplicationShutdown } from '@nestjs/common';
 import type { Client } from '@zkl/client-sdk';
-import { diagnosticsOf, Drain, drainOf, SessionHolding } from '@zkl/client-sdk/internal';
-import { withLock, type AcquireOptions, type Held } from '@zkl/client-sdk/recipes/with-lock';
-import { checkOnRead, joinSignals } from '@zkl/client-sdk/signals';
+import { diagnosticsOf, Drain, drainOf, SessionHolding, SignalUse } from '@zkl/client-sdk/internal';
+import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
+import { joinSignals } from '@zkl/client-sdk/signals';
 
 /** A lock that is held. */
 interface Lock {
@@ -54,7 +54,7 @@ export class LockedCalls implements OnApplicationShutdown {
     client: Client,
     path: string,
     method: () => unknown,
-    options: Pick<AcquireOptions, 'timeoutMs'>,
+    options: Pick<WithLockOptions, 'timeoutMs' | 'sessionTimeoutMs'>,
   ): Promise<unknown> {
     const enclosing = frames.getStore() ?? [];
     const same = enclosing.filter((frame) => frame.client === client && frame.path === path);
@@ -74,16 +74,24 @@ export class LockedCalls implements OnApplicationShutdown {
     return call.then();
   }
 
-  #acquire(client: Client, path: string, method: () => unknown, options: AcquireOptions): Promise<unknown> {
-    const [wait, stop] = [this.#drain.waitSignal(), this.#drain.workSignal()];
+  async #acquire(client: Client, path: string, method: () => unknown, options: WithLockOptions): Promise<unknown> {
+    const isNested = this.#drain.enclosing().length > 0;
+    const stop = this.#drain.workSignal();
     const hold = (own: Held): Promise<unknown> => {
-      // Releasing the lock aborts its signal, which detaches the joined signal.
-      const { signal } = joinSignals([own.signal, stop]);
-      const held: Held = { token: own.token, signal: checkOnRead(signal, () => own.signal) };
+      let use: SignalUse | undefined;
+      const held: Held = {
+        token: own.token,
+        get signal() {
+          // Releasing the lock aborts its signal, which detaches the joined signal.
+          use ??= new SignalUse(joinSignals([own.signal, stop]).signal, { check: () => own.signal });
+          return use.take();
+        },
+      };
       return enter({ client, path, held, isLost: () => SessionHolding.endOf(own) !== undefined }, method);
     };
     const task = { name: `The method with @Locked for ${path}`, path };
-    return this.#drain.run(task, () => withLock(client, path, hold, { ...options, signal: wait }));
+    const signal = isNested ? undefined : this.#drain.closing;
+    return this.#drain.run(task, () => withLock(client, path, hold, { ...options, signal }));
   }
 }
 

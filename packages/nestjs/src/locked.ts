@@ -1,5 +1,5 @@
 import { Inject, Optional } from '@nestjs/common';
-import type { AcquireOptions } from '@zkl/client-sdk/recipes/with-lock';
+import type { WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
 import { clientOf } from './client.js';
 import { LockedCalls } from './locked-calls.js';
 import { wrapMethod } from './wrap-method.js';
@@ -19,7 +19,7 @@ const calls = Symbol('the locked calls of @zkl/nestjs');
  * @param name - The name of the lock, which is stored at `/locks/<name>`. Pass a function of the
  *   method's arguments to use a separate lock per entity.
  * @param options - `timeoutMs` limits the wait for the lock. On timeout the call rejects with a
- *   `DOMException` named `TimeoutError`.
+ *   `DOMException` named `TimeoutError`. `sessionTimeoutMs` is for a method that blocks.
  *
  * @example
  * ```ts
@@ -37,7 +37,7 @@ const calls = Symbol('the locked calls of @zkl/nestjs');
  */
 export function Locked<A extends never[]>(
   name: string | ((...args: A) => string),
-  options: Pick<AcquireOptions, 'timeoutMs'> = {},
+  options: Pick<WithLockOptions, 'timeoutMs' | 'sessionTimeoutMs'> = {},
 ): MethodDecorator {
   const decorate = wrapMethod(
     (method, called) =>

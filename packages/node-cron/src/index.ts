@@ -52,8 +52,10 @@ export function zklCoordinator(client: Pick<Client, 'create'>, options: Coordina
     // `onComplete`: if it released the key, a machine with a slow clock would run the job again.
     async shouldRun(key, ttlMs) {
       // A process that is shutting down leaves the firing to the others.
-      drainOf(client).closing.throwIfAborted();
-      return claim(client, `${path}/${nameOf(key)}`, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs });
+      const drain = drainOf(client);
+      const firing = `${path}/${nameOf(key)}`;
+      const request = () => claim(client, firing, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs });
+      return drain.acquire(drain.closing, request, (isWon) => isWon && (client as Partial<Client>).delete?.(firing));
     },
   };
 }

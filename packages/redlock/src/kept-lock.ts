@@ -87,7 +87,7 @@ export class KeptLock {
   }
 
   #abort(error: Error): void {
-    if (this.signal.aborted) return;
+    if (this.signal.error !== undefined) return;
     this.signal.error = error;
     this.#controller.abort();
   }

@@ -14,7 +14,7 @@
 import { isZklError, type CallOptions, type Client, type GetResult, type Transaction } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
-import { drainOf } from '@zkl/client-sdk/internal';
+import { drainOf, outsideTasks } from '@zkl/client-sdk/internal';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;
@@ -70,17 +70,18 @@ export class Leases {
   async take(resources: readonly string[], durationMs: number, waitMs: number): Promise<FreshLease> {
     const batches = batchesOf(resources);
     const endsAt = performance.now() + waitMs;
-    const stop = drainOf(this.#client).waitSignal();
+    const drain = drainOf(this.#client);
+    using wait = drain.wait();
+    const undo = ({ token, taken }: Attempt): unknown => taken === undefined && this.release({ resources, token });
     for (;;) {
-      stop.throwIfAborted();
       const since = Date.now();
-      const { token, taken } = await this.#tryTake(batches, ttlOf(durationMs));
+      const { token, taken } = await drain.acquire(wait.signal, () => this.#tryTake(batches, ttlOf(durationMs)), undo);
       if (taken === undefined) return { resources, token, since };
       const leftMs = endsAt - performance.now();
       if (leftMs <= 0) {
         throw new Taken(`Another client holds the lock on "${resources.find((name) => pathOf(name) === taken)}".`);
       }
-      await this.#untilFree(taken, leftMs, stop);
+      await outsideTasks(() => this.#untilFree(taken, leftMs, wait.signal));
     }
   }
 

@@ -6,7 +6,7 @@ import { Leases, Taken, type FreshLease } from './leases.js';
 import { Lock } from './lock.js';
 import { oneClient } from './one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
-import { drainOf } from '@zkl/client-sdk/internal';
+import { drainOf, SignalUse } from '@zkl/client-sdk/internal';
 import { emitGuarded } from './emit-guarded.js';
 
 interface Executed<T> extends ExecutionResult {
@@ -153,9 +153,11 @@ export class Redlock extends EventEmitter {
     };
     try {
       return await drain.run(task, async () => {
+        const use = new SignalUse(kept.signal, { owner: task, reason: () => kept.signal.error });
         try {
           return await routine(kept.signal);
         } finally {
+          use.finish();
           // A lease outlives its client, so the client must stay open for the release.
           await kept.release();
         }

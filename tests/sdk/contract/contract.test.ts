@@ -1,5 +1,17 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { leaderTerms, runOnce, withLock, type Session } from '@zkl/client-sdk';
+import {
+  acquireLease,
+  jsonCodec,
+  leaderTerms,
+  liveValue,
+  onlyOne,
+  runOnce,
+  withLock,
+  type Client,
+  type Session,
+} from '@zkl/client-sdk';
+import { Queue } from '@zkl/client-sdk/recipes/queue';
+import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { createServer } from '@zkl/server';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
@@ -8,7 +20,7 @@ import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS, until } from '../../support/until.js';
 import { DATA_RULES } from './data-rules.js';
 import { Fixture, withResolvers } from './fixture.js';
-import { heldPaths, nothing, outcomeOf, RULES, startBlocked } from './rules.js';
+import { heldPaths, INTERRUPTED, nothing, outcomeOf, RULES, startBlocked, type Run } from './rules.js';
 import { DATA_TABLE, leading, locked, once, partitioned, TABLE } from './table.js';
 
 const cluster = await Cluster.start(1);
@@ -42,6 +54,8 @@ describe.each(Object.keys(TABLE) as (keyof typeof TABLE)[])('%s', (name) => {
 });
 
 describe('a closing client', () => {
+  const lockedWithoutSignal: Run = (client, fn) => withLock(client, '/a', () => fn());
+
   it('records a job that finishes, also when its embedded server stops', async () => {
     const options = { dataDir: await temporaryDirectory(fixture), port: 0, logger: false } as const;
     const server = fixture.use(await createServer(options));
@@ -70,8 +84,13 @@ describe('a closing client', () => {
     ['an enclosing term', leading, once],
     ['a nested lock', once, locked],
   ] as const)('does not record a job that the signal of %s may have stopped', async (_, outer, inner) => {
-    const client = fixture.client();
-    const running = outer(client, () => inner(client, () => client.close()).then(nothing));
+    const client = fixture.client({ drainTimeoutMs: 20 });
+    const stop = (signal?: AbortSignal) =>
+      client
+        .close()
+        .then(() => until(() => signal?.aborted !== false))
+        .then(nothing);
+    const running = outer(client, () => inner(client, stop).then(nothing, outer === once ? nothing : undefined));
     await expect(running).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
     expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });
   });
@@ -97,10 +116,57 @@ describe('a closing client', () => {
     expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });
   });
 
+  it('fails a function whose loop over a watch it has ended', async () => {
+    const client = fixture.client();
+    const running = lockedWithoutSignal(client, async () => {
+      for await (const _ of client.watch('/b', { snapshot: true })) void client.close();
+    });
+    expect(await outcomeOf(running)).toEqual(INTERRUPTED);
+  });
+
+  it('does not fail a late function that has only opened a mirror and a live value', async () => {
+    const client = fixture.client({ drainTimeoutMs: 1 });
+    await lockedWithoutSignal(client, async () => {
+      await client.mirror('/b');
+      await liveValue(client, '/c', { schema: jsonCodec(), default: 0 });
+      void client.close();
+      await fixture.logged('still_running');
+    });
+  });
+
+  it('does not record a job whose wait for a queue item it has ended', async () => {
+    const client = fixture.client({ drainTimeoutMs: 1 });
+    const queue = new Queue(await client.session(), '/queue');
+    const running = once(client, () => Promise.allSettled([queue.take(), client.close()]).then(nothing));
+    await expect(running).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+  });
+
+  it.each<[string, (client: Client) => Promise<unknown>]>([
+    ['a lease', (client) => acquireLease(client, '/a', { ttlMs: 60_000 })],
+    ['a redlock', (client) => new Redlock(client).acquire(['a'], NEVER_MS)],
+    ['the turn of onlyOne', (client) => onlyOne(client, 'a', { quietMs: NEVER_MS }, () => true)()],
+    ['a firing of node-cron', async (client) => zklCoordinator(client).shouldRun('a', 1)],
+  ])('gives back %s that was requested just before', async (_, acquire) => {
+    const client = fixture.client();
+    await client.exists('/');
+    const { finish } = await startBlocked(fixture, once, client);
+    const [outcome, closing] = [outcomeOf(acquire(client)), client.close()];
+    expect(String(await outcome)).toContain('CLIENT_CLOSED');
+    finish();
+    await closing;
+    const next = await acquire(fixture.client());
+    expect(next).toBeTruthy();
+    expect(next).not.toHaveProperty('acquired', false);
+  });
+
   it('rejects a waiting call, but lets a running function take another lock', async () => {
     const client = fixture.client();
     const nested = () => withLock(client, '/b', ({ signal }) => signal.throwIfAborted());
-    const { finish, outcome } = await startBlocked(fixture, (_, fn) => locked(client, () => fn().then(nested)), client);
+    const { finish, outcome } = await startBlocked(
+      fixture,
+      (_, fn) => lockedWithoutSignal(client, () => fn().then(nested)),
+      client,
+    );
     const waiting = locked(client, nothing);
     void client.close();
     await expect(waiting).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
@@ -112,7 +178,7 @@ describe('a closing client', () => {
     const [client, started, order] = [fixture.client(), withResolvers<void>(), [] as string[]];
     const last = () => (order.push('other'), client.close());
     const { finish, outcome } = await startBlocked(fixture, (_, fn) => once(client, () => fn().then(last)), client);
-    const closer = locked(client, async () => {
+    const closer = lockedWithoutSignal(client, async () => {
       started.resolve();
       await client.close();
       order.push('closer');
@@ -248,6 +314,34 @@ describe('the session of withLock', () => {
       expect(await heldPaths(client)).toEqual([]);
     }),
   );
+
+  it('has the timeout of the call, and a shorter one from the server is reported once', async () => {
+    const client = fixture.client();
+    const open = vi.spyOn(client, 'session');
+    await withLock(client, '/a', nothing, { sessionTimeoutMs: 70_000 });
+    await runOnce(client, 'a', 1, nothing, { sessionTimeoutMs: 70_000 });
+    await runOnce(client, 'a', 2, nothing, { sessionTimeoutMs: 600_000 });
+    await client.session({ timeoutMs: 600_000 });
+    const granted = open.mock.settledResults.map(({ value }) => (value as Session).timeoutMs);
+    expect(granted).toEqual([70_000, 120_000, 120_000]);
+    expect(fixture.lines.map(({ event }) => event)).toEqual(['timeout_shortened']);
+    expect(fixture.lines[0]!.message).toMatch(/120000 ms instead of 600000 ms.*timing.maxSessionTimeoutMs/);
+  });
+
+  it('keeps a lock whose watch is refused, and still notices its deletion', { tags: 'variant' }, async () => {
+    const own = fixture.use(await Cluster.start(1, { limits: { watchesPerStreamMax: 1 } }));
+    const client = fixture.client({ endpoints: own.endpoints, chroot: '/' });
+    const open = vi.spyOn(client, 'session');
+    await withLock(client, '/b', nothing);
+    const session = open.mock.settledResults[0]!.value as Session;
+    await session.watch('/other').ready();
+    const watch = vi.spyOn(session, 'watch');
+    const { signal } = await startBlocked(fixture, locked, client);
+    await until(() => watch.mock.calls.length > 1 || signal!.aborted);
+    expect(signal!.aborted).toBe(false);
+    await client.deleteRecursive('/a');
+    await until(() => signal!.aborted);
+  });
 
   it('outlasts an outage while it is idle, and reports nothing', { tags: 'variant' }, async () => {
     const own = fixture.use(await Cluster.start(1));

@@ -2,8 +2,9 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
-import { createClient } from '@zkl/client-sdk';
+import { createClient, withLock } from '@zkl/client-sdk';
 import { expect, it } from 'vitest';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
@@ -78,3 +79,25 @@ it.each([true, false])('an idle process exits although its server is frozen (str
   child.stdin.end();
   expect(await eventually('the exit', exited)).toEqual([0, null]);
 });
+
+it.each(['healthy', 'frozen'])(
+  'a job that outlasts the shutdown finishes, and its process exits: %s',
+  async (server) => {
+    await using cleanup = new Cleanup();
+    const program = await freshProgram('tests/sdk/programs/late-job.ts');
+    const cluster = cleanup.use(await Cluster.start(1));
+    const proxy = await TcpProxy.start(cluster.endpoints[0]!);
+    cleanup.use(proxy);
+    const client = cluster.client();
+    const { child, exited } = await withLock(client, '/accounts/1', async () => {
+      const started = start(cleanup, program, proxy.address);
+      await until('the job to wait', async () => (await client.exists('/accounts/1'))?.numChildren === 2);
+      if (server === 'frozen') proxy.freeze();
+      return started;
+    });
+    const output = await eventually('the exit', text(child.stdout));
+    expect(await exited).toEqual([0, null]);
+    expect(output).toBe(server === 'healthy' ? 'billed 3: recorded' : 'billed 1: SESSION_EXPIRED');
+    expect((await client.exists('/run-once/billing/done/1')) !== undefined).toBe(server === 'healthy');
+  },
+);

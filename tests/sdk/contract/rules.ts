@@ -61,8 +61,23 @@ export function usesClientTimeout(use: Use): Check {
   };
 }
 
-/** A recipe that runs a function. It holds this number of `locks` meanwhile. */
-export function runsFunction(run: Run, locks = 1, passesSignal = locks > 0): Row {
+interface FunctionTerms {
+  /** The number of locks that the recipe holds while the function runs. */
+  readonly locks?: number;
+  readonly passesSignal?: boolean;
+  /** The outcome of a call whose function returns during a shutdown. */
+  readonly whenStopped?: unknown;
+}
+
+/** The outcome of a `withLock` call whose function has taken a signal that a shutdown aborted. */
+export const INTERRUPTED: unknown = expect.objectContaining({
+  code: 'LOCK_LOST',
+  cause: expect.objectContaining({ code: 'CLIENT_CLOSED' }) as unknown,
+});
+
+/** A recipe that runs a function. */
+export function runsFunction(run: Run, terms: FunctionTerms = {}): Row {
+  const { locks = 1, passesSignal = locks > 0, whenStopped = 'resolved' } = terms;
   const shutdown =
     (isLate: boolean): Check =>
     async (fixture) => {
@@ -77,7 +92,7 @@ export function runsFunction(run: Run, locks = 1, passesSignal = locks > 0): Row
       expect(await heldPaths(observer)).toHaveLength(locks);
       expect([onClosed.mock.calls.length, late.mock.calls.length]).toEqual([Number(isLate), 0]);
       finish();
-      expect(await outcome).toBe('resolved');
+      expect(await outcome).toEqual(whenStopped);
       await closing;
       expect(await observer.exists('/written')).toBeDefined();
       await until(async () => (await heldPaths(observer)).length === 0);
@@ -90,11 +105,12 @@ export function runsFunction(run: Run, locks = 1, passesSignal = locks > 0): Row
     async closeInside(fixture) {
       const [client, observer] = [fixture.client(), fixture.client()];
       let held: string[] | undefined;
-      await run(client, async () => {
+      const running = run(client, async () => {
         await client.exists('/');
         await eventually('close', client.close());
         held = await heldPaths(observer);
       });
+      expect(await outcomeOf(running)).toEqual(whenStopped);
       expect(held).toHaveLength(locks);
       await until(async () => (await heldPaths(observer)).length === 0);
     },

@@ -51,6 +51,7 @@ import {
 import { withResolvers } from './fixture.js';
 import {
   followsZnodes,
+  INTERRUPTED,
   makesCalls,
   NO_SESSION,
   nothing,
@@ -127,9 +128,9 @@ const live = (client: Client) => liveValue(client, '/a', { schema: z.number(), d
 const services = (client: Client) => new ServiceDirectory(client, '/a', z.number().positive());
 
 export const TABLE = {
-  'with-lock': runsFunction(locked),
-  'run-once': runsFunction(once, 1, false),
-  'only-one': { ...runsFunction(job, 0), sessionTimeout: NO_SESSION },
+  'with-lock': runsFunction(locked, { whenStopped: INTERRUPTED }),
+  'run-once': runsFunction(once, { passesSignal: false }),
+  'only-one': { ...runsFunction(job, { locks: 0 }), sessionTimeout: NO_SESSION },
   'leader-election terms': runsFunction(leading),
   partitions: runsFunction(partitioned),
 
@@ -208,10 +209,12 @@ export const TABLE = {
     },
   },
 
-  'nestjs @Locked': runsFunction((client, fn) => inNest(client, Locked('a'), () => fn(currentLock()!.signal))),
+  'nestjs @Locked': runsFunction((client, fn) => inNest(client, Locked('a'), () => fn(currentLock()!.signal)), {
+    whenStopped: INTERRUPTED,
+  }),
   'nestjs @WhileLeading': runsFunction(whileLeading),
   'nestjs @OnlyOne': {
-    ...runsFunction((client, fn) => inNest(client, OnlyOne('a', { quietMs: 1 }), fn), 0),
+    ...runsFunction((client, fn) => inNest(client, OnlyOne('a', { quietMs: 1 }), fn), { locks: 0 }),
     sessionTimeout: NO_SESSION,
   },
   'node-cron': {

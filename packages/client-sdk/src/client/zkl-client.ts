@@ -43,6 +43,8 @@ export class ZklClient extends ZklCalls implements Client {
   readonly #sessions = new Set<ZklSession>();
   readonly #presence: Presence;
   readonly #historyListeners: Listeners<[HistoryChange]>;
+  /** The requested session timeouts whose shortening was reported. */
+  readonly #shortenedMs = new Set<number>();
   /** The caller that polls the cluster's availability. */
   #asker: Caller | undefined;
   #mayOpenSessions = true;
@@ -85,6 +87,8 @@ export class ZklClient extends ZklCalls implements Client {
     const session = await openSession(this.caller, options, (ended) => this.#sessions.delete(ended));
     if (this.#mayOpenSessions) this.#sessions.add(session);
     else session.abandon();
+    if (this.drain.isOverdue) session.allowExit();
+    this.#reportShortened(session);
     return session;
   }
 
@@ -108,6 +112,15 @@ export class ZklClient extends ZklCalls implements Client {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.close();
+  }
+
+  #reportShortened({ requestedTimeoutMs, timeoutMs, isShortened }: ZklSession): void {
+    if (!isShortened || this.#shortenedMs.has(requestedTimeoutMs)) return;
+    this.#shortenedMs.add(requestedTimeoutMs);
+    this.diagnostics.report(
+      { event: 'timeout_shortened' },
+      `The cluster granted a session timeout of ${timeoutMs} ms instead of ${requestedTimeoutMs} ms, so work that blocks for longer loses its lock. Raise timing.maxSessionTimeoutMs on the servers`,
+    );
   }
 
   /** Handles a new cluster UUID. Sessions expire first, because their locks are already lost. */
@@ -142,18 +155,18 @@ export class ZklClient extends ZklCalls implements Client {
 
   async #release(): Promise<void> {
     this.caller.end(undefined, true);
-    await this.#closeSessions([...this.#sessions]);
+    await this.#closeSessions();
     this.#clusterAccess.close();
   }
 
-  /** Lets the process exit, but keeps the locks and the calls that a late function may rely on. */
-  #onOverdue(): Promise<void> {
+  /** Lets the process exit, but keeps the sessions and calls that a late function may rely on. */
+  #onOverdue(): void {
     this.caller.endWatches();
-    for (const session of this.#sessions) session.setIdle(true);
-    return this.#closeSessions([...this.#sessions].filter(({ holdings }) => holdings === 0));
+    for (const session of this.#sessions) session.allowExit();
   }
 
-  async #closeSessions(sessions: readonly ZklSession[]): Promise<void> {
+  async #closeSessions(): Promise<void> {
+    const sessions = [...this.#sessions];
     this.#mayOpenSessions = false;
     // A deadline for each call would not do: a session may already be closing with a longer one.
     const timer = setTimeout(() => {

@@ -102,6 +102,15 @@ export class ClusterAccess {
     });
   }
 
+  /** Like `read`, for the client's own requests, which telemetry does not count as calls. */
+  askLeader<I extends DescMessage, O extends DescMessage, T>(
+    question: Question<I, O, T>,
+    options: CallOptions,
+  ): Promise<T> {
+    const routed = { ...question, route: this.#routeOf({ kind: 'leader' }) };
+    return this.#within(undefined, options, (context) => new CallRun(routed, context, this.#runOptions()).run());
+  }
+
   /** Sends a unary request to one server, without retries. */
   ask<I extends DescMessage, O extends DescMessage, T>(
     endpoint: Endpoint,

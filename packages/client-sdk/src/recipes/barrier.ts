@@ -63,7 +63,7 @@ export class Barrier {
 
   /** Resolves when the barrier does not exist. */
   async wait(options: AcquireOptions = {}): Promise<void> {
-    using limit = limitOf('wait', this.path, options, this.#calls);
+    using limit = limitOf('wait', this.path, options, this.#calls, 'event');
     const { signal } = limit;
     let stat;
     // The read is linearizable, so it sees any barrier that was raised before this call.

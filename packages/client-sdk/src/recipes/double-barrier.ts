@@ -38,7 +38,7 @@ export class DoubleBarrier {
 
   /** Registers this participant, and waits until all participants have entered. */
   async enter(options: AcquireOptions = {}): Promise<void> {
-    using limit = limitOf('enter', this.path, options, this.#session);
+    using limit = limitOf('enter', this.path, options, this.#session, 'event');
     const { signal } = limit;
     const own = await Contender.join(this.#session, { folder: this.#members, prefix: 'm-' }, signal);
     using either = joinSignals([signal, this.#session.signal]);
@@ -53,7 +53,7 @@ export class DoubleBarrier {
 
   /** Reports that this participant is done, and waits until all participants are. */
   async leave(options: AcquireOptions = {}): Promise<void> {
-    using limit = limitOf('leave', this.path, options, this.#session);
+    using limit = limitOf('leave', this.path, options, this.#session, 'event');
     const { signal } = limit;
     using either = joinSignals([signal, this.#session.signal]);
     const own = this.#own;

@@ -1,6 +1,7 @@
 import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
 import type { Mirror } from '../base/api/mirror.js';
+import { mirrorPatiently } from './internal/lasting.js';
 import { ensureFolder } from './internal/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
@@ -84,9 +85,9 @@ export class Group {
     return members;
   }
 
-  /** Opens a view of the group that is kept up to date. */
+  /** Opens a view of the group that is kept up to date. Waits while the cluster is unavailable. */
   async follow(): Promise<GroupView> {
-    const mirror = await this.#calls.mirror(this.path);
+    const mirror = await mirrorPatiently(this.#calls, this.path);
     return viewOf(mirror, this.path);
   }
 }

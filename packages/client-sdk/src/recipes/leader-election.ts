@@ -1,11 +1,12 @@
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown } from '../base/options/validate.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Session } from '../client/api/session.js';
-import type { AcquireOptions, Holding } from './internal/holding.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
@@ -121,7 +122,7 @@ async function* leadingEntries(
   const watch = session.watch(path, { scope: 'children', types: ['created', 'deleted'], signal });
   const options = { ...PATIENTLY, signal, withData: true };
   try {
-    await watch.ready();
+    await watch.ready(PATIENTLY);
     let known = (await readFront(session, path, options)).first;
     yield known;
     for await (const event of watch) {
@@ -177,7 +178,7 @@ async function* terms(
       const election = new LeaderElection(session, path, { data });
       while (!session.signal.aborted) {
         const term = await election.lead({ signal: stop });
-        const task = { name: `The term of ${path}`, path, stop: { signal: term.signal, withinMs: session.timeoutMs } };
+        const task = (term as SessionHolding).createTask({ name: `The term of ${path}`, path });
         const finishBody = startBody(drainOf(session), task);
         try {
           yield term;
@@ -188,6 +189,7 @@ async function* terms(
       }
     } catch (error) {
       if (stop.aborted || session.signal.aborted) continue;
+      if (isZklError(error, 'CLIENT_CLOSED')) return;
       if (!isPassing(error)) throw error;
       await pauseAfter(error);
     }

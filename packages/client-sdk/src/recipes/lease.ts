@@ -9,6 +9,7 @@ import type { Client } from '../client/api/client.js';
 import type { Caller } from '../engine/caller.js';
 import { decodeText } from '../engine/codec/data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
+import { withResolvers } from '../base/signals/with-resolvers.js';
 import { drainOf } from './internal/lasting.js';
 import { untilAborted } from './internal/until-aborted.js';
 
@@ -96,7 +97,11 @@ export async function acquireLease(
   const leave = async (lease: string): Promise<void> => {
     if (lease !== '') await releaseLease(client, lease, { timeoutMs }).catch(() => undefined);
   };
-  const stop = new JoinedSignal([options.signal, drainOf(client).waitSignal()]);
+  using wait = drainOf(client).wait();
+  const stop = new JoinedSignal([options.signal, wait.signal]);
+  // The entry would outlive the client, and block the lock for its TTL.
+  const finished = withResolvers<unknown>();
+  drainOf(client).stayOpenFor(finished.promise);
   let lease = '';
   let pending: ReturnType<typeof ask> | undefined;
   try {
@@ -116,10 +121,11 @@ export async function acquireLease(
       return { acquired, holder: holder && { token: holder.token, data: decodeText(holder.data) } };
     }
   } catch (error) {
-    void leave(lease);
-    pending?.then(({ reply }) => leave(reply.lease)).catch(() => undefined);
+    // A call that is still on its way can create the entry again.
+    finished.resolve(Promise.allSettled([leave(lease), pending?.then(({ reply }) => leave(reply.lease))]));
     throw error;
   } finally {
+    finished.resolve(undefined);
     stop.release();
   }
 }

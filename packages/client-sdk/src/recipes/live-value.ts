@@ -13,6 +13,7 @@ import { diagnosticsOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
 import { deepCopy, ProtectedValue } from './internal/protected-value.js';
 import { closedError } from '../engine/shared/drain.js';
+import { outsideTasks } from '../engine/shared/tasks.js';
 import { Listeners } from '../engine/shared/listeners.js';
 
 /** The delay before a watch that failed is started again, in milliseconds. */
@@ -164,7 +165,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     [Symbol.asyncDispose]: close,
   };
   const timer = waitMs === Infinity ? undefined : setTimeout(loaded.resolve, waitMs);
-  follow().catch(loaded.reject);
+  outsideTasks(follow).catch(loaded.reject);
   await loaded.promise.finally(() => clearTimeout(timer));
   isStarting = false;
   return live;

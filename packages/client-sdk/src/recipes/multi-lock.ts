@@ -49,15 +49,15 @@ export class MultiLock {
       release().catch(() => undefined);
       throw error;
     }
-    const any = joinSignals([...held.values()].map((holding) => holding.signal)).signal;
-    const check = (): boolean => [...held.values()].some((holding) => holding.signal.aborted);
-    checkOnRead(any, check);
+    const signals = (): AbortSignal[] => [...held.values()].map((holding) => holding.signal);
+    // Created on first use, because a signal that was taken can interrupt an enclosing function.
+    let any: AbortSignal | undefined;
     const tokens = new Map([...held].map(([path, { token }]) => [path, token]));
     return {
       tokens,
       get signal() {
-        check();
-        return any;
+        const current = signals();
+        return (any ??= checkOnRead(joinSignals(current).signal, signals));
       },
       release,
       [Symbol.asyncDispose]: release,

@@ -5,6 +5,7 @@ import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { createClaim } from './internal/create-claim.js';
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { reasonOf } from './internal/until-aborted.js';
+import { removeOwn } from './internal/own-znode.js';
 import { drainOf } from './internal/lasting.js';
 
 /** Options of {@link onlyOne}. */
@@ -77,14 +78,19 @@ export function onlyOne<This, A extends unknown[], T>(
     throw badArguments(`Invalid function for the job ${show(name)}: ${show(fn)}`, 'Pass a function');
   const { quietMs, path = '/only-one', timeoutMs, signal } = options;
   const turns = new Turns(calls, `${path}/${name}`, wholeNumber('quietMs', quietMs, 1, TTL_MS_MAX, 1));
-  return function (...args) {
-    // The claim is a part of the task: once it is won, no other machine runs the job.
-    return drainOf(calls).run({ name: `The job ${name}`, path: `${path}/${name}` }, async () => {
-      const isMine = await turns.take({ timeoutMs, signal }).catch((error: unknown) => {
-        throw reasonOf(error, signal);
-      });
-      return isMine ? fn.apply(this, args) : undefined;
+  const drain = drainOf(calls);
+  const task = { name: `The job ${name}`, path: `${path}/${name}` };
+  const takeTurn = async (): Promise<bigint | undefined> => {
+    using wait = drain.wait();
+    // A turn that is won too late would keep the other machines from running the job.
+    const undo = (czxid: bigint | undefined): unknown => czxid && removeOwn(calls, { path: task.path, czxid });
+    return await drain.acquire(wait.signal, () => turns.take({ timeoutMs, signal }), undo);
+  };
+  return async function (...args) {
+    const turn = await takeTurn().catch((error: unknown) => {
+      throw reasonOf(error, signal);
     });
+    return turn === undefined ? undefined : drain.run({ ...task }, () => fn.apply(this, args));
   };
 }
 
@@ -106,23 +112,24 @@ class Turns {
     this.#apartMs = apartMs;
   }
 
-  async take(call: CallOptions): Promise<boolean> {
+  /** Resolves with the czxid of the turn, if this client has won it. */
+  async take(call: CallOptions): Promise<bigint | undefined> {
     const path = this.#path;
     const ttlMs = this.#apartMs;
     for (;;) {
       const { created, stat } = await createClaim(this.#calls, path, null, ttlMs, call);
       if (created || this.#last?.czxid !== stat.czxid) {
         this.#last = { czxid: stat.czxid, at: performance.now() };
-        return created;
+        return created ? stat.czxid : undefined;
       }
-      if (performance.now() - this.#last.at < ttlMs) return false;
+      if (performance.now() - this.#last.at < ttlMs) return undefined;
       // The turn is overdue. Only one client can replace it; the others see the new turn when they
       // retry.
       const next = this.#calls.transaction().when(path, { czxid: stat.czxid }).delete(path);
       const { branch, zxid } = await next.create(path, null, { mode: 'ttl', ttlMs }).commit(call);
       if (branch === 'else') continue;
       this.#last = { czxid: zxid, at: performance.now() };
-      return true;
+      return zxid;
     }
   }
 }

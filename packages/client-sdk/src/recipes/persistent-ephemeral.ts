@@ -32,6 +32,8 @@ export class PersistentEphemeral implements AsyncDisposable {
   readonly #timeoutMs: number | undefined;
   readonly #closing = new AbortController();
   readonly #keeping: Promise<void>;
+  /** The ids of this object's sessions that may own the znode. */
+  readonly #owners = new Set<bigint>();
   #data: string;
   #session: Session | undefined;
   /** The znode that this object created most recently. */
@@ -128,10 +130,11 @@ export class PersistentEphemeral implements AsyncDisposable {
   async #make(session: Session): Promise<void> {
     try {
       const data = this.#data;
-      const options = { ...PATIENTLY, mode: 'ephemeral', ifAbsent: true } as const;
-      const { stat } = await session.create(this.path, data, options);
-      if (stat.ephemeralOwner !== session.id) return;
-      this.#own = { path: this.path, czxid: stat.czxid };
+      const czxid = await this.#create(session, data);
+      if (czxid === undefined) return;
+      this.#owners.clear();
+      this.#owners.add(session.id);
+      this.#own = { path: this.path, czxid };
       this.#made.resolve();
       this.#reported = undefined;
       // `set` was called while the create was in flight.
@@ -141,5 +144,19 @@ export class PersistentEphemeral implements AsyncDisposable {
       await ensureFolder(session, this.path.slice(0, this.path.lastIndexOf('/')));
       await this.#make(session);
     }
+  }
+
+  /** Resolves with the znode's czxid, or with undefined if another process owns the path. */
+  async #create(session: Session, data: string): Promise<bigint | undefined> {
+    const { path } = this;
+    this.#owners.add(session.id);
+    const { stat } = await session.create(path, data, { ...PATIENTLY, mode: 'ephemeral', ifAbsent: true });
+    if (stat.ephemeralOwner === session.id) return stat.czxid;
+    if (!this.#owners.has(stat.ephemeralOwner)) return undefined;
+    // After an outage, the cluster expires the old sessions of all processes at the same moment.
+    // Replacing the znode before that, in one transaction, leaves no state in which it is missing.
+    const replacing = session.transaction().when(path, { czxid: stat.czxid }).delete(path);
+    const { branch, zxid } = await replacing.create(path, data, { mode: 'ephemeral' }).commit(PATIENTLY);
+    return branch === 'then' ? zxid : undefined;
   }
 }

@@ -6,7 +6,8 @@ import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
-import { ensureFolder, giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './internal/own-znode.js';
+import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { Removal, type OnLoss } from './internal/removal.js';
 import { queueOf } from './internal/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
@@ -69,7 +70,7 @@ export class Queue {
 
   /** Waits for an item, and claims it. */
   async take(options: AcquireOptions = {}): Promise<QueueItem> {
-    using limit = limitOf('take', this.path, options, this.#session);
+    using limit = limitOf('take', this.path, options, this.#session, 'event');
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.

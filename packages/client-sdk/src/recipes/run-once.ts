@@ -4,13 +4,12 @@ import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { deferred } from './internal/deferred.js';
 import { lostError, untilFirst, type QueueTerms } from './internal/contender.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
-import { SessionUse } from './internal/shared-session.js';
+import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { drainOf } from './internal/lasting.js';
-import type { Task } from '../engine/shared/drain.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -23,6 +22,11 @@ export interface RunOnceOptions extends AcquireOptions {
    * process may still ask for the slot. Default: 7 days.
    */
   readonly keepMs?: number | undefined;
+  /**
+   * The timeout of the lock's session, in milliseconds. Raise it for a function that blocks the
+   * event loop; a killed holder then keeps the lock for longer. Default: that of the client.
+   */
+  readonly sessionTimeoutMs?: number | undefined;
 }
 
 /** The result of {@link runOnce}: either this process ran the job, or it was already done. */
@@ -40,7 +44,7 @@ const KEEP_MS = 7 * 86_400_000;
  *
  * Not guaranteed: that `fn` starts only once. Execution is at least once: if a process dies after
  * the work but before recording it, another process runs the job again. Derive an idempotency key
- * from the slot, or protect the job's resources with the fencing token (see `fencing.ts`).
+ * from the slot. The fencing token does not help here, because a repeat has a higher one.
  *
  * @param via - A client, or a session. With a client, the wait continues after an outage.
  * @param key - The name of the job, without a slash.
@@ -69,34 +73,30 @@ export async function runOnce<T>(
   options: RunOnceOptions = {},
 ): Promise<RunOnceResult<T>> {
   checkClient('runOnce', via);
-  checkCallOptions('runOnce', options, ['path', 'keepMs']);
-  const { path = '/run-once', keepMs = KEEP_MS, ...acquire } = options;
+  checkCallOptions('runOnce', options, ['path', 'keepMs', 'sessionTimeoutMs']);
+  const { path = '/run-once', keepMs = KEEP_MS, sessionTimeoutMs, ...acquire } = options;
+  if (sessionTimeoutMs !== undefined && !('session' in via))
+    throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
   const done = `${path}/${key}/done/${slot}`;
   const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-' };
-  const use = 'session' in via ? new SessionUse(via, terms.folder, false) : undefined;
+  const use = 'session' in via ? new SessionUse(via, terms.folder, { sessionTimeoutMs }) : undefined;
   try {
-    using limit = limitOf('runOnce', terms.folder, acquire, use ?? via, drainOf(via).waitSignal());
-    const { signal } = limit;
-    const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, terms, done, signal);
-    const turn = await (use?.retry(signal, attempt) ?? attempt(via as Session));
+    const turn = await waitForTurn(use ?? (via as Session), terms, done, acquire);
     if (turn === undefined) return { ran: false };
     const { session, entry, held } = turn;
     await using _ = deferred(() => held.release());
-    const stop = { signal: held.signal, withinMs: session.timeoutMs };
-    const task: Task = { name: `The job ${key} for ${slot}`, path: terms.folder, stop, isJob: true };
+    const task = held.createTask({ name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true });
     return await drainOf(session).run(task, async () => {
-      let usedSignal: AbortSignal | undefined;
       const value = await fn({
         token: held.token,
         get signal() {
-          return (usedSignal = held.signal);
+          return held.signal;
         },
       });
-      // Repeating a finished job is allowed, but recording an unfinished one would lose it.
-      if (usedSignal?.aborted === true || SessionHolding.endOf(held) !== undefined) throw held.signal.reason;
-      if (drainOf(session).isInterrupted(task)) throw drainOf(session).closing.reason;
+      const interruption = held.finishTask();
+      if (interruption !== undefined) throw interruption.reason;
       task.stuckMessage = `${task.name} has returned, but zkl has not confirmed the record of its success, so it may run again. Check that a majority of the servers is reachable`;
       await record(session, entry, done, keepMs);
       return { ran: true, value };
@@ -110,7 +110,18 @@ export async function runOnce<T>(
 interface Turn {
   readonly session: Session;
   readonly entry: OwnZnode;
-  readonly held: Holding;
+  readonly held: SessionHolding;
+}
+
+async function waitForTurn(
+  via: SessionUse | Session,
+  terms: QueueTerms,
+  done: string,
+  options: AcquireOptions,
+): Promise<Turn | undefined> {
+  using limit = limitOf('runOnce', terms.folder, options, via);
+  const attempt = (session: Session): Promise<Turn | undefined> => takeTurn(session, terms, done, limit.signal);
+  return await (via instanceof SessionUse ? via.retry(limit.signal, attempt) : attempt(via));
 }
 
 /** Acquires the slot's lock. Resolves with undefined if the job is done. */
@@ -122,7 +133,8 @@ async function takeTurn(
 ): Promise<Turn | undefined> {
   if (await isDone(session, done, signal)) return undefined;
   const entry = await untilFirst(session, terms, { signal });
-  const held = entry.hold(drainOf(session).halfway);
+  const held = entry.hold(drainOf(session).workSignal(true));
+  await refreshFor(held, session, signal);
   let isDue = false;
   try {
     isDue = !(await isDone(session, done, signal));

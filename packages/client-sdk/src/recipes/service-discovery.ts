@@ -2,7 +2,7 @@ import type { Calls } from '../client/api/calls.js';
 import type { Client } from '../client/api/client.js';
 import { jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
-import { diagnosticsOf } from './internal/lasting.js';
+import { diagnosticsOf, mirrorPatiently } from './internal/lasting.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 
@@ -72,10 +72,13 @@ export class ServiceDirectory<T> {
     return new PersistentEphemeral(this.#client, path, data);
   }
 
-  /** Opens a view of a service's instances that is kept up to date. */
+  /**
+   * Opens a view of a service's instances that is kept up to date. Waits while the cluster is
+   * unavailable.
+   */
   async follow(service: string, calls: Calls = this.#client): Promise<ServiceView<T>> {
     const path = `${this.path}/${service}`;
-    const mirror = await calls.mirror(path);
+    const mirror = await mirrorPatiently(calls, path);
     let instances: readonly Instance<T>[] = [];
     let next = 0;
     const listeners = new Listeners<[readonly Instance<T>[]]>(diagnosticsOf(calls), 'onChange', path);

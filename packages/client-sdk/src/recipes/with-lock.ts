@@ -5,15 +5,22 @@ import { holdIfFree, lostError, untilFirst } from './internal/contender.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { diagnosticsOf, drainOf } from './internal/lasting.js';
 import { limitOf } from './internal/until-aborted.js';
-import { SessionUse } from './internal/shared-session.js';
+import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import { enclosingTasks, type Task } from '../engine/shared/drain.js';
+import { isAbortError } from '../engine/shared/signal-use.js';
+import { enclosingTasks } from '../engine/shared/tasks.js';
+import { makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
 /** Options of {@link withLock}. */
 export interface WithLockOptions extends AcquireOptions {
+  /**
+   * The timeout of the lock's session, in milliseconds. Raise it for a function that blocks the
+   * event loop; a killed holder then keeps the lock for longer. Default: that of the client.
+   */
+  readonly sessionTimeoutMs?: number | undefined;
   /**
    * Frees the lock within milliseconds if this process is killed, instead of after the session
    * timeout. For the trade-off see the session option `endsWithConnection`. Default: false.
@@ -58,8 +65,9 @@ export function withLock<T>(
  * @param options - `signal` and `timeoutMs` limit the wait for the lock, not the function.
  * @returns The result of the function.
  * @throws {@link ZklError} `LOCK_LOST` after the function has finished, if the lock was lost
- *   meanwhile; its `cause` is the function's error, or else the reason for the loss. Otherwise any
- *   error of the function. If the wait is aborted: the signal's reason, or a `DOMException` named
+ *   meanwhile, or if the function took a signal that was then aborted. Its `cause` is the
+ *   function's error, or else the reason. While the lock is held, the function's own errors are
+ *   thrown as they are. If the wait is aborted: the signal's reason, or a `DOMException` named
  *   `TimeoutError`, which has a `cause` if the cluster was unavailable. In Node.js,
  *   `BAD_ARGUMENTS` if the call has no `timeoutMs` and is made inside a function that holds the
  *   same lock through the same client: the lock is not re-entrant.
@@ -87,7 +95,7 @@ export async function withLock<T>(
 ): Promise<T | undefined> {
   checkClient('withLock', client, 'session');
   requirePath(path);
-  checkCallOptions('withLock', options, ['endsWithConnection', 'ifAvailable']);
+  checkCallOptions('withLock', options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs']);
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
@@ -99,19 +107,17 @@ export async function withLock<T>(
     );
   const requestMs = diagnosticsOf(client).timeoutMs;
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
-  const use = new SessionUse(client, path, flag('endsWithConnection', options.endsWithConnection, false));
+  const use = new SessionUse(client, path, options);
   try {
-    const held = await acquire(use, path, ifAvailable, { signal, timeoutMs }, drainOf(client).waitSignal());
+    const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
     if (held === undefined) return undefined;
     await using _ = deferred(() => held.release());
-    const session = use.session!;
-    const task: Task = {
+    const task = held.createTask({
       name: `The function of withLock for ${path}`,
       path,
-      stop: { signal: held.signal, withinMs: session.timeoutMs },
       blocks: (via, at) => via === client && at === path && SessionHolding.endOf(held) === undefined,
-    };
-    return await drainOf(session).run(task, () => run(path, fn, held));
+    });
+    return await drainOf(use.session!).run(task, () => run(path, fn, held));
   } finally {
     use.leave();
   }
@@ -122,23 +128,42 @@ async function acquire(
   path: string,
   ifAvailable: boolean,
   options: AcquireOptions,
-  stop: AbortSignal,
-): Promise<Holding | undefined> {
-  using limit = limitOf('withLock', path, options, use, stop);
+): Promise<SessionHolding | undefined> {
+  using limit = limitOf('withLock', path, options, use);
   const { signal } = limit;
   const terms = { folder: path, prefix: 'lock-' };
-  if (ifAvailable) return await use.retry(signal, (session) => holdIfFree(session, terms, signal));
-  return (await use.retry(signal, (session) => untilFirst(session, terms, { signal }))).hold();
+  return await use.retry(signal, async (session) => {
+    const held = ifAvailable
+      ? await holdIfFree(session, terms, signal)
+      : (await untilFirst(session, terms, { signal })).hold();
+    if (held !== undefined) await refreshFor(held, session, signal);
+    return held;
+  });
 }
 
-async function run<T>(path: string, fn: (held: Held) => T | Promise<T>, held: Held): Promise<T> {
+async function run<T>(path: string, fn: (held: Held) => T | Promise<T>, held: SessionHolding): Promise<T> {
+  const isLost = (): boolean => SessionHolding.endOf(held) !== undefined;
   let result: T;
   try {
     result = await fn(held);
   } catch (error) {
-    throw held.signal.aborted ? lostError(path, error) : error;
+    const interruption = held.finishTask();
+    if (isLost()) throw lostError(path, error);
+    throw interruption && isAbortError(error, interruption.reason) ? interruptedError(path, error) : error;
   }
-  const end = SessionHolding.endOf(held);
-  if (end !== undefined) throw lostError(path, end.reason);
+  const interruption = held.finishTask();
+  if (interruption !== undefined) throw (isLost() ? lostError : interruptedError)(path, interruption.reason);
   return result;
+}
+
+/** The code is not `CLIENT_CLOSED`, which tells the caller that the function never started. */
+function interruptedError(path: string, cause: unknown): ZklError {
+  return makeError({
+    code: 'LOCK_LOST',
+    message: `The function of the lock ${path} was asked to stop, so its work may be incomplete`,
+    outcome: 'rejected',
+    path,
+    hint: 'The lock was released: check how much of the work was done, then retry',
+    cause,
+  });
 }

@@ -10,7 +10,7 @@ export function checkOnRead(signal: AbortSignal, check: () => unknown): AbortSig
     if (signal.aborted) throw signal.reason;
   };
   return Object.defineProperties(signal, {
-    aborted: { configurable: true, get: () => isAborted() || (check(), isAborted()) },
+    aborted: { configurable: true, get: () => (check(), isAborted()) },
     throwIfAborted: { configurable: true, writable: true, value: throwIfAborted },
   });
 }

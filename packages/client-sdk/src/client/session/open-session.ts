@@ -33,6 +33,7 @@ export async function openSession(
     id: opened.session,
     secret,
     timeoutMs: opened.timeoutMs,
+    requestedTimeoutMs: timeoutMs,
     clock,
     sentAtMs,
     endsWithConnection,

@@ -6,6 +6,7 @@
  * (`steady-clock.ts`).
  */
 
+import { SessionService } from '@zkl/protocol/lean';
 import type { SessionId } from '@zkl/wire';
 import { Caller } from '../../engine/caller.js';
 import type { ClusterAccess } from '../../engine/cluster-access.js';
@@ -36,11 +37,18 @@ const LOOK_MS = 1_000;
 /** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
 const ENDS_WITH_CONNECTION_MS = 2_000;
 
+/** The part of its timeout that a session must have left when a function starts under a lock. */
+const FRESH_SHARE = 0.9;
+/** How long the start of that function can be delayed for a heartbeat, in milliseconds. */
+const REFRESH_MS = 1_000;
+
 /** The constructor argument of {@link ZklSession}. */
 export interface ZklSessionInit {
   readonly id: SessionId;
   readonly secret: Uint8Array;
   readonly timeoutMs: number;
+  /** Default: the granted `timeoutMs`. */
+  readonly requestedTimeoutMs?: number;
   readonly clock: SteadyClock;
   /** When the request that opened the session was sent, on `clock`. */
   readonly sentAtMs: number;
@@ -52,8 +60,7 @@ export interface ZklSessionInit {
 export class ZklSession extends ZklCalls implements Session {
   readonly id: bigint;
   readonly timeoutMs: number;
-  /** For use by recipes: the number of locks, permits and claims that the session holds. */
-  holdings = 0;
+  readonly requestedTimeoutMs: number;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
   readonly #clock: SteadyClock;
@@ -63,6 +70,7 @@ export class ZklSession extends ZklCalls implements Session {
   readonly #controller = new AbortController();
   readonly #onEnd: () => void;
   #isIdle = false;
+  #refreshing: Promise<void> | undefined;
   #closed: Promise<void> | undefined;
   /** When the expiry timer is due. A late timer shows that the event loop was blocked. */
   #lookAtMs = Infinity;
@@ -81,6 +89,7 @@ export class ZklSession extends ZklCalls implements Session {
     this.#hold.set(true);
     this.id = toBigint(init.id);
     this.timeoutMs = init.timeoutMs;
+    this.requestedTimeoutMs = init.requestedTimeoutMs ?? init.timeoutMs;
     this.#onEnd = init.onEnd;
     this.#clock = init.clock;
     this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
@@ -104,7 +113,41 @@ export class ZklSession extends ZklCalls implements Session {
   setIdle(isIdle: boolean): void {
     if (this.#isOver) return;
     this.#isIdle = isIdle;
-    this.#hold.set(!isIdle);
+    this.#hold.set(!isIdle && !this.drain.isOverdue);
+  }
+
+  /** For a closing client that has stopped waiting for its functions. */
+  allowExit(): void {
+    this.#hold.set(false);
+  }
+
+  /** A server with a policy rounds timeouts down to even numbers, which does not count. */
+  get isShortened(): boolean {
+    return this.timeoutMs < this.requestedTimeoutMs - 1;
+  }
+
+  /**
+   * For use by recipes: restarts the timeout, of which up to a quarter passes between heartbeats.
+   * Returns undefined if that is not needed. A failure is left to the regular heartbeats.
+   */
+  refresh(): Promise<void> | undefined {
+    if (this.state !== 'connected' || this.remainingMs >= this.timeoutMs * FRESH_SHARE) return undefined;
+    return (this.#refreshing ??= this.#keepAlive()
+      .catch(() => undefined)
+      .finally(() => (this.#refreshing = undefined)));
+  }
+
+  /** Servers confirm this call at once, whereas they batch the pings of streams for 100 ms. */
+  async #keepAlive(): Promise<void> {
+    const [sentAtMs, attachment] = [this.#clock.nowMs(), this.#attachment];
+    const { session, history } = this.caller.pipeline.hello(attachment);
+    const request = () => ({ session: session!, ...(history && { history }) });
+    await this.#clusterAccess.askLeader(
+      { method: SessionService.method.keepAlive, request, result: () => undefined },
+      { signal: this.signal, timeoutMs: REFRESH_MS },
+    );
+    // With `endsWithConnection`, the loss of the stream overrides an earlier heartbeat.
+    if (this.state === 'connected' && attachment === this.#attachment) this.#expiry.attached(sentAtMs);
   }
 
   get state(): SessionState {
@@ -268,7 +311,8 @@ export class ZklSession extends ZklCalls implements Session {
     this.#noteBlocked();
     const blocked = this.#blocked;
     if (blocked === undefined || this.#clock.nowMs() - blocked.untilMs > this.timeoutMs) return '';
-    return `. The event loop was blocked, or the process paused, for at least ${blocked.forMs} ms: split synchronous work, or raise sessionTimeoutMs`;
+    const option = this.isShortened ? 'timing.maxSessionTimeoutMs on the servers' : 'sessionTimeoutMs';
+    return `. The event loop was blocked, or the process paused, for at least ${blocked.forMs} ms: split synchronous work, or raise ${option}`;
   }
 
   #onExpiryTimer(): void {

@@ -10,6 +10,7 @@ import { ZklWatch } from './zkl-watch.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 import { Listeners } from '../../engine/shared/listeners.js';
+import { outsideTasks } from '../../engine/shared/tasks.js';
 
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {
@@ -54,7 +55,7 @@ class WatchedMirror implements Mirror {
     this.#ending = joinSignals([signal, this.#closing.signal]);
     const options = { scope: 'subtree', snapshot: true, data: true, stat: true, signal: this.#ending.signal } as const;
     const watch = (this.#watch = new ZklWatch(caller, path, options));
-    this.#following = this.#follow(watch);
+    this.#following = outsideTasks(() => this.#follow(watch));
     this.standing = watch.ready();
   }
 

@@ -28,6 +28,7 @@ import type { StreamWatch } from '../../engine/stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
 import { bindContext } from '../../base/async-context.js';
 import { closedError, type Drain } from '../../engine/shared/drain.js';
+import { interrupt, type Task } from '../../engine/shared/tasks.js';
 
 const OPTION_NAMES = [
   'scope',
@@ -54,8 +55,8 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   readonly #signal: AbortSignal | undefined;
   #leaveSignal: (() => void) | undefined;
   #leaveDrain: (() => void) | undefined;
-  /** A job consumes the watch. If a shutdown finished its loop, the job would count as done. */
-  #isOfJob = false;
+  /** The functions that consume the watch, and so stop early if a shutdown ends it. */
+  #tasks: readonly Task[] | undefined;
   readonly #buffer: StepBuffer;
   readonly #batches: WatchBatches;
   /** The pipeline that delivers the events, once the watch has started. */
@@ -188,7 +189,12 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   #consume(): void {
     if (this.#iterated) throw badArguments('A watch can be consumed only once', 'Create another watch', this.#path);
     this.#iterated = true;
-    this.#isOfJob = this.#drain.enclosing().some(({ isJob }) => isJob);
+    const tasks = this.#drain.enclosing();
+    if (tasks.length > 0) this.#tasks = tasks;
+  }
+
+  get #isOfJob(): boolean {
+    return this.#tasks?.some(({ isJob }) => isJob) === true;
   }
 
   get #drain(): Drain {
@@ -200,7 +206,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
    * for. Those of sessions continue, because locks depend on them.
    */
   #followDrain(): void {
-    if (this.#ended || this.#isOfJob || this.#caller.hasSession || this.#drain.enclosing().length === 0) return;
+    if (this.#ended || this.#isOfJob || this.#caller.hasSession || this.#tasks === undefined) return;
     this.#leaveDrain = onAbort(this.#drain.workSignal(), () => this.#end(aboutPath(closedError(), this.#path), true));
   }
 
@@ -336,6 +342,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     if (this.#ended) return;
     this.#ended = true;
     this.#endedBy = error;
+    if (error?.code === 'CLIENT_CLOSED') interrupt(this.#tasks ?? [], error);
     this.#leaveSignal?.();
     this.#leaveDrain?.();
     this.#pipeline?.removeWatch(this);

@@ -7,33 +7,26 @@
  * 3. The client releases everything.
  *
  * The timeout limits only how long `close` waits. It never brings step 3 forward: a late task keeps
- * its lock until it returns, or until its process has exited and its session has expired.
+ * its lock, and can take others, until it returns or its process exits.
  */
 import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
-import { createContextStorage } from '../../base/async-context.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
+import { dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import type { Diagnostics } from './diagnostics.js';
+import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './tasks.js';
 
 /** Well below the 10 s after which Docker kills a process. */
 export const DRAIN_TIMEOUT_MS_DEFAULT = 5_000;
 
-/** One run of an application's function. */
-export interface Task {
-  /** The subject of a message, such as "The function of withLock for /a". */
-  readonly name: string;
-  readonly path?: string;
-  /** The task is reported if it still runs `withinMs` after `signal` was aborted. */
-  readonly stop?: { readonly signal: AbortSignal; readonly withinMs: number };
-  /** Receives that report instead of the logger. */
-  readonly onStuck?: ((error: DOMException) => void) | undefined;
-  /** Its return is recorded as a success, so a shutdown must not make it return early unnoticed. */
-  readonly isJob?: boolean;
-  /** Replaces the text of the report, once the function has returned and the task waits for zkl. */
-  stuckMessage?: string;
-  /** Whether a nested `withLock` with these arguments would wait for this task. */
-  readonly blocks?: (client: object, path: string) => boolean;
+/** How long a silent server can delay the release, while an acquisition is being undone. */
+const UNDO_MS = 1_000;
+
+/** A wait of a recipe. Dispose of it afterwards. */
+export interface Wait extends Disposable {
+  /** Aborted with `CLIENT_CLOSED` when the shutdown ends the wait. */
+  readonly signal: AbortSignal;
 }
 
 /** What the owner of a drain does at its steps. */
@@ -41,34 +34,7 @@ export interface DrainSteps {
   /** No task is left. */
   release(): Promise<void>;
   /** The timeout has passed, and tasks are still running. */
-  onOverdue(): Promise<void>;
-}
-
-/** The tasks that enclose the running code, outermost first. Some may have finished. */
-const storage = createContextStorage<readonly Task[]>();
-const running = new WeakSet<Task>();
-let storageUsers = 0;
-
-/** The running tasks that enclose the caller. Always empty in browsers. */
-export function enclosingTasks(): readonly Task[] {
-  return storage?.getStore()?.filter((task) => running.has(task)) ?? [];
-}
-
-/** Tracks async contexts until the returned function is called. */
-export function trackContexts(): () => void {
-  // A storage is enabled by its first use.
-  if (storageUsers === 0) storage?.run([], () => undefined);
-  storageUsers += 1;
-  return () => {
-    storageUsers -= 1;
-    // Before Node.js 24, an enabled storage slows down every promise of the process.
-    if (storageUsers === 0) storage?.disable();
-  };
-}
-
-/** Makes the rest of the caller's async function a part of the task. */
-export function enterTask(task: Task): void {
-  if (running.has(task)) storage?.enterWith([...enclosingTasks(), task]);
+  onOverdue(): void;
 }
 
 /** The running tasks of one client, or of one adapter that shuts down before its client. */
@@ -78,16 +44,17 @@ export class Drain {
   readonly #tasks = new Set<Task>();
   /** The tasks that have called `close`, and may be waiting for it. */
   readonly #closers = new Set<Task>();
-  /** The tasks in which a nested task has finished after the shutdown aborted its signal. */
-  readonly #interrupted = new WeakSet<Task>();
+  readonly #acquisitions = new Set<Promise<unknown>>();
   readonly #reported = new WeakSet<Task>();
   readonly #closing = new AbortController();
   readonly #halfway = new AbortController();
   readonly #overdue = new AbortController();
+  readonly #released = new AbortController();
   readonly #hold = new ProcessHold();
   readonly #closed = withResolvers<void>();
   readonly #onlyClosersLeft = withResolvers<void>();
   #state: 'open' | 'draining' | 'overdue' | 'released' = 'open';
+  #waits = 0;
   #steps: DrainSteps | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -101,22 +68,71 @@ export class Drain {
     return this.#closing.signal;
   }
 
-  /** Aborted after half of the timeout, for work that is better finished than repeated. */
-  get halfway(): AbortSignal {
-    return this.#halfway.signal;
+  /** Whether `close` has stopped waiting for tasks that are still running. */
+  get isOverdue(): boolean {
+    return this.#state === 'overdue';
   }
 
   /**
-   * The signal that ends a wait which starts now. A task may need another lock in order to finish,
-   * so its waits continue until the timeout.
+   * Begins a wait. Outside of tasks, `close` ends it at once. A task may need a lock in order to
+   * finish, and so keeps waiting for it. An event, such as a new item of a queue, may never come,
+   * so that wait ends with the timeout and interrupts the task.
    */
-  waitSignal(): AbortSignal {
-    return this.enclosing().length > 0 ? this.#overdue.signal : this.closing;
+  wait(what: 'lock' | 'event' = 'lock'): Wait {
+    let signal = this.closing;
+    if (this.enclosing().length > 0) {
+      if (what === 'lock') signal = this.#released.signal;
+      else signal = this.isOverdue ? this.workSignal() : this.#overdue.signal;
+    }
+    this.#waits += 1;
+    this.#updateHold();
+    const end = (): void => {
+      if (signal.aborted) this.interruptCallers();
+      this.#waits -= 1;
+      this.#updateHold();
+    };
+    return { signal, [dispose]: end };
   }
 
-  /** The signal for work that starts now. What a task starts during the drain has time to run. */
-  workSignal(): AbortSignal {
-    return this.#state === 'open' ? this.closing : this.waitSignal();
+  /**
+   * The signal that asks work which starts now to stop. A job, and all work inside it, has half of
+   * the timeout, because it is better finished than repeated. What a task starts during the
+   * shutdown has a whole timeout of its own. So no signal is aborted before those around it.
+   */
+  workSignal(isJob = false): AbortSignal {
+    const outer = this.enclosing();
+    if (this.#state === 'open') return isJob || outer.some((task) => task.isJob) ? this.#halfway.signal : this.closing;
+    if (outer.length === 0) return this.closing;
+    const own = new AbortController();
+    backgroundTimeout(() => own.abort(closedError()), this.timeoutMs);
+    return own.signal;
+  }
+
+  /** Notes that the shutdown has ended something that the calling tasks were waiting for. */
+  interruptCallers(): void {
+    // Without an async context any job may be the caller, and a false record would lose its work.
+    const tasks = HAS_ASYNC_CONTEXT ? this.enclosing() : [...this.#tasks].filter((task) => task.isJob);
+    interrupt(tasks, this.closing.reason);
+  }
+
+  /**
+   * Acquires something that would outlive the client, such as a lease. If the signal is aborted
+   * first, this rejects at once, and the client stays open until the result has been undone.
+   */
+  acquire<T>(signal: AbortSignal, request: () => Promise<T>, undo: (result: T) => unknown): Promise<T> {
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const result = request();
+      const leave = onAbort(signal, () => reject(signal.reason as Error));
+      this.stayOpenFor(result.then((value) => (signal.aborted ? undo(value) : resolve(value)), reject).finally(leave));
+    });
+  }
+
+  /** Delays the release until the promise has settled, but not for long. */
+  stayOpenFor(acquisition: Promise<unknown>): void {
+    const forget = (): void => void this.#acquisitions.delete(acquisition);
+    this.#acquisitions.add(acquisition);
+    acquisition.then(forget, forget);
   }
 
   /** The running tasks of this drain that enclose the caller. */
@@ -132,7 +148,7 @@ export class Drain {
   async run<T>(task: Task, fn: () => T | Promise<T>): Promise<T> {
     const finish = this.start(task);
     try {
-      return await (storage === undefined ? fn() : storage.run([...enclosingTasks(), task], fn));
+      return await inTask(task, fn);
     } finally {
       finish();
     }
@@ -140,10 +156,9 @@ export class Drain {
 
   /** Like `run`, for a task that is not a function. Call the result once, when it has finished. */
   start(task: Task): () => void {
-    this.workSignal().throwIfAborted();
-    const stopTracking = trackContexts();
+    if (this.enclosing().length === 0) this.closing.throwIfAborted();
+    const finishTask = beginTask(task);
     const { stop } = task;
-    const outer = this.enclosing();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const unsubscribe =
       stop &&
@@ -151,15 +166,12 @@ export class Drain {
         const when = `${stop.withinMs} ms after its signal was aborted. Make it return when the signal is aborted`;
         timer = backgroundTimeout(() => this.#reportStuck(task, when), stop.withinMs);
       });
-    running.add(task);
     this.#tasks.add(task);
-    this.#hold.set(true);
+    this.#updateHold();
     return () => {
-      if (this.#isStopped(task)) for (const each of outer) this.#interrupted.add(each);
       unsubscribe?.();
       clearTimeout(timer);
-      stopTracking();
-      running.delete(task);
+      finishTask();
       this.#tasks.delete(task);
       this.#closers.delete(task);
       this.#advance();
@@ -188,15 +200,6 @@ export class Drain {
     return this.#closed.promise;
   }
 
-  /** Whether the calling task may have stopped early on the signal of an outer or a nested task. */
-  isInterrupted(task: Task): boolean {
-    return this.#interrupted.has(task) || this.enclosing().some((other) => other !== task && this.#isStopped(other));
-  }
-
-  #isStopped({ stop }: Task): boolean {
-    return this.#state !== 'open' && stop?.signal.aborted === true;
-  }
-
   /** Stops waiting for the running tasks. This is unsafe, and meant for test clusters. */
   abandon(): void {
     this.#tasks.clear();
@@ -204,11 +207,28 @@ export class Drain {
     this.#advance();
   }
 
+  /** A late task may never return, so it keeps the process alive only while it waits for zkl. */
+  #updateHold(): void {
+    this.#hold.set(this.isOverdue ? this.#waits > 0 : this.#tasks.size > 0);
+  }
+
   #advance(): void {
-    if (this.#tasks.size === 0) this.#hold.set(false);
+    this.#updateHold();
     if (this.#state === 'open' || this.#state === 'released') return;
     if (this.#tasks.size === this.#closers.size) this.#onlyClosersLeft.resolve();
-    if (this.#tasks.size === 0) this.#stopWaiting('released', () => this.#steps?.release());
+    if (this.#tasks.size === 0) this.#release().then(this.#closed.resolve, this.#closed.reject);
+  }
+
+  async #release(): Promise<void> {
+    this.#stopWaiting('released');
+    this.#released.abort(closedError());
+    if (this.#acquisitions.size > 0) {
+      const late = withResolvers<void>();
+      const timer = setTimeout(late.resolve, UNDO_MS);
+      await Promise.race([Promise.allSettled(this.#acquisitions), late.promise]);
+      clearTimeout(timer);
+    }
+    await this.#steps?.release();
   }
 
   #onHalfway(): void {
@@ -219,16 +239,17 @@ export class Drain {
   #onTimeout(): void {
     const when = `${this.timeoutMs} ms after the shutdown began. It keeps what it holds until it returns or the process exits. Make it stop sooner, or raise drainTimeoutMs`;
     for (const task of [...this.#tasks]) this.#reportStuck(task, when);
-    this.#stopWaiting('overdue', () => this.#steps?.onOverdue());
+    this.#stopWaiting('overdue');
+    this.#steps?.onOverdue();
+    this.#closed.resolve();
   }
 
-  #stopWaiting(state: 'overdue' | 'released', step: () => Promise<void> | undefined): void {
+  #stopWaiting(state: 'overdue' | 'released'): void {
     this.#state = state;
     clearTimeout(this.#timer);
-    this.#hold.set(false);
-    this.#overdue.abort(closedError());
+    this.#updateHold();
+    for (const phase of [this.#halfway, this.#overdue]) phase.abort(closedError());
     this.#onlyClosersLeft.resolve();
-    Promise.resolve(step()).then(this.#closed.resolve, this.#closed.reject);
   }
 
   #reportStuck(task: Task, when: string): void {

@@ -1,4 +1,5 @@
 import type { Operation } from '../shared/operation.js';
+import { enclosingTasks } from '../shared/tasks.js';
 
 /** How much later than its deadline an operation may time out, in milliseconds. */
 const COARSENESS_MS = 5;
@@ -17,14 +18,18 @@ interface Lane {
 export class Deadlines {
   readonly #lanes = new Map<number, Lane>();
   readonly #onDue: (operation: Operation) => void;
-  readonly #isBackground: boolean;
+  /** If set, only these operations keep the process alive. */
+  readonly #awaited: Set<Operation> | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
   #armedForMs = Number.POSITIVE_INFINITY;
   #count = 0;
 
-  /** @param isBackground - Pending operations do not keep the process alive. */
+  /**
+   * @param isBackground - Only the operations of an application's running function keep the process
+   *   alive. After the timeout of a shutdown, nothing else would let that function finish.
+   */
   constructor(onDue: (operation: Operation) => void, isBackground = false) {
-    this.#isBackground = isBackground;
+    this.#awaited = isBackground ? new Set() : undefined;
     this.#onDue = onDue;
   }
 
@@ -42,7 +47,8 @@ export class Deadlines {
     lane.last = operation;
     if (operation.deadlineAtMs < this.#armedForMs) this.#arm(operation.deadlineAtMs, nowMs);
     this.#count += 1;
-    if (this.#count === 1) this.#keepAlive(true);
+    if (this.#awaited !== undefined && enclosingTasks().length > 0) this.#awaited.add(operation);
+    if (this.#holders === 1) this.#keepAlive(true);
   }
 
   /** Removes an operation, if it is present. */
@@ -58,7 +64,8 @@ export class Deadlines {
     operation.earlier = undefined;
     operation.later = undefined;
     this.#count -= 1;
-    if (this.#count === 0) this.#keepAlive(false);
+    this.#awaited?.delete(operation);
+    if (this.#holders === 0) this.#keepAlive(false);
     // Keep the only remaining list even if it is empty, because the next call will need it.
     if (lane.first === undefined && this.#lanes.size > 1) this.#lanes.delete(operation.timeoutMs);
   }
@@ -68,17 +75,22 @@ export class Deadlines {
     this.#timer = undefined;
   }
 
+  /** The number of operations that keep the process alive. */
+  get #holders(): number {
+    return this.#awaited?.size ?? this.#count;
+  }
+
   #arm(atMs: number, nowMs: number): void {
     clearTimeout(this.#timer);
     this.#armedForMs = atMs;
     this.#timer = setTimeout(() => this.#onTimer(), Math.ceil(atMs - nowMs) + COARSENESS_MS);
-    this.#keepAlive(this.#count > 0);
+    this.#keepAlive(this.#holders > 0);
   }
 
   /** The timer outlives the last operation for reuse, but must not keep an idle process alive. */
   #keepAlive(on: boolean): void {
     const timer = this.#timer as { ref?: () => void; unref?: () => void } | undefined;
-    if (on && !this.#isBackground) timer?.ref?.();
+    if (on) timer?.ref?.();
     else timer?.unref?.();
   }
 

@@ -3,13 +3,14 @@ import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import { toBigint } from '../../base/zxid.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './holding.js';
+import { SessionHolding, type AcquireOptions } from './holding.js';
 import { observedHolding, observedWait } from './observed-locks.js';
-import { giveBack, PATIENTLY, Removal, type OnLoss, type OwnZnode } from './own-znode.js';
+import { giveBack, PATIENTLY, type OwnZnode } from './own-znode.js';
+import { Removal, type OnLoss } from './removal.js';
 import { PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
-import { limitIfAny, untilAborted } from './until-aborted.js';
+import { limitOf, untilAborted } from './until-aborted.js';
 import { closedError } from '../../engine/shared/drain.js';
 
 /** The queue to join, and the entries to wait for. */
@@ -155,11 +156,11 @@ export class Contender implements OwnZnode {
   }
 
   /**
-   * Returns the {@link Holding} of an entry that nothing blocks.
+   * Returns the {@link SessionHolding} of an entry that nothing blocks.
    *
    * @param stop - Aborts its signal during a shutdown. Default: the start of the shutdown does.
    */
-  hold(stop?: AbortSignal): Holding {
+  hold(stop?: AbortSignal): SessionHolding {
     const follow = (callback: OnLoss): (() => void) => {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       return this.#removal.tell(callback);
@@ -247,8 +248,8 @@ export function untilFirst(session: Session, terms: QueueTerms, options: Acquire
 }
 
 async function queue(session: Session, terms: QueueTerms, options: AcquireOptions): Promise<Contender> {
-  using limit = limitIfAny('acquire', terms.folder, options, session);
-  const signal = limit?.signal;
+  using limit = limitOf('acquire', terms.folder, options, session);
+  const { signal } = limit;
   const isExclusive = terms.prefix === LOCK_ENTRY_PREFIX && terms.waitsFor === undefined;
   for (;;) {
     const contender = await Contender.join(session, terms, signal, isExclusive);
@@ -287,11 +288,13 @@ async function joinIfFree(
 export async function holdIfFree(
   session: Session,
   terms: QueueTerms,
-  signal?: AbortSignal,
-): Promise<Holding | undefined> {
+  given?: AbortSignal,
+): Promise<SessionHolding | undefined> {
+  using limit = limitOf('tryAcquire', terms.folder, { signal: given }, session);
+  const { signal } = limit;
   const contender = await joinIfFree(session, terms, signal);
   if (contender === undefined) return undefined;
-  let holding: Holding | undefined;
+  let holding: SessionHolding | undefined;
   try {
     if (await untilAborted(contender.isFree(), signal)) holding = contender.hold();
   } finally {

@@ -1,8 +1,9 @@
 import type { Session } from '../../client/api/session.js';
-import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import type { OnLoss } from './own-znode.js';
-import { drainOf, internalsOf } from './lasting.js';
+import { SignalUse } from '../../engine/shared/signal-use.js';
+import { enclosingTasks, type Task } from '../../engine/shared/tasks.js';
+import type { OnLoss } from './removal.js';
+import { drainOf } from './lasting.js';
 
 /** Options that limit the wait for a lock, a permit or a leadership. */
 export interface AcquireOptions {
@@ -56,6 +57,8 @@ export class SessionHolding implements Holding {
   readonly #giveBack: () => Promise<void>;
   /** Asks the holder to stop because the client is closing. Ownership continues meanwhile. */
   readonly #stop: AbortSignal;
+  #task: Task | undefined;
+  #use: SignalUse | undefined;
   #leaveStop: (() => void) | undefined;
   #onEnd: ((reason: unknown) => void) | undefined;
   #controller: AbortController | undefined;
@@ -82,15 +85,19 @@ export class SessionHolding implements Holding {
     this.#session = session;
     this.#giveBack = giveBack;
     this.#stop = stop;
-    this.#count(1);
     if (follow !== undefined) this.#followLater(follow);
   }
 
   get signal(): AbortSignal {
+    this.#use ??= new SignalUse(this.untrackedSignal, { owner: this.#task, check: () => this.untrackedSignal });
+    return this.#use.take();
+  }
+
+  /** The signal for zkl's own use, which does not count as taken by the application. */
+  get untrackedSignal(): AbortSignal {
     const { signal } = this.#session;
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
-      checkOnRead(this.#controller.signal, () => this.signal);
       if (this.#ended !== undefined) this.#controller.abort(this.#ended.reason);
       else {
         this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
@@ -105,16 +112,34 @@ export class SessionHolding implements Holding {
 
   /** Why a holding has ended, if it has. A closing client aborts the signal before the end. */
   static endOf(holding: Pick<Holding, 'signal'>): { readonly reason: unknown } | undefined {
-    const { signal } = holding;
-    if (#ended in holding) return holding.#ended;
-    return signal.aborted ? signal : undefined;
+    if (!(#ended in holding)) return holding.signal.aborted ? holding.signal : undefined;
+    void holding.untrackedSignal;
+    return holding.#ended;
+  }
+
+  /** Creates the task of the function that runs under this holding. */
+  createTask(description: Omit<Task, 'stop'>): Task {
+    const stop = { signal: this.untrackedSignal, withinMs: this.#session.timeoutMs };
+    return (this.#task = { ...description, stop });
+  }
+
+  /** Call this when that function has finished. Returns why its work may be incomplete, if so. */
+  finishTask(): { readonly reason: unknown } | undefined {
+    const own = SessionHolding.endOf(this) ?? this.#task?.interruption;
+    this.#use?.finish();
+    const drain = drainOf(this.#session);
+    if (!drain.closing.aborted) return own;
+    // A job may have learned of the shutdown through a variable of an outer function. Repeating a
+    // finished job is allowed, but recording an unfinished one would lose it.
+    const outer = this.#task?.isJob === true ? enclosingTasks() : [];
+    return own ?? outer.find((task) => task.interruption)?.interruption;
   }
 
   /** Sets the function that is called when ownership ends. */
   onEnd(callback: (reason: unknown) => void): void {
     this.#onEnd = callback;
     // Reading the signal subscribes to the end of the session.
-    void this.signal;
+    void this.untrackedSignal;
   }
 
   release(): Promise<void> {
@@ -124,11 +149,6 @@ export class SessionHolding implements Holding {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
-  }
-
-  #count(change: number): void {
-    const session = internalsOf(this.#session);
-    if (session.holdings !== undefined) session.holdings += change;
   }
 
   #followLater(follow: (callback: OnLoss) => () => void): void {
@@ -159,7 +179,6 @@ export class SessionHolding implements Holding {
   #end(reason: unknown): void {
     if (this.#ended !== undefined) return;
     this.#ended = { reason };
-    this.#count(-1);
     this.#onEnd?.(reason);
     this.#leaveStop?.();
     this.#leaveSession?.();

@@ -1,3 +1,5 @@
+import type { Mirror } from '../../base/api/mirror.js';
+import type { Calls } from '../../client/api/calls.js';
 import type { Client } from '../../client/api/client.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
@@ -14,9 +16,7 @@ const PAUSE_MS = 250;
 /** The members for recipes of a client or session. An application's wrapper may lack them. */
 export function internalsOf(
   calls: object,
-): Partial<
-  Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy' | 'setIdle' | 'drain' | 'holdings' | 'namespace'>
-> {
+): Partial<Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy' | 'setIdle' | 'drain' | 'refresh' | 'namespace'>> {
   return calls;
 }
 
@@ -52,18 +52,35 @@ export function isPassing(error: unknown): boolean {
 }
 
 /**
- * Opens a session, retrying for as long as the cluster is unavailable.
+ * Opens a session, retrying for as long as the cluster is unavailable. After the timeout of a
+ * shutdown it makes only one more attempt, so that an outage cannot keep the process alive.
  *
  * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
 export async function openPatiently(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
   const pauseAfter = retryPause(client, options.signal, { waitsFromStart: true });
   for (;;) {
+    const isLast = drainOf(client).isOverdue;
     try {
       return await client.session(options);
     } catch (error) {
-      if (options.signal?.aborted === true || !isPassing(error)) throw error;
+      if (isLast || options.signal?.aborted === true || !isPassing(error)) throw error;
       await pauseAfter(error);
+    }
+  }
+}
+
+/** Opens a mirror, retrying for as long as the cluster is unavailable. */
+export async function mirrorPatiently(calls: Pick<Calls, 'mirror'>, path: string): Promise<Mirror> {
+  const { closing } = drainOf(calls);
+  const pauseAfter = retryPause(calls, closing, { waitsFromStart: true });
+  for (;;) {
+    try {
+      return await calls.mirror(path);
+    } catch (error) {
+      if (!isZklError(error) || !error.retryable || error.code === 'TOO_MANY_WATCHES') throw error;
+      await pauseAfter(error);
+      closing.throwIfAborted();
     }
   }
 }

@@ -1,5 +1,5 @@
 import type { Session } from '../../client/api/session.js';
-import { RELEASED, type Holding, type SessionHolding } from './holding.js';
+import { RELEASED, type SessionHolding } from './holding.js';
 import { internalsOf } from './lasting.js';
 
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
@@ -11,7 +11,7 @@ export function observedWait<T>(session: Session, path: string, acquired: Promis
  * Reports how long a lock is held, and whether it was lost. Closing the session counts as a
  * release.
  */
-export function observedHolding(session: Session, path: string, holding: SessionHolding): Holding {
+export function observedHolding(session: Session, path: string, holding: SessionHolding): SessionHolding {
   const { observer, diagnostics } = internalsOf(session);
   const onEnd = observer?.onLockHeld(path, holding.token);
   if (onEnd === undefined && diagnostics?.hasLogger !== true) return holding;

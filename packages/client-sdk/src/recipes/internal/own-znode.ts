@@ -2,7 +2,6 @@ import type { Calls } from '../../client/api/calls.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Session } from '../../client/api/session.js';
-import type { Watch } from '../../base/api/watch.js';
 import { diagnosticsOf, pause } from './lasting.js';
 
 /**
@@ -96,67 +95,5 @@ export async function giveBack(session: Session, own: OwnZnode, isRetry = false)
       .then(() => (session.signal.aborted ? undefined : giveBack(session, own, true)))
       .catch(() => undefined);
     throw error;
-  }
-}
-
-/** Called when a znode was deleted, or with an error when it can no longer be watched. */
-export type OnLoss = (failure?: Error) => void;
-
-/**
- * Watches a holder's znode for deletion. A failed watch also counts as a loss, because a holder
- * that cannot detect the deletion cannot trust its lock. The state is updated synchronously when
- * the event arrives, before any code resumes that awaits another event of the same message.
- */
-export class Removal {
-  readonly #watch: Watch;
-  #isIgnored = false;
-  #isKnown = false;
-  #failure: Error | undefined;
-  #callback: OnLoss | undefined;
-
-  /** @param from - The zxid of a state in which the znode existed. */
-  constructor(calls: Pick<Calls, 'watch'>, { path, czxid }: OwnZnode, from: bigint) {
-    const onEnd = (): void => this.#onEnd(undefined);
-    this.#watch = calls.watch(path, { types: ['deleted'], from });
-    this.#watch
-      .forEach((event) => {
-        // A reset may show a newer znode with the same path. Ours is gone in that case too.
-        if (event.type !== 'reset' || event.nodes.every(({ stat }) => stat.czxid !== czxid)) onEnd();
-      })
-      .then(onEnd, (error: Error) => this.#onEnd(error));
-  }
-
-  get isKnown(): boolean {
-    return this.#isKnown;
-  }
-
-  /** The error, if the watch failed. The znode may still exist in that case. */
-  get failure(): Error | undefined {
-    return this.#failure;
-  }
-
-  /**
-   * Calls `callback` on the loss, or immediately if it has already happened. Returns a function
-   * that stops the watch.
-   */
-  tell(callback: OnLoss): () => void {
-    this.#callback = callback;
-    if (this.#isKnown) callback(this.#failure);
-    return () => this.ignore();
-  }
-
-  ignore(): void {
-    this.#callback = undefined;
-    this.#isIgnored = true;
-    this.#watch.close();
-  }
-
-  #onEnd(failure: Error | undefined): void {
-    if (this.#isIgnored) return;
-    this.#isKnown = true;
-    this.#failure = failure;
-    const callback = this.#callback;
-    this.ignore();
-    callback?.(failure);
   }
 }

@@ -1,16 +1,17 @@
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { decodeText } from '../../engine/codec/data.js';
-import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from './contender.js';
-import type { Holding } from './holding.js';
+import type { SessionHolding } from './holding.js';
 import { diagnosticsOf, drainOf, isPassing, pause } from './lasting.js';
-import { PATIENTLY, Removal } from './own-znode.js';
+import { PATIENTLY } from './own-znode.js';
+import { Removal } from './removal.js';
 import { coordinate } from './partition-coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-records.js';
-import type { Task } from '../../engine/shared/drain.js';
+import { isAbortError, SignalUse } from '../../engine/shared/signal-use.js';
+import type { Task } from '../../engine/shared/tasks.js';
 
 /**
  * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
@@ -161,7 +162,7 @@ export class PartitionWorker<P> {
       this.#fail(error);
     }
     // The lock is also lost if it cannot be watched, which would happen again on every retry.
-    const lost: unknown = holding.signal.reason;
+    const lost: unknown = holding.untrackedSignal.reason;
     if (isZklError(lost) && !this.#isTransient(lost)) this.#fail(lost);
     // A refused release is retried in the background.
     holding.release().catch(() => undefined);
@@ -169,7 +170,7 @@ export class PartitionWorker<P> {
   }
 
   /** Resolves with undefined if another client deletes the queue entry during the wait. */
-  async #acquire(name: string, revoked: AbortSignal): Promise<Holding | undefined> {
+  async #acquire(name: string, revoked: AbortSignal): Promise<SessionHolding | undefined> {
     const { path, data } = this.#settings;
     const terms = { folder: `${path}/partitions/${name}`, prefix: 'lock-', data };
     const turn = this.#requests.length < REQUESTS_MAX ? undefined : this.#requests.shift();
@@ -185,16 +186,15 @@ export class PartitionWorker<P> {
   }
 
   /** @throws the error that must stop the worker. */
-  async #handle(partition: P, holding: Holding, revoked: AbortSignal): Promise<void> {
+  async #handle(partition: P, holding: SessionHolding, revoked: AbortSignal): Promise<void> {
     const { path, handler, onError } = this.#settings;
     // The release aborts the holding's signal, which detaches this one.
-    const { signal } = joinSignals([revoked, holding.signal]);
+    const { signal } = joinSignals([revoked, holding.untrackedSignal]);
     const checked = (): AbortSignal => {
       // Reading the holding's signal checks the session's expiry against the clock.
-      void holding.signal;
+      void holding.untrackedSignal;
       return signal;
     };
-    checkOnRead(signal, checked);
     if (checked().aborted) return;
     const task: Task = {
       name: `The handler of partition ${String(partition)} of ${path}`,
@@ -203,19 +203,20 @@ export class PartitionWorker<P> {
       onStuck: onError && ((error) => this.#report(error, partition)),
     };
     const startedAtMs = performance.now();
+    let use: SignalUse | undefined;
     try {
       const owned = {
         partition,
         token: holding.token,
         get signal() {
-          return checked();
+          return (use ??= new SignalUse(signal, { owner: task, check: checked })).take();
         },
       };
       await drainOf(this.#session).run(task, () => handler(owned));
       await new Promise<void>((resolve) => void onAbort(signal, resolve));
     } catch (error) {
       if (!checked().aborted && onError === undefined) throw error;
-      if (!isAbortOf(signal, error)) this.#report(error, partition);
+      if (!signal.aborted || !isAbortError(error, signal.reason)) this.#report(error, partition);
       if (!signal.aborted) void this.#countFailure(String(partition), startedAtMs);
     }
   }
@@ -299,10 +300,4 @@ export class PartitionWorker<P> {
     this.#ended.abort(reason);
     for (const controller of this.#assigned.values()) controller.abort(reason);
   }
-}
-
-/** Whether an error only says that the signal was aborted, as `fetch` and Node.js report that. */
-function isAbortOf(signal: AbortSignal, error: unknown): boolean {
-  if (!signal.aborted) return false;
-  return error === signal.reason || isZklError(error, 'ABORTED') || (error as Error | undefined)?.name === 'AbortError';
 }

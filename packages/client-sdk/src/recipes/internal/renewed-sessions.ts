@@ -28,23 +28,27 @@ export async function* renewedSessions(
   timeoutMs: number | undefined,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<RenewedSession, void, undefined> {
-  using opening = joinSignals([signal, drainOf(client).closing]);
+  const drain = drainOf(client);
+  const shutdown = drain.workSignal();
+  using opening = joinSignals([signal, shutdown]);
   const finishRun = trackRun(client, path);
   try {
     while (!opening.signal.aborted) {
       const session = await openPatiently(client, { timeoutMs, signal: opening.signal });
       // The session knows the drain even if the application has wrapped its client.
-      using stop = joinSignals([signal, drainOf(session).closing]);
+      using stop = joinSignals([opening.signal, drainOf(session).workSignal()]);
       try {
         if (!stop.signal.aborted) yield { session, stop: stop.signal };
       } finally {
         await session.close({ timeoutMs: CLOSE_MS });
       }
-      if (stop.signal.aborted) return;
+      if (stop.signal.aborted) break;
     }
   } catch (error) {
-    if (!opening.signal.aborted && !isZklError(error, 'CLIENT_CLOSED')) throw error;
+    if (!opening.signal.aborted && !drain.isOverdue && !isZklError(error, 'CLIENT_CLOSED')) throw error;
   } finally {
     finishRun();
   }
+  // The recipe finishes without an error, so a function around it cannot tell that it was stopped.
+  if (signal?.aborted !== true) drain.interruptCallers();
 }

@@ -1,6 +1,10 @@
+import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
+import { flag, wholeNumber } from '../../base/options/validate.js';
+import type { Drain } from '../../engine/shared/drain.js';
 import type { Client } from '../../client/api/client.js';
-import type { Session } from '../../client/api/session.js';
-import { internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';
+import type { Session, SessionOptions } from '../../client/api/session.js';
+import { drainOf, internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';
+import type { SessionHolding } from './holding.js';
 import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 import { trackRun } from './duplicate-runs.js';
@@ -21,12 +25,13 @@ function closeIdle(): void {
 }
 
 /**
- * The session that all `withLock` and `runOnce` calls on one client share. It is opened for the
- * first call, and closed a minute after the last.
+ * The session that the calls of `withLock` and `runOnce` share if they have the same client and
+ * session options. It is opened for the first call, and closed a minute after the last.
  */
 class SharedSession {
   readonly #client: Pick<Client, 'session'>;
-  readonly #endsWithConnection: boolean;
+  readonly #options: SessionOptions;
+  readonly #onUnused: () => void;
   #session: Promise<Session> | undefined;
   /** Stops the attempts to open the session, which would keep the process alive. */
   #opening: AbortController | undefined;
@@ -34,15 +39,15 @@ class SharedSession {
   #users = 0;
   #idle: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(client: Pick<Client, 'session'>, endsWithConnection: boolean) {
+  constructor(client: Pick<Client, 'session'>, options: SessionOptions, onUnused: () => void) {
     this.#client = client;
-    this.#endsWithConnection = endsWithConnection;
+    this.#options = options;
+    this.#onUnused = onUnused;
   }
 
   /** Registers a user of the session. Returns a function that unregisters it. */
   join(): () => void {
     this.#users += 1;
-    // A session with other users is idle only if a closing client has stopped waiting for them.
     if (this.#users === 1) this.#wake();
     // After an outage or a pause of the process, the session could expire under its next lock.
     const open = this.#users === 1 ? this.#open : undefined;
@@ -54,7 +59,7 @@ class SharedSession {
   }
 
   #rest(): void {
-    if (this.#session === undefined) return;
+    if (this.#session === undefined) return this.#onUnused();
     const session = internalsOf(this.#open ?? {});
     session.setIdle?.(true);
     const mayHoldLock = this.#open !== undefined && sessionsWithFailedRelease.has(this.#open);
@@ -80,8 +85,7 @@ class SharedSession {
     // If several callers find that the session has ended, only the first opens a new one.
     if (this.#session === present || this.#session === undefined) {
       const { signal } = (this.#opening = new AbortController());
-      const options = { endsWithConnection: this.#endsWithConnection, signal };
-      this.#session = openPatiently(this.#client, options).then((session) => {
+      this.#session = openPatiently(this.#client, { ...this.#options, signal }).then((session) => {
         if (signal.aborted) return session;
         this.#open = session;
         onAbort(session.signal, () => this.#open === session && this.#close());
@@ -96,12 +100,45 @@ class SharedSession {
     const session = this.#session;
     this.#session = this.#open = undefined;
     this.#opening?.abort();
+    if (this.#users === 0) this.#onUnused();
     session?.then((open) => open.close({ timeoutMs: CLOSE_MS })).catch(() => undefined);
   };
 }
 
-/** The shared sessions by client: index 0 without `endsWithConnection`, and index 1 with it. */
-const sessions = [false, true].map(() => new WeakMap<Pick<Client, 'session'>, SharedSession>());
+/** The options of a recipe that select its session. */
+export interface SessionTerms {
+  readonly sessionTimeoutMs?: number | undefined;
+  readonly endsWithConnection?: boolean | undefined;
+}
+
+const sessions = new WeakMap<Pick<Client, 'session'>, Map<string, SharedSession>>();
+
+function sharedSessionOf(client: Pick<Client, 'session'>, terms: SessionTerms): SharedSession {
+  const endsWithConnection = flag('endsWithConnection', terms.endsWithConnection, false);
+  const timeoutMs = wholeNumber('sessionTimeoutMs', terms.sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0) || undefined;
+  const known = sessions.get(client) ?? new Map<string, SharedSession>();
+  const key = `${timeoutMs ?? 'default'} ${endsWithConnection}`;
+  const shared =
+    known.get(key) ?? new SharedSession(client, { timeoutMs, endsWithConnection }, () => known.delete(key));
+  sessions.set(client, known.set(key, shared));
+  return shared;
+}
+
+/**
+ * Gives the function of a new holder its whole session timeout. Throws, and releases the lock, if
+ * the signal is aborted or the session ends meanwhile.
+ */
+export async function refreshFor(held: SessionHolding, session: Session, signal: AbortSignal): Promise<void> {
+  const refreshing = internalsOf(session).refresh?.();
+  if (refreshing === undefined) return;
+  try {
+    await untilAborted(refreshing, signal);
+    session.signal.throwIfAborted();
+  } catch (error) {
+    held.release().catch(() => undefined);
+    throw error;
+  }
+}
 
 /** One call's use of the shared session. The call must `leave` when it has finished. */
 export class SessionUse {
@@ -111,17 +148,20 @@ export class SessionUse {
   #session: Session | undefined;
 
   /** @param path - The path of the lock. */
-  constructor(client: Pick<Client, 'session'>, path: string, endsWithConnection: boolean) {
-    const known = sessions[Number(endsWithConnection)]!;
+  constructor(client: Pick<Client, 'session'>, path: string, terms: SessionTerms = {}) {
     this.#client = client;
-    this.#shared = known.get(client) ?? new SharedSession(client, endsWithConnection);
-    known.set(client, this.#shared);
+    this.#shared = sharedSessionOf(client, terms);
     const leave = this.#shared.join();
     const finishRun = trackRun(client, path, client);
     this.leave = () => {
       finishRun();
       leave();
     };
+  }
+
+  /** For `limitOf`. */
+  get drain(): Drain {
+    return drainOf(this.#client);
   }
 
   /** The session of the latest attempt. */
@@ -135,7 +175,9 @@ export class SessionUse {
     for (;;) {
       signal.throwIfAborted();
       this.#session = undefined;
-      const session = (this.#session = await untilAborted(this.#shared.open(), signal));
+      const session = (this.#session = await this.#open(signal));
+      // The heartbeat travels beside the request for the lock, so `refreshFor` rarely has to wait.
+      void internalsOf(session).refresh?.();
       try {
         return await attempt(session);
       } catch (error) {
@@ -144,6 +186,16 @@ export class SessionUse {
         if (!isPassing(error)) throw error;
         await pauseAfter(error);
       }
+    }
+  }
+
+  async #open(signal: AbortSignal): Promise<Session> {
+    try {
+      return await untilAborted(this.#shared.open(), signal);
+    } catch (error) {
+      // Without the shutdown, the call would have waited for the cluster.
+      if (this.drain.isOverdue && isPassing(error)) this.drain.interruptCallers();
+      throw error;
     }
   }
 

@@ -4,9 +4,9 @@ import { badArguments, show } from '../../base/options/validate.js';
 import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
-import { internalsOf } from './lasting.js';
+import { drainOf, internalsOf } from './lasting.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { closedError } from '../../engine/shared/drain.js';
+import { closedError, type Wait } from '../../engine/shared/drain.js';
 
 /**
  * Settles like `promise`, or rejects with the signal's reason if the signal is aborted first. The
@@ -39,26 +39,25 @@ export async function untilEvent(
   throw closedError();
 }
 
-/** The signal that ends a wait. Dispose of it after the wait. */
-type Limit = Disposable & { readonly signal: AbortSignal };
-
 /**
- * Combines the caller's signal and timeout into one signal. If the cluster is unavailable at the
- * timeout, the `TimeoutError` says so and has the failure as its `cause`.
+ * Combines the caller's signal, its timeout and the client's shutdown into one signal. If the
+ * cluster is unavailable at the timeout, the `TimeoutError` has the failure as its `cause`.
  *
  * @param call - The name of the calling method, for error messages.
  * @param path - The path that the caller waits for, which the `TimeoutError` names.
  * @param via - The client or session on which the caller waits.
- * @param stop - Also ends the wait.
+ * @param what - Decides when a shutdown ends the wait: see `Drain.wait`.
  * @throws {@link BadArgumentsError} if an option is invalid or unknown.
  */
-export function limitOf(call: string, path: string, options: CallOptions, via: object, stop?: AbortSignal): Limit {
+export function limitOf(call: string, path: string, options: CallOptions, via: object, what?: 'lock' | 'event'): Wait {
   checkCallOptions(call, options, []);
   const { signal, timeoutMs = Infinity } = options;
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
     throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
+  const wait = drainOf(via).wait(what);
+  if (signal === undefined && timeoutMs === Infinity) return wait;
   let timeout: DOMException | undefined;
-  const joined = new JoinedSignal([signal, stop], timeoutMs, () => {
+  const joined = new JoinedSignal([signal, wait.signal], timeoutMs, () => {
     // A request that is merely on its way when a short wait ends is not the cluster's fault.
     const cause = internalsOf(via).stalledBy?.(Math.min(500, Math.max(100, timeoutMs / 2)));
     const why = cause instanceof Error ? `, because the cluster did not serve the request. ${cause.message}` : '';
@@ -67,17 +66,11 @@ export function limitOf(call: string, path: string, options: CallOptions, via: o
   });
   const release = (): void => {
     joined.release();
+    wait[dispose]();
     // The error was created in a timer. Here it passes the function that the application awaits.
     recaptureStack(timeout, release);
   };
   return { signal: joined.signal, [dispose]: release };
-}
-
-/** Like `limitOf`, but allocates no signal in the common case that neither option is set. */
-export function limitIfAny(call: string, path: string, options: CallOptions, via: object): Limit | undefined {
-  if (options.signal !== undefined || options.timeoutMs !== undefined) return limitOf(call, path, options, via);
-  checkCallOptions(call, options, []);
-  return undefined;
 }
 
 /**

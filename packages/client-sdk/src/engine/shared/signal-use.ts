@@ -1,0 +1,91 @@
+import { isZklError } from '../../base/api/zkl-error.js';
+import { checkOnRead } from '../../base/signals/check-on-read.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import { enclosingTasks, interrupt, isRunning, type Task } from './tasks.js';
+
+/** Options of {@link SignalUse}. */
+export interface SignalUseOptions {
+  /** The task that the lock is held for. A handle has none. */
+  readonly owner?: Task | undefined;
+  /** Called before each read of the signal, which it may abort. */
+  readonly check?: () => unknown;
+  /** Why the signal was aborted. Default: its `reason`. */
+  readonly reason?: () => unknown;
+}
+
+/**
+ * Records which tasks have taken the signal of one lock, and interrupts them when it is aborted: a
+ * function that returns after that looks the same whether it has finished or given up.
+ *
+ * A shutdown interrupts every task in which the signal was taken or read. The loss of the lock
+ * interrupts only its own function and those inside it, because an outer one can take it again.
+ */
+export class SignalUse {
+  readonly #signal: AbortSignal;
+  readonly #owner: Task | undefined;
+  readonly #check: (() => unknown) | undefined;
+  /** For each task that has used the signal, whether it runs under the lock. */
+  readonly #users = new Map<Task, boolean>();
+  #pruneAtSize = 16;
+  #isFinished = false;
+  #abort: { readonly reason: unknown } | undefined;
+
+  /** From now on, reading the signal or listening to it counts as taking it. */
+  constructor(signal: AbortSignal, { owner, check, reason }: SignalUseOptions = {}) {
+    this.#signal = signal;
+    this.#owner = owner;
+    this.#check = check;
+    onAbort(signal, () => {
+      this.#abort = { reason: reason?.() ?? signal.reason };
+      this.#interruptUsers();
+    });
+    checkOnRead(signal, () => this.take());
+    const listen = signal.addEventListener.bind(signal);
+    const value = (...values: Parameters<typeof listen>): void => {
+      this.take();
+      listen(...values);
+    };
+    Object.defineProperty(signal, 'addEventListener', { configurable: true, writable: true, value });
+  }
+
+  /** Hands the signal to the calling code of the application. */
+  take(): AbortSignal {
+    this.#check?.();
+    if (!this.#isFinished) this.#addUsers();
+    return this.#signal;
+  }
+
+  /** The work is over, so a later abort interrupts nothing. */
+  finish(): void {
+    this.#isFinished = true;
+    this.#users.clear();
+  }
+
+  #addUsers(): void {
+    if (this.#users.size >= this.#pruneAtSize) this.#prune();
+    let isUnderLock = false;
+    for (const task of enclosingTasks()) this.#users.set(task, (isUnderLock ||= task === this.#owner));
+    // The caller may have no async context.
+    if (this.#owner !== undefined) this.#users.set(this.#owner, true);
+    this.#interruptUsers();
+  }
+
+  #interruptUsers(): void {
+    if (this.#abort === undefined) return;
+    const { reason } = this.#abort;
+    const isShutdown = isZklError(reason, 'CLIENT_CLOSED');
+    for (const [task, isUnderLock] of this.#users) if (isShutdown || isUnderLock) interrupt([task], reason);
+    this.#users.clear();
+  }
+
+  /** A term can last for months, and see millions of nested functions. */
+  #prune(): void {
+    for (const task of this.#users.keys()) if (!isRunning(task)) this.#users.delete(task);
+    this.#pruneAtSize = 2 * this.#users.size + 16;
+  }
+}
+
+/** Whether an error only says that the signal was aborted, as `fetch` and Node.js report that. */
+export function isAbortError(error: unknown, reason: unknown): boolean {
+  return error === reason || isZklError(error, 'ABORTED') || (error as Error | undefined)?.name === 'AbortError';
+}
