@@ -27,6 +27,13 @@ it('reports neither a chain, nor a session whose tasks queue behind each other',
   expect(groupsOf(lock('a', [1], [1]), lock('b', [1], [1]))).toEqual([]);
 });
 
+it('does not count waiting for a job, but finds a cycle of locks among the same sessions', () => {
+  const jobs = [lock('/run-once/invoices/running-7', [1], [2]), lock('/jobs/export/running-2030-01-01', [2], [1])];
+  expect(groupsOf(...jobs)).toEqual([]);
+  expect(groupsOf(...jobs, lock('a', [1], [2]))).toEqual([]);
+  expect(groupsOf(...jobs, lock('a', [1], [2]), lock('b', [2], [1]))).toEqual(['b a']);
+});
+
 it('handles a cycle that is longer than the call stack', () => {
   const locks = Array.from({ length: 20_000 }, (_, at) => lock(String(at), [at], [(at + 1) % 20_000]));
   expect(findDeadlocks(locks).map(({ length }) => length)).toEqual([20_000]);
