@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { simulate, type Scenario, type Simulation } from '@zkl/testing/simulation';
-import { beforeAll, describe, expect, test } from 'vitest';
+import { beforeAll, describe, expect, onTestFinished, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { openDatabase, postgresBin, type Database } from '../support/postgres.js';
 import { fileOf, modules } from './load-program.js';
@@ -99,6 +99,38 @@ describe.skipIf(postgresBin === undefined)('with PostgreSQL', () => {
       await sim.sleep(3_000);
       assert.deepEqual(outcomes, [code, 'committed']);
     }, options);
+  });
+
+  test.each([
+    { timeoutMs: 0, served: 25 },
+    { timeoutMs: 45_000, served: 20 },
+  ])('each process has max connections, and its other callers wait in order: %o', async ({ timeoutMs, served }) => {
+    pool.options.connectionTimeoutMillis = timeoutMs;
+    onTestFinished(() => void delete pool.options.connectionTimeoutMillis);
+    await simulate(async (sim) => {
+      const logs = { a: [] as number[], b: [] as number[] };
+      const errors: string[] = [];
+      for (const [name, log] of Object.entries(logs))
+        sim.process(name, (p) => {
+          const db = p.postgres(pool);
+          const request = async (id: number): Promise<void> => {
+            const connection = await db.connect();
+            log.push(id);
+            await connection.query('SELECT');
+            await sleep(30_000);
+            connection.release();
+          };
+          for (let id = 0; id < 25; id += 1) request(id).catch((error: Error) => errors.push(error.message));
+        });
+      await sim.faults(1_000, ['clockJump']);
+      assert.deepEqual([logs.a.length, logs.b.length], [10, 10]);
+      // The scenario's own queries do not wait for the processes.
+      await balances(sim);
+      await sim.sleep(100_000);
+      for (const log of Object.values(logs)) assert.deepEqual(log, [...Array(served).keys()]);
+      assert.deepEqual(errors, Array(2 * (25 - served)).fill('timeout exceeded when trying to connect'));
+    }, options);
+    expect(pool.options.max).toBe(10);
   });
 
   test('the SQL of docs/locks.md loses no deposit', async () => {

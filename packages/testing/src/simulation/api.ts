@@ -82,7 +82,8 @@ export interface SimulatedProcess {
   /**
    * Puts a `Pool` of the package `pg` behind the simulated network. The result has `query`,
    * `connect` and `end`, with promises. A statement waits for a lock in virtual time, and a
-   * transaction rolls back when its process dies or its connection is reset.
+   * transaction rolls back when its process dies or its connection is reset. Each result has
+   * up to the pool's `max` connections, and further callers wait for one.
    */
   postgres<T extends PostgresPool>(pool: T): T;
   /**
@@ -105,7 +106,7 @@ export interface RunOptions {
 /** The part of a `Pool` of the package `pg` that the simulation uses. */
 export interface PostgresPool {
   readonly totalCount: number;
-  readonly options?: { readonly max?: number | undefined };
+  readonly options?: { readonly max?: number | undefined; readonly connectionTimeoutMillis?: number | undefined };
   connect(): Promise<unknown>;
 }
 

@@ -55,12 +55,16 @@ function stopLoop(owner: ScheduledProcess, resource: object): void {
   throw failure;
 }
 
+/** Node.js caches the `Date` header of responses with a timer that runs no application code. */
+const isCachingDate = (): boolean => /\(node:internal\/http:/.test(siteOf(isCachingDate, 10).stack ?? '');
+
 function init(id: number, type: string, _trigger: number, resource: object): void {
   const owner = running();
   if (owner === undefined) return;
   if ((owner.scheduler.work += 1) > WORK_MAX) stopLoop(owner, resource);
   if (type === 'PROMISE') return onPromise(resource);
   if (type === 'zkl.timer' || type === 'TickObject') return;
+  if (type === 'Timeout' && isCachingDate()) return;
   // Vitest 3 sets a timeout for each request of a module.
   if (UNCONTROLLED.test(type) && !isLoadingModule()) failIo(owner, type);
   if (type === 'MESSAGEPORT') ownPorts.add(resource);

@@ -25,6 +25,37 @@ const RAISE_DEADLOCK = "DO $$ BEGIN RAISE deadlock_detected USING MESSAGE = 'dea
 
 const backendsOfPools = new WeakMap<PostgresPool, Set<PostgresBackend>>();
 
+/** By how much `borrow` has raised the `max` of each real pool. */
+const borrowedCounts = new WeakMap<PostgresPool, number>();
+
+/** The `max` that the application gave to a pool. */
+export function connectionsMaxOf(pool: PostgresPool): number {
+  return (pool.options?.max ?? Infinity) - (borrowedCounts.get(pool) ?? 0);
+}
+
+/**
+ * Takes a real connection that does not count against `max`. One real pool serves the pools of all
+ * processes, and a wait in it would never end, because virtual time stands still meanwhile.
+ */
+async function borrow(pool: PostgresPool): Promise<RealConnection> {
+  const raiseMax = (by: number): void => {
+    if (pool.options?.max !== undefined) Object.assign(pool.options, { max: pool.options.max + by });
+    borrowedCounts.set(pool, (borrowedCounts.get(pool) ?? 0) + by);
+  };
+  raiseMax(1);
+  try {
+    const real = (await pool.connect()) as RealConnection;
+    const release = (): void => {
+      real.release();
+      raiseMax(-1);
+    };
+    return { query: (...values) => real.query(...values), release };
+  } catch (error) {
+    raiseMax(-1);
+    throw error;
+  }
+}
+
 /** `NOWAIT` fails with the same code, but from another routine. */
 function isLockTimeout(error: unknown): boolean {
   const { code, routine } = error as { code?: string; routine?: string };
@@ -105,9 +136,7 @@ export class PostgresBackend {
   /** A failure here is no simulated fault, so the application must not be able to hide it. */
   async #connect(): Promise<RealConnection> {
     try {
-      const max = this.#pool.options?.max ?? Infinity;
-      if (this.#all.size >= max) throw new Error(`all ${max} are in use. Release them, or raise max of the pool`);
-      const real = (await this.#pool.connect()) as RealConnection;
+      const real = await borrow(this.#pool);
       this.#all.add(this);
       await real.query("SET lock_timeout = '5ms'");
       return real;

@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import type { PostgresPool } from './api.js';
 import { check } from './check.js';
-import { PostgresBackend } from './postgres-backend.js';
+import { connectionsMaxOf, PostgresBackend } from './postgres-backend.js';
 import { connectionReset, LATENCY_MS_MAX, type Send } from './remote.js';
 import type { ScheduledProcess } from './scheduler.js';
 
@@ -10,15 +10,19 @@ class Connection extends EventEmitter {
   readonly #send: Send;
   readonly #backend: PostgresBackend;
   readonly #process: ScheduledProcess;
-  readonly #idle: Connection[];
+  readonly #onRelease: () => void;
   #last: Promise<unknown> = Promise.resolve();
   #isClosed = false;
 
-  constructor(send: Send, process: ScheduledProcess, pool: PostgresPool, idle: Connection[]) {
+  constructor(send: Send, process: ScheduledProcess, pool: PostgresPool, onRelease: () => void) {
     super();
-    [this.#send, this.#process, this.#idle] = [send, process, idle];
+    [this.#send, this.#process, this.#onRelease] = [send, process, onRelease];
     this.#backend = new PostgresBackend(process, pool);
     process.onKill.push(() => this.#close());
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   query(...values: unknown[]): Promise<unknown> {
@@ -34,7 +38,7 @@ class Connection extends EventEmitter {
   /** As in `pg`, a transaction that was left open continues with the connection's next user. */
   release(destroys?: unknown): void {
     if (destroys) this.#close();
-    if (!this.#isClosed) this.#idle.push(this);
+    this.#onRelease();
   }
 
   #close(): void {
@@ -46,6 +50,63 @@ class Connection extends EventEmitter {
       .sleep(2 * LATENCY_MS_MAX)
       .then(() => scheduler.outside({ what: 'ROLLBACK', site: {} }, () => this.#backend.close()))
       .catch((error: unknown) => scheduler.fail(error));
+  }
+}
+
+/** The connections of one simulated pool. When `max` are in use, callers wait in their order. */
+class Connections {
+  readonly #send: Send;
+  readonly #process: ScheduledProcess;
+  readonly #pool: PostgresPool;
+  readonly #idle: Connection[] = [];
+  readonly #busy = new Set<Connection>();
+  readonly #waiters = new Set<() => void>();
+
+  constructor(send: Send, process: ScheduledProcess, pool: PostgresPool) {
+    [this.#send, this.#process, this.#pool] = [send, process, pool];
+  }
+
+  async take(): Promise<Connection> {
+    if (this.#busy.size < connectionsMaxOf(this.#pool)) return this.#checkOut();
+    const what = 'a connection of its database pool';
+    this.#process.log('waits for', what);
+    return this.#process.waitFor(what, this.#process.keepAlive(this.#wait()));
+  }
+
+  closeIdle(): void {
+    for (const connection of this.#idle.splice(0)) connection.release(true);
+  }
+
+  #wait(): Promise<Connection> {
+    return new Promise((resolve, reject) => {
+      const serve = (): void => {
+        clearTimeout(timer);
+        resolve(this.#checkOut());
+      };
+      const giveUp = (): void => {
+        this.#waiters.delete(serve);
+        reject(new Error('timeout exceeded when trying to connect'));
+      };
+      const timeoutMs = this.#pool.options?.connectionTimeoutMillis;
+      const timer = timeoutMs ? setTimeout(giveUp, timeoutMs) : undefined;
+      this.#waiters.add(serve);
+    });
+  }
+
+  #checkOut(): Connection {
+    const connection: Connection =
+      this.#idle.pop() ?? new Connection(this.#send, this.#process, this.#pool, () => this.#checkIn(connection));
+    this.#busy.add(connection);
+    return connection;
+  }
+
+  #checkIn(connection: Connection): void {
+    if (!this.#busy.delete(connection)) return;
+    if (!connection.isClosed) this.#idle.push(connection);
+    const [serve] = this.#waiters;
+    if (serve === undefined) return;
+    this.#waiters.delete(serve);
+    serve();
   }
 }
 
@@ -64,22 +125,21 @@ function rejectCallbacks({ scheduler }: ScheduledProcess, values: unknown[]): vo
 
 export function simulatedPool<T extends PostgresPool>(send: Send, process: ScheduledProcess, pool: T): T {
   check('totalCount' in Object(pool), 'pool', pool?.constructor.name, 'a Pool of the package pg');
-  const idle: Connection[] = [];
-  const take = (): Connection => idle.pop() ?? new Connection(send, process, pool, idle);
+  const connections = new Connections(send, process, pool);
   // Query builders recognise a pool by the name of its class.
   class Pool extends EventEmitter {
     async connect(...values: unknown[]): Promise<Connection> {
       rejectCallbacks(process, values);
-      return take();
+      return connections.take();
     }
 
     async query(...values: unknown[]): Promise<unknown> {
-      const connection = take();
+      const connection = await connections.take();
       return connection.query(...values).finally(() => connection.release());
     }
 
     async end(): Promise<void> {
-      for (const connection of idle.splice(0)) connection.release(true);
+      connections.closeIdle();
     }
   }
   return new Pool() as unknown as T;

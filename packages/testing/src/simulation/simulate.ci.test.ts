@@ -2,6 +2,7 @@ import assert from 'node:assert/strict';
 import crypto from 'node:crypto';
 import fs from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { IncomingMessage, ServerResponse } from 'node:http';
 import { Socket } from 'node:net';
 import os from 'node:os';
 import { join } from 'node:path';
@@ -382,6 +383,11 @@ describe('a trace', () => {
       /a still holds \/a\n.* a has waited for \/b since .*, held by b\n.* b still holds \/b\n.* held by a/,
     );
   });
+});
+
+test('a process can write an HTTP response without a socket, as the inject of Fastify does', async () => {
+  const respond = () => new ServerResponse(new IncomingMessage(new Socket())).writeHead(200).end('ok').headersSent;
+  expect(await inProcess(respond)).toBe(true);
 });
 
 describe('rejects', () => {
