@@ -23,6 +23,8 @@ const seconds = z.number().transform((value) => value * 1_000);
 const sorted = z.array(z.string()).transform((names) => names.toSorted());
 const unique = z.array(z.string()).transform((names) => new Set(names));
 const renamed = z.object({ s: z.number().optional() }).transform(({ s }) => ({ ms: s && s * 1_000 }));
+const uncommented = z.object({ hosts: z.array(z.string()).transform((all) => all.filter((host) => host[0] !== '#')) });
+const flattened = z.union([z.object({ db: uncommented }).transform(({ db }) => db), uncommented]);
 const hosts = z.array(z.object({ id: z.number(), on: z.boolean() }));
 
 describe('an update of JSON', () => {
@@ -62,6 +64,8 @@ describe('an update of JSON', () => {
     ],
     ['a removal from a sorted list', sorted, ['b', 'a'], ['a'], ['a']],
     ['an addition to a sorted list', sorted, ['b'], ['b', 'a'], ['b', 'a']],
+    ['the removal of a renamed field', renamed, { s: 1 }, {}, {}],
+    ['a migration, with unknown fields', flattened, { db: { hosts: ['a'] }, x: 1 }, { hosts: [] }, { hosts: [], x: 1 }],
     ['input of another type', z.stringbool(), 'yes', 'no', 'no'],
     ['input of another shape', renamed, { s: 1 }, { s: 2 }, { s: 2 }],
     [
@@ -88,7 +92,9 @@ describe('an update of JSON', () => {
     ['a new converted number', z.array(seconds), [5], [5_000, 7_000]],
     ['a set', unique, ['a'], new Set(['b'])],
     ['a renamed field', renamed, { s: 1 }, { ms: 2_000 }],
-    ['the removal of a renamed field', renamed, { s: 1 }, {}],
+    ['a value that the schema replaces by its fallback', z.enum(['a', 'b']).catch('a'), 'b', 'c'],
+    ['a migration that would drop an unknown field', flattened, { db: { hosts: ['a'], x: 1 } }, { hosts: ['b'] }],
+    ['a migration that would drop a filtered element', flattened, { db: { hosts: ['a', '#c'] } }, { hosts: ['b'] }],
     ['a converted number with a limit', seconds.transform((ms) => Math.min(ms, 30_000)), 5, 6_000],
     ['an element that may be renamed or new', hosts, [{ id: 1, on: true, x: 1 }], [{ id: 2, on: true }]],
     [

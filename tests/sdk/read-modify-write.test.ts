@@ -1,6 +1,6 @@
 import { AtomicValue, fencedGet, fencedSet, jsonCodec, liveValue, withLock } from '@zkl/client-sdk';
 import { startTestCluster } from '@zkl/testing';
-import { afterAll, describe, expect, expectTypeOf, it } from 'vitest';
+import { afterAll, describe, expect, expectTypeOf, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { PATIENCE_MS } from '../support/until.js';
 import { failure } from './support.js';
@@ -58,6 +58,11 @@ describe('a schema that converts one field and lacks another', () => {
     expect(await textOf('/edited')).toBe('{"delay":2,"n":3,"zone":"a"}');
   });
 
+  it('does not let a live value store a list of its default as input', async () => {
+    await using live = await liveValue(client, '/list', { schema: z.array(schema), default: [options.default] });
+    expect((await failure(live.set([{ delay: 2, n: 1 }, ...live.value]))).code).toBe('INVALID_VALUE');
+  });
+
   it("does not let a live value store its default as the schema's input", async () => {
     await using live = await liveValue(client, '/unset', options);
     expect((await failure(live.set({ ...live.value, n: 1 }))).code).toBe('INVALID_VALUE');
@@ -83,13 +88,67 @@ describe('a live value', () => {
     expect(await textOf('/shared')).toBe('{"hosts":["a","b"],"since":5}');
   });
 
-  it('is frozen if it is large, unlike the default that it was copied from', async () => {
-    const fallback = { ids: new Set(Array(1_000).keys()), hosts: ['a'] };
-    await using live = await liveValue(client, '/none', { schema: jsonCodec(), default: fallback });
-    expect(() => live.value.ids.clear()).toThrow(TypeError);
-    expect(() => live.value.hosts.pop()).toThrow(TypeError);
-    fallback.ids.clear();
-    expect([live.value.ids.size, Object.is(live.value, live.value)]).toEqual([1_000, true]);
+  it.each([
+    { size: 10, withinMs: 0 },
+    { size: 5_000, withinMs: 1_000 },
+  ])('undoes edits, and reports only the first: %o', async ({ size, withinMs }) => {
+    const logger = { info: vi.fn(), warn: vi.fn() };
+    const fallback = { ids: new Set(Array(size).keys()), hosts: ['b', 'a'] };
+    const live = await liveValue(cluster.client({ logger }), '/none', { schema: jsonCodec(), default: fallback });
+    await live.close();
+    let nowMs = Math.ceil(performance.now());
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => nowMs);
+    onTestFinished(() => clock.mockRestore());
+    for (const edit of [() => live.value.ids.clear(), () => live.value.hosts.sort(), () => fallback.ids.clear()]) {
+      edit();
+      nowMs += withinMs;
+      expect([live.value.ids.size, live.value.hosts]).toEqual([size, ['b', 'a']]);
+      expect(live.value).toBe(live.value);
+    }
+    clock.mockRestore();
+    await expect
+      .poll(() => logger.warn.mock.calls)
+      .toMatchObject([[{ event: 'live_value_edited' }, expect.any(String)]]);
+  });
+
+  const counters = { schema: jsonCodec<{ a: number; b: number }>(), default: { a: 0, b: 0 } };
+
+  it('loses no concurrent update, from the default on', async () => {
+    await using one = await liveValue(client, '/new/counters', counters);
+    await using two = await liveValue(client, '/new/counters', counters);
+    const increment = (value: { a: number; b: number }) => Object.assign(value, { a: value.a + 1 });
+    await Promise.all([one, two, one, two].map((live) => live.update(increment)));
+    const { value } = await one.update((stored) => ({ ...stored, b: 1 }));
+    expect(value).toEqual({ a: 4, b: 1 });
+    expect(one.value).toEqual(value);
+  });
+
+  it('lets the last set of one field win, in the order of the calls', async () => {
+    const slowForFirst = z.object({ a: z.number(), b: z.number() }).refine(async ({ a }) => {
+      for (let trip = 0; a === 1 && trip < 10; trip += 1) await client.put('/round-trip', '');
+      return true;
+    });
+    await using one = await liveValue(client, '/ordered', { ...counters, schema: slowForFirst });
+    await using two = await liveValue(client, '/ordered', counters);
+    await Promise.all([1, 2, 3, 0].map((a) => one.set({ a, b: 0 })));
+    expect(await textOf('/ordered')).toBe('{"a":0,"b":0}');
+    await Promise.all([one.set({ a: 5, b: 0 }), two.set({ a: 6, b: 0 })]);
+    expect(await textOf('/ordered')).toMatch(/"a":[56]/);
+  });
+
+  it('does not set over data that it has never read, and limits the wait behind an earlier set', async () => {
+    await client.put('/unread', '{"a":7,"b":0}');
+    const late = cluster.client({ timeoutMs: PATIENCE_MS, logger: false });
+    cluster.isolate(late);
+    await using live = await liveValue(late, '/unread', { ...counters, defaultAfterMs: 0 });
+    const first = failure(live.set({ ...live.value, a: live.value.a + 1 }));
+    expect(await failure(live.set(live.value, { timeoutMs: 1 }))).toMatchObject({
+      code: 'TIMEOUT',
+      outcome: 'rejected',
+    });
+    expect((await failure(live.set(live.value, { signal: AbortSignal.abort() }))).code).toBe('ABORTED');
+    cluster.heal();
+    expect([(await first).code, await textOf('/unread')]).toEqual(['BAD_VERSION', '{"a":7,"b":0}']);
   });
 
   it("stores a field that equals the schema's default, unless it is converted", async () => {

@@ -7,11 +7,13 @@ import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
-import { convert, encodeEdit, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
+import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { diagnosticsOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
-import { deepCopy, ProtectedValue } from './internal/protected-value.js';
+import type { UpdateResult } from '../client/typed-znode/typed-node.js';
+import { LiveWriter } from './internal/live-writer.js';
+import { ProtectedValue } from './internal/protected-value.js';
 import { closedError } from '../engine/shared/drain.js';
 import { outsideTasks } from '../engine/shared/tasks.js';
 import { Listeners } from '../engine/shared/listeners.js';
@@ -39,8 +41,8 @@ export interface LiveValueOptions<T> {
 /** The result of {@link liveValue}. It keeps the process alive until it or its client is closed. */
 export interface LiveValue<T> extends AsyncDisposable {
   /**
-   * The last valid value, or the default. Reading it sends no request. Editing it does not change
-   * what the next read returns: it is a copy, or frozen if it has over 500 fields and elements.
+   * The last valid value, or the default. Reading it sends no request. An edit of it is undone and
+   * reported: at the next read, or within a second if it has over 500 fields or 1,000 elements.
    */
   readonly value: T;
   /** Whether changes are being received: see `Mirror.isCurrent`. */
@@ -53,22 +55,25 @@ export interface LiveValue<T> extends AsyncDisposable {
    */
   onChange(callback: (value: T, previous: T) => void): () => void;
   /**
-   * Validates and writes a value, and creates missing parents. While `isCurrent`, `value` shows the
-   * write when this resolves. JSON fields that are as in `value`, or that the schema lacks, keep
-   * the data from which `value` was read; the others are stored as given. The last writer wins: use
-   * `client.node(path, schema).update()` to keep concurrent changes.
+   * Changes the value without losing a concurrent change, as `TypedNode.update` does. `fn` gets the
+   * stored value, or the default if the znode is missing or empty, and may edit and return it. It
+   * is called again if another writer was faster. Missing parents are created. While `isCurrent`,
+   * `value` shows the write when this resolves.
    *
-   * @throws {@link ZklError} `INVALID_VALUE`, and the common errors.
+   * @throws any error of `fn`; {@link ZklError} `INVALID_VALUE` if the stored data are invalid, or
+   *   the result is invalid or would not be read back; and the common errors.
+   */
+  update(fn: (value: T) => T | Promise<T>, options?: CallOptions): Promise<UpdateResult<T>>;
+  /**
+   * Writes a whole value. Prefer {@link LiveValue.update}: here, of two writers that change the
+   * same field the last one wins, and changed fields are stored as the schema's input.
+   *
+   * @throws {@link ZklError} `BAD_VERSION` if it would undo a change that `value` did not show yet;
+   *   `BAD_ARGUMENTS` if it lacks an edit of `value` that was undone; and the errors of `update`.
    */
   set(value: T, options?: CallOptions): Promise<void>;
   /** Stops the updates. `value` stays readable. */
   close(): Promise<void>;
-}
-
-/** A value, and the data from which it was decoded. The default has no data. */
-interface Decoded<T> {
-  readonly shown: ProtectedValue<T>;
-  readonly data: Uint8Array | null | undefined;
 }
 
 /**
@@ -100,9 +105,8 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   checkClient('liveValue', client, 'watch');
   const { signal, waitMs } = resolveOptions(path, options);
   const onError = errorHandlerOf(client, path, options.onError);
-  requirePath(path);
-  const fallback: Decoded<T> = { shown: new ProtectedValue(options.default), data: undefined };
-  const { decode, encode } = createCoder(path, toCodec(options.schema), fallback);
+  const { fallback, decode, writer } = createAccess(client, path, options);
+  let validZxid: bigint | undefined;
   let current = fallback;
   const listeners = new Listeners<[value: T, previous: T]>(diagnosticsOf(client), 'onChange', path);
   const closing = new AbortController();
@@ -116,12 +120,17 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     onError(err);
   }
 
-  function apply({ value = fallback, error }: TypedEvent<Decoded<T>>): void {
+  function apply({ value = fallback, error, zxid: eventZxid }: TypedEvent<ProtectedValue<T>>): void {
     if (error !== undefined) return report(error);
     const previous = current;
-    [current, live.error] = [value, undefined];
-    if (value === previous || value.shown.read() === previous.shown.read()) return;
-    listeners.emit(value.shown.read(), previous.shown.read());
+    [current, validZxid, live.error] = [value, eventZxid, undefined];
+    if (value === previous || value.original === previous.original) return;
+    listeners.emit(value.read(), previous.readUnedited());
+  }
+
+  async function untilShown(written: UpdateResult<T>): Promise<UpdateResult<T>> {
+    while (zxid < written.zxid && watch?.isCurrent === true) await next();
+    return written;
   }
 
   /** Watches the znode until the application stops it, and then rejects with the reason. */
@@ -150,17 +159,15 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
   const close = (): Promise<void> => Promise.resolve(closing.abort());
   const live: LiveValue<T> & { error: ZklError | undefined } = {
     get value() {
-      return current.shown.read();
+      return current.read();
     },
     error: undefined,
     get isCurrent() {
       return zxid >= 0n && watch?.isCurrent === true;
     },
     onChange: (callback) => listeners.add(callback),
-    async set(value, call) {
-      const written = await client.put(path, await encode(value, current), call);
-      while (zxid < written.zxid && watch?.isCurrent === true) await next();
-    },
+    update: async (fn, call = {}) => untilShown(await writer.update(fn, call)),
+    set: async (value, call = {}) => void (await untilShown(await writer.set(value, current, validZxid, call))),
     close,
     [Symbol.asyncDispose]: close,
   };
@@ -178,38 +185,35 @@ function errorHandlerOf(client: Client, path: string, onError?: (error: ZklError
   return (err) => diagnostics.report({ event: 'live_value_failed', path, err }, what);
 }
 
-interface Coder<T> {
-  readonly decode: (data: Uint8Array | null) => Promise<Decoded<T>>;
-  /** Encodes `value` as an edit of `current`. */
-  readonly encode: (value: T, current: Decoded<T>) => ReturnType<typeof encodeEdit>;
+/** How a live value reads and writes the data of its znode. */
+interface Access<T> {
+  readonly fallback: ProtectedValue<T>;
+  readonly decode: (data: Uint8Array | null) => Promise<ProtectedValue<T>>;
+  readonly writer: LiveWriter<T>;
 }
 
-function createCoder<T>(path: string, codec: Codec<T>, fallback: Decoded<T>): Coder<T> {
-  let encoding: Promise<unknown> = Promise.resolve();
-  return {
-    decode: (data) =>
-      convert(path, 'The data cannot be decoded', async () => {
-        const value = await codec.decode(data);
-        return value === undefined ? fallback : { shown: new ProtectedValue(value), data };
-      }),
-    encode(value, current) {
-      if (current.shown.mayLackEdits(value))
-        throw badArguments(
-          'Edits of a live value do not stay in it, so nothing was written',
-          'Pass a new value, such as { ...live.value, a: 1 }',
-          path,
-        );
-      const edit = {
-        value: deepCopy(value),
-        data: current.data,
-        default: fallback.shown.read(),
-        changes: 'input',
-      } as const;
-      // Encoding takes a varying time, and writes must be sent in the order of the calls.
-      const encoded = encoding.then(() => encodeEdit(path, codec, edit));
-      encoding = encoded.catch(() => undefined);
-      return encoded;
-    },
+function createAccess<T>(client: Client, path: string, options: LiveValueOptions<T>): Access<T> {
+  requirePath(path);
+  const codec = toCodec(options.schema);
+  const onEdit = editReporterOf(client, path);
+  const fallback = new ProtectedValue(options.default, onEdit);
+  const writer = new LiveWriter(client, path, codec, fallback.original);
+  const decode = (data: Uint8Array | null): Promise<ProtectedValue<T>> =>
+    convert(path, 'The data cannot be decoded', async () => {
+      const value = await codec.decode(data);
+      return value === undefined ? fallback : new ProtectedValue(value, onEdit);
+    });
+  return { fallback, decode, writer };
+}
+
+/** Reports only the first edit, because a request handler would repeat it for every request. */
+function editReporterOf(client: Client, path: string): () => void {
+  let isReported = false;
+  return () => {
+    if (isReported) return;
+    isReported = true;
+    const what = `An edit of the live value ${path} was undone. Edit a copy, or store the change with update(fn)`;
+    diagnosticsOf(client).report({ event: 'live_value_edited', path }, what);
   };
 }
 

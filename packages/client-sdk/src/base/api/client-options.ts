@@ -9,6 +9,7 @@ export interface ClientLogFields {
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
    * - `live_value_failed`: a live value has invalid data, or cannot be watched.
+   * - `live_value_edited`: the application edited a live value in place, which was undone.
    * - `callback_failed`: a listener or a handler of the application threw or rejected.
    * - `invalid_data`: a recipe ignores a znode whose data are invalid.
    * - `recipe_failed`: a recipe or a mirror met an error in the background.

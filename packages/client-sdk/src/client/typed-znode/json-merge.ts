@@ -1,9 +1,9 @@
 /**
  * Applies the difference between two outputs of a schema to the stored JSON, which is its input.
- * The result is a proposal: `json-rewrite.ts` checks that the schema reads it as intended.
+ * The result is a proposal: `read-back.ts` checks that the schema reads it as intended.
  */
 import { RawNumber } from './json-text.js';
-import { fieldOf, fingerprint, isEqual, isRecord } from './value-shape.js';
+import { fieldOf, fingerprint, hasFields, isEqual, isRecord } from './value-shape.js';
 
 /** One part of a value, in its three forms. Each is undefined where the part is absent. */
 export interface Part {
@@ -16,11 +16,14 @@ export interface Part {
 }
 
 /** The error for a part that cannot be stored faithfully. */
-export function unfaithful({ path }: Part, why: string): TypeError {
+export function unfaithful({ path }: Pick<Part, 'path'>, why: string): TypeError {
   return new TypeError(
     `${path.join('.') || 'it'} ${why}. Nothing was written: update it with jsonCodec() and no schema`,
   );
 }
+
+/** For objects of the stored JSON, the fields to take from the caller even if unchanged. */
+export type Replaced = ReadonlyMap<unknown, readonly string[]>;
 
 /** One merge, with the assumptions that it made. */
 export class JsonMerge {
@@ -29,13 +32,17 @@ export class JsonMerge {
   readonly written: Part[] = [];
   /** The parts of arrays that were kept, assuming that the schema does not reorder elements. */
   readonly paired: Part[] = [];
+  /** The stored objects that contain a change, inner ones first. */
+  readonly edited: Part[] = [];
   readonly #pairsElements: boolean;
+  readonly #replaced: Replaced;
 
   /**
    * @param pairsElements - If false, a changed array is written as a whole.
    * @throws TypeError if stored fields would be lost.
    */
-  constructor(root: Part, pairsElements: boolean) {
+  constructor(root: Part, pairsElements: boolean, replaced: Replaced) {
+    this.#replaced = replaced;
     this.#pairsElements = pairsElements;
     this.json = this.#merge(root, root.stored !== undefined, false);
   }
@@ -43,17 +50,25 @@ export class JsonMerge {
   /** @param hasParent - The parent is stored. If it came from a default, all of it is written. */
   #merge(part: Part, hasParent: boolean, isInArray: boolean): unknown {
     const { path, stored, before, wanted } = part;
-    if (hasParent && isEqual(before, wanted)) {
+    if (hasParent && isEqual(before, wanted) && !this.#containsReplaced(stored)) {
       if (isInArray && stored !== undefined) this.paired.push(part);
       return stored;
     }
     if (hasFields(wanted)) {
       const isStored = isRecord(stored) && hasFields(before);
       const keys = Object.keys({ ...(isStored && { ...stored, ...before }), ...wanted });
+      const replaced = new Set(this.#replaced.get(stored));
       const fields = keys.map((key) => {
-        const field = { stored: fieldOf(stored, key), before: fieldOf(before, key), wanted: fieldOf(wanted, key) };
-        return [key, this.#merge({ ...field, path: [...path, key] }, isStored, isInArray)];
+        const isKept = !replaced.has(key);
+        const field: Part = {
+          path: [...path, key],
+          stored: isKept ? fieldOf(stored, key) : undefined,
+          before: fieldOf(before, key),
+          wanted: fieldOf(wanted, key),
+        };
+        return [key, this.#merge(field, isStored && isKept, isInArray)];
       });
+      if (isStored) this.edited.push(part);
       return Object.fromEntries(fields);
     }
     if (Array.isArray(stored) && Array.isArray(before) && Array.isArray(wanted) && !isEqual(stored, before)) {
@@ -72,15 +87,14 @@ export class JsonMerge {
     this.written.push(part);
     return wanted;
   }
+
+  #containsReplaced(stored: unknown): boolean {
+    if (this.#replaced.size === 0 || typeof stored !== 'object' || stored === null) return false;
+    return this.#replaced.has(stored) || Object.values(stored).some((field) => this.#containsReplaced(field));
+  }
 }
 
 const LOSES_DATA = 'would lose stored data that the schema does not show';
-
-/** Whether JSON stores the value field by field. */
-function hasFields(value: unknown): value is Record<string, unknown> {
-  if (typeof value !== 'object' || value === null || Symbol.iterator in value || 'toJSON' in value) return false;
-  return isRecord(value) || Object.keys(value).length > 0;
-}
 
 /**
  * For each wanted element, the index of the element that it came from, or -1 if it is new. An
@@ -132,8 +146,8 @@ function hasSameId(before: unknown, wanted: unknown): boolean | undefined {
 }
 
 /** Whether `stored` has fields, elements or digits that `before` lacks. */
-export function hidesData(stored: unknown, before: unknown): boolean {
-  if (stored instanceof RawNumber) return before === undefined || stored.digits.length > 15;
+function hidesData(stored: unknown, before: unknown): boolean {
+  if (stored instanceof RawNumber) return before === undefined || stored.mayBeRounded;
   if (typeof stored !== 'object' || stored === null) return stored !== undefined && before === undefined;
   const shown = new Set(Array.isArray(before) ? before.map(fingerprint) : []);
   const isFiltered = Array.isArray(stored) && Array.isArray(before) && stored.length > before.length;

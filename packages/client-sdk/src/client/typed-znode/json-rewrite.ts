@@ -3,48 +3,119 @@
  *
  * The caller edits a schema's output, but only an input may be stored, and Standard Schema has no
  * inverse. So only the edited parts are written, and the result is read back through the schema.
+ * If the stored JSON has an older layout, in which the edit has no place, it is migrated.
  */
-import { hidesData, JsonMerge, unfaithful, type Part } from './json-merge.js';
+import { JsonMerge, type Part, type Replaced } from './json-merge.js';
 import { jsonText, parseExactly, stringifyExactly } from './json-text.js';
-import { fieldOf, isEqual, isRecord } from './value-shape.js';
+import { checkReadBack, type Proposal, type Rewriting } from './read-back.js';
+import { SchemaProbe, type Read } from './schema-probe.js';
+import { differences, fieldOf, isEqual, isEqualAt, isRecord, valueAt } from './value-shape.js';
 
 /** A value, and the data from which the caller derived it. */
 export interface Edit {
   readonly value: unknown;
   /** Undefined if there is no znode. */
   readonly data: Uint8Array | null | undefined;
-  /** The value that the caller saw if there is no znode. */
-  readonly default?: unknown;
+  /** What a live value showed to the caller: its default, or the output for earlier data. */
+  readonly seen?: unknown;
   /** The form of the changed parts: `set` takes the schema's input, and `update` its output. */
   readonly changes: 'input' | 'output';
 }
-
-type Read = (text: string) => Promise<unknown>;
 
 /** Returns the JSON to store. @throws TypeError if there is no faithful one. */
 export async function rewriteJson(read: Read, hasSchema: boolean, edit: Edit): Promise<string> {
   const root: Part = { path: [], wanted: edit.value, ...(await baseOf(read, edit)) };
   if (!hasSchema && (root.stored === undefined || isEqual(root.stored, root.before)))
     return stringifyExactly(edit.value);
+  const isInput = ({ path, stored, before, wanted }: Part, { written }: JsonMerge): boolean => {
+    if (edit.changes === 'input') return !isEqual(before, wanted) && !isEqual(valueAt(edit.seen, path), wanted);
+    // Beside another change, a field with its stored value is one that the caller converted back.
+    return (
+      stored !== undefined && isEqual(stored, wanted) && written.some((part) => !isEqual(part.stored, part.wanted))
+    );
+  };
+  const { text, after } = await closestProposal({ read, root, isInput });
+  return edit.changes === 'input' ? withGivenDefaults(read, text, edit.value, after) : text;
+}
+
+/** Of the proposals that pass the check, the first with the fewest differences from the value. */
+async function closestProposal(rewriting: Rewriting): Promise<Proposal> {
+  let closest: Proposal | undefined;
+  let firstError: unknown;
+  for await (const replaced of layouts(rewriting)) {
+    try {
+      const proposal = await propose(rewriting, replaced);
+      if (proposal.differing.length >= (closest?.differing.length ?? Infinity)) continue;
+      await checkReadBack(rewriting, proposal);
+      closest = proposal;
+      if (proposal.differing.length === 0) break;
+    } catch (error) {
+      firstError ??= error;
+    }
+  }
+  if (closest === undefined) throw firstError;
+  return closest;
+}
+
+/**
+ * Yields the stored layout, and then ever larger migrations to the layout of the caller's value,
+ * from the innermost edited objects outwards. A migration replaces only fields that the schema
+ * reads completely, so the caller has seen all that it removes.
+ */
+async function* layouts(rewriting: Rewriting): AsyncGenerator<Replaced> {
+  const { read, root } = rewriting;
+  yield new Map();
+  const probe = new SchemaProbe(read, root.stored, root.before);
+  const { edited } = new JsonMerge(root, true, new Map());
+  const replaceable = new Map<Part, string[]>();
+  const select = (test: (part: Part, key: string) => boolean): Replaced =>
+    new Map(Array.from(replaceable, ([part, keys]) => [part.stored, keys.filter((key) => test(part, key))]));
+  const depths = [...new Set(edited.map(({ path }) => path.length))].sort((a, b) => b - a);
+  for (const depth of depths) {
+    for (const part of edited)
+      if (part.path.length === depth) replaceable.set(part, await replaceableKeys(part, probe));
+    yield select(isOnOneSide);
+    // Other fields, such as a version, may change too. Those that the schema converts must stay.
+    for (const isTried of [() => true, keepsType]) {
+      const trial = await propose(rewriting, select(isTried)).catch(() => undefined);
+      if (trial === undefined) continue;
+      yield select((part, key) => isTried(part, key) && isEqualAt(trial.after, root.wanted, [...part.path, key]));
+    }
+  }
+}
+
+/** Whether a field is only stored or only in the output, as the two names of a renamed one are. */
+function isOnOneSide({ stored, before }: Part, key: string): boolean {
+  return fieldOf(stored, key) === undefined || fieldOf(before, key) === undefined;
+}
+
+/** An output of another type than the stored field is often no valid input. */
+function keepsType(part: Part, key: string): boolean {
+  return isOnOneSide(part, key) || typeof fieldOf(part.stored, key) === typeof fieldOf(part.before, key);
+}
+
+/** The fields in which a stored object differs from its output, unless they hold unread data. */
+async function replaceableKeys({ stored, before }: Part, probe: SchemaProbe): Promise<string[]> {
+  const keys: string[] = [];
+  for (const key of Object.keys({ ...(stored as object), ...(before as object) })) {
+    if (isEqualAt(stored, before, [key])) continue;
+    if (fieldOf(stored, key) === undefined || (await probe.readsAll(stored as object, key))) keys.push(key);
+  }
+  return keys;
+}
+
+/** Merges the edit into the stored JSON, and reads the result. */
+async function propose({ read, root }: Rewriting, replaced: Replaced): Promise<Proposal> {
   for (let pairsElements = true; ; pairsElements = false) {
-    const { json, written, paired } = new JsonMerge(root, pairsElements);
-    const text = stringifyExactly(json);
+    const merge = new JsonMerge(root, pairsElements, replaced);
+    const text = stringifyExactly(merge.json);
     const after = await read(text);
-    const differs = ({ path, wanted }: Part): boolean => !isEqual(wanted, valueAt(after, path));
-    if (paired.some(differs)) continue;
-    const hasEffect = written.some(({ stored, wanted }) => !isEqual(stored, wanted));
-    const isOutput = ({ stored, before, wanted }: Part): boolean =>
-      // Beside another change, a field with its stored value is one that the caller converted back.
-      edit.changes === 'output'
-        ? !(hasEffect && stored !== undefined && isEqual(stored, wanted))
-        : isEqual(before, wanted);
-    const altered = written.filter((part) => differs(part) && isOutput(part));
-    const wrong =
-      altered.find((part) => isScaled(part) || isIgnored(root, part, after)) ??
-      (await findConverted(read, text, altered, after));
-    if (wrong !== undefined)
-      throw unfaithful(wrong, 'would be read back as another value, because the schema transforms it');
-    return edit.changes === 'input' ? withGivenDefaults(read, text, edit.value, after) : text;
+    if (merge.paired.some(({ path }) => !isEqualAt(root.wanted, after, path))) continue;
+    const differing = differences(root.wanted, after);
+    const readUnedited = async (): Promise<unknown> =>
+      read(stringifyExactly(new JsonMerge({ ...root, wanted: root.before }, true, replaced).json));
+    const baseline = differing.length === 0 ? undefined : await readUnedited().catch(() => undefined);
+    return { merge, text, after, differing, baseline };
   }
 }
 
@@ -77,56 +148,16 @@ async function withGivenDefaults(read: Read, text: string, value: unknown, after
   return stringifyExactly(json);
 }
 
-/**
- * Whether the schema has converted this number before. A limit can hide that from `findConverted`.
- */
-function isScaled({ stored, before }: Part): boolean {
-  return typeof stored === 'number' && typeof before === 'number' && stored !== before;
-}
-
 /** Decodes the data again, because the caller may have edited its copy in place. */
-async function baseOf(read: Read, edit: Edit): Promise<Pick<Part, 'stored' | 'before'>> {
+async function baseOf(read: Read, { data, seen, changes }: Edit): Promise<Pick<Part, 'stored' | 'before'>> {
+  if (data === undefined) return { before: seen, stored: undefined };
+  let before: unknown;
   try {
-    if (edit.data !== undefined) {
-      const text = jsonText(edit.data, true);
-      return { before: await read(text), stored: parseExactly(text) };
-    }
+    before = await read(jsonText(data));
   } catch (error) {
-    // `set` must be able to replace invalid data.
-    if (edit.changes === 'output') throw error;
+    if (changes === 'output') throw error;
+    // A caller that names the mzxid of invalid data has read them without the schema.
+    return { before: undefined, stored: undefined };
   }
-  return { before: edit.default, stored: undefined };
-}
-
-/** Whether the change of a part had no effect, because the schema computes it from other fields. */
-function isIgnored(root: Part, { path, stored, before, wanted }: Part, after: unknown): boolean {
-  if (stored !== undefined || before === undefined || !isEqual(before, valueAt(after, path))) return false;
-  // A removed field that no hidden field can have brought back has merely returned to its default.
-  const parent = (of: unknown): object => valueAt(of, path.slice(0, -1)) as object;
-  return wanted !== undefined || hidesData(parent(root.stored), { ...parent(root.wanted), ...parent(root.before) });
-}
-
-/**
- * Finds a part that the schema converts, as from seconds to milliseconds. That is harmful, unlike
- * normalizing (trimming, sorting, defaults), and shows in a result that changes again if it is
- * stored. A part that is read as another type was evidently given as input.
- */
-async function findConverted(read: Read, text: string, altered: Part[], after: unknown): Promise<Part | undefined> {
-  const parts = altered.filter(({ path, wanted }) => typeof wanted === typeof valueAt(after, path));
-  if (parts.length === 0) return undefined;
-  try {
-    const holder: { json: unknown } = { json: JSON.parse(text) };
-    for (const { path } of parts) {
-      const parent = valueAt(holder, ['json', ...path].slice(0, -1));
-      Object.defineProperty(parent, path.at(-1) ?? 'json', { value: valueAt(after, path), enumerable: true });
-    }
-    const again = await read(stringifyExactly(holder.json));
-    return parts.find(({ path }) => !isEqual(valueAt(again, path), valueAt(after, path)));
-  } catch {
-    return parts[0];
-  }
-}
-
-function valueAt(value: unknown, path: readonly string[]): unknown {
-  return path.reduce(fieldOf, value);
+  return { before, stored: parseExactly(jsonText(data, true)) };
 }

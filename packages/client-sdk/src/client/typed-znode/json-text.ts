@@ -5,6 +5,11 @@ export class RawNumber {
   constructor(digits: string) {
     this.digits = digits;
   }
+
+  /** Whether a JavaScript number may lack some of the digits. */
+  get mayBeRounded(): boolean {
+    return this.digits.length > 15;
+  }
 }
 
 const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;

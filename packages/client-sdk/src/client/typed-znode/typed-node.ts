@@ -2,21 +2,14 @@ import { checkCallOptions } from '../../base/options/call-arguments.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
 import type { CreateOptions } from '../../base/api/call-options.js';
-import type {
-  CreateResult,
-  GetResult,
-  PutResult,
-  ReadResult,
-  SetResult,
-  Stat,
-  WriteResult,
-} from '../../base/api/results.js';
-import { isZklError, makeError } from '../../base/api/zkl-error.js';
+import type { CreateResult, PutResult, ReadResult, SetResult, Stat, WriteResult } from '../../base/api/results.js';
+import { makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { flag, zxid as requireZxid } from '../../base/options/validate.js';
 import { refusalText } from '../../transport/errors/refusal-text.js';
 import { convert, encodeEdit, keepsFields, type Codec } from './codec.js';
 import { TypedWatch, type TypedEvent } from './typed-watch.js';
+import { sharedDeadline, updateZnode } from './update-znode.js';
 
 /** The result of {@link TypedNode.get}. */
 export interface TypedValue<T> extends ReadResult {
@@ -128,26 +121,15 @@ export class TypedNode<T> {
     options: UpdateOptions = {},
   ): Promise<UpdateResult<T>> {
     checkCallOptions('update', options, ['create']);
-    const isCreated = flag('create', options.create, false);
-    const call = sharedDeadline(options);
-    for (;;) {
-      const attempt = call();
-      const before = await this.#read(attempt, isCreated);
-      const mzxid = before?.stat.mzxid;
-      const value = await fn((before && (await this.#decode(before.data))) as never, before?.stat as never);
-      const data = await encodeEdit(this.path, this.#codec, { value, data: before?.data, changes: 'output' });
-      try {
-        const { zxid, stat, serverId, leaderId } =
-          before === undefined
-            ? await this.#calls.create(this.path, data, attempt)
-            : await this.#calls.set(this.path, data, { ...attempt, mzxid });
-        return { value, stat, zxid, serverId, leaderId };
-      } catch (error) {
-        const isRaced = isZklError(error, 'BAD_VERSION') || (isCreated && isLostRace(error, before !== undefined));
-        // Stop at the deadline, in case other writers keep winning the race.
-        if (!isRaced || call().timeoutMs === 1) throw error;
-      }
-    }
+    return updateZnode(this.#calls, this.path, {
+      ifMissing: flag('create', options.create, false) ? 'create' : 'reject',
+      call: sharedDeadline(options),
+      edit: async (before) => {
+        const value = await fn((before && (await this.#decode(before.data))) as never, before?.stat as never);
+        const data = await encodeEdit(this.path, this.#codec, { value, data: before?.data, changes: 'output' });
+        return { value, data };
+      },
+    });
   }
 
   /**
@@ -161,15 +143,6 @@ export class TypedNode<T> {
     return new TypedWatch(watch, (data) => this.#decode(data));
   }
 
-  async #read(call: CallOptions, mayBeAbsent: boolean): Promise<GetResult | undefined> {
-    try {
-      return await this.#calls.get(this.path, call);
-    } catch (error) {
-      if (mayBeAbsent && isZklError(error, 'NO_NODE')) return undefined;
-      throw error;
-    }
-  }
-
   #encode(value: T) {
     return convert(this.path, 'The value cannot be encoded', () => this.#codec.encode(value));
   }
@@ -177,16 +150,4 @@ export class TypedNode<T> {
   #decode(data: Uint8Array | null): Promise<T> {
     return convert(this.path, 'The data cannot be decoded', () => this.#codec.decode(data));
   }
-}
-
-/** Gives each of several calls the time that is left of one timeout, and 1 ms after its end. */
-function sharedDeadline({ signal, timeoutMs }: CallOptions): () => CallOptions {
-  if (timeoutMs === undefined) return () => ({ signal });
-  const endsAtMs = performance.now() + timeoutMs;
-  return () => ({ signal, timeoutMs: Math.max(1, Math.floor(endsAtMs - performance.now())) });
-}
-
-/** Whether another client created or deleted the znode after we read it. */
-function isLostRace(error: unknown, wasThere: boolean): boolean {
-  return wasThere ? isZklError(error, 'NO_NODE') : isZklError(error, 'NODE_EXISTS');
 }

@@ -28,3 +28,36 @@ export function fingerprint(value: unknown): string {
   const text = instance.toString();
   return `<${fingerprint(text.startsWith('[object ') ? Math.random() : text)}>`;
 }
+
+/** Whether JSON stores the value field by field. */
+export function hasFields(value: unknown): value is Record<string, unknown> {
+  if (typeof value !== 'object' || value === null || Symbol.iterator in value || 'toJSON' in value) return false;
+  return isRecord(value) || Object.keys(value).length > 0;
+}
+
+/** The keys that lead from a value to one of its parts. */
+export type FieldPath = readonly string[];
+
+/** The part at `path`; undefined if the value has none there. */
+export function valueAt(value: unknown, path: FieldPath): unknown {
+  return path.reduce(fieldOf, value);
+}
+
+/** Whether two values have equal parts at `path`. */
+export function isEqualAt(a: unknown, b: unknown, path: FieldPath): boolean {
+  return isEqual(valueAt(a, path), valueAt(b, path));
+}
+
+/**
+ * The innermost parts in which two values differ.
+ *
+ * @param entersArrays - Compare arrays of the same length by element, instead of as a whole.
+ */
+export function differences(a: unknown, b: unknown, entersArrays = true): FieldPath[] {
+  if (a === b) return [];
+  const areArrays = entersArrays && Array.isArray(a) && Array.isArray(b) && a.length === b.length;
+  if (!areArrays && !(hasFields(a) && hasFields(b))) return isEqual(a, b) ? [] : [[]];
+  return Object.keys({ ...(a as object), ...(b as object) }).flatMap((key) =>
+    differences(fieldOf(a, key), fieldOf(b, key), entersArrays).map((path) => [key, ...path]),
+  );
+}

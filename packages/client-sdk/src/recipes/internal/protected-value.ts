@@ -1,50 +1,87 @@
-import { isRecord } from '../../client/typed-znode/value-shape.js';
+import {
+  differences,
+  fingerprint,
+  isEqual,
+  isEqualAt,
+  isRecord,
+  valueAt,
+} from '../../client/typed-znode/value-shape.js';
 
-/** The most fields, elements and bytes that are compared at each read. */
-const COMPARED_MAX = 500;
+/** The most keys, values and bytes that are compared at each read. */
+const COMPARED_MAX = 1_000;
+/** A larger value is compared at most once in this time, in milliseconds. */
+const COMPARE_EVERY_MS = 1_000;
+/** How many edited copies are remembered for `takeLostEdit`. */
+const EDITED_MAX = 8;
 
 /**
  * A value that its readers cannot change. They get a copy, which keeps its identity until somebody
- * edits it, and is then replaced. A value that is too large to compare at each read is frozen
- * instead, except for its bytes. Instances of the application's classes are shared: neither
- * copying nor freezing is safe for them.
+ * edits it, and is then replaced. Instances of the application's classes are shared, because
+ * copying is not safe for them.
  */
 export class ProtectedValue<T> {
-  readonly #original: T;
+  /** It must not be handed to the application. */
+  readonly original: T;
+  readonly #onEdit: () => void;
   #copy: T;
   /** Each object in the copy, with what it contained when it was made. */
-  #parts: (readonly [part: object, contents: readonly unknown[]])[] = [];
-  #hasIgnoredEdits: boolean;
+  #parts: (readonly [part: object, contents: Contents])[] = [];
+  readonly #isLarge: boolean;
+  #comparedAtMs = performance.now();
+  #edited: T[] = [];
 
-  constructor(value: T) {
-    const copies = new Map<object, object>();
-    this.#original = this.#copy = deepCopy(value, copies);
-    const parts = [...copies.values()];
-    this.#hasIgnoredEdits = parts.reduce((sum, part) => sum + sizeOf(part), 0) > COMPARED_MAX;
-    if (this.#hasIgnoredEdits) parts.forEach(freeze);
-    else this.#renew();
+  /** @param onEdit - Called whenever an edit is undone. */
+  constructor(value: T, onEdit: () => void) {
+    this.original = deepCopy(value);
+    this.#onEdit = onEdit;
+    this.#copy = this.#newCopy();
+    this.#isLarge = this.#parts.reduce((sum, [, contents]) => sum + contents.length, 0) > COMPARED_MAX;
   }
 
+  /** The copy. If it is large, it may have edits of the last second. */
   read(): T {
-    for (const [part, before] of this.#parts) {
+    const isDue = !this.#isLarge || performance.now() - this.#comparedAtMs >= COMPARE_EVERY_MS;
+    return isDue ? this.readUnedited() : this.#copy;
+  }
+
+  /** The copy without edits, whatever its size. */
+  readUnedited(): T {
+    const isIntact = this.#parts.every(([part, before]) => {
       const now = contentsOf(part);
-      if (now.length === before.length && now.every((each, at) => Object.is(each, before[at]))) continue;
-      this.#hasIgnoredEdits = true;
-      this.#renew();
-      break;
+      return now.length === before.length && now.every((each, at) => Object.is(each, before[at]));
+    });
+    if (!isIntact) {
+      this.#edited = [...this.#edited, this.#copy].slice(-EDITED_MAX);
+      this.#copy = this.#newCopy();
+      this.#onEdit();
     }
+    if (this.#isLarge) this.#comparedAtMs = performance.now();
     return this.#copy;
   }
 
-  /** Whether `value` is the unedited copy, although the caller may believe to have edited it. */
-  mayLackEdits(value: T): boolean {
-    return value === this.read() && this.#hasIgnoredEdits && !(value instanceof Uint8Array);
+  /**
+   * Names a field whose edit was undone since the last call, and which is unedited in `value`.
+   * Readers often sort a list in place, which loses no data, so that counts only if `value` has no
+   * change at all.
+   */
+  takeLostEdit(value: T): string | undefined {
+    this.readUnedited();
+    const { original } = this;
+    for (const edited of this.#edited.splice(0)) {
+      const hasChange = !isEqual(original, value);
+      for (const path of differences(original, edited, false)) {
+        if (hasChange && isReordered(valueAt(original, path), valueAt(edited, path))) continue;
+        if (isEqualAt(original, value, path)) return ['value', ...path].join('.');
+      }
+    }
+    return undefined;
   }
 
-  #renew(): void {
+  #newCopy(): T {
     const copies = new Map<object, object>();
-    this.#copy = deepCopy(this.#original, copies);
+    const copy = deepCopy(this.original, copies);
     this.#parts = Array.from(copies.values(), (part) => [part, contentsOf(part)]);
+    return copy;
   }
 }
 
@@ -70,27 +107,16 @@ export function deepCopy<T>(value: T, copies: Map<object, object> = new Map()): 
   return (copies.get(value) ?? value) as T;
 }
 
-function sizeOf(part: object): number {
-  if (part instanceof Map || part instanceof Set) return part.size;
-  return part instanceof Uint8Array ? part.length : Object.keys(part).length;
+function isReordered(a: unknown, b: unknown): boolean {
+  return Array.isArray(a) && Array.isArray(b) && isEqual(a.map(fingerprint).sort(), b.map(fingerprint).sort());
 }
 
-function contentsOf(part: object): unknown[] {
+type Contents = readonly unknown[] | Uint8Array;
+
+function contentsOf(part: object): Contents {
+  if (part instanceof Uint8Array) return new Uint8Array(part);
   if (part instanceof Date) return [part.getTime()];
   if (part instanceof Map) return [...(part as Map<unknown, unknown>)].flat();
   if (Symbol.iterator in part) return [...(part as Iterable<unknown>)];
   return [...Object.keys(part), ...Object.values(part as Record<string, unknown>)];
-}
-
-function freeze(part: object): void {
-  if (part instanceof Uint8Array) return;
-  // `Object.freeze` does not stop the methods of these classes.
-  if (part instanceof Date || part instanceof Map || part instanceof Set)
-    for (const name of Object.getOwnPropertyNames(Object.getPrototypeOf(part)))
-      if (/^(set|add|delete|clear|getOrInsert)/.test(name)) Object.defineProperty(part, name, { value: refuseEdit });
-  Object.freeze(part);
-}
-
-function refuseEdit(): never {
-  throw new TypeError('This live value is frozen: edit a copy');
 }
