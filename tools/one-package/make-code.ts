@@ -1,6 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { build, transform, type BuildOptions, type Metafile } from 'esbuild';
+import { lazyCroner } from '../../packages/dev-tools/src/tsup.mjs';
 import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
 import {
   CHILD,
@@ -31,6 +32,7 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
       // The chunks of both formats are two levels below `dist`.
       prebuiltConsole(`../../${PREBUILT_FILE}`),
       withoutChildProgram,
+      lazyCroner,
       {
         name: 'other packages stay outside',
         setup: (hooks) =>

@@ -8,6 +8,8 @@
  */
 import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
+import { createRequire } from 'node:module';
+import { basename, dirname, join } from 'node:path';
 
 /** @type {Options} */
 const common = {
@@ -54,6 +56,7 @@ export function library() {
 export function bundledLibrary() {
   return {
     ...library(),
+    esbuildPlugins: [lazyCroner],
     esbuildOptions(options) {
       options.conditions = ['@zkl/source'];
     },
@@ -61,6 +64,24 @@ export function bundledLibrary() {
     onSuccess: writeProtobufLicenses,
   };
 }
+
+/**
+ * Bundles croner, with its license, behind a `require`. esbuild turns that into a function, so a
+ * program without a schedule never evaluates it.
+ *
+ * @type {NonNullable<Options['esbuildPlugins']>[number]}
+ */
+export const lazyCroner = {
+  name: 'lazy croner',
+  setup(build) {
+    build.onLoad({ filter: /load-croner\.ts$/ }, ({ path }) => {
+      const file = createRequire(path).resolve('croner');
+      const license = readFileSync(join(file, '../../LICENSE'), 'utf8');
+      const contents = `/*! croner\n${license}*/\nexport const loadCroner = () => require('./${basename(file)}');`;
+      return { contents, resolveDir: dirname(file) };
+    });
+  },
+};
 
 /** `@bufbuild/protobuf` has its license notices only in file headers, which bundling removes. */
 async function writeProtobufLicenses() {

@@ -9,6 +9,8 @@ import {
   onlyOne,
   releaseLease,
   runOnce,
+  schedule,
+  Schedules,
   ServiceDirectory,
   withLock,
   withPartitions,
@@ -78,6 +80,20 @@ export const partitioned: Run = (client, fn) => {
   return withPartitions(client, '/a', 1, ({ signal }) => fn(signal).then(() => stop.abort()), options);
 };
 
+const RARELY = { cron: '0 0 29 2 *', attempts: 1 };
+const scheduled: Run = async (client, fn) => {
+  const started = withResolvers<void>();
+  let result: Promise<void> | undefined;
+  await using job = schedule(client, 'a', RARELY, () => {
+    started.resolve();
+    return (result = Promise.resolve().then(() => fn()));
+  });
+  await job.ready;
+  await new Schedules(client).runNow('a');
+  await started.promise;
+  await result;
+};
+
 /** Runs a Nest application with one decorated method, until `use` has finished. */
 async function inNest(
   client: Client,
@@ -130,6 +146,7 @@ const services = (client: Client) => new ServiceDirectory(client, '/a', z.number
 export const TABLE = {
   'with-lock': runsFunction(locked, { whenStopped: INTERRUPTED }),
   'run-once': runsFunction(once, { passesSignal: false }),
+  schedule: runsFunction(scheduled, { passesSignal: false }),
   'only-one': { ...runsFunction(job, { locks: 0 }), sessionTimeout: NO_SESSION },
   'leader-election terms': runsFunction(leading),
   partitions: runsFunction(partitioned),
@@ -254,6 +271,21 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
     (_, client) => withLock(client, '/a', () => 1, { ifAvailable: true }),
   ),
   'run-once': queues(during(once), '/run-once/a/running-1', (_, client) => runOnce(client, 'a', 1, () => 1, BRIEFLY)),
+  schedule: {
+    ...queues(during(scheduled), '/schedules/a/runners'),
+    async untouchedFields(fixture) {
+      const client = fixture.client();
+      await client.put(
+        '/schedules/a',
+        JSON.stringify({ format: 1, cron: RARELY.cron, timeZone: 'UTC', runs: [], later: 1 }),
+      );
+      await scheduled(client, nothing);
+      expect(JSON.parse((await client.get('/schedules/a')).text())).toMatchObject({
+        later: 1,
+        runs: [{ outcome: 'succeeded' }],
+      });
+    },
+  },
   'only-one': PLAIN,
   'leader-election terms': queues(during(leading), '/a'),
   partitions: queues(during(partitioned), '/a/partitions/0'),

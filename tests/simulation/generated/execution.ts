@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { Client, Session } from '@zkl/client-sdk';
 import type { Program, Step, Use } from './program.js';
-import { HANDLES, LOOPS, RUN, type Body, type Sdk } from './recipes.js';
+import { HANDLES, JOBS, LOOPS, RUN, type Body, type Sdk } from './recipes.js';
 
 export type Rule =
   | 'work starts after close'
@@ -138,7 +138,7 @@ export class Execution {
     if (!this.#isHealthy || frame.use.signal === 'outer') return;
     const isEarly = performance.now() - this.#closedAtMs! < this.#program.drainTimeoutMs / 2 - 1;
     const isStillLive = (each: Frame): boolean =>
-      (each.signal !== undefined && !peek(each.signal)) || (each.use.kind === 'runOnce' && isEarly);
+      (each.signal !== undefined && !peek(each.signal)) || (JOBS.includes(each.use.kind) && isEarly);
     if (frame.outer.filter(isAwaitedByClose).some(isStillLive)) this.#broke('a nested signal is aborted first', frame);
   }
 

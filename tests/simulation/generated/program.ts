@@ -2,7 +2,7 @@
 import { Random } from '@zkl/testing/virtual-time';
 
 const KINDS = ['withLock', 'runOnce', 'onlyOne', 'term', 'partition', 'redlock', 'Lock', 'lease'] as const;
-export type Kind = (typeof KINDS)[number];
+export type Kind = (typeof KINDS)[number] | 'schedule';
 
 const DEPTH_MAX = 3;
 
@@ -77,7 +77,11 @@ export function allUses(uses: readonly Use[]): Use[] {
 function drawUse(random: Random, name: string, depth: number): Use {
   return {
     name,
-    kind: random.pick<Kind>(random.chance(0.5) ? ['withLock', 'runOnce'] : KINDS),
+    // A schedule is independent of the function that creates it, so it is never nested.
+    kind:
+      depth === 1 && random.chance(0.15)
+        ? 'schedule'
+        : random.pick<Kind>(random.chance(0.5) ? ['withLock', 'runOnce'] : KINDS),
     signal: random.pick(['ignore', 'ignore', 'ignore', 'poll', 'pass', 'outer'] as const),
     busyMs: random.chance(0.2) ? random.between(100, 8_000) : 0,
     steps: Array.from({ length: random.between(1, 4) }, (_, at) => drawStep(random, `${name}${at}`, depth)),

@@ -1,4 +1,5 @@
 /** Runs a function under each kind of recipe, with the client library of any release. */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type * as client from '@zkl/client-sdk';
 import type { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { Redlock } from '@zkl/redlock';
@@ -13,7 +14,8 @@ type Run = (sdk: Sdk, client: client.Client, name: string, body: Body) => Promis
 /** These return a handle, so a closing client knows of no function to wait for. */
 export const HANDLES: readonly Kind[] = ['Lock', 'lease'];
 /** These run until they are stopped, so a shutdown may end them before their function starts. */
-export const LOOPS: readonly Kind[] = ['term', 'partition'];
+export const LOOPS: readonly Kind[] = ['term', 'partition', 'schedule'];
+export const JOBS: readonly Kind[] = ['runOnce', 'schedule'];
 
 export const RUN: Readonly<Record<Kind, Run>> = {
   withLock: (sdk, client, name, body) => sdk.withLock(client, `/${name}`, body),
@@ -21,6 +23,17 @@ export const RUN: Readonly<Record<Kind, Run>> = {
   onlyOne: (sdk, client, name, body) => sdk.onlyOne(client, name, { quietMs: 600_000 }, () => body({}))(),
   redlock: (sdk, client, name, body) =>
     new sdk.Redlock(client, { retryCount: -1 }).using([name], 60_000, (signal) => body({ signal })),
+  async schedule(sdk, client, name, body) {
+    // Release 0.5 has no schedules.
+    if (sdk.schedule === undefined) return undefined;
+    let result: Promise<void> | undefined;
+    let isOver = false;
+    await using _ = sdk.schedule(client, name, { cron: '* * * * * *' }, (run) =>
+      result === undefined ? (result = body(run).finally(() => (isOver = true))) : Promise.reject(new Error('again')),
+    );
+    while (!isOver && (result !== undefined || client.state !== 'closed')) await sleep(100);
+    return await result;
+  },
   async term(sdk, client, name, body) {
     for await (const term of sdk.leaderTerms(client, `/${name}`)) return await body(term);
   },

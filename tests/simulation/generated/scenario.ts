@@ -83,7 +83,9 @@ async function restartCluster(sim: Simulation, { outageMs, sessionTimeoutMs }: P
 
 /** Holds some of the program's locks for a while, and records no job. */
 function contend(sim: Simulation, other: clientSdk.Client, { uses }: Program): Promise<unknown> {
-  const busy = allUses(uses).filter(({ kind, busyMs }) => busyMs > 0 && kind !== 'onlyOne' && kind !== 'partition');
+  const busy = allUses(uses).filter(
+    ({ kind, busyMs }) => busyMs > 0 && !['onlyOne', 'partition', 'schedule'].includes(kind),
+  );
   const fail = (): Promise<void> => Promise.reject(new Error('failed'));
   return Promise.allSettled(
     busy.map(({ kind, name, busyMs }) => RUN[kind](THIS_SDK, other, name, () => sim.sleep(busyMs).then(fail))),
@@ -109,15 +111,19 @@ async function checkZnodes(
   onBroken: ExecutionEvents['onBroken'],
 ): Promise<void> {
   await using mirror = await client.mirror('/');
+  const isHealthy = faults.every(({ kind }) => kind === 'close');
   const held = [...mirror.nodes()].filter(({ path }) => /lock-\d+$|^\/(redlock|only-one)\//.test(path));
-  for (const { use, state, isUnfinished, hasResolved } of frames) {
-    const isRecorded = mirror.get(`/run-once/${use.name}/done/1`) !== undefined;
+  for (const { use, state, isUnfinished, mayFail, hasResolved } of frames) {
+    const isRecorded =
+      mirror.get(`/schedules/${use.name}`)?.text().includes('succeeded') ??
+      mirror.get(`/run-once/${use.name}/done/1`) !== undefined;
     if (isRecorded && (state !== 'returned' || isUnfinished)) onBroken('unfinished work succeeds', use.name);
-    if (use.kind === 'runOnce' && hasResolved && !isRecorded) onBroken('finished work fails', use.name);
+    const mustBeRecorded =
+      use.kind === 'schedule' ? isHealthy && state === 'returned' && !mayFail : use.kind === 'runOnce' && hasResolved;
+    if (mustBeRecorded && !isRecorded) onBroken('finished work fails', use.name);
     // A claim and a lease that the program has received are meant to outlive the client.
     const mayRemain = state !== 'waiting' && (use.kind === 'onlyOne' || use.kind === 'lease');
     const remains = held.some(({ path }) => path.split('/').includes(use.name));
-    if (remains && !mayRemain && faults.every(({ kind }) => kind === 'close'))
-      onBroken('an entry is left behind', use.name);
+    if (remains && !mayRemain && isHealthy) onBroken('an entry is left behind', use.name);
   }
 }

@@ -14,6 +14,8 @@ export interface ClientLogFields {
    * - `invalid_data`: a recipe ignores a znode whose data are invalid.
    * - `recipe_failed`: a recipe or a mirror met an error in the background.
    * - `still_running`: a function has not returned in time after its signal was aborted.
+   * - `job_failed`: an attempt of a scheduled job has failed.
+   * - `clock_skew`: a schedule found this machine's clock far from that of the leader.
    * - `timeout_shortened`: the cluster granted a shorter session timeout than was requested.
    * - `waits_for_itself`: this process runs the same recipe twice, as after a hot reload.
    */

@@ -92,6 +92,11 @@ export abstract class ZklCalls implements Calls {
     return this.caller.clusterAccess.options.namespace;
   }
 
+  /** For use by recipes: the client's option `name`. */
+  get clientName(): string {
+    return this.caller.clusterAccess.options.name;
+  }
+
   /** Why calls make no progress now, if they do not; for use by recipes. */
   stalledBy(lateMs: number): unknown {
     return this.caller.stalledBy(lateMs) ?? this.diagnostics.retriedError;

@@ -1,6 +1,13 @@
 import type { WatchStep } from '../../base/api/watch.js';
 import type { ObservedOperation, Operation } from './operation.js';
 
+/** One attempt of a scheduled job. */
+export interface ObservedRun {
+  readonly name: string;
+  readonly scheduledAt: number;
+  readonly attempts: number;
+}
+
 /**
  * Receives a client's activity for telemetry. The client depends only on this interface, so a
  * bundle without telemetry contains none of its code. No method throws.
@@ -19,6 +26,8 @@ export interface ClientObserver {
    * interest.
    */
   onLockHeld(path: string, token: bigint): ((isLost: boolean) => void) | undefined;
+  /** Makes the call of a scheduled function, and returns its promise. */
+  onJobRun?(run: ObservedRun, call: () => Promise<void>): Promise<void>;
   /** The watch of `path` has received something. */
   onWatchStep?(path: string, step: WatchStep): void;
 }

@@ -3,17 +3,22 @@
  * of the client sees only `ClientObserver`, so a client without telemetry pays nothing for it.
  */
 
-import { quietly, telemetryProblem, type TelemetrySpan } from '@zkl/wire';
+import { failSpan, quietly, telemetryProblem, type TelemetrySpan, type TelemetryTracer } from '@zkl/wire';
 import type { TelemetryOptions } from '../../base/api/telemetry-options.js';
 import { badArguments } from '../../base/options/validate.js';
 import type { Operation } from '../shared/operation.js';
 import { ClientInstruments, LOCK_HOLD, LOCK_WAIT } from './client-instruments.js';
-import type { ClientObserver } from '../shared/client-observer.js';
+import type { ClientObserver, ObservedRun } from '../shared/client-observer.js';
 import { Observation } from './observation.js';
 
 /** Span options, with the numeric values of OpenTelemetry's `SpanKind`. */
 const INTERNAL = { kind: 0 };
 const CLIENT = { kind: 2 };
+
+/** OpenTelemetry's tracers have this method, but the option `tracer` does not demand it. */
+interface ActivatingTracer extends TelemetryTracer {
+  startActiveSpan?(name: string, options: object, fn: (span: TelemetrySpan) => void): void;
+}
 
 /**
  * Separates the option `telemetry` from the other options of `createClient`.
@@ -66,6 +71,27 @@ class OpenTelemetry implements ClientObserver {
   onLockHeld(path: string, token: bigint): ((isLost: boolean) => void) | undefined {
     const observation = this.#begin(LOCK_HOLD, path, INTERNAL, token);
     return observation && ((isLost) => observation.end(isLost ? 'LOCK_LOST' : 'OK'));
+  }
+
+  /** A run has no caller, so its span is a root, and the parent of the spans inside the run. */
+  onJobRun({ name, scheduledAt, attempts }: ObservedRun, call: () => Promise<void>): Promise<void> {
+    const tracer: ActivatingTracer | undefined = this.#options.tracer;
+    const attributes = {
+      'zkl.job.name': name,
+      'zkl.job.scheduled_at': new Date(scheduledAt).toISOString(),
+      'zkl.job.attempt': attempts,
+    };
+    const options = { ...INTERNAL, root: true, attributes };
+    let result: Promise<void> | undefined;
+    const callIn = (span: TelemetrySpan): void => {
+      result = call();
+      void result.catch(() => quietly(() => failSpan(span, 'JOB_FAILED'))).then(() => quietly(() => span.end()));
+    };
+    quietly(() => {
+      if (tracer?.startActiveSpan !== undefined) tracer.startActiveSpan('zkl job', options, callIn);
+      else if (tracer !== undefined) callIn(tracer.startSpan('zkl job', options));
+    });
+    return result ?? call();
   }
 
   #begin(kind: string, path: string | undefined, options: typeof CLIENT, token?: bigint): Observation | undefined {

@@ -16,7 +16,12 @@ const PAUSE_MS = 250;
 /** The members for recipes of a client or session. An application's wrapper may lack them. */
 export function internalsOf(
   calls: object,
-): Partial<Pick<ZklSession, 'observer' | 'diagnostics' | 'stalledBy' | 'setIdle' | 'drain' | 'refresh' | 'namespace'>> {
+): Partial<
+  Pick<
+    ZklSession,
+    'observer' | 'diagnostics' | 'stalledBy' | 'setIdle' | 'drain' | 'refresh' | 'namespace' | 'clientName'
+  >
+> {
   return calls;
 }
 

@@ -12,6 +12,8 @@ export interface PlaceTerms {
   readonly folder: string;
   /** The data of the parent znode, if it has to be created. Default: none. */
   readonly folderData?: string | undefined;
+  /** Fail with `NO_NODE` instead of creating the parent znode and its ancestors as containers. */
+  readonly isParentRequired?: boolean;
   /** The part of the entry's name before the sequence number. */
   readonly prefix: string;
   /** The data of the entry. Default: none. */
@@ -61,7 +63,7 @@ export async function takePlace(
   mayAwaitTurn: boolean,
   seen?: Front,
 ): Promise<OwnPlace | undefined> {
-  const { folder } = terms;
+  const { folder, isParentRequired = false } = terms;
   const parent = folder.slice(0, folder.lastIndexOf('/'));
   const known: Known = knownBy.get(session) ?? {
     parents: new Set(),
@@ -71,10 +73,11 @@ export async function takePlace(
   };
   knownBy.set(session, known);
   const { parents, folders, busy } = known;
-  let missing = parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
+  let missing =
+    isParentRequired || parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
   for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
     try {
-      const isThere = seen === undefined ? isRecent : seen.parent !== undefined;
+      const isThere = seen === undefined ? isRecent || isParentRequired : seen.parent !== undefined;
       const joined = joining(session, terms, isThere ? undefined : missing, seen).commit(PATIENTLY);
       // Asking is wasted on a free lock, so a session that finds its locks free does not ask.
       const turn = mayAwaitTurn && (!known.wasFree || busy.has(folder)) ? awaitTurn(session) : undefined;
@@ -96,7 +99,7 @@ export async function takePlace(
       if (isZklError(error) && error.outcome === 'unknown') await session.close();
       // If the transaction already created every ancestor, the missing znode is the client's
       // chroot.
-      if (!isZklError(error, 'NO_NODE') || missing.length === foldersAbove(folder).length)
+      if (!isZklError(error, 'NO_NODE') || isParentRequired || missing.length === foldersAbove(folder).length)
         throw explainMissing(error, missing);
       missing = await missingAbove(session, folder);
     }

@@ -1,0 +1,57 @@
+import { checkClient } from '../base/options/call-arguments.js';
+import type { Client } from '../client/api/client.js';
+import { internalsOf } from './internal/lasting.js';
+import { Runner } from './schedule/runner.js';
+import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
+
+export { Schedules } from './schedule/schedules.js';
+export type { ScheduledRun, ScheduleOptions } from './schedule/settings.js';
+export type { JobProblem, JobRun, JobStatus } from './schedule/status.js';
+
+/** This process's instance of a job. Closing the client closes it too. */
+export interface ScheduledJob extends AsyncDisposable {
+  /**
+   * Resolves when the cluster knows the job and this instance. Rejects if the job is closed first,
+   * or with an error such as `NO_AUTH`, which is also logged. The instance keeps trying then.
+   */
+  readonly ready: Promise<void>;
+  /** Stops this instance as a shutdown does, and resolves when its function has finished. */
+  close(): Promise<void>;
+}
+
+/**
+ * Runs a function at the times of a cron expression, on one of the processes that make this call.
+ *
+ * Guarantees: every scheduled time ends as succeeded, failed or skipped, on record, even if all
+ * instances were down. Of several missed times, the latest runs. Two runs of a job overlap no more
+ * than two holders of a `Lock`. No run starts before its time on the clock of the cluster's leader.
+ *
+ * Not guaranteed: that a run happens only once. It is repeated if its process dies before the
+ * result is recorded, so derive an idempotency key from `scheduledAt`.
+ *
+ * @param name - The name of the job, without a slash.
+ * @param fn - If it throws, or took its signal and returns after the abort, it is tried again.
+ * @throws {@link BadArgumentsError} for an invalid name, expression, zone or option.
+ *
+ * @example
+ * ```ts
+ * import { createClient, schedule } from '@zkl/client-sdk';
+ *
+ * const client = createClient('zkl://127.0.0.1:7001');
+ * schedule(client, 'invoices', { cron: '0 3 * * *' }, ({ scheduledAt, signal }) => {
+ *   const headers = { 'idempotency-key': `invoices-${scheduledAt.toISOString()}` };
+ *   return fetch('https://example.org/invoices', { method: 'POST', headers, signal });
+ * });
+ * ```
+ */
+export function schedule(
+  client: Pick<Client, 'session'>,
+  name: string,
+  options: ScheduleOptions,
+  fn: (run: ScheduledRun) => unknown,
+): ScheduledJob {
+  checkClient('schedule', client, 'session');
+  const runner = new Runner(client, settingsOf(name, options, fn, internalsOf(client).clientName || 'unnamed'));
+  const close = (): Promise<void> => runner.close();
+  return { ready: runner.ready, close, [Symbol.asyncDispose]: close };
+}

@@ -1,0 +1,134 @@
+import { waitTimeout } from '../../base/api/zkl-error.js';
+import { show } from '../../base/options/validate.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import { closedError } from '../../engine/shared/drain.js';
+import { isAbortError } from '../../engine/shared/signal-use.js';
+import type { Task } from '../../engine/shared/tasks.js';
+import type { SessionHolding } from '../internal/holding.js';
+import { diagnosticsOf, drainOf, internalsOf } from '../internal/lasting.js';
+import type { JobRecord } from './job-record.js';
+import { endAttempt, lastSuccessBefore, startAttempt, type Result } from './plan.js';
+import type { JobSettings } from './settings.js';
+import type { Reading, Turn } from './turn.js';
+
+/** One call of a job's function, from the write that announces it to the write of its result. */
+export class Attempt {
+  readonly task: Task;
+  readonly #turn: Turn;
+  readonly #settings: JobSettings;
+  readonly #stopping: AbortSignal;
+  readonly #abort = new AbortController();
+  readonly #held: SessionHolding;
+
+  /** @param stopping - Aborted when the application closes the job or its client. */
+  constructor(turn: Turn, settings: JobSettings, stopping: AbortSignal) {
+    this.#turn = turn;
+    this.#settings = settings;
+    this.#stopping = stopping;
+    this.#held = turn.entry.hold(this.#abort.signal);
+    this.task = this.#held.createTask({ name: `The job ${settings.name}`, path: settings.path, isJob: true });
+  }
+
+  /** Runs `planned.current` unless the job has changed since the reading, and ends the turn. */
+  async run(reading: Reading, planned: JobRecord): Promise<void> {
+    try {
+      await drainOf(this.#turn.session).run(this.task, () => this.#run(reading, planned));
+    } finally {
+      this.#held.release().catch(() => undefined);
+    }
+  }
+
+  async #run(reading: Reading, planned: JobRecord): Promise<void> {
+    const { instance, timeoutMs } = this.#settings;
+    const { nowMs } = reading;
+    const timeoutAt = timeoutMs === Infinity ? undefined : nowMs + timeoutMs;
+    const record = startAttempt(planned, { instance, token: String(this.#held.token), startedAt: nowMs, timeoutAt });
+    const refreshing = internalsOf(this.#turn.session).refresh?.();
+    if (!(await this.#turn.commit(reading, record))) return;
+    await refreshing;
+    const startMs = performance.now();
+    const result = await this.#resultOf(record);
+    const durationMs = Math.round(performance.now() - startMs);
+    this.task.stuckMessage = `${this.task.name} has returned, but zkl has not confirmed the record of its result, so it may run again. Check that a majority of the servers is reachable`;
+    await this.#turn.save(endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs));
+  }
+
+  async #resultOf(record: JobRecord): Promise<Result> {
+    const { name, path, attempts } = this.#settings;
+    const { session } = this.#turn;
+    const run = record.current!;
+    if (this.#stopping.aborted || this.#held.untrackedSignal.aborted) return { kind: 'stopped' };
+    const disarm = this.#arm(record);
+    try {
+      const call = (): Promise<void> => this.#call(record);
+      await (internalsOf(session).observer?.onJobRun?.({ ...run, name }, call) ?? call());
+      return { kind: 'succeeded' };
+    } catch (err) {
+      // An error during a shutdown is often caused by it, as when a database pool is closed.
+      const isStopped: boolean = this.#stopping.aborted;
+      const when = isStopped ? 'during a shutdown, and will run again' : `in attempt ${run.attempts} of ${attempts}`;
+      const what = `The job ${name} for ${new Date(run.scheduledAt).toISOString()} failed ${when}`;
+      if (!isStopped || err !== this.task.interruption?.reason)
+        diagnosticsOf(session).report({ event: 'job_failed', path, err }, what);
+      return isStopped ? { kind: 'stopped' } : { kind: 'failed', error: textOf(err) };
+    } finally {
+      disarm();
+    }
+  }
+
+  /** Aborts the signal at the timeout or during a shutdown, until the result is called. */
+  #arm(record: JobRecord): () => void {
+    const { timeoutMs, path } = this.#settings;
+    const drain = drainOf(this.#turn.session);
+    const shutdown = joinSignals([drain.workSignal(true)]);
+    const timers: ReturnType<typeof setTimeout>[] = [];
+    const abortAfter = (ms: number, reason: () => unknown): unknown =>
+      timers.push(backgroundTimeout(() => this.#abort.abort(reason()), ms));
+    onAbort(shutdown.signal, () => this.#abort.abort(shutdown.signal.reason));
+    if (timeoutMs < Infinity) abortAfter(timeoutMs, () => waitTimeout(`The run took over ${timeoutMs} ms`, path));
+    const leave = onAbort(this.#stopping, () => {
+      // The process may be killed before the function returns, and that must use up no attempt.
+      this.#turn.note({ ...record, current: { ...record.current!, isStopping: true } });
+      abortAfter(drain.timeoutMs / 2, closedError);
+    });
+    return () => {
+      leave();
+      shutdown.release();
+      for (const timer of timers) clearTimeout(timer);
+    };
+  }
+
+  /** Rejects unless the function has succeeded. */
+  async #call(record: JobRecord): Promise<void> {
+    const held = this.#held;
+    const { fn } = this.#settings;
+    const { scheduledAt, attempts } = record.current!;
+    const lastSuccessAt = lastSuccessBefore(record, scheduledAt);
+    try {
+      await fn({
+        scheduledAt: new Date(scheduledAt),
+        lastSuccessAt: lastSuccessAt === undefined ? undefined : new Date(lastSuccessAt),
+        attempt: attempts,
+        token: held.token,
+        get signal() {
+          return held.signal;
+        },
+      });
+    } catch (error) {
+      // "The operation was aborted" would hide the reason from the record.
+      const interruption = held.finishTask();
+      if (interruption === undefined || !isAbortError(error, interruption.reason)) throw error;
+    }
+    const interruption = held.finishTask();
+    if (interruption !== undefined) throw interruption.reason;
+  }
+}
+
+/** A function can throw any value. The cause matters, because `fetch` only says that it failed. */
+function textOf(error: unknown, depth = 0): string {
+  const { message, code, cause } = Object(error) as Readonly<Record<string, unknown>>;
+  const text = [error, message, code].find((each): each is string => typeof each === 'string' && each !== '');
+  return (text ?? show(error)) + (cause === undefined || depth > 1 ? '' : `: ${textOf(cause, depth + 1)}`);
+}

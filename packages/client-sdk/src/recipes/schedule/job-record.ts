@@ -1,0 +1,125 @@
+/**
+ * The JSON in a job's znode, which is a stored format: see docs/reference/schedules.md. Times are
+ * milliseconds since 1970 on the leader's clock. Writers keep fields that they do not know.
+ */
+import { makeError } from '../../base/api/zkl-error.js';
+
+export const FORMAT = 1;
+
+/** When a job runs. */
+export interface Expression {
+  readonly cron: string;
+  readonly timeZone: string;
+}
+
+/** What is known about the work for one scheduled time. */
+export interface RunRecord {
+  readonly scheduledAt: number;
+  /** The attempts that have started, except for those that a shutdown interrupted. */
+  readonly attempts: number;
+  /** An operator asked for it, outside the schedule. */
+  readonly isManual?: boolean | undefined;
+  // These describe the latest attempt.
+  readonly instance?: string | undefined;
+  readonly startedAt?: number | undefined;
+  readonly durationMs?: number | undefined;
+  readonly error?: string | undefined;
+}
+
+/** A run that has started, and has no outcome yet. */
+export interface OpenRun extends RunRecord {
+  /** The fencing token of the attempt, until its end is recorded. */
+  readonly token?: string | undefined;
+  readonly timeoutAt?: number | undefined;
+  /** The instance began to shut down during the attempt, which is therefore not counted. */
+  readonly isStopping?: boolean | undefined;
+  readonly retryAt?: number | undefined;
+}
+
+/** Why times were skipped: a later one was due, `catchUpMs` had passed, or the job was paused. */
+export type SkipReason = 'missed' | 'late' | 'paused';
+
+/** The outcome of one scheduled time, or of all skipped ones from `scheduledAt` to `until`. */
+export interface EndedRun extends RunRecord {
+  readonly outcome: 'succeeded' | 'failed' | 'skipped';
+  readonly reason?: SkipReason | undefined;
+  readonly until?: number | undefined;
+}
+
+/** Each scheduled time moves from `nextAt` through `dueAt` and `current` to `runs`. */
+export interface JobRecord extends Expression {
+  readonly format: typeof FORMAT;
+  /** The first time after `plannedAt`, or null if there is none. Missing in a new job. */
+  readonly nextAt?: number | null | undefined;
+  readonly plannedAt?: number | undefined;
+  readonly dueAt?: number | undefined;
+  readonly current?: OpenRun | undefined;
+  /** The `scheduledAt` of the last run that succeeded. */
+  readonly lastSuccessAt?: number | undefined;
+  /** The latest outcomes, oldest first. */
+  readonly runs: readonly EndedRun[];
+}
+
+export function newRecord({ cron, timeZone }: Expression): JobRecord {
+  return { format: FORMAT, cron, timeZone, runs: [] };
+}
+
+/**
+ * @returns Undefined for empty data, with which an operator resets a job.
+ * @throws {@link ZklError} `INVALID_VALUE`
+ */
+export function parseRecord(text: string, path: string): JobRecord | undefined {
+  if (text.trim() === '') return undefined;
+  const fields = parseObject(text);
+  if (isRecord(fields)) return fields as unknown as JobRecord;
+  const { format } = fields;
+  const isNewer = typeof format === 'number' && format > FORMAT;
+  throw makeError({
+    code: 'INVALID_VALUE',
+    message: `The record of the job at ${path} ${isNewer ? `has the newer format ${format}` : 'is damaged'}`,
+    outcome: 'rejected',
+    path,
+    hint: isNewer ? 'Upgrade this client' : 'Restore its data, or set them to an empty value to start a new record',
+  });
+}
+
+type Fields = Readonly<Record<string, unknown>>;
+
+/** Anything but a JSON object has no fields. */
+export function parseObject(text: string): Fields {
+  try {
+    return Object(JSON.parse(text)) as Fields;
+  } catch {
+    return {};
+  }
+}
+
+const isText = (value: unknown): boolean => typeof value === 'string';
+const isTime = (value: unknown): boolean => typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
+
+function mayHave(fields: Fields, names: readonly string[], isValid: (value: unknown) => boolean): boolean {
+  return names.every((name) => fields[name] === undefined || isValid(fields[name]));
+}
+
+function isRun(value: unknown): boolean {
+  const run = Object(value) as Fields;
+  return (
+    isTime(run['scheduledAt']) &&
+    Number.isInteger(run['attempts']) &&
+    mayHave(run, ['startedAt', 'durationMs', 'timeoutAt', 'retryAt', 'until'], isTime) &&
+    mayHave(run, ['instance', 'error', 'token', 'reason'], isText)
+  );
+}
+
+function isRecord(fields: Fields): boolean {
+  const { format, cron, timeZone, nextAt, plannedAt, runs } = fields;
+  return (
+    format === FORMAT &&
+    [cron, timeZone].every(isText) &&
+    (nextAt === undefined || ((nextAt === null || isTime(nextAt)) && isTime(plannedAt))) &&
+    mayHave(fields, ['dueAt', 'lastSuccessAt'], isTime) &&
+    mayHave(fields, ['current'], isRun) &&
+    Array.isArray(runs) &&
+    runs.every((run: Fields) => isRun(run) && isText(run['outcome']))
+  );
+}

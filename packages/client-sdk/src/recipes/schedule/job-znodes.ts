@@ -1,0 +1,93 @@
+/**
+ * The znodes of a job. Only the first of its runners writes the record. Operators create and delete
+ * children instead, so their commands cannot make the record of a running job fail.
+ */
+import type { CallOptions } from '../../base/api/call-options.js';
+import type { Child, Stat } from '../../base/api/results.js';
+import { findPathProblem, requirePath } from '../../base/options/path.js';
+import { badArguments, show } from '../../base/options/validate.js';
+import type { Calls } from '../../client/api/calls.js';
+import { decodeText } from '../../engine/codec/data.js';
+import { parseObject, type Expression } from './job-record.js';
+
+export const SCHEDULES_PATH = '/schedules';
+
+/** Has an ephemeral child for each instance of the job. */
+export const INSTANCES = 'instances';
+/** The queue of the instances that wait to run the job. */
+export const RUNNERS = 'runners';
+/** The data of {@link RUNNERS}, by which tools tell it from the queue of a lock. */
+export const RUNNERS_DATA = 'schedule';
+export const PAUSED = 'paused';
+/** Its `mtime` is the end of a pause. A runner deletes it as it records the skipped times. */
+export const RESUMED = 'resumed';
+/** The write that starts a run deletes it. */
+export const RUN_NOW = 'run-now';
+
+/** A process that has called `schedule` for the job. */
+export interface JobInstance extends Expression {
+  readonly name: string;
+  readonly stat: Stat;
+}
+
+/** All znodes of a job at one zxid. */
+export interface JobZnodes {
+  readonly zxid: bigint;
+  /** The record. */
+  readonly text: string;
+  readonly stat: Stat;
+  /** Oldest first. */
+  readonly instances: readonly JobInstance[];
+  /** The fencing token of the first runner. */
+  readonly token: bigint | undefined;
+  readonly isPaused: boolean;
+  readonly resumedAt: number | undefined;
+  readonly requestedAt: number | undefined;
+}
+
+/** @throws {@link BadArgumentsError} */
+export function jobPath(parent: string, name: unknown): string {
+  const hint = "Pass a name such as 'invoices'";
+  if (typeof name !== 'string' || name.trim() === '') throw badArguments(`Invalid job name: ${show(name)}`, hint);
+  const problem = name.includes('/') ? 'has a slash' : findPathProblem(`/${name}`);
+  if (problem !== undefined) throw badArguments(`The job name ${show(name)} ${problem}`, hint);
+  return requirePath(`${requirePath(parent) === '/' ? '' : parent}/${name}`);
+}
+
+/** Undefined if the znode does not exist, or is no job. */
+export async function readJob(
+  calls: Pick<Calls, 'multiRead'>,
+  path: string,
+  options: CallOptions,
+): Promise<JobZnodes | undefined> {
+  const reads = [
+    { get: path },
+    { children: path, withStat: true },
+    { children: `${path}/${INSTANCES}`, withStat: true, withData: true, pageSize: 10_000 },
+    { children: `${path}/${RUNNERS}`, withStat: true, pageSize: 1 },
+  ] as const;
+  const { answers, zxid } = await calls.multiRead(reads, options);
+  for (const answer of answers) if (answer.kind === 'failed' && answer.error.code !== 'NO_NODE') throw answer.error;
+  const [job, ...pages] = answers;
+  if (job.kind === 'failed' || answers[3].kind === 'failed') return undefined;
+  const [own = [], instances = [], runners = []] = pages.map((each) =>
+    each.kind === 'failed' ? [] : each.page.children,
+  );
+  const timeOf = (child: string): number | undefined => own.find(({ name }) => name === child)?.stat?.mtime;
+  return {
+    zxid,
+    text: job.node.text(),
+    stat: job.node.stat,
+    instances: instances.flatMap(toInstance),
+    token: runners[0]?.stat?.czxid,
+    isPaused: timeOf(PAUSED) !== undefined,
+    resumedAt: timeOf(RESUMED),
+    requestedAt: timeOf(RUN_NOW),
+  };
+}
+
+function toInstance({ data, stat }: Child): JobInstance[] {
+  const { name, cron, timeZone } = parseObject(decodeText(data ?? null));
+  const isValid = typeof name === 'string' && typeof cron === 'string' && typeof timeZone === 'string';
+  return isValid && stat !== undefined && stat.ephemeralOwner !== 0n ? [{ name, cron, timeZone, stat }] : [];
+}

@@ -1,0 +1,9 @@
+import { Cron } from 'croner';
+
+/**
+ * The published builds replace this file (see `lazyCroner` in `@zkl/dev-tools/tsup`), so that
+ * croner is evaluated at the first call. `import()` would not do: `schedule` throws synchronously.
+ */
+export function loadCroner(): { readonly Cron: typeof Cron } {
+  return { Cron };
+}

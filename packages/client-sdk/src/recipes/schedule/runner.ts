@@ -1,0 +1,157 @@
+import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
+import { withResolvers } from '../../base/signals/with-resolvers.js';
+import type { Client } from '../../client/api/client.js';
+import type { Session } from '../../client/api/session.js';
+import { closedError } from '../../engine/shared/drain.js';
+import { enclosingTasks, outsideTasks, type Task } from '../../engine/shared/tasks.js';
+import { Contender, lostError } from '../internal/contender.js';
+import { diagnosticsOf, drainOf, pause } from '../internal/lasting.js';
+import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
+import { SessionUse } from '../internal/shared-session.js';
+import { untilAborted } from '../internal/until-aborted.js';
+import { Attempt } from './attempt.js';
+import { newRecord } from './job-record.js';
+import { INSTANCES, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
+import { plan } from './plan.js';
+import type { JobSettings } from './settings.js';
+import { Turn } from './turn.js';
+
+/** The delay after an error that only an operator can resolve, in milliseconds. */
+const RETRY_MS = 2_000;
+/** How long a silent server can delay `close`, in milliseconds. */
+const LEAVE_MS = 1_000;
+
+/**
+ * One instance of a job. The instances queue as for a lock, and only the first has a timer. It
+ * rejoins at the end after each attempt, so runs and retries rotate.
+ */
+export class Runner {
+  readonly #client: Pick<Client, 'session'>;
+  readonly #settings: JobSettings;
+  readonly #closing = new AbortController();
+  readonly #ready = withResolvers<void>();
+  readonly #finished: Promise<void>;
+  /** This instance's child of `instances`. It outlives errors, because its age has a meaning. */
+  #registration: { readonly session: Session; readonly znode: Promise<OwnZnode> } | undefined;
+  #task: Task | undefined;
+  /** The code of the last error that was reported, so that retries do not repeat it. */
+  #reported: string | undefined;
+
+  constructor(client: Pick<Client, 'session'>, settings: JobSettings) {
+    this.#client = client;
+    this.#settings = settings;
+    this.ready.catch(() => undefined);
+    this.#finished = outsideTasks(() => this.#run());
+  }
+
+  get ready(): Promise<void> {
+    return this.#ready.promise;
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort();
+    // The job's own function would wait for itself.
+    if (!enclosingTasks().some((task) => task === this.#task)) await this.#finished;
+  }
+
+  async #run(): Promise<void> {
+    using stopping = joinSignals([this.#closing.signal, drainOf(this.#client).closing]);
+    const { signal } = stopping;
+    const use = new SessionUse(this.#client, this.#settings.path, this.#settings);
+    while (!signal.aborted) {
+      try {
+        await use.retry(signal, (session) => this.#takeTurn(session, signal));
+      } catch (error) {
+        if (signal.aborted || isZklError(error, 'CLIENT_CLOSED')) break;
+        // Somebody has deleted some of the job's znodes.
+        if (isZklError(error, 'LOCK_LOST') || isZklError(error, 'NO_NODE')) void this.#unregister();
+        if (!isZklError(error, 'LOCK_LOST')) this.#report(error);
+        await pause(signal, RETRY_MS);
+      }
+    }
+    this.#ready.reject(closedError());
+    using limit = joinSignals([], LEAVE_MS);
+    await untilAborted(this.#unregister(), limit.signal).catch(() => undefined);
+    use.leave();
+  }
+
+  async #takeTurn(session: Session, signal: AbortSignal): Promise<void> {
+    const { path, instance } = this.#settings;
+    if (this.#registration?.session !== session) {
+      this.#registration = { session, znode: this.#register(session) };
+      this.#registration.znode.catch(() => (this.#registration = undefined));
+    }
+    const own = await untilAborted(this.#registration.znode, signal);
+    const terms = { folder: `${path}/${RUNNERS}`, isParentRequired: true, prefix: LOCK_ENTRY_PREFIX, data: instance };
+    const entry = await Contender.join(session, terms, signal, true);
+    this.#ready.resolve();
+    try {
+      if (!(await entry.untilFree(signal))) throw lostError(path);
+      await this.#serve(new Turn(session, entry, path, instance), own, signal);
+    } catch (error) {
+      entry.leave().catch(() => undefined);
+      throw error;
+    }
+  }
+
+  /** Keeps the record up to date until an attempt is due, and runs that. */
+  async #serve(turn: Turn, own: OwnZnode, signal: AbortSignal): Promise<void> {
+    const settings = this.#settings;
+    for (;;) {
+      const reading = await turn.read(signal);
+      if (!reading.instances.some(({ stat }) => stat.czxid === own.czxid)) throw lostError(settings.path);
+      const { record, wakeAt } = plan(turn.recordOf(reading, settings), reading, settings);
+      if (wakeAt === undefined) {
+        const attempt = new Attempt(turn, settings, signal);
+        this.#task = attempt.task;
+        await attempt.run(reading, record);
+        this.#reported = undefined;
+        return;
+      }
+      if (JSON.stringify(record) === reading.text && reading.resumedAt === undefined)
+        await turn.wait(reading, wakeAt, signal);
+      else await untilAborted(turn.commit(reading, record), signal);
+    }
+  }
+
+  /** A new job's times count from this write, whenever a runner first reads it. */
+  async #register(session: Session): Promise<OwnZnode> {
+    const { path, instance, cron, timeZone } = this.#settings;
+    const data = JSON.stringify({ name: instance, cron, timeZone });
+    try {
+      const { results, zxid } = await session
+        .transaction()
+        .create(path, JSON.stringify(newRecord(this.#settings)), { ifAbsent: true })
+        .create(`${path}/${RUNNERS}`, RUNNERS_DATA, { ifAbsent: true })
+        .create(`${path}/${INSTANCES}`, null, { ifAbsent: true })
+        .create(`${path}/${INSTANCES}/instance-`, data, { mode: 'ephemeralSequential' })
+        .commit(PATIENTLY);
+      return { path: (results.at(-1) as { readonly path: string }).path, czxid: zxid };
+    } catch (error) {
+      const parent = path.slice(0, path.lastIndexOf('/'));
+      if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
+      await ensureFolder(session, parent);
+      return await this.#register(session);
+    }
+  }
+
+  async #unregister(): Promise<void> {
+    const registration = this.#registration;
+    this.#registration = undefined;
+    await registration?.znode.then((own) => giveBack(registration.session, own)).catch(() => undefined);
+  }
+
+  #report(err: unknown): void {
+    const { name, path } = this.#settings;
+    const kind = isZklError(err) ? err.code : String(err);
+    this.#ready.reject(err);
+    if (kind === this.#reported) return;
+    this.#reported = kind;
+    diagnosticsOf(this.#client).report(
+      { event: 'recipe_failed', path, err },
+      `This instance cannot run the job ${name}, and keeps trying`,
+    );
+  }
+}

@@ -1,0 +1,96 @@
+import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
+import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import type { Expression } from './job-record.js';
+import { jobPath, SCHEDULES_PATH } from './job-znodes.js';
+import { RETRY_DELAY_MS_MAX, type Policy } from './plan.js';
+import { Timetable } from './timetable.js';
+
+/** Options of `schedule`. */
+export interface ScheduleOptions {
+  /** Minute, hour, day, month and weekday, such as `0 3 * * *`. Seconds may come first. */
+  readonly cron: string;
+  /** The IANA time zone of the expression, such as `Europe/Berlin`. Default: UTC. */
+  readonly timeZone?: string | undefined;
+  /**
+   * How long after its scheduled time a run or a retry may still start, in milliseconds: at least
+   * 1,000. Default: no limit.
+   */
+  readonly catchUpMs?: number | undefined;
+  /** How often a run is tried before it has failed: 1 to 1,000. Default: 3. */
+  readonly attempts?: number | undefined;
+  /** The delay before the first retry. It doubles, up to an hour. Default: 5,000 milliseconds. */
+  readonly retryDelayMs?: number | undefined;
+  /** Aborts an attempt's signal after this many milliseconds, at most 24 days. Default: never. */
+  readonly timeoutMs?: number | undefined;
+  /**
+   * How long a killed instance delays the job, in milliseconds. Raise it for a function that blocks
+   * the event loop. Default: that of the client.
+   */
+  readonly sessionTimeoutMs?: number | undefined;
+  /** The parent znode of the jobs. Default: `/schedules`. */
+  readonly path?: string | undefined;
+}
+
+/** The argument of a scheduled function. */
+export interface ScheduledRun {
+  /** The time that this run is for. It is the same in a repeat, as an idempotency key must be. */
+  readonly scheduledAt: Date;
+  /** The `scheduledAt` of the last run that succeeded, if any. */
+  readonly lastSuccessAt: Date | undefined;
+  /** 1 for the first attempt. One that a shutdown interrupted is not counted. */
+  readonly attempt: number;
+  /**
+   * Aborted at the timeout, before another instance can take over, and when a closing client has
+   * waited half of its `drainTimeoutMs`.
+   */
+  readonly signal: AbortSignal;
+  /** The fencing token, which increases from attempt to attempt. */
+  readonly token: bigint;
+}
+
+/** The validated arguments of `schedule`. */
+export interface JobSettings extends Expression, Policy {
+  readonly name: string;
+  /** The job's own znode. */
+  readonly path: string;
+  /** The name of the client. */
+  readonly instance: string;
+  readonly timeoutMs: number;
+  readonly sessionTimeoutMs: number | undefined;
+  readonly fn: (run: ScheduledRun) => unknown;
+}
+
+const OPTIONS = ['cron', 'timeZone', 'catchUpMs', 'attempts', 'retryDelayMs', 'timeoutMs', 'sessionTimeoutMs', 'path'];
+const TIMEOUT_MS_MAX = 24 * 86_400_000;
+
+/** @throws {@link BadArgumentsError} */
+export function settingsOf(
+  name: string,
+  options: ScheduleOptions,
+  fn: JobSettings['fn'],
+  instance: string,
+): JobSettings {
+  if (typeof options !== 'object' || options === null)
+    throw badArguments(`Invalid options for schedule: ${show(options)}`, "Pass { cron: '0 3 * * *' }, for example");
+  onlyKnown('schedule', options, OPTIONS);
+  const { cron, timeZone = 'UTC', path = SCHEDULES_PATH, sessionTimeoutMs } = options;
+  if (typeof fn !== 'function') throw badArguments(`Invalid job: ${show(fn)}`, 'Pass a function after the options');
+  // The constructor validates both.
+  new Timetable({ cron, timeZone });
+  wholeNumber('sessionTimeoutMs', sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0);
+  const limit = (option: 'catchUpMs' | 'timeoutMs', least: number, most: number): number =>
+    options[option] === Infinity ? Infinity : wholeNumber(option, options[option], least, most, Infinity);
+  return {
+    name,
+    path: jobPath(path, name),
+    instance,
+    cron,
+    timeZone,
+    catchUpMs: limit('catchUpMs', 1_000, Number.MAX_SAFE_INTEGER),
+    attempts: wholeNumber('attempts', options.attempts, 1, 1_000, 3),
+    retryDelayMs: wholeNumber('retryDelayMs', options.retryDelayMs, 0, RETRY_DELAY_MS_MAX, 5_000),
+    timeoutMs: limit('timeoutMs', 1, TIMEOUT_MS_MAX),
+    sessionTimeoutMs,
+    fn,
+  };
+}

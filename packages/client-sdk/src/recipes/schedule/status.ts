@@ -1,0 +1,131 @@
+import { parseRecord, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
+import type { JobZnodes } from './job-znodes.js';
+
+/** Covers the takeover from a killed instance, and the skew of the reader's clock. */
+const OVERDUE_MS = 60_000;
+
+/** The work for one scheduled time, or a range of skipped times. */
+export interface JobRun {
+  readonly scheduledAt: Date;
+  /** A run is `waiting` between two attempts. */
+  readonly outcome: 'running' | 'waiting' | EndedRun['outcome'];
+  /** Whether `runNow` started it. */
+  readonly isManual: boolean;
+  readonly attempts: number;
+  /** The name of the client that made the latest attempt. */
+  readonly instance: string | undefined;
+  readonly startedAt: Date | undefined;
+  readonly durationMs: number | undefined;
+  /** Why the latest attempt that has ended did not succeed. This is the application's text. */
+  readonly error: string | undefined;
+  /** For skipped times: the last of them, and why they were skipped. */
+  readonly until: Date | undefined;
+  readonly reason: SkipReason | undefined;
+}
+
+/** Something about a job that needs an operator. */
+export interface JobProblem {
+  readonly kind: 'failed' | 'overdue' | 'noInstance' | 'damaged';
+  readonly message: string;
+}
+
+/** The state of a job. */
+export interface JobStatus {
+  readonly name: string;
+  /** Undefined if the record is damaged. */
+  readonly cron: string | undefined;
+  readonly timeZone: string | undefined;
+  readonly isPaused: boolean;
+  /** `runNow` was called, and no run has started since. */
+  readonly isRequested: boolean;
+  /** When the next run or retry is due, which is in the past if it is late. None during a pause. */
+  readonly nextAt: Date | undefined;
+  readonly lastSuccessAt: Date | undefined;
+  /** The names of the clients that can run the job. */
+  readonly instances: readonly string[];
+  /** The run that has no outcome yet, if any, and then the last 20 outcomes, newest first. */
+  readonly runs: readonly JobRun[];
+  readonly problems: readonly JobProblem[];
+}
+
+export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: number): JobStatus {
+  const { isPaused, instances } = znodes;
+  const problems: JobProblem[] = [];
+  let record: JobRecord | undefined;
+  try {
+    record = parseRecord(znodes.text, path);
+  } catch (error) {
+    problems.push({ kind: 'damaged', message: (error as Error).message });
+  }
+  const { current, runs = [] } = record ?? {};
+  const isRunning = znodes.token !== undefined && current?.token === String(znodes.token);
+  const retryAt = isRunning ? undefined : (current?.retryAt ?? current?.scheduledAt);
+  const nextAt = isPaused ? undefined : (retryAt ?? record?.dueAt ?? record?.nextAt ?? undefined);
+  const failure = describeFailure(runs);
+  if (failure !== undefined) problems.push({ kind: 'failed', message: failure });
+  const delay = describeDelay(znodes, isRunning ? current : undefined, nextAt, nowMs);
+  if (delay !== undefined) problems.push({ kind: 'overdue', message: delay });
+  if (instances.length === 0 && !isPaused)
+    problems.push({ kind: 'noInstance', message: 'No process has scheduled it. Start one, or remove the job' });
+  return {
+    name,
+    cron: record?.cron,
+    timeZone: record?.timeZone,
+    isPaused,
+    isRequested: znodes.requestedAt !== undefined,
+    nextAt: toDate(nextAt),
+    lastSuccessAt: toDate(record?.lastSuccessAt),
+    instances: instances.map((instance) => instance.name),
+    runs: [
+      ...(current === undefined ? [] : [toRun(current, isRunning ? 'running' : 'waiting')]),
+      ...runs.map((run) => toRun(run, run.outcome)).reverse(),
+    ],
+    problems,
+  };
+}
+
+/** A failure stays a problem until a run succeeds. */
+function describeFailure(runs: readonly EndedRun[]): string | undefined {
+  const last = runs.findLast(({ outcome, reason }) => outcome !== 'skipped' || reason === 'late');
+  if (last === undefined || last.outcome === 'succeeded') return undefined;
+  const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : `failed: ${last.error ?? ''}`;
+  return `The run for ${toText(last.until ?? last.scheduledAt)} ${what}`;
+}
+
+function describeDelay(
+  { stat, resumedAt = 0, requestedAt }: JobZnodes,
+  running: OpenRun | undefined,
+  nextAt: number | undefined,
+  nowMs: number,
+): string | undefined {
+  if (running?.timeoutAt !== undefined)
+    return nowMs > running.timeoutAt ? `A run continues after its timeout at ${toText(running.timeoutAt)}` : undefined;
+  const dueAt = Math.min(nextAt ?? Infinity, running === undefined ? (requestedAt ?? Infinity) : Infinity);
+  // A record that has just been written shows that an instance is catching up.
+  if (nowMs - Math.max(dueAt, resumedAt, stat.mtime) <= OVERDUE_MS) return undefined;
+  return `A run has been due since ${toText(dueAt)}${running ? ', but the previous one is still running' : ''}`;
+}
+
+function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobRun {
+  const { attempts, instance, durationMs, error, reason } = run;
+  return {
+    scheduledAt: new Date(run.scheduledAt),
+    outcome,
+    isManual: run.isManual === true,
+    attempts,
+    instance,
+    startedAt: toDate(run.startedAt),
+    durationMs,
+    error,
+    until: toDate(run.until),
+    reason,
+  };
+}
+
+function toDate(ms: number | undefined): Date | undefined {
+  return ms === undefined ? undefined : new Date(ms);
+}
+
+function toText(ms: number): string {
+  return new Date(ms).toISOString().replace('.000', '');
+}

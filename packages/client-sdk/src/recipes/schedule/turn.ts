@@ -1,0 +1,139 @@
+import { isZklError } from '../../base/api/zkl-error.js';
+import { joinSignals } from '../../base/signals/join-signals.js';
+import type { Session } from '../../client/api/session.js';
+import { lostError, type Contender } from '../internal/contender.js';
+import { diagnosticsOf, pause } from '../internal/lasting.js';
+import { PATIENTLY } from '../internal/own-znode.js';
+import { newRecord, parseRecord, type Expression, type JobRecord } from './job-record.js';
+import { readJob, RESUMED, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
+import type { Situation } from './plan.js';
+
+/** From this difference on, either the leader's clock or this machine's counts as wrong. */
+const SKEW_MS_MAX = 60_000;
+/** How often a waiting runner reads its own clocks, and the leader's if one of them is wrong. */
+const CLOCK_CHECK_MS = 60_000;
+
+/** The job as the first runner has read it. */
+export type Reading = JobZnodes & Situation;
+
+/**
+ * The access to a job's znodes of the instance that is first in its queue. Every write is
+ * conditional on that instance's queue entry.
+ */
+export class Turn {
+  readonly session: Session;
+  readonly entry: Contender;
+  readonly #path: string;
+  readonly #instance: string;
+  #reportedSkew = false;
+
+  /** @param instance - The data of the queue entry. */
+  constructor(session: Session, entry: Contender, path: string, instance: string) {
+    this.session = session;
+    this.entry = entry;
+    this.#path = path;
+    this.#instance = instance;
+  }
+
+  /** Only a write reveals the leader's clock, so this sets the queue entry to the same data. */
+  async read(signal: AbortSignal): Promise<Reading> {
+    const { path, czxid } = this.entry;
+    const options = { ...PATIENTLY, signal };
+    const touching = this.session.transaction().when(path, { czxid }).set(path, this.#instance);
+    const [{ results }, znodes] = await Promise.all([
+      touching.commit(options),
+      readJob(this.session, this.#path, options),
+    ]);
+    const [touched] = results;
+    if (touched?.kind !== 'set' || znodes === undefined) throw lostError(this.#path);
+    return { ...znodes, nowMs: touched.stat.mtime, localMs: Date.now() };
+  }
+
+  /** @throws {@link ZklError} `INVALID_VALUE` */
+  recordOf({ text }: Reading, own: Expression): JobRecord {
+    return parseRecord(text, this.#path) ?? newRecord(own);
+  }
+
+  /**
+   * Stores a plan, and consumes the operator's commands that it has applied. Resolves with false if
+   * the record or the commands have changed since the reading, or the entry is gone.
+   */
+  async commit({ stat, resumedAt, requestedAt }: Reading, record: JobRecord): Promise<boolean> {
+    const path = this.#path;
+    const writing = this.#write(record).when(path, { mzxid: stat.mzxid }).when(path, { cversion: stat.cversion });
+    if (resumedAt !== undefined) writing.delete(`${path}/${RESUMED}`);
+    if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
+    return (await writing.commit(PATIENTLY)).branch === 'then';
+  }
+
+  /** Stores a record if that works at once. A retry could overwrite a later one. */
+  note(record: JobRecord): void {
+    this.#write(record)
+      .commit(PATIENTLY)
+      .catch(() => undefined);
+  }
+
+  /** Stores the result of an attempt. Giving up would repeat the job, so refusals are retried. */
+  async save(record: JobRecord): Promise<void> {
+    for (const endMs = performance.now() + this.session.timeoutMs; ; await pause(this.session.signal)) {
+      try {
+        if ((await this.#write(record).commit(PATIENTLY)).branch === 'then') return;
+      } catch (error) {
+        if (isZklError(error) && error.retryable && performance.now() < endMs) continue;
+        throw error;
+      }
+      throw lostError(this.#path);
+    }
+  }
+
+  /** Waits until the time `wakeAt` of the leader's clock, a change of the job, or the signal. */
+  async wait(reading: Reading, wakeAt: number, signal: AbortSignal): Promise<void> {
+    const done = new AbortController();
+    using either = joinSignals([signal, this.session.signal, done.signal]);
+    try {
+      await Promise.race([this.#untilChange(reading.zxid, either.signal), this.#until(reading, wakeAt, either.signal)]);
+    } finally {
+      done.abort();
+    }
+  }
+
+  #write(record: JobRecord): ReturnType<Session['transaction']> {
+    const { path, czxid } = this.entry;
+    return this.session.transaction().when(path, { czxid }).set(this.#path, JSON.stringify(record));
+  }
+
+  async #untilChange(from: bigint, signal: AbortSignal): Promise<void> {
+    const queue = `${this.#path}/${RUNNERS}/`;
+    for await (const event of this.session.watch(this.#path, { scope: 'subtree', from, signal })) {
+      if (event.type === 'reset' || !event.path.startsWith(queue)) return;
+      if (event.type === 'deleted' && event.path === this.entry.path) return;
+    }
+  }
+
+  /** Waking too early is harmless, because the next reading decides. */
+  async #until({ nowMs, localMs }: Reading, wakeAt: number, signal: AbortSignal): Promise<void> {
+    const isSkewed = Math.abs(localMs - nowMs) > SKEW_MS_MAX;
+    if (isSkewed) this.#reportSkew(localMs - nowMs);
+    const delayMs = Math.min(wakeAt - nowMs, isSkewed ? CLOCK_CHECK_MS : Infinity);
+    const startMs = performance.now();
+    while (!signal.aborted) {
+      const steadyMs = performance.now() - startMs;
+      // Timers stand still while a machine sleeps, but its wall clock does not.
+      const wallMs = Date.now() - localMs;
+      const leftMs = delayMs - Math.max(steadyMs, wallMs);
+      if (leftMs <= 0 || Math.abs(wallMs - steadyMs) > SKEW_MS_MAX) return;
+      await pause(signal, Math.min(Math.ceil(leftMs), CLOCK_CHECK_MS));
+    }
+  }
+
+  #reportSkew(aheadMs: number): void {
+    if (this.#reportedSkew) return;
+    this.#reportedSkew = true;
+    const how = `${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+    diagnosticsOf(this.session).report(
+      { event: 'clock_skew', path: this.#path },
+      `This machine's clock is ${how} that of zkl's leader, which schedules follow. Correct the one that is wrong`,
+      'clock_skew',
+    );
+  }
+}
