@@ -1,6 +1,6 @@
 import { SpanKind, SpanStatusCode, trace } from '@opentelemetry/api';
 import { NodeTracerProvider } from '@opentelemetry/sdk-trace-node';
-import { createClient, type TelemetryOptions } from '@zkl/client-sdk';
+import { createClient, schedule, Schedules, type TelemetryOptions } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { createClient as createWebClient } from '@zkl/client-sdk/web/telemetry';
@@ -104,6 +104,21 @@ describe('the telemetry of a client', () => {
     await childrenOf(() => client.get('/'));
     expect(spans().map(({ name }) => name)).toEqual(['zkl get']);
     expect(await total('zkl.client.operation.duration')).toBe(2);
+  });
+
+  it('each attempt of a scheduled job is a span around its calls', async () => {
+    const { client, spans } = observed();
+    await schedule(client, 'traced', { cron: '0 0 29 2 *', retryDelayMs: 0 }, ({ attempt }) =>
+      client.get(attempt === 1 ? '/missing' : '/'),
+    ).ready;
+    await new Schedules(client).runNow('traced');
+    await until(() => spans('zkl job').length === 2);
+    expect(spans('zkl job')).toMatchObject([
+      { status: { code: SpanStatusCode.ERROR }, attributes: { 'zkl.job.name': 'traced', 'zkl.job.attempt': 1 } },
+      { status: { code: SpanStatusCode.UNSET }, attributes: { 'zkl.job.attempt': 2 } },
+    ]);
+    const parents = spans('zkl get').map((span) => span.parentSpanContext?.spanId);
+    expect(parents).toEqual(spans('zkl job').map((span) => span.spanContext().spanId));
   });
 
   it('each lock waiter and holder has its spans in its own trace', async () => {

@@ -7,7 +7,6 @@ import * as fencing from '@zkl/client-sdk/recipes/fencing';
 import * as leaderElection from '@zkl/client-sdk/recipes/leader-election';
 import * as lock from '@zkl/client-sdk/recipes/lock';
 import * as partitions from '@zkl/client-sdk/recipes/partitions';
-import * as runOnce from '@zkl/client-sdk/recipes/run-once';
 import * as server from '@zkl/server';
 import { afterAll } from 'vitest';
 import * as zod from 'zod';
@@ -20,7 +19,6 @@ export const modules = {
   '@zkl/client-sdk/recipes/leader-election': leaderElection,
   '@zkl/client-sdk/recipes/lock': lock,
   '@zkl/client-sdk/recipes/partitions': partitions,
-  '@zkl/client-sdk/recipes/run-once': runOnce,
   '@zkl/server': server,
   zod,
 };

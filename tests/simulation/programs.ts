@@ -106,6 +106,10 @@ export const PROGRAMS: Scenarios = {
     assertOrdered(lines, /token (\d+)/);
     assert.equal((await nextLines(sim, lines)).length, 1);
   }),
+  ...page('scheduled-jobs', 'report.mjs', async (sim, start) => {
+    const lines = start(sim, { isService: true });
+    await survive(sim, () => matches(lines, /^report for (.*)/).length);
+  }),
   ...page('scheduled-jobs', 'invoices.mjs', async (sim, start) => {
     const lines = start(sim);
     await survive(sim, () => lines.length);
@@ -172,11 +176,11 @@ export const PROGRAMS: Scenarios = {
 
 /** These examples make so many calls that one seed takes seconds. */
 export const BUSY_PROGRAMS: Scenarios = {
-  ...example('exactly-once-cron/main.ts', async (sim, start) => {
+  ...example('scheduled-job/main.ts', async (sim, start) => {
     const lines = start(sim);
-    await survive(sim, () => matches(lines, /reports: (\d+)/).length);
+    await survive(sim, () => matches(lines, /reports: (\d+)/).length, 30_000);
     assert.ok(
-      matches(lines, /reports: (\d+)/).every((count) => Number(count) >= 3),
+      matches(lines, /reports: (\d+)/).every((count) => Number(count) >= 1),
       'a report is missing',
     );
   }),

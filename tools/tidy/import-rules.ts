@@ -38,7 +38,7 @@ function ownerOf(path: string, workspaces: readonly Workspace[]): Workspace | un
 const BUNDLED = /^packages\/console\/src\/(?:page|build)\//;
 
 /** The client's build contains these, so it declares them for development only. */
-const IN_CLIENT_BUILD = ['@bufbuild/protobuf', '@zkl/protocol', '@zkl/wire'];
+const IN_CLIENT_BUILD = ['@bufbuild/protobuf', '@zkl/protocol', '@zkl/wire', 'croner'];
 
 /**
  * Sources may import what their package declares; tests and configurations also what the root

@@ -6,7 +6,7 @@
  * the machines' clocks differ by up to an hour.
  *
  * Not guaranteed: that each firing completes. If the chosen machine dies, that firing is lost, and
- * the next one runs elsewhere. For work that must be done, use `runOnce` from @zkl/client-sdk.
+ * the next one runs elsewhere. For work that must be done, use `schedule` from @zkl/client-sdk.
  * Runs of different firings can overlap, because node-cron's `noOverlap` applies to one process
  * only. To prevent that, take a lock in the job. That also makes `client.close()` wait for it.
  */

@@ -36,7 +36,7 @@ export interface OnlyOneOptions {
  * of different machines are never compared.
  *
  * Not guaranteed: that the job completes. If the job fails or its machine dies, no other machine
- * runs it until the next scheduled time. For work that must be done, use `run-once`. A run that
+ * runs it until the next scheduled time. For work that must be done, use `schedule`. A run that
  * takes longer than `quietMs` can overlap the next one; to prevent that, take a lock in the job.
  *
  * @param calls - A client.

@@ -4,7 +4,10 @@
  */
 import { makeError } from '../../base/api/zkl-error.js';
 
-export const FORMAT = 1;
+const FORMAT = 1;
+
+/** A smaller step back of the leader's clock is waited out, so that no time runs twice. */
+export const CLOCK_STEP_MS_MAX = 3_600_000;
 
 /** When a job runs. */
 export interface Expression {
@@ -17,6 +20,8 @@ export interface RunRecord {
   readonly scheduledAt: number;
   /** The attempts that have started, except for those that a shutdown interrupted. */
   readonly attempts: number;
+  /** The attempts that a shutdown interrupted. */
+  readonly interruptions?: number | undefined;
   /** An operator asked for it, outside the schedule. */
   readonly isManual?: boolean | undefined;
   // These describe the latest attempt.
@@ -106,7 +111,7 @@ function isRun(value: unknown): boolean {
   return (
     isTime(run['scheduledAt']) &&
     Number.isInteger(run['attempts']) &&
-    mayHave(run, ['startedAt', 'durationMs', 'timeoutAt', 'retryAt', 'until'], isTime) &&
+    mayHave(run, ['startedAt', 'durationMs', 'timeoutAt', 'retryAt', 'until', 'interruptions'], isTime) &&
     mayHave(run, ['instance', 'error', 'token', 'reason'], isText)
   );
 }

@@ -19,8 +19,8 @@ export const RUNNERS = 'runners';
 /** The data of {@link RUNNERS}, by which tools tell it from the queue of a lock. */
 export const RUNNERS_DATA = 'schedule';
 export const PAUSED = 'paused';
-/** Its `mtime` is the end of a pause. A runner deletes it as it records the skipped times. */
-export const RESUMED = 'resumed';
+/** The prefix of a child with a past {@link Pause}. A runner deletes it as it skips those times. */
+export const RESUMED = 'resumed-';
 /** The write that starts a run deletes it. */
 export const RUN_NOW = 'run-now';
 
@@ -28,6 +28,12 @@ export const RUN_NOW = 'run-now';
 export interface JobInstance extends Expression {
   readonly name: string;
   readonly stat: Stat;
+}
+
+/** The times after `from`, up to and including `until`. */
+export interface Pause {
+  readonly from: number;
+  readonly until: number;
 }
 
 /** All znodes of a job at one zxid. */
@@ -40,8 +46,9 @@ export interface JobZnodes {
   readonly instances: readonly JobInstance[];
   /** The fencing token of the first runner. */
   readonly token: bigint | undefined;
-  readonly isPaused: boolean;
-  readonly resumedAt: number | undefined;
+  readonly pausedAt: number | undefined;
+  /** The pauses that are over and not yet on record, oldest first, with their znodes' names. */
+  readonly pauses: readonly (Pause & { readonly name: string })[];
   readonly requestedAt: number | undefined;
 }
 
@@ -62,7 +69,7 @@ export async function readJob(
 ): Promise<JobZnodes | undefined> {
   const reads = [
     { get: path },
-    { children: path, withStat: true },
+    { children: path, withStat: true, withData: true },
     { children: `${path}/${INSTANCES}`, withStat: true, withData: true, pageSize: 10_000 },
     { children: `${path}/${RUNNERS}`, withStat: true, pageSize: 1 },
   ] as const;
@@ -73,15 +80,15 @@ export async function readJob(
   const [own = [], instances = [], runners = []] = pages.map((each) =>
     each.kind === 'failed' ? [] : each.page.children,
   );
-  const timeOf = (child: string): number | undefined => own.find(({ name }) => name === child)?.stat?.mtime;
+  const timeOf = (child: string): number | undefined => own.find(({ name }) => name === child)?.stat?.ctime;
   return {
     zxid,
     text: job.node.text(),
     stat: job.node.stat,
     instances: instances.flatMap(toInstance),
     token: runners[0]?.stat?.czxid,
-    isPaused: timeOf(PAUSED) !== undefined,
-    resumedAt: timeOf(RESUMED),
+    pausedAt: timeOf(PAUSED),
+    pauses: own.flatMap(toPause),
     requestedAt: timeOf(RUN_NOW),
   };
 }
@@ -90,4 +97,11 @@ function toInstance({ data, stat }: Child): JobInstance[] {
   const { name, cron, timeZone } = parseObject(decodeText(data ?? null));
   const isValid = typeof name === 'string' && typeof cron === 'string' && typeof timeZone === 'string';
   return isValid && stat !== undefined && stat.ephemeralOwner !== 0n ? [{ name, cron, timeZone, stat }] : [];
+}
+
+function toPause({ name, data }: Child): JobZnodes['pauses'] {
+  const { from, until } = parseObject(decodeText(data ?? null));
+  return name.startsWith(RESUMED) && typeof from === 'number' && typeof until === 'number'
+    ? [{ name, from, until }]
+    : [];
 }

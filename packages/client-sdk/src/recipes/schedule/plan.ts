@@ -2,16 +2,17 @@
  * The rules of a schedule, as pure functions from one record to the next. A time leaves one field
  * of the record only in the write that puts it into another, so no crash can lose it.
  */
-import type { EndedRun, JobRecord, OpenRun, SkipReason } from './job-record.js';
-import type { JobZnodes } from './job-znodes.js';
+import { CLOCK_STEP_MS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
+import type { JobZnodes, Pause } from './job-znodes.js';
 import { Timetable } from './timetable.js';
 
-export const RUNS_MAX = 20;
+const RUNS_MAX = 20;
 const ERROR_LENGTH_MAX = 500;
 export const RETRY_DELAY_MS_MAX = 3_600_000;
-/** A smaller step back of the leader's clock is waited out, so that no time runs twice. */
-const CLOCK_STEP_MS_MAX = 3_600_000;
+/** Further interruptions of one run count as failures, because the job may cause the shutdowns. */
+const INTERRUPTIONS_MAX = 100;
 
+const STOPPED = 'The instance shut down';
 const LOST = 'The instance was killed, blocked for longer than its session timeout, or cut off from the cluster';
 
 /** The options of `schedule` that these rules depend on. */
@@ -22,7 +23,7 @@ export interface Policy {
 }
 
 /** What a runner knows, apart from the record. */
-export interface Situation extends Pick<JobZnodes, 'stat' | 'instances' | 'isPaused' | 'resumedAt' | 'requestedAt'> {
+export interface Situation extends Pick<JobZnodes, 'stat' | 'instances' | 'pausedAt' | 'pauses' | 'requestedAt'> {
   /** The leader's clock. */
   readonly nowMs: number;
   /** This machine's clock. */
@@ -40,25 +41,27 @@ export type Result = { readonly kind: 'succeeded' | 'stopped' } | { readonly kin
 
 /** Decides what the first runner does next. */
 export function plan(stored: JobRecord, situation: Situation, policy: Policy): Plan {
-  const { nowMs, isPaused, requestedAt } = situation;
+  const { nowMs, pausedAt, requestedAt } = situation;
   const isLate = (ms: number): boolean => nowMs - ms > policy.catchUpMs;
-  let record = withTimes(stored, situation);
+  let record = stored;
   // The caller is first in the queue, so the instance that started this attempt is gone.
   if (record.current?.token !== undefined) {
     const result: Result = record.current.isStopping ? { kind: 'stopped' } : { kind: 'failed', error: LOST };
     record = endAttempt(record, result, nowMs, { ...policy, retryDelayMs: 0 });
   }
-  if (isPaused && requestedAt === undefined) return { record, wakeAt: Infinity };
-
+  record = withTimes(record, situation);
+  const isHeld = pausedAt !== undefined && requestedAt === undefined;
   const { current } = record;
-  if (current !== undefined) {
+  // A run that an operator has started during the pause gets all its attempts.
+  if (current !== undefined && (!isHeld || (current.startedAt ?? 0) > pausedAt)) {
     const { retryAt = nowMs } = current;
     // A longer delay was computed with a wrong clock.
     const isWaiting = retryAt > nowMs && retryAt - nowMs <= RETRY_DELAY_MS_MAX && requestedAt === undefined;
     if (!isLate(current.scheduledAt)) return { record, wakeAt: isWaiting ? retryAt : undefined };
     record = endRun(record, 'failed');
   }
-  record = isPaused ? skipPaused(record, nowMs) : advance(record, nowMs);
+  if (isHeld) return { record, wakeAt: Infinity };
+  record = advance(record, nowMs, situation);
   if (record.dueAt !== undefined && isLate(record.dueAt)) record = skipDue(record, 'late');
   const { dueAt, nextAt } = record;
   if (dueAt === undefined && requestedAt === undefined) return { record, wakeAt: nextAt ?? Infinity };
@@ -88,8 +91,12 @@ export function endAttempt(
   switch (result.kind) {
     case 'succeeded':
       return { ...endRun(ended({ error: undefined }), 'succeeded'), lastSuccessAt: run.scheduledAt };
-    case 'stopped':
-      return ended({ attempts: run.attempts - 1, error: 'The instance shut down' });
+    case 'stopped': {
+      const { interruptions = 0 } = run;
+      if (interruptions >= INTERRUPTIONS_MAX)
+        return endAttempt(record, { kind: 'failed', error: STOPPED }, nowMs, policy, durationMs);
+      return ended({ attempts: run.attempts - 1, interruptions: interruptions + 1, error: STOPPED });
+    }
     case 'failed': {
       const error = result.error.slice(0, ERROR_LENGTH_MAX);
       if (run.attempts >= policy.attempts) return endRun(ended({ error }), 'failed');
@@ -106,40 +113,62 @@ export function lastSuccessBefore({ lastSuccessAt, runs }: JobRecord, scheduledA
 }
 
 /** Applies what changes the job's times: its creation, a wrong clock, a pause, a new expression. */
-function withTimes(stored: JobRecord, { stat, instances, isPaused, resumedAt, nowMs, localMs }: Situation): JobRecord {
-  let record = stored.nextAt === undefined ? planFrom(stored, stat.mtime) : stored;
+function withTimes(stored: JobRecord, situation: Situation): JobRecord {
+  const { stat, instances, pauses, nowMs, localMs } = situation;
+  const { cron, timeZone } = instances.at(-1) ?? stored;
+  let record: JobRecord;
+  try {
+    // The stored `nextAt` is out of date if the rules of its zone have changed.
+    record = planFrom(stored, stored.plannedAt ?? stat.mtime);
+  } catch {
+    // After a rollback, this version may not know the stored syntax or zone.
+    const isDue = (stored.nextAt ?? Infinity) <= nowMs;
+    const kept = isDue ? { ...skipDue(stored, 'missed'), dueAt: stored.nextAt! } : stored;
+    record = planFrom({ ...kept, cron, timeZone }, nowMs);
+  }
   // Two clocks must agree that the plan is from the future. A leader whose own clock is far behind
   // would otherwise run the past again.
-  if (record.plannedAt! > Math.max(nowMs, localMs) + CLOCK_STEP_MS_MAX) record = planFrom(record, nowMs);
-  const pausedUntil = Math.min(nowMs, isPaused ? nowMs : (resumedAt ?? -Infinity));
-  const newest = instances.at(-1);
-  if (newest !== undefined && (newest.cron !== record.cron || newest.timeZone !== record.timeZone)) {
-    // An instance that is older than the plan has become the newest by a rollback.
-    const { ctime } = newest.stat;
-    const changedAt = Math.max(record.plannedAt!, ctime > record.plannedAt! ? Math.min(ctime, nowMs) : nowMs);
-    record = advance(skipPaused(record, Math.min(changedAt, pausedUntil)), changedAt);
-    record = planFrom({ ...record, cron: newest.cron, timeZone: newest.timeZone }, changedAt);
+  if (record.plannedAt! > Math.max(nowMs, localMs) + CLOCK_STEP_MS_MAX) {
+    if ((record.current?.scheduledAt ?? 0) > nowMs) record = endRun(record, 'failed');
+    record = planFrom((record.dueAt ?? 0) > nowMs ? skipDue(record, 'missed') : record, nowMs);
   }
-  return resumedAt === undefined ? record : skipPaused(record, pausedUntil);
+  if (cron !== record.cron || timeZone !== record.timeZone) {
+    const first = instances.findLastIndex((each) => each.cron !== cron || each.timeZone !== timeZone) + 1;
+    const { ctime } = instances[first]!.stat;
+    // An instance that is older than the plan has become the newest by a rollback.
+    const changedAt = Math.max(record.plannedAt!, ctime > record.plannedAt! ? Math.min(ctime, nowMs) : nowMs);
+    record = planFrom({ ...advance(record, changedAt, situation), cron, timeZone }, changedAt);
+  }
+  return pauses.length === 0 ? record : advance(record, nowMs, situation);
 }
 
 function planFrom(record: JobRecord, plannedAt: number): JobRecord {
   return { ...record, plannedAt, nextAt: new Timetable(record).after(plannedAt) };
 }
 
-/** Makes the latest time up to `untilMs` the due one, and skips the earlier ones. */
-function advance(record: JobRecord, untilMs: number, reason: SkipReason = 'missed'): JobRecord {
-  const firstMs = record.nextAt ?? Infinity;
-  if (firstMs > untilMs) return record;
-  const times = new Timetable(record);
-  const dueAt = times.last(firstMs, untilMs);
-  const advanced = { ...skipDue(record, reason), dueAt, plannedAt: untilMs, nextAt: times.after(untilMs) };
-  return dueAt === firstMs ? advanced : skip(advanced, firstMs, times.last(firstMs, dueAt - 1), reason);
-}
-
-function skipPaused(record: JobRecord, untilMs: number): JobRecord {
-  const advanced = advance(record, untilMs, 'paused');
-  return (advanced.dueAt ?? Infinity) <= untilMs ? skipDue(advanced, 'paused') : advanced;
+/** Makes the latest time up to `untilMs` that is in no pause the due one, and skips the others. */
+function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt }: Situation): JobRecord {
+  const all: readonly Pause[] = [...pauses, { from: pausedAt ?? Infinity, until: Infinity }];
+  const times = new Timetable(stored);
+  let record = stored;
+  /** Takes the times up to `endMs` out of the plan. */
+  const take = (endMs: number): { readonly firstMs: number; readonly lastMs: number } | undefined => {
+    const firstMs = record.nextAt ?? Infinity;
+    if (firstMs > endMs) return undefined;
+    record = planFrom(record, endMs);
+    return { firstMs, lastMs: times.last(firstMs, endMs) };
+  };
+  for (const { from, until } of all) {
+    const due = take(Math.min(from, untilMs));
+    if (due !== undefined) {
+      const { firstMs, lastMs } = due;
+      record = { ...skipDue(record, 'missed'), dueAt: lastMs };
+      if (lastMs > firstMs) record = skip(record, firstMs, times.last(firstMs, lastMs - 1), 'missed');
+    }
+    const paused = take(Math.min(until, untilMs));
+    if (paused !== undefined) record = skip(record, paused.firstMs, paused.lastMs, 'paused');
+  }
+  return record;
 }
 
 function skipDue({ dueAt, ...record }: JobRecord, reason: SkipReason): JobRecord {
@@ -147,10 +176,6 @@ function skipDue({ dueAt, ...record }: JobRecord, reason: SkipReason): JobRecord
 }
 
 function skip(record: JobRecord, scheduledAt: number, until: number, reason: SkipReason): JobRecord {
-  const last = record.runs.at(-1);
-  // An open run lies between the last outcome and these times.
-  if (last?.reason === reason && last.until! < scheduledAt && record.current === undefined)
-    return { ...record, runs: [...record.runs.slice(0, -1), { ...last, until }] };
   return append(record, { scheduledAt, until, attempts: 0, outcome: 'skipped', reason });
 }
 

@@ -16,10 +16,11 @@ import { newRecord } from './job-record.js';
 import { INSTANCES, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
 import { plan } from './plan.js';
 import type { JobSettings } from './settings.js';
-import { Turn } from './turn.js';
+import { isSkewed, Turn, type Reading } from './turn.js';
 
-/** The delay after an error that only an operator can resolve, in milliseconds. */
-const RETRY_MS = 2_000;
+/** The delay after an error that only an operator can resolve doubles within these limits. */
+const RETRY_MS_MIN = 500;
+const RETRY_MS_MAX = 30_000;
 /** How long a silent server can delay `close`, in milliseconds. */
 const LEAVE_MS = 1_000;
 
@@ -38,6 +39,8 @@ export class Runner {
   #task: Task | undefined;
   /** The code of the last error that was reported, so that retries do not repeat it. */
   #reported: string | undefined;
+  #failures = 0;
+  #isSkewed = false;
 
   constructor(client: Pick<Client, 'session'>, settings: JobSettings) {
     this.#client = client;
@@ -68,7 +71,7 @@ export class Runner {
         // Somebody has deleted some of the job's znodes.
         if (isZklError(error, 'LOCK_LOST') || isZklError(error, 'NO_NODE')) void this.#unregister();
         if (!isZklError(error, 'LOCK_LOST')) this.#report(error);
-        await pause(signal, RETRY_MS);
+        await pause(signal, Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures++));
       }
     }
     this.#ready.reject(closedError());
@@ -102,18 +105,41 @@ export class Runner {
     for (;;) {
       const reading = await turn.read(signal);
       if (!reading.instances.some(({ stat }) => stat.czxid === own.czxid)) throw lostError(settings.path);
+      this.#noteSkew(reading);
       const { record, wakeAt } = plan(turn.recordOf(reading, settings), reading, settings);
       if (wakeAt === undefined) {
         const attempt = new Attempt(turn, settings, signal);
         this.#task = attempt.task;
         await attempt.run(reading, record);
-        this.#reported = undefined;
-        return;
+        return this.#onHealthy();
       }
-      if (JSON.stringify(record) === reading.text && reading.resumedAt === undefined)
-        await turn.wait(reading, wakeAt, signal);
-      else await untilAborted(turn.commit(reading, record), signal);
+      if (JSON.stringify(record) !== reading.text || reading.pauses.length > 0) {
+        await untilAborted(turn.commit(reading, record), signal);
+        continue;
+      }
+      await turn.wait(reading, wakeAt, signal);
+      this.#onHealthy();
+      // An instance with a correct clock needs no polling, and can undo a wrong plan.
+      if (this.#isSkewed) return untilAborted(turn.entry.leave(), signal);
     }
+  }
+
+  #onHealthy(): void {
+    this.#reported = undefined;
+    this.#failures = 0;
+  }
+
+  #noteSkew(reading: Reading): void {
+    const wasSkewed = this.#isSkewed;
+    this.#isSkewed = isSkewed(reading);
+    if (wasSkewed || !this.#isSkewed) return;
+    const aheadMs = reading.localMs - reading.nowMs;
+    const how = `${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
+    diagnosticsOf(this.#client).report(
+      { event: 'clock_skew', path: this.#settings.path },
+      `This machine's clock is ${how} that of zkl's leader, which schedules follow. Correct the one that is wrong`,
+      'clock_skew',
+    );
   }
 
   /** A new job's times count from this write, whenever a runner first reads it. */

@@ -1,11 +1,21 @@
 import type { CallOptions } from '../../base/api/call-options.js';
-import type { Transaction } from '../../base/api/transaction.js';
+import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import { checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import { show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
-import { INSTANCES, jobPath, PAUSED, readJob, RESUMED, RUN_NOW, RUNNERS, SCHEDULES_PATH } from './job-znodes.js';
+import {
+  INSTANCES,
+  jobPath,
+  PAUSED,
+  readJob,
+  RESUMED,
+  RUN_NOW,
+  RUNNERS,
+  SCHEDULES_PATH,
+  type Pause,
+} from './job-znodes.js';
 import { statusOf, type JobStatus } from './status.js';
 
 /** How many jobs `list` reads concurrently. */
@@ -60,25 +70,38 @@ export class Schedules {
    * Makes a run start as soon as possible, also during a pause, and resolves when that request is
    * stored. If a run is due or waits for a retry, that one starts. Requests do not add up.
    */
-  runNow(name: string, options: CallOptions = {}): Promise<void> {
-    return this.#command(name, options, (steps, path) => steps.create(`${path}/${RUN_NOW}`, null, { ifAbsent: true }));
+  async runNow(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#command(name, options, (steps, path) => steps.create(`${path}/${RUN_NOW}`, null, { ifAbsent: true }));
   }
 
-  /** Lets no further attempt start. One that is running continues. */
-  pause(name: string, options: CallOptions = {}): Promise<void> {
-    return this.#command(name, options, (steps, path) => steps.create(`${path}/${PAUSED}`, null, { ifAbsent: true }));
-  }
-
-  /** Ends a pause, whose times are recorded as skipped. */
-  resume(name: string, options: CallOptions = {}): Promise<void> {
-    return this.#command(name, options, (steps, path) =>
+  /** Lets no further attempt start, and cancels a request of `runNow`. A running one continues. */
+  async pause(name: string, options: CallOptions = {}): Promise<void> {
+    await this.#command(name, options, (steps, path) =>
       steps
-        .when(`${path}/${PAUSED}`, { exists: true })
-        .delete(`${path}/${PAUSED}`)
-        .create(`${path}/${RESUMED}`, null, { ifAbsent: true })
-        .set(`${path}/${RESUMED}`, null)
+        .when(`${path}/${RUN_NOW}`, { exists: false })
+        .create(`${path}/${PAUSED}`, null, { ifAbsent: true })
         .otherwise()
-        .check(`${path}/${RUNNERS}`),
+        .create(`${path}/${PAUSED}`, null, { ifAbsent: true })
+        .delete(`${path}/${RUN_NOW}`),
+    );
+  }
+
+  /** Ends a pause, whose times are recorded as skipped. One that was due before it stays due. */
+  async resume(name: string, options: CallOptions = {}): Promise<void> {
+    const paused = `${jobPath(this.path, name)}/${PAUSED}`;
+    // Only a write reveals the leader's clock.
+    const { results } = await this.#command(name, options, (steps, path) =>
+      steps.when(paused, { exists: true }).set(paused, null).otherwise().check(`${path}/${RUNNERS}`),
+    );
+    const touched = results.at(-1);
+    if (touched?.kind !== 'set') return;
+    const { czxid, ctime, mtime } = touched.stat;
+    const pause: Pause = { from: ctime, until: mtime };
+    await this.#command(name, options, (steps, path) =>
+      steps
+        .when(paused, { czxid })
+        .delete(paused)
+        .create(`${path}/${RESUMED}`, JSON.stringify(pause), { sequential: true }),
     );
   }
 
@@ -110,11 +133,11 @@ export class Schedules {
     name: string,
     options: CallOptions,
     build: (steps: Transaction, path: string) => Transaction,
-  ): Promise<void> {
+  ): Promise<TransactionResult> {
     const path = jobPath(this.path, name);
     try {
       // The check keeps a wrong `path` from changing znodes that are no job.
-      await build(this.#calls.transaction().check(`${path}/${RUNNERS}`), path).commit(options);
+      return await build(this.#calls.transaction().check(`${path}/${RUNNERS}`), path).commit(options);
     } catch (error) {
       throw isZklError(error, 'NO_NODE') ? this.#missing(name) : error;
     }

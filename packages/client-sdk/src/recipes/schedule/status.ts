@@ -1,4 +1,11 @@
-import { parseRecord, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
+import {
+  CLOCK_STEP_MS_MAX,
+  parseRecord,
+  type EndedRun,
+  type JobRecord,
+  type OpenRun,
+  type SkipReason,
+} from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
@@ -49,7 +56,8 @@ export interface JobStatus {
 }
 
 export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: number): JobStatus {
-  const { isPaused, instances } = znodes;
+  const { instances } = znodes;
+  const isPaused = znodes.pausedAt !== undefined;
   const problems: JobProblem[] = [];
   let record: JobRecord | undefined;
   try {
@@ -63,7 +71,9 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
   const nextAt = isPaused ? undefined : (retryAt ?? record?.dueAt ?? record?.nextAt ?? undefined);
   const failure = describeFailure(runs);
   if (failure !== undefined) problems.push({ kind: 'failed', message: failure });
-  const delay = describeDelay(znodes, isRunning ? current : undefined, nextAt, nowMs);
+  const delay =
+    (isPaused ? undefined : describeStall(record, nowMs)) ??
+    describeDelay(znodes, isRunning ? current : undefined, nextAt, nowMs);
   if (delay !== undefined) problems.push({ kind: 'overdue', message: delay });
   if (instances.length === 0 && !isPaused)
     problems.push({ kind: 'noInstance', message: 'No process has scheduled it. Start one, or remove the job' });
@@ -92,8 +102,17 @@ function describeFailure(runs: readonly EndedRun[]): string | undefined {
   return `The run for ${toText(last.until ?? last.scheduledAt)} ${what}`;
 }
 
+/** A job whose instances are busy with it, although it does not get to its next time. */
+function describeStall(record: JobRecord | undefined, nowMs: number): string | undefined {
+  const { current, plannedAt = 0, dueAt = record?.nextAt ?? Infinity } = record ?? {};
+  if (plannedAt > nowMs + CLOCK_STEP_MS_MAX)
+    return `It was planned at ${toText(plannedAt)}, which is in the future. Check the clocks of the servers`;
+  if (current?.error === undefined || nowMs - dueAt <= OVERDUE_MS) return undefined;
+  return `A run has been due since ${toText(dueAt)}, but the previous one is still being repeated: ${current.error}`;
+}
+
 function describeDelay(
-  { stat, resumedAt = 0, requestedAt }: JobZnodes,
+  { stat, pauses, requestedAt }: JobZnodes,
   running: OpenRun | undefined,
   nextAt: number | undefined,
   nowMs: number,
@@ -102,7 +121,7 @@ function describeDelay(
     return nowMs > running.timeoutAt ? `A run continues after its timeout at ${toText(running.timeoutAt)}` : undefined;
   const dueAt = Math.min(nextAt ?? Infinity, running === undefined ? (requestedAt ?? Infinity) : Infinity);
   // A record that has just been written shows that an instance is catching up.
-  if (nowMs - Math.max(dueAt, resumedAt, stat.mtime) <= OVERDUE_MS) return undefined;
+  if (nowMs - Math.max(dueAt, pauses.at(-1)?.until ?? 0, stat.mtime) <= OVERDUE_MS) return undefined;
   return `A run has been due since ${toText(dueAt)}${running ? ', but the previous one is still running' : ''}`;
 }
 

@@ -2,10 +2,10 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import type { Session } from '../../client/api/session.js';
 import { lostError, type Contender } from '../internal/contender.js';
-import { diagnosticsOf, pause } from '../internal/lasting.js';
+import { pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
 import { newRecord, parseRecord, type Expression, type JobRecord } from './job-record.js';
-import { readJob, RESUMED, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
+import { readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
 import type { Situation } from './plan.js';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
@@ -16,6 +16,10 @@ const CLOCK_CHECK_MS = 60_000;
 /** The job as the first runner has read it. */
 export type Reading = JobZnodes & Situation;
 
+export function isSkewed({ nowMs, localMs }: Pick<Reading, 'nowMs' | 'localMs'>): boolean {
+  return Math.abs(localMs - nowMs) > SKEW_MS_MAX;
+}
+
 /**
  * The access to a job's znodes of the instance that is first in its queue. Every write is
  * conditional on that instance's queue entry.
@@ -25,7 +29,6 @@ export class Turn {
   readonly entry: Contender;
   readonly #path: string;
   readonly #instance: string;
-  #reportedSkew = false;
 
   /** @param instance - The data of the queue entry. */
   constructor(session: Session, entry: Contender, path: string, instance: string) {
@@ -58,10 +61,10 @@ export class Turn {
    * Stores a plan, and consumes the operator's commands that it has applied. Resolves with false if
    * the record or the commands have changed since the reading, or the entry is gone.
    */
-  async commit({ stat, resumedAt, requestedAt }: Reading, record: JobRecord): Promise<boolean> {
+  async commit({ stat, pauses, requestedAt }: Reading, record: JobRecord): Promise<boolean> {
     const path = this.#path;
     const writing = this.#write(record).when(path, { mzxid: stat.mzxid }).when(path, { cversion: stat.cversion });
-    if (resumedAt !== undefined) writing.delete(`${path}/${RESUMED}`);
+    for (const { name } of pauses) writing.delete(`${path}/${name}`);
     if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
     return (await writing.commit(PATIENTLY)).branch === 'then';
   }
@@ -112,9 +115,7 @@ export class Turn {
 
   /** Waking too early is harmless, because the next reading decides. */
   async #until({ nowMs, localMs }: Reading, wakeAt: number, signal: AbortSignal): Promise<void> {
-    const isSkewed = Math.abs(localMs - nowMs) > SKEW_MS_MAX;
-    if (isSkewed) this.#reportSkew(localMs - nowMs);
-    const delayMs = Math.min(wakeAt - nowMs, isSkewed ? CLOCK_CHECK_MS : Infinity);
+    const delayMs = Math.min(wakeAt - nowMs, isSkewed({ nowMs, localMs }) ? CLOCK_CHECK_MS : Infinity);
     const startMs = performance.now();
     while (!signal.aborted) {
       const steadyMs = performance.now() - startMs;
@@ -124,16 +125,5 @@ export class Turn {
       if (leftMs <= 0 || Math.abs(wallMs - steadyMs) > SKEW_MS_MAX) return;
       await pause(signal, Math.min(Math.ceil(leftMs), CLOCK_CHECK_MS));
     }
-  }
-
-  #reportSkew(aheadMs: number): void {
-    if (this.#reportedSkew) return;
-    this.#reportedSkew = true;
-    const how = `${Math.round(Math.abs(aheadMs) / 1_000)} s ${aheadMs > 0 ? 'ahead of' : 'behind'}`;
-    diagnosticsOf(this.session).report(
-      { event: 'clock_skew', path: this.#path },
-      `This machine's clock is ${how} that of zkl's leader, which schedules follow. Correct the one that is wrong`,
-      'clock_skew',
-    );
   }
 }

@@ -1,0 +1,183 @@
+import { describe, expect, it } from 'vitest';
+import type { Stat } from '../../base/api/results.js';
+import { newRecord, parseRecord, type JobRecord } from './job-record.js';
+import { endAttempt, lastSuccessBefore, plan, startAttempt, type Result, type Situation } from './plan.js';
+import type { JobZnodes } from './job-znodes.js';
+import { statusOf } from './status.js';
+
+const at = (text: string): number => Date.parse(`${text}Z`);
+const iso = (ms: number): string => new Date(ms).toISOString().slice(0, 16);
+const instance = (cron: string, since: string) => ({
+  name: '',
+  cron,
+  timeZone: 'UTC',
+  stat: { ctime: at(since) } as Stat,
+});
+
+/** A job whose runner wakes when the test says so. */
+class Job {
+  readonly policy = { attempts: 3, retryDelayMs: 1_000, catchUpMs: Infinity };
+  readonly #stat: Stat;
+  record: JobRecord;
+  wakeAt: number;
+
+  constructor(cron: string, createdAt: string, timeZone = 'UTC') {
+    this.record = newRecord({ cron, timeZone });
+    this.#stat = { mtime: (this.wakeAt = at(createdAt)) } as Stat;
+  }
+
+  /** Runs all that is due, and returns the scheduled times. */
+  wake(nowMs = this.wakeAt, more: Partial<Situation> = {}, result: Result = { kind: 'succeeded' }): string[] {
+    const commands = { pausedAt: undefined, pauses: [], requestedAt: undefined };
+    const situation = { stat: this.#stat, instances: [], nowMs, localMs: nowMs, ...commands, ...more };
+    const { record, wakeAt } = plan(parseRecord(JSON.stringify(this.record), '/job')!, situation, this.policy);
+    if (wakeAt !== undefined) {
+      [this.record, this.wakeAt] = [record, wakeAt];
+      return [];
+    }
+    this.record = endAttempt(startAttempt(record, { token: '1' }), result, nowMs, this.policy);
+    return [iso(record.current!.scheduledAt), ...this.wake(nowMs, more, result)];
+  }
+
+  next(count: number): string[] {
+    return Array.from({ length: count + 1 }, () => this.wake()).flat();
+  }
+}
+
+describe('times', () => {
+  it.each([
+    ['30 2 * * *', '2027-03-27T00:00', ['2027-03-27T01:30', '2027-03-28T01:00', '2027-03-29T00:30']],
+    ['30 2 * * *', '2027-10-30T00:00', ['2027-10-30T00:30', '2027-10-31T00:30', '2027-11-01T01:30']],
+    ['*/15 * * * *', '2027-03-28T00:40', ['2027-03-28T00:45', '2027-03-28T01:00', '2027-03-28T01:15']],
+    ['*/15 * * * *', '2027-10-31T00:40', ['2027-10-31T00:45', '2027-10-31T01:00', '2027-10-31T01:15']],
+    ['0 12 L * *', '2028-01-01T00:00', ['2028-01-31T11:00', '2028-02-29T11:00', '2028-03-31T10:00']],
+  ])('%s in Berlin from %s, whenever a runner takes over', (cron, from, times) => {
+    expect(new Job(cron, from, 'Europe/Berlin').next(3)).toEqual(times);
+    for (let lateMs = 0; lateMs < Math.min(3 * 3_600_000, at(times[2]!) - at(times[1]!)); lateMs += 600_000) {
+      const job = new Job(cron, from, 'Europe/Berlin');
+      expect([...job.wake(at(times[1]!) + lateMs), iso(job.wakeAt)]).toEqual(times.slice(1));
+    }
+  });
+
+  it('a year of missed seconds becomes one entry and one run', () => {
+    const job = new Job('* * * * * *', '2027-01-01T00:00');
+    expect(job.wake(at('2028-01-01T00:00:00.500'))).toHaveLength(1);
+    expect(job.record.runs).toMatchObject([
+      { scheduledAt: at('2027-01-01T00:00:01'), until: at('2027-12-31T23:59:59'), reason: 'missed' },
+      { scheduledAt: at('2028-01-01T00:00'), outcome: 'succeeded' },
+    ]);
+  });
+
+  it('a time that is later than catchUpMs is skipped', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.policy.catchUpMs = 3_600_000;
+    expect(job.wake(at('2027-01-01T04:01'))).toEqual([]);
+    expect(job.record.runs).toMatchObject([{ outcome: 'skipped', reason: 'late' }]);
+    expect(job.wake(at('2027-01-02T04:00'))).toEqual(['2027-01-02T03:00']);
+  });
+
+  it('the times of a pause are skipped, and a later one is made up', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    expect(job.wake(at('2027-01-01T03:00'), { pausedAt: 0 })).toEqual([]);
+    expect(
+      job.wake(at('2027-01-03T09:00'), { pauses: [{ name: '', from: 0, until: at('2027-01-02T09:00') }] }),
+    ).toEqual(['2027-01-03T03:00']);
+    expect(job.record.runs[0]).toMatchObject({
+      scheduledAt: at('2027-01-01T03:00'),
+      until: at('2027-01-02T03:00'),
+      reason: 'paused',
+    });
+  });
+
+  it('a time that was due before a pause stays due', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    const pauses = [{ name: '', from: at('2027-01-01T04:00'), until: at('2027-01-02T04:00') }];
+    expect(job.wake(at('2027-01-02T05:00'), { pauses })).toEqual(['2027-01-01T03:00']);
+  });
+
+  it('a new expression counts from the first of its instances', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    const instances = ['01:00', '02:12'].map((time) => instance('0 2 * * *', `2027-01-01T${time}`));
+    expect(job.wake(at('2027-01-01T02:30'), { instances })).toEqual(['2027-01-01T02:00']);
+  });
+
+  it('a stored zone that this version does not know is replaced, and its time stays due', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.wake();
+    job.record = { ...job.record, timeZone: 'Europe/New' };
+    const instances = [instance('0 4 * * *', '2027-01-01T05:00')];
+    expect(job.wake(at('2027-01-01T05:01'), { instances })).toEqual(['2027-01-01T03:00']);
+  });
+
+  it('a new expression keeps the time that was due, and adds none in the past', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    const instances = [instance('0 4 * * *', '2027-01-01T05:00')];
+    expect(job.wake(at('2027-01-01T05:01'), { instances })).toEqual(['2027-01-01T03:00']);
+    expect(iso(job.wakeAt)).toBe('2027-01-02T04:00');
+  });
+});
+
+describe('a wrong clock', () => {
+  it('of a leader that was a year ahead does not silence the job', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.next(1);
+    job.wake(at('2028-01-01T04:00'));
+    job.wake(job.wakeAt, {}, { kind: 'failed', error: 'waits for a retry' });
+    expect(job.wake(at('2027-01-01T05:00'))).toEqual([]);
+    expect(iso(job.wakeAt)).toBe('2027-01-02T03:00');
+    expect(lastSuccessBefore(job.record, job.wakeAt)).toBe(at('2027-01-01T03:00'));
+  });
+
+  it.each([
+    ['a leader that is a year behind', '2026-01-01T02:00', '2027-01-01T04:00'],
+    ['an instance that is a year behind', '2027-01-01T04:00', '2026-01-01T02:00'],
+    ['an instance that is a year ahead', '2027-01-01T04:00', '2028-01-01T04:00'],
+    ['all machines, by a minute', '2027-01-01T02:59', '2027-01-01T02:59'],
+  ])('of %s runs nothing early or twice', (_, leader, local) => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.next(1);
+    expect(job.wake(at(leader), { localMs: at(local) })).toEqual([]);
+    expect(iso(job.wakeAt)).toBe('2027-01-02T03:00');
+  });
+});
+
+it('a job that shuts its instances down fails in the end', () => {
+  const job = new Job('0 3 * * *', '2027-01-01T00:00');
+  job.policy.retryDelayMs = 0;
+  expect(job.wake(at('2027-01-01T03:00'), {}, { kind: 'stopped' })).toHaveLength(103);
+  expect(job.record.runs).toMatchObject([{ outcome: 'failed' }]);
+});
+
+it.each([
+  ['2027-01-01T03:00:30', false, []],
+  ['2027-01-01T03:02', false, ['overdue']],
+  ['2026-01-01T00:00', false, ['overdue']],
+  ['2027-01-01T09:00', true, []],
+  ['2027-01-02T03:02', true, ['overdue']],
+])('at %s, a job for 3:00 (retrying: %s) has the problems %j', (now, isRetrying, kinds) => {
+  const job = new Job('0 3 * * *', '2027-01-01T00:00');
+  job.wake();
+  for (const ms of isRetrying ? [job.wakeAt, at(now)] : []) job.wake(ms, {}, { kind: 'failed', error: 'no' });
+  const stat = { mtime: isRetrying ? at(now) : 0 };
+  const znodes = { text: JSON.stringify(job.record), stat, instances: [{}], pauses: [] } as unknown as JobZnodes;
+  expect(statusOf('job', '/job', znodes, at(now)).problems.map(({ kind }) => kind)).toEqual(kinds);
+});
+
+it('retries back off, and the record stays small', () => {
+  const job = new Job('0 3 * * *', '2027-01-01T00:00');
+  const offsets = Array.from({ length: 300 }, () => {
+    job.wake(job.wakeAt, {}, { kind: 'failed', error: 'x'.repeat(100_000) });
+    return job.wakeAt - at('2027-01-01T03:00');
+  });
+  expect(offsets.slice(0, 4)).toEqual([0, 1_000, 3_000, 86_400_000]);
+  expect(JSON.stringify(job.record).length).toBeLessThan(15_000);
+});
+
+it.each([
+  ['null', 'is damaged'],
+  ['{"format":1,"cron":"* * * * *","timeZone":"UTC","runs":[null]}', 'is damaged'],
+  ['{"format":1,"cron":"* * * * *","timeZone":"UTC","runs":[],"nextAt":"soon"}', 'is damaged'],
+  ['{"format":2}', 'newer format 2'],
+])('the record %s is refused', (text, message) => {
+  expect(() => parseRecord(text, '/job')).toThrow(message);
+});

@@ -1,0 +1,79 @@
+import { spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
+import { Random } from '@zkl/testing/virtual-time';
+import { expect, it } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { Cluster } from '../support/cluster.js';
+import { JobLedger, type JobCall } from '../support/job-ledger.js';
+import { eventually, until } from '../support/until.js';
+
+const FAULTS = 50;
+
+it(
+  'the record of three processes agrees with their jobs, through deploys, kills and outages',
+  { tags: 'signals', timeout: 900_000 },
+  async () => {
+    await using cleanup = new Cleanup();
+    const program = fileURLToPath(await freshProgram('tests/sdk/programs/two-schedules.ts'));
+    const cluster = cleanup.use(await Cluster.start(3));
+    const journal = join(await temporaryDirectory(cleanup), 'journal');
+    const client = cluster.client();
+    const jobs = Object.entries({ short: 1_000, long: 3_000 }).map(([name, periodMs]) => ({
+      name,
+      periodMs,
+      ledger: new JobLedger(client, name),
+    }));
+    const start = async () => {
+      const child = spawn(process.execPath, [program, cluster.endpoints.join(), journal], {
+        stdio: ['ignore', 'pipe', 'inherit'],
+      });
+      cleanup.add(() => child.kill('SIGKILL'));
+      const exited = once(child, 'exit');
+      await eventually('the start', once(child.stdout, 'data'));
+      return async (signal: NodeJS.Signals) => {
+        child.kill(signal);
+        expect(await eventually('the exit', exited)).toEqual(signal === 'SIGTERM' ? [0, null] : [null, signal]);
+      };
+    };
+    const stops = await Promise.all([start(), start(), start()]);
+    const random = new Random(1, 1);
+    for (let fault = 0; fault < FAULTS; fault += 1) {
+      const kind = random.pick(['SIGTERM', 'SIGTERM', 'SIGTERM', 'SIGKILL', 'SIGKILL', 'outage'] as const);
+      if (kind === 'outage') {
+        // The outage lasts until this session expires, before or after those of the instances.
+        const session = await client.session({ timeoutMs: random.pick([500, 3_000]) });
+        await cluster.kill();
+        await until(() => session.signal.aborted);
+        await cluster.serve(cluster.ids);
+      } else {
+        const stopped = await Promise.all(stops.splice(0, random.pick([1, 1, 3])).map((stop) => stop(kind)));
+        stops.push(...(await Promise.all(stopped.map(start))));
+      }
+      const { lastMs } = jobs[0]!.ledger;
+      if (random.chance(0.7)) await until(() => jobs[0]!.ledger.lastMs > lastMs);
+    }
+    const endMs = Date.now();
+    await until(() => jobs.every(({ ledger }) => ledger.lastMs > endMs));
+    await Promise.all(stops.map((stop) => stop('SIGTERM')));
+
+    const lines = (await readFile(journal, 'utf8'))
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line) as JobCall & { name: string });
+    for (const { name, periodMs, ledger } of jobs) {
+      const latest = new Map(lines.filter((line) => line.name === name).map((line) => [line.token, line]));
+      const calls = [...latest.values()].map((call) => ({ ...call, token: BigInt(call.token) }));
+      ledger.check(calls, periodMs);
+      const count = (kind: string): string =>
+        `${ledger.outcomes.filter(({ outcome }) => outcome === kind).length} ${kind}`;
+      process.stdout.write(
+        `${name}: ${calls.length} calls; ${['succeeded', 'failed', 'skipped'].map(count).join(', ')}\n`,
+      );
+      if (name === 'long') expect(calls.some(({ isComplete }) => !isComplete)).toBe(true);
+    }
+  },
+);

@@ -1,0 +1,150 @@
+import { once } from 'node:events';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { schedule, Schedules, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk';
+import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { NEVER_MS, until } from '../support/until.js';
+import { Fixture, withResolvers } from './contract/fixture.js';
+
+const RARELY = '0 0 29 2 *';
+const cluster = await Cluster.start(1);
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+let fixture: Fixture;
+let jobs: Schedules;
+beforeEach(async () => {
+  fixture = await Fixture.create(cluster.endpoints);
+  jobs = new Schedules(fixture.client());
+});
+afterEach(() => fixture[Symbol.asyncDispose]());
+
+async function start(name: string, fn: (run: ScheduledRun) => unknown, options: Partial<ScheduleOptions> = {}) {
+  const client = fixture.client({ name, drainTimeoutMs: 20 });
+  const job = schedule(client, 'job', { cron: RARELY, retryDelayMs: 1, ...options }, fn);
+  await job.ready;
+  return { client, job };
+}
+
+const untilOutcome = (outcome: string) =>
+  until(outcome, () => jobs.get('job').then((job) => job.runs[0]?.outcome === outcome && job));
+const untilProblem = (kind: string) =>
+  until(kind, async () => (await jobs.get('job')).problems.some((problem) => problem.kind === kind));
+
+it.each([
+  ['a', { cron: '61 * * * *' }, /"61 \* \* \* \*".*minute/],
+  ['a', { cron: '0 0 30 2 *' }, /matches no date/],
+  ['a', { cron: '2030-01-01T00:00' }, /Invalid cron expression/],
+  ['a', {}, /Invalid cron expression: undefined/],
+  ['a', { cron: RARELY, timeZone: 'Berlin' }, /Unknown time zone: "Berlin"/],
+  ['a', { cron: RARELY, timezone: 'UTC' }, /no option "timezone"/],
+  ['a', { cron: RARELY, attempts: 0 }, /Invalid attempts/],
+  ['a/b', { cron: RARELY }, /has a slash/],
+  ['..', { cron: RARELY }, /job name/],
+])('schedule(%j, %j) throws at the call', (name, options, message) => {
+  expect(() => schedule(fixture.client(), name, options as ScheduleOptions, vi.fn())).toThrow(message);
+});
+
+it('retries a failure on another instance, a bounded number of times, and keeps its error', async () => {
+  const calls: string[] = [];
+  for (const name of ['a', 'b'])
+    await start(name, ({ attempt }) => {
+      calls.push(`${name}${attempt}`);
+      throw new Error('fetch failed', { cause: new Error('refused') });
+    });
+  await jobs.runNow('job');
+  expect(await untilOutcome('failed')).toMatchObject({
+    instances: ['a', 'b'],
+    runs: [{ attempts: 3, instance: 'a', error: 'fetch failed: refused', isManual: true }],
+    problems: [{ kind: 'failed' }],
+  });
+  expect(calls).toEqual(['a1', 'b2', 'a3']);
+  expect(fixture.lines.filter(({ event }) => event === 'job_failed')).toHaveLength(3);
+});
+
+it.each(['client', 'job'] as const)('makes up a run that closing the %s interrupted, at no attempt', async (what) => {
+  const started = withResolvers<Date>();
+  const old = await start('old', (run) => (started.resolve(run.scheduledAt), once(run.signal, 'abort')), {
+    attempts: 1,
+  });
+  await jobs.runNow('job');
+  const scheduledAt = await started.promise;
+  await old[what].close();
+  await untilProblem('noInstance');
+  await start('new', vi.fn(), { attempts: 1 });
+  expect((await untilOutcome('succeeded')).runs).toMatchObject([{ scheduledAt, attempts: 1, instance: 'new' }]);
+});
+
+it.each([
+  ['during a shutdown', true, 'succeeded'],
+  ['otherwise', false, 'failed'],
+])('an instance that is lost %s (closing: %s) leaves a single attempt %s', async (_, isClosing, outcome) => {
+  const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+  const { client } = await start('old', () => (started.resolve(), finished.promise), { attempts: 1 });
+  await start('new', vi.fn(), { attempts: 1 });
+  await jobs.runNow('job');
+  await started.promise;
+  if (isClosing) {
+    await client.close();
+    await until(async () => (await client.get('/schedules/job')).text().includes('isStopping'));
+  }
+  await client.delete('/schedules/job/runners/lock-0000000000');
+  const { runs } = await untilOutcome(outcome);
+  finished.resolve();
+  await client.close();
+  await until(async () => (await jobs.get('job')).instances.length === 1);
+  expect((await jobs.get('job')).runs, 'the old instance is fenced').toEqual(runs);
+});
+
+it('aborts a run at its timeout', async () => {
+  await start('a', ({ signal }) => sleep(NEVER_MS, undefined, { signal }), { timeoutMs: 5, attempts: 1 });
+  await jobs.runNow('job');
+  expect((await untilOutcome('failed')).runs[0]?.error).toBe('The run took over 5 ms');
+});
+
+it('shows a run that ignores its timeout as overdue, and records it despite commands', async () => {
+  const finished = withResolvers<void>();
+  await start('a', () => finished.promise, { timeoutMs: 5 });
+  await jobs.runNow('job');
+  await untilProblem('overdue');
+  await jobs.pause('job');
+  await jobs.runNow('job');
+  finished.resolve();
+  await until(async () => (await jobs.get('job')).runs.length === 2);
+  expect(await untilOutcome('succeeded')).toMatchObject({ isPaused: true, isRequested: false, nextAt: undefined });
+  await jobs.resume('job');
+  expect((await jobs.get('job')).nextAt?.toISOString()).toContain('-02-29T00:00');
+});
+
+it('follows the expression of a deploy, and of its rollback', async () => {
+  await start('old', vi.fn());
+  const { client } = await start('new', vi.fn(), { cron: '* * * * * *' });
+  await untilOutcome('succeeded');
+  await client.close();
+  await until(async () => (await jobs.get('job')).cron === RARELY);
+});
+
+it('removes only a job, and only without instances', async () => {
+  const { client, job } = await start('a', vi.fn());
+  await client.put('/schedules/other', 'data');
+  await expect(jobs.remove('other')).rejects.toThrow('There is no job "other"');
+  await expect(jobs.remove('job')).rejects.toMatchObject({ code: 'NOT_EMPTY' });
+  await job.close();
+  await jobs.remove('job');
+  expect(await jobs.list()).toEqual([]);
+});
+
+it('leaves a damaged record alone, reports it, and continues after a reset', { tags: 'variant' }, async () => {
+  const { client } = await start('a', vi.fn());
+  await client.set('/schedules/job', '{"format":1,');
+  await jobs.runNow('job');
+  await Promise.all([untilProblem('damaged'), fixture.logged('recipe_failed')]);
+  expect((await client.get('/schedules/job')).text()).toBe('{"format":1,');
+  await client.set('/schedules/job', '');
+  await untilOutcome('succeeded');
+});
+
+it('creates a job again whose znodes were deleted', { tags: 'variant' }, async () => {
+  const { client } = await start('a', vi.fn());
+  await client.deleteRecursive('/schedules');
+  await until(async () => (await jobs.list())[0]?.nextAt);
+});

@@ -1,0 +1,28 @@
+import { simulate } from '@zkl/testing/simulation';
+import { expect, test } from 'vitest';
+import { keepsGuarantee } from './guarantee.js';
+
+const seeds = Number(process.env['SCHEDULE_SEEDS'] ?? 100);
+
+test('a schedule keeps its guarantee under faults', { timeout: 10_000 * seeds }, async () => {
+  await simulate(keepsGuarantee(), { seeds, ioTimeoutMs: 240_000 });
+});
+
+test('the simulation notices writes without a fence', async () => {
+  const scenario = keepsGuarantee((transaction) => (transaction.when = () => transaction));
+  await expect(simulate(scenario, { seeds: 200, minimise: false })).rejects.toThrow('an outcome was taken back');
+});
+
+test('the simulation notices a local clock', async () => {
+  const scenario = keepsGuarantee((transaction) => {
+    const commit = transaction.commit.bind(transaction);
+    transaction.commit = async (options) => {
+      const result = await commit(options);
+      const results = result.results.map((step) =>
+        step.kind === 'set' ? { ...step, stat: { ...step.stat, mtime: Date.now() } } : step,
+      );
+      return { ...result, results };
+    };
+  });
+  await expect(simulate(scenario, { seeds: 200, minimise: false })).rejects.toThrow('a run started early');
+});
