@@ -116,6 +116,17 @@ describe('a closing client', () => {
     expect(await once(fixture.client(), nothing)).toMatchObject({ ran: true });
   });
 
+  it('invites no retry of an interrupted nested lock, and starts no job that it could not record', async () => {
+    const [client, job] = [fixture.client(), vi.fn(nothing)];
+    await leading(client, async () => {
+      await expect(withLock(client, '/b', ({ signal: _ }) => client.close())).rejects.toMatchObject({
+        code: 'CLIENT_CLOSED',
+      });
+      await expect(once(client, job)).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+    });
+    expect(job).not.toHaveBeenCalled();
+  });
+
   it('fails a function whose loop over a watch it has ended', async () => {
     const client = fixture.client();
     const running = lockedWithoutSignal(client, async () => {
@@ -128,9 +139,11 @@ describe('a closing client', () => {
     const client = fixture.client({ drainTimeoutMs: 1 });
     await lockedWithoutSignal(client, async () => {
       await client.mirror('/b');
-      await liveValue(client, '/c', { schema: jsonCodec(), default: 0 });
+      const live = await liveValue(client, '/c', { schema: jsonCodec(), default: 0 });
       void client.close();
       await fixture.logged('still_running');
+      await live.set(1);
+      expect(live.value).toBe(1);
     });
   });
 

@@ -104,7 +104,8 @@ export class Execution {
         this.#broke('finished work fails', frame);
     }
     if (!this.#isHealthy) return;
-    if (state === 'waiting' && !isLoop && outer.some(isAwaitedByClose))
+    const isUnrecordable = use.kind === 'runOnce' && outer.some((each) => each.mayFail || peek(each.signal));
+    if (state === 'waiting' && !isLoop && !isUnrecordable && outer.some(isAwaitedByClose))
       this.#broke('a running function is refused', frame);
     for (const each of outer) {
       if (state === 'waiting' || isUnfinished) each.isUnfinished = each.mayFail = true;

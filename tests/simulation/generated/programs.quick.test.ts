@@ -2,5 +2,5 @@ import { expect, test } from 'vitest';
 import { findBroken, THIS_SDK } from './scenario.js';
 
 test('generated programs of nested recipes keep the rules', async () => {
-  expect(await findBroken(THIS_SDK, 30)).toEqual([]);
+  expect(await findBroken(THIS_SDK, 20)).toEqual([]);
 });

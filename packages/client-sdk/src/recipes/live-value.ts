@@ -9,7 +9,7 @@ import { withResolvers } from '../base/signals/with-resolvers.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
-import { diagnosticsOf, pause } from './internal/lasting.js';
+import { diagnosticsOf, drainOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
 import type { UpdateResult } from '../client/typed-znode/typed-node.js';
 import { LiveWriter } from './internal/live-writer.js';
@@ -130,6 +130,7 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
 
   async function untilShown(written: UpdateResult<T>): Promise<UpdateResult<T>> {
     while (zxid < written.zxid && watch?.isCurrent === true) await next();
+    if (zxid < written.zxid) await readIfOverdue(client, path, decode, apply);
     return written;
   }
 
@@ -171,11 +172,33 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
     close,
     [Symbol.asyncDispose]: close,
   };
-  const timer = waitMs === Infinity ? undefined : setTimeout(loaded.resolve, waitMs);
   outsideTasks(follow).catch(loaded.reject);
-  await loaded.promise.finally(() => clearTimeout(timer));
+  await atMost(waitMs, loaded.promise);
   isStarting = false;
   return live;
+}
+
+function atMost(waitMs: number, promise: Promise<void>): Promise<void> {
+  return new Promise((resolve, reject) => {
+    const timer = waitMs === Infinity ? undefined : setTimeout(resolve, waitMs);
+    void promise.then(resolve, reject).finally(() => clearTimeout(timer));
+  });
+}
+
+/** A shutdown ends the watch at its timeout, but a late function must still see its own writes. */
+async function readIfOverdue<T>(
+  client: Client,
+  path: string,
+  decode: (data: Uint8Array | null) => Promise<T>,
+  apply: (event: TypedEvent<T>) => void,
+): Promise<void> {
+  if (!drainOf(client).isOverdue) return;
+  try {
+    const { data, zxid } = await client.get(path);
+    apply({ value: await decode(data), zxid });
+  } catch {
+    // The write has succeeded, and `isCurrent` is false.
+  }
 }
 
 function errorHandlerOf(client: Client, path: string, onError?: (error: ZklError) => void): (error: ZklError) => void {

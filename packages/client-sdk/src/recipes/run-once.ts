@@ -9,6 +9,7 @@ import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js'
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
+import { closedError } from '../engine/shared/drain.js';
 import { drainOf } from './internal/lasting.js';
 
 export type { Holding } from './internal/holding.js';
@@ -87,6 +88,11 @@ export async function runOnce<T>(
     if (turn === undefined) return { ran: false };
     const { session, entry, held } = turn;
     await using _ = deferred(() => held.release());
+    // Its success could not be recorded, so another process would repeat it.
+    if (drainOf(session).interruption !== undefined) {
+      drainOf(session).interruptCallers();
+      throw closedError();
+    }
     const task = held.createTask({ name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true });
     return await drainOf(session).run(task, async () => {
       const value = await fn({

@@ -8,9 +8,10 @@ import { limitOf } from './internal/until-aborted.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
+import type { Drain } from '../engine/shared/drain.js';
 import { isAbortError } from '../engine/shared/signal-use.js';
 import { enclosingTasks } from '../engine/shared/tasks.js';
-import { makeError, type ZklError } from '../base/api/zkl-error.js';
+import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -117,7 +118,8 @@ export async function withLock<T>(
       path,
       blocks: (via, at) => via === client && at === path && SessionHolding.endOf(held) === undefined,
     });
-    return await drainOf(use.session!).run(task, () => run(path, fn, held));
+    const drain = drainOf(use.session!);
+    return await drain.run(task, () => run(drain, path, fn, held));
   } finally {
     use.leave();
   }
@@ -141,7 +143,12 @@ async function acquire(
   });
 }
 
-async function run<T>(path: string, fn: (held: Held) => T | Promise<T>, held: SessionHolding): Promise<T> {
+async function run<T>(
+  drain: Drain,
+  path: string,
+  fn: (held: Held) => T | Promise<T>,
+  held: SessionHolding,
+): Promise<T> {
   const isLost = (): boolean => SessionHolding.endOf(held) !== undefined;
   let result: T;
   try {
@@ -149,21 +156,27 @@ async function run<T>(path: string, fn: (held: Held) => T | Promise<T>, held: Se
   } catch (error) {
     const interruption = held.finishTask();
     if (isLost()) throw lostError(path, error);
-    throw interruption && isAbortError(error, interruption.reason) ? interruptedError(path, error) : error;
+    throw interruption && isAbortError(error, interruption.reason)
+      ? interruptedError(drain, path, interruption.reason, error)
+      : error;
   }
   const interruption = held.finishTask();
-  if (interruption !== undefined) throw (isLost() ? lostError : interruptedError)(path, interruption.reason);
-  return result;
+  if (interruption === undefined) return result;
+  throw isLost() ? lostError(path, interruption.reason) : interruptedError(drain, path, interruption.reason);
 }
 
-/** The code is not `CLIENT_CLOSED`, which tells the caller that the function never started. */
-function interruptedError(path: string, cause: unknown): ZklError {
+/**
+ * Programs retry after `LOCK_LOST`. A closing client refuses that retry, except inside another
+ * function, where it would repeat the work again and again. There the code is `CLIENT_CLOSED`.
+ */
+function interruptedError(drain: Drain, path: string, reason: unknown, cause: unknown = reason): ZklError {
+  const isFinal = drain.enclosing().length > 1 && isZklError(reason, 'CLIENT_CLOSED');
   return makeError({
-    code: 'LOCK_LOST',
+    code: isFinal ? 'CLIENT_CLOSED' : 'LOCK_LOST',
     message: `The function of the lock ${path} was asked to stop, so its work may be incomplete`,
     outcome: 'rejected',
     path,
-    hint: 'The lock was released: check how much of the work was done, then retry',
+    hint: 'The lock was released: check how much of the work was done',
     cause,
   });
 }

@@ -49,7 +49,7 @@ export class Drain {
   readonly #closing = new AbortController();
   readonly #halfway = new AbortController();
   readonly #overdue = new AbortController();
-  readonly #released = new AbortController();
+  readonly #noLocks = new AbortController();
   readonly #hold = new ProcessHold();
   readonly #closed = withResolvers<void>();
   readonly #onlyClosersLeft = withResolvers<void>();
@@ -81,7 +81,7 @@ export class Drain {
   wait(what: 'lock' | 'event' = 'lock'): Wait {
     let signal = this.closing;
     if (this.enclosing().length > 0) {
-      if (what === 'lock') signal = this.#released.signal;
+      if (what === 'lock') signal = this.#noLocks.signal;
       else signal = this.isOverdue ? this.workSignal() : this.#overdue.signal;
     }
     this.#waits += 1;
@@ -106,6 +106,16 @@ export class Drain {
     const own = new AbortController();
     backgroundTimeout(() => own.abort(closedError()), this.timeoutMs);
     return own.signal;
+  }
+
+  /** Ends the tasks' waits for locks, and refuses new ones. */
+  refuseLocks(): void {
+    this.#noLocks.abort(closedError());
+  }
+
+  /** Why the shutdown has interrupted one of the calling tasks, if it has. */
+  get interruption(): Task['interruption'] {
+    return this.closing.aborted ? enclosingTasks().find((task) => task.interruption)?.interruption : undefined;
   }
 
   /** Notes that the shutdown has ended something that the calling tasks were waiting for. */
@@ -221,7 +231,7 @@ export class Drain {
 
   async #release(): Promise<void> {
     this.#stopWaiting('released');
-    this.#released.abort(closedError());
+    this.refuseLocks();
     if (this.#acquisitions.size > 0) {
       const late = withResolvers<void>();
       const timer = setTimeout(late.resolve, UNDO_MS);

@@ -1,7 +1,7 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { SignalUse } from '../../engine/shared/signal-use.js';
-import { enclosingTasks, type Task } from '../../engine/shared/tasks.js';
+import type { Task } from '../../engine/shared/tasks.js';
 import type { OnLoss } from './removal.js';
 import { drainOf } from './lasting.js';
 
@@ -127,12 +127,9 @@ export class SessionHolding implements Holding {
   finishTask(): { readonly reason: unknown } | undefined {
     const own = SessionHolding.endOf(this) ?? this.#task?.interruption;
     this.#use?.finish();
-    const drain = drainOf(this.#session);
-    if (!drain.closing.aborted) return own;
     // A job may have learned of the shutdown through a variable of an outer function. Repeating a
     // finished job is allowed, but recording an unfinished one would lose it.
-    const outer = this.#task?.isJob === true ? enclosingTasks() : [];
-    return own ?? outer.find((task) => task.interruption)?.interruption;
+    return own ?? (this.#task?.isJob === true ? drainOf(this.#session).interruption : undefined);
   }
 
   /** Sets the function that is called when ownership ends. */

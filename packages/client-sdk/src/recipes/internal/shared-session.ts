@@ -193,8 +193,8 @@ export class SessionUse {
     try {
       return await untilAborted(this.#shared.open(), signal);
     } catch (error) {
-      // Without the shutdown, the call would have waited for the cluster.
-      if (this.drain.isOverdue && isPassing(error)) this.drain.interruptCallers();
+      // A function that takes one lock after another must not wait out the timeout for each.
+      if (this.drain.isOverdue && isPassing(error)) this.drain.refuseLocks();
       throw error;
     }
   }
