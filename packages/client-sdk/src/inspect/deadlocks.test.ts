@@ -38,3 +38,9 @@ it('handles a cycle that is longer than the call stack', () => {
   const locks = Array.from({ length: 20_000 }, (_, at) => lock(String(at), [at], [(at + 1) % 20_000]));
   expect(findDeadlocks(locks).map(({ length }) => length)).toEqual([20_000]);
 });
+
+it('ignores the queues of scheduled jobs, but not other locks of the same name', () => {
+  const crossed = (parent: string) => [lock(`${parent}/a/runners`, [1], [2]), lock(`${parent}/b/runners`, [2], [1])];
+  expect(groupsOf(...crossed('/schedules'))).toEqual([]);
+  expect(groupsOf(...crossed('/ci'))).toHaveLength(1);
+});

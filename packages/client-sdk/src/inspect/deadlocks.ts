@@ -5,12 +5,14 @@ type Vertex = LockInfo | bigint;
 
 /** The lock of one slot of a `runOnce` job: `<path>/<key>/running-<slot>`. */
 const JOB_SLOT = /[^/]\/running-[^/]*$/;
+/** The queue of a scheduled job, which servers before 0.6 list as a lock. */
+const JOB_QUEUE = /\/schedules\/[^/]+\/runners$/;
 
 /**
  * Finds groups of locks that may be deadlocked: a holder of each lock waits for another lock of the
  * group. This is a suspicion, because one session may run several independent tasks, and a
  * semaphore may have other holders that will release it. Only the listed entries are considered.
- * Waiting for a job's slot does not count: every instance does so while it runs other jobs.
+ * Waiting for a job does not count: every instance does so while it runs other jobs.
  *
  * @returns The groups, each with at least two locks. In a simple cycle, the holder of each lock
  *   waits for the next one, and the holder of the last waits for the first.
@@ -18,7 +20,7 @@ const JOB_SLOT = /[^/]\/running-[^/]*$/;
 export function findDeadlocks(locks: readonly LockInfo[]): LockInfo[][] {
   const waitsFor = new Map<bigint, LockInfo[]>();
   for (const lock of locks) {
-    if (JOB_SLOT.test(lock.path)) continue;
+    if (JOB_SLOT.test(lock.path) || JOB_QUEUE.test(lock.path)) continue;
     for (const { sessionId } of lock.waiters) {
       if (waitsFor.get(sessionId)?.push(lock) === undefined) waitsFor.set(sessionId, [lock]);
     }

@@ -136,6 +136,7 @@ export class Inspector {
   /**
    * Returns one page of the locks, read-write locks, semaphores and leader elections at or below
    * `path`: those of the SDK's recipes, of Curator and of kazoo. Needs the right `read` at `path`.
+   * The queue of a scheduled job is listed only if `path` is that queue.
    */
   async listLocks(path = '/', options: ListLocksOptions = {}): Promise<LockPage> {
     checkCallOptions('listLocks', options, ['contended', 'contains', 'pageSize', 'cursor', 'entriesMax']);

@@ -2,7 +2,7 @@ import { compareZxids, type Stat } from '@zkl/wire';
 import type { ChangeHistory } from '../history/change-history.js';
 import { ChangeView } from '../history/change-view.js';
 import type { ZnodeStateMachine } from '../znode-state-machine.js';
-import { lockModeOf, SEMAPHORE_LAYOUTS } from './lock-names.js';
+import { isJobQueue, lockModeOf, SEMAPHORE_LAYOUTS } from './lock-names.js';
 import { LockQueue, type LockEntry } from './lock-queue.js';
 
 /** Which locks {@link LockIndex.list} returns. */
@@ -52,7 +52,7 @@ const OVERSIZE_FACTOR = 1.25;
  * idempotent, so the scan need not see one consistent state.
  */
 export class LockIndex {
-  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists'>;
+  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get'>;
   readonly #history: ChangeHistory;
   readonly #weightMax: number;
   readonly #view = new ChangeView();
@@ -66,7 +66,7 @@ export class LockIndex {
   #scanCursor: number | undefined;
 
   constructor(
-    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists'>,
+    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get'>,
     history: ChangeHistory,
     weightMax = WEIGHT_MAX,
   ) {
@@ -120,6 +120,8 @@ export class LockIndex {
     const waiterCount = queue.entries.size - holderCount;
     if (query.contended && waiterCount === 0) return undefined;
     const { path, sorted } = queue;
+    // The instances of a healthy job queue forever, and many jobs would crowd out the real locks.
+    if (queue.key !== prefix && isJobQueue(this.#state, path)) return undefined;
     for (const layout of SEMAPHORE_LAYOUTS) {
       const permits =
         path.endsWith(layout.queue) && this.#queues.get(keyOf(path.slice(0, -layout.queue.length) + layout.permits));

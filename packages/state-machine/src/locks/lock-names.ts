@@ -48,15 +48,30 @@ export const SEMAPHORE_LAYOUTS: readonly { readonly permits: string; readonly qu
  */
 const ELECTION_MARK = 'election';
 
+/** The same for the queue of the instances of a scheduled job. */
+const SCHEDULE_MARK = 'schedule';
+
+interface Znodes {
+  exists(path: string): ExistsAnswer | ReadError;
+  get(path: string): NodeAnswer | ReadError;
+}
+
 /** Whether a lock is known to be a leader election: one of the SDK, or Curator's leader latch. */
 export function isElection(
-  state: { exists(path: string): ExistsAnswer | ReadError; get(path: string): NodeAnswer | ReadError },
+  state: Znodes,
   { path, holders }: { readonly path: string; readonly holders: readonly { readonly path: string }[] },
 ): boolean {
-  if (/latch-\d{10}$/.test(holders[0]?.path ?? '')) return true;
+  return /latch-\d{10}$/.test(holders[0]?.path ?? '') || hasMark(state, path, ELECTION_MARK);
+}
+
+/** Whether the entries under `path` are the instances of a scheduled job. */
+export function isJobQueue(state: Znodes, path: string): boolean {
+  return path.endsWith('/runners') && hasMark(state, path, SCHEDULE_MARK);
+}
+
+function hasMark(state: Znodes, path: string, mark: string): boolean {
   const found = state.exists(path);
   // Read a parent's data only where it can matter: it may be large, and reading copies it.
-  const parent =
-    found.kind === 'exists' && found.stat?.dataLength === ELECTION_MARK.length ? state.get(path) : undefined;
-  return parent?.kind === 'node' && String.fromCharCode(...(parent.data ?? [])) === ELECTION_MARK;
+  const parent = found.kind === 'exists' && found.stat?.dataLength === mark.length ? state.get(path) : undefined;
+  return parent?.kind === 'node' && String.fromCharCode(...(parent.data ?? [])) === mark;
 }
