@@ -13,3 +13,6 @@ export { clientVariable, parseEndpoints } from './environment.js';
 export { isDisconnected } from './inspect/is-disconnected.js';
 export { SignalUse } from './engine/shared/signal-use.js';
 export { outsideTasks } from './engine/shared/tasks.js';
+export { describeRun, jobStates, lastRunOf } from './inspect/job-summary.js';
+export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
+export { statusOf } from './recipes/schedule/status.js';

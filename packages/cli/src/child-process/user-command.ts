@@ -1,4 +1,6 @@
 import { once } from 'node:events';
+import { accessSync, constants, statSync } from 'node:fs';
+import { delimiter, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { Output } from '../output/output.js';
 import { CommandError, EXIT_FAILED } from '../output/explain-error.js';
@@ -67,6 +69,28 @@ export async function runUserCommand(words: readonly string[], options: UserComm
   } finally {
     stopRelaying?.();
     signal.removeEventListener('abort', onInterrupt);
+  }
+}
+
+/**
+ * Checks that a program exists, for a caller that starts it much later. Windows is not checked,
+ * because cmd.exe decides there what a name means.
+ *
+ * @throws CommandError `COMMAND_NOT_STARTED`
+ */
+export function requireProgram(name: string): void {
+  if (process.platform === 'win32') return;
+  const directories = name.includes('/') ? [''] : (process.env['PATH'] ?? '/usr/bin:/bin').split(delimiter);
+  if (!directories.some((directory) => isExecutable(join(directory, name))))
+    throw notStarted([name], 'not found, or not executable');
+}
+
+function isExecutable(file: string): boolean {
+  try {
+    accessSync(file, constants.X_OK);
+    return statSync(file).isFile();
+  } catch {
+    return false;
   }
 }
 

@@ -139,8 +139,8 @@ paths and prints no error. Of many children it offers about ${NAMES_MAX}: type m
 
 | code | meaning |
 | --- | --- |
-| 0 | success; also when Ctrl-C stops a command that runs until interrupted: a watch, a held lock or ephemeral znode, a followed log |
-| 1 | failed; no write was applied, except by a job (see below) |
+| 0 | success; also when Ctrl-C stops a command that runs until interrupted: a watch, a schedule, a held lock or ephemeral znode, a followed log |
+| 1 | failed; no write was applied, except by a job (see below). Also if \`schedules --check\` found a problem |
 | 2 | usage error: an invalid argument, option or path, or an unknown server; nothing was applied |
 | 3 | failed or interrupted, and a write may have been applied: read before you write again |
 | 4 | \`apply --check\` or \`import --check\` found differences |
@@ -176,7 +176,8 @@ failed. A closed standard output ends it with 3. An interactive shell exits with
 
 ## Running a command
 
-\`lock\`, \`elect\` and \`watch\` treat a command and all processes that it starts as one *job*.
+\`lock\`, \`elect\`, \`watch\` and [\`schedule\`](../scheduled-jobs.md#any-program-as-a-job) treat a command
+and all processes that it starts as one *job*.
 
 - The job has finished when its last process has exited. Until then the lock is held, and \`watch\`
   starts no further run. To leave a process running, start it as a daemon: \`setsid -f program\`.

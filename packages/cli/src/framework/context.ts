@@ -90,12 +90,14 @@ export class Connection implements AsyncDisposable {
    *
    * @throws UsageError as `client` does.
    */
-  async another(options: Pick<NodeClientOptions, 'messageBytesMax'> = {}): Promise<Client> {
+  async another(
+    options: Pick<NodeClientOptions, 'messageBytesMax' | 'drainTimeoutMs' | 'logger'> = {},
+  ): Promise<Client> {
     const { server, timeoutMs } = this.settings;
     const target = await this.#target();
     if (server !== undefined) await requireMember(target, server, timeoutMs);
     // Commands report outages themselves, on their own output.
-    const client = createClient({ ...target, ...options, server, timeoutMs, logger: false });
+    const client = createClient({ ...target, logger: false, ...options, server, timeoutMs });
     // A pinned client retries, so its calls need not wait for this.
     if (server !== undefined && this.settings.endpoints) void identifyEndpoints(client);
     return client;

@@ -1,0 +1,149 @@
+import type { ClientLogger } from '@zkl/client-sdk';
+import { schedule, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk/recipes/schedule';
+import { onAbort } from '@zkl/client-sdk/signals';
+import { requireProgram } from '../../child-process/user-command.js';
+import type { CommandSpec } from '../../framework/command.js';
+import type { Context } from '../../framework/context.js';
+import { duration, integerIn } from '../../framework/option-parsers.js';
+import { aborted, sessionTimeoutOption } from '../../framework/own-session.js';
+import { showName } from '../../output/bytes.js';
+import { UsageError } from '../../output/explain-error.js';
+import type { Output } from '../../output/output.js';
+import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runFenced } from '../locks/held-command.js';
+import { pathOption } from './schedules-commands.js';
+
+type Options = Readonly<Record<string, unknown>>;
+
+const HOUR_MS = 3_600_000;
+const DAY_MS = 24 * HOUR_MS;
+
+/**
+ * The client's maximum. Half of it after a termination signal, the run's signal is aborted, which
+ * kills the command. Until then, the command decides when to exit, as under `lock`.
+ */
+const DRAIN_TIMEOUT_MS = HOUR_MS;
+
+/** `schedule`: makes this process an instance of a job that runs a command. */
+export const scheduleCommand: CommandSpec = {
+  name: 'schedule',
+  args: '<name> <command...>',
+  summary: 'run a command at the times of a cron expression, on one of several machines',
+  teaches:
+    'Keep this running on several machines. At each scheduled time one of them runs the command, ' +
+    'and a missed or interrupted run is made up. An exit code other than 0 is a failed attempt. ' +
+    'The command receives ZKL_SCHEDULED_AT, ZKL_LAST_SUCCESS_AT, ZKL_ATTEMPT and ' +
+    `${FENCING_TOKEN_VARIABLE}. A termination signal is forwarded to it, and the run is then ` +
+    'repeated without using up an attempt. See docs/scheduled-jobs.md.',
+  examples: [
+    "schedule backup --cron '0 3 * * *' -- ./backup.sh",
+    'schedule report --cron @daily --time-zone Europe/Berlin -- ./report.sh',
+  ],
+  argTypes: ['text', 'program'],
+  options: [
+    {
+      flags: '--cron <expression>',
+      summary: 'minute, hour, day, month and weekday; seconds may come first (required)',
+    },
+    { flags: '--time-zone <zone>', summary: 'the IANA time zone of the expression (default: UTC)' },
+    {
+      flags: '--catch-up <duration>',
+      summary: 'start no run or retry later than this after its time (default: no limit)',
+      parse: duration('--catch-up', Number.MAX_SAFE_INTEGER, 1_000),
+    },
+    {
+      flags: '--attempts <n>',
+      summary: 'how often a run is tried before it has failed (default: 3)',
+      parse: integerIn('--attempts', 1, 1_000),
+    },
+    {
+      flags: '--retry-delay <duration>',
+      summary: 'the delay before the first retry, which doubles up to 1h (default: 5s)',
+      parse: duration('--retry-delay', HOUR_MS, 0),
+    },
+    {
+      flags: '--run-timeout <duration>',
+      summary: 'kill the command after this time, as a failed attempt (default: never)',
+      parse: duration('--run-timeout', 24 * DAY_MS),
+    },
+    pathOption,
+    quietOption,
+    sessionTimeoutOption,
+  ],
+  run: async (given, [name = '', ...words], options) => {
+    const context = applyQuiet(given, options);
+    const { connection, output, signal } = context;
+    const settings = toScheduleOptions(options);
+    requireProgram(words[0] ?? '');
+    await using client = await connection.another({ drainTimeoutMs: DRAIN_TIMEOUT_MS, logger: loggerOf(output, name) });
+    await using job = schedule(client, name, settings, (run) => runAttempt(context, name, words, run));
+    // The job must be closing before the command exits, or that exit would use up an attempt.
+    onAbort(signal, () => void job.close());
+    try {
+      await job.ready;
+    } catch (error) {
+      signal.throwIfAborted();
+      throw error;
+    }
+    output.event({ command: 'schedule', event: 'scheduled', name }, () =>
+      showName(`scheduled ${name} at ${settings.cron} (${settings.timeZone ?? 'UTC'}), until Ctrl-C`),
+    );
+    await aborted(signal);
+  },
+};
+
+function toScheduleOptions(options: Options): ScheduleOptions {
+  if (options.cron === undefined)
+    throw new UsageError('`schedule` needs --cron', "For 3:00 every day, add --cron '0 3 * * *', with the quotes.");
+  return {
+    cron: options.cron,
+    timeZone: options.timeZone,
+    catchUpMs: options.catchUp,
+    attempts: options.attempts,
+    retryDelayMs: options.retryDelay,
+    timeoutMs: options.runTimeout,
+    sessionTimeoutMs: options.sessionTimeout,
+    path: options.path,
+  } as ScheduleOptions;
+}
+
+/** Failed attempts and outages reach only the client's logger, and --quiet must not hide them. */
+function loggerOf(output: Output, name: string): ClientLogger {
+  return {
+    info: ({ event }, message) => output.event({ command: 'schedule', event, name, message }, () => showName(message)),
+    warn: ({ event }, message) =>
+      output.error({ command: 'schedule', event, name, error: { code: event.toUpperCase(), message } }, () =>
+        output.style.warn(showName(message)),
+      ),
+  };
+}
+
+/** Rejects unless the command has run to its end, and has exited with 0. */
+async function runAttempt(context: Context, name: string, words: readonly string[], run: ScheduledRun): Promise<void> {
+  const { output } = context;
+  const { attempt } = run;
+  const [program] = words;
+  const scheduledAt = run.scheduledAt.toISOString();
+  const report = (event: string): void =>
+    output.event(
+      { command: 'schedule', event, name, scheduledAt, attempt, fencingToken: String(run.token) },
+      () => `${event} ${showName(name)} for ${scheduledAt} · attempt ${attempt}`,
+    );
+  const variables = {
+    ZKL_SCHEDULED_AT: scheduledAt,
+    ZKL_LAST_SUCCESS_AT: run.lastSuccessAt?.toISOString() ?? '',
+    ZKL_ATTEMPT: String(attempt),
+  };
+  report('started');
+  const { code, by } = await runFenced(context, words, run, { abortText: 'the run was aborted', variables }).catch(
+    (error: Error) => {
+      // The error is stored in the job's record, and the arguments may contain secrets.
+      throw new Error(error.message.replace(words.join(' '), () => `${program} could not be started`));
+    },
+  );
+  run.signal.throwIfAborted();
+  // Many programs exit with 0 when a signal makes them stop early.
+  if (context.signal.aborted) throw new Error(`${program} was interrupted`);
+  if (code !== 0)
+    throw new Error(`${program} ${by === undefined ? `exited with code ${code}` : `was killed by ${by}`}`);
+  report('finished');
+}

@@ -1,0 +1,86 @@
+import { describeRun, jobStates, lastRunOf } from '@zkl/client-sdk/internal';
+import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
+import { showName } from './bytes.js';
+import type { JsonObject } from './output.js';
+import { formatSpan } from './session-tables.js';
+import type { Style } from './style.js';
+import { formatTable } from './table.js';
+
+/** The table of `zkl schedules`. @param columns - The maximum width; undefined: unlimited. */
+export function formatJobs(jobs: readonly JobStatus[], style: Style, columns?: number): string {
+  const head = ['job', 'state', 'schedule', 'next', 'instances', 'last run', 'outcome', 'took'];
+  const rows = jobs.map((job) => {
+    const last = lastRunOf(job);
+    return [
+      showName(job.name),
+      showState(job, style),
+      showExpression(job),
+      showTime(job.nextAt),
+      String(job.instances.length),
+      showTime(last?.scheduledAt),
+      last === undefined ? '' : showName(describeRun(last)),
+      showDuration(last),
+    ];
+  });
+  return formatTable(head, rows, style, { columns, optional: ['took', 'schedule', 'instances', 'outcome'] });
+}
+
+/** One job with its runs. Their errors follow the table, because they are too long for a column. */
+export function formatJob(job: JobStatus, style: Style, columns?: number): string {
+  const fact = (label: string, text: string): string => `${style.quiet(label.padEnd(13))} ${text || 'none'}`;
+  const head = ['scheduled for', 'outcome', 'attempts', 'instance', 'started', 'took', 'skipped until'];
+  const rows = job.runs.map((run) => [
+    showTime(run.scheduledAt),
+    showName(describeRun(run)),
+    String(run.attempts || ''),
+    showName(run.instance ?? ''),
+    showTime(run.startedAt),
+    showDuration(run),
+    showTime(run.until),
+  ]);
+  return [
+    fact('job', showName(job.name)),
+    fact('state', showState(job, style)),
+    fact('schedule', showExpression(job)),
+    fact('next', showTime(job.nextAt)),
+    fact('last success', showTime(job.lastSuccessAt)),
+    fact('instances', showName(job.instances.join(', '))),
+    ...job.problems.map(({ message }) => fact('problem', style.bad(showName(message)))),
+    rows.length === 0
+      ? 'no runs on record'
+      : formatTable(head, rows, style, { columns, optional: ['started', 'skipped until', 'attempts'] }),
+    ...job.runs.flatMap(({ scheduledAt, error }) =>
+      error === undefined ? [] : `${style.quiet(`error for ${showTime(scheduledAt)}:`)} ${showName(error)}`,
+    ),
+  ].join('\n');
+}
+
+/** One line for each problem of a job. */
+export function formatProblems({ name, problems }: JobStatus, style: Style): string[] {
+  return problems.map(({ message }) => style.bad(showName(`${name}: ${message}`)));
+}
+
+/** Times become ISO 8601 strings, and missing values null. */
+export function jsonJob(job: JobStatus): JsonObject {
+  return JSON.parse(JSON.stringify(job, (_, value: unknown) => value ?? null)) as JsonObject;
+}
+
+function showState(job: JobStatus, style: Style): string {
+  const color = job.problems.length > 0 ? style.bad : job.isPaused ? style.warn : style.good;
+  return color(jobStates(job).join(', '));
+}
+
+function showExpression({ cron, timeZone }: JobStatus): string {
+  return cron === undefined ? '' : showName(`${cron} (${timeZone})`);
+}
+
+function showTime(time: Date | undefined): string {
+  return time?.toISOString().replace(/\.\d+/, '') ?? '';
+}
+
+function showDuration(run: JobRun | undefined): string {
+  if (run?.outcome === 'running' && run.startedAt !== undefined)
+    return `${formatSpan(Math.max(0, Date.now() - run.startedAt.getTime()))} so far`;
+  if (run?.durationMs === undefined) return '';
+  return run.durationMs < 1_000 ? `${run.durationMs} ms` : formatSpan(run.durationMs);
+}

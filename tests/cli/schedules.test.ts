@@ -1,0 +1,109 @@
+// Tests `zkl schedules`, and the grants and audit lines of scheduled jobs.
+import { createClient, Lock, schedule, Schedules, type Client } from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { fileWith, startGuarded, tokenOf, untilRisen, type Guarded } from '../auth/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { RARELY, storeJob } from '../support/stored-job.js';
+import { until } from '../support/until.js';
+import { startZkl, zkl, type Run } from './run-zkl.js';
+
+const cleanup = new Cleanup();
+let guarded: Guarded;
+let client: Client;
+beforeAll(async () => {
+  guarded = await startGuarded(cleanup, { audit: { level: 'changes' } });
+  await untilRisen(guarded.as('ops'));
+  const credentials = { token: tokenOf('ops') };
+  client = cleanup.use(createClient({ endpoints: [guarded.baseUrl], credentials, name: 'billing-1', logger: false }));
+});
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+const as = (caller: string, ...words: string[]): Promise<Run> =>
+  zkl(words, { environment: { ZKL_ENDPOINTS: guarded.baseUrl, ZKL_TOKEN: tokenOf(caller) } });
+
+function expectAudit(fields: object): void {
+  expect(guarded.events('audit')).toContainEqual(expect.objectContaining(fields));
+}
+
+test('a failed run shows in the list, the job and the check, with its error as text', async () => {
+  const error = 'disk \u001b[2J\u009bfull\nnext line';
+  await using job = schedule(client, 'invoices', { cron: RARELY, attempts: 1 }, () => Promise.reject(new Error(error)));
+  await job.ready;
+  expect(await as('reader', 'schedules', '--check')).toMatchObject({ code: 0, stdout: '1 job, none with problems\n' });
+  const jobs = new Schedules(client);
+  await jobs.runNow('invoices');
+  await until(async () => (await jobs.get('invoices')).problems.length > 0);
+  const list = await as('reader', 'schedules');
+  const one = await as('reader', 'schedules', 'invoices');
+  const check = await as('reader', 'schedules', 'invoices', '--check', '--json');
+  expect([list.code, one.code, check.code]).toEqual([0, 0, 1]);
+  expect(list.stdout).toMatch(/invoices.*failed.*\(UTC\).*T03:00:00Z/);
+  expect(one.stdout).toMatch(/failed \(manual\).*billing-1.*\d m?s/);
+  for (const { stdout } of [list, one]) expect(stdout).toContain('disk \\u{1b}[2J\\u{9b}full\\nnext line');
+  for (const { stdout } of [list, one, check]) expect(stdout.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
+  expect(check.json()).toMatchObject([
+    { name: 'invoices', lastSuccessAt: null, runs: [{ error }], problems: [{ kind: 'failed' }] },
+    { jobs: 1, withProblems: 1 },
+  ]);
+  const removal = await as('ops', 'schedules', 'remove', 'invoices');
+  expect(removal.stderr).toContain('Stop its instances first');
+  expect(removal.stderr).not.toContain('rm -r');
+  expect((await as('ops', 'schedules', 'pause', 'invoices', '--check')).code).toBe(2);
+});
+
+test.each([
+  ['NO_AUTH', 'app', []],
+  ['NO_JOBS', 'ops', ['--path', '/top']],
+  ['NO_NODE', 'ops', ['misspelled']],
+])('a check that cannot tell fails with %s', async (code, caller, words) => {
+  const result = await as(caller, 'schedules', '--check', '--json', ...words);
+  expect([result.code, ...result.json()]).toMatchObject([1, { error: { code } }]);
+});
+
+test('each command needs the grant write, and is audited', async () => {
+  await storeJob(client, '/top/app/mail');
+  const jobs = new Schedules(client, '/top/app');
+  for (const [action, znode, after] of [
+    ['pause', 'mail/paused', [{ isPaused: true }]],
+    ['resume', 'mail/resumed-', [{ isPaused: false }]],
+    ['run', 'mail/run-now', [{ isRequested: true }]],
+    ['remove', 'mail', []],
+  ] as const) {
+    const words = ['schedules', action, 'mail', '--path', '/top/app'];
+    const before = await jobs.list();
+    expect((await as('reader', ...words)).stderr).toContain('NO_AUTH');
+    expect(await jobs.list()).toEqual(before);
+    expect(await as('app', ...words)).toMatchObject({ code: 0, stderr: '' });
+    expect(await jobs.list()).toMatchObject(after);
+    expectAudit({ caller: 'app', path: expect.stringMatching(`^/top/app/${znode}\\d*$`) as unknown, code: 'OK' });
+  }
+  expectAudit({ caller: 'reader', code: 'NO_AUTH' });
+});
+
+test('an instance needs grants only on its path, and its writes are audited', async () => {
+  const words = ['schedule', 'backup', '--cron', '* * * * * *', '--path', '/top/app/jobs', '--', 'true'];
+  for (const caller of ['other', 'writer']) {
+    const refused = await as(caller, ...words);
+    expect(refused.stderr).toContain('NO_AUTH');
+    expect(refused.code).toBe(1);
+    expectAudit({ caller, code: 'NO_AUTH' });
+  }
+  const tokenFile = await fileWith(cleanup, tokenOf('app'));
+  await using instance = startZkl(['--json', '--endpoints', guarded.baseUrl, '--token-file', tokenFile, ...words]);
+  await instance.line(({ event }) => event === 'finished');
+  await until(async () => (await new Schedules(client, '/top/app/jobs').get('backup')).lastSuccessAt);
+  expectAudit({ caller: 'app', path: '/top/app/jobs/backup', code: 'OK' });
+});
+
+test("a job's queue is listed as a lock only by its own path", async () => {
+  await using own = new Cleanup();
+  for (const name of ['a', 'a', 'b', 'b'])
+    await own.use(schedule(client, name, { cron: RARELY, path: '/queues' }, () => undefined)).ready;
+  await new Lock(own.use(await client.session()), '/queues/ci/runners').acquire();
+  expect((await as('ops', 'locks', '/queues', '--json')).json()).toMatchObject([
+    { path: '/queues/ci/runners' },
+    { locks: 1, deadlocks: [] },
+  ]);
+  expect((await new Inspector(client).listLocks('/queues/a/runners')).locks).toMatchObject([{ waiterCount: 1 }]);
+});
