@@ -43,7 +43,7 @@ describe.skipIf(!hasChromium)('access to the console', () => {
 
     await signIn(page, tokenOf('app'));
     await page.getByRole('link', { name: '/top/app/lock' }).waitFor();
-    expect(await pagesOf(page)()).toEqual(['Tree', 'Locks', 'Changes']);
+    expect(await pagesOf(page)()).toEqual(['Tree', 'Locks', 'Schedules', 'Changes']);
     expect(await page.locator('body').innerText()).not.toMatch(/apple|hidden-host/);
     expect(await page.evaluate('JSON.stringify([sessionStorage, localStorage, document.cookie])')).not.toContain(
       'secret',

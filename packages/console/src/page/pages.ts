@@ -1,4 +1,4 @@
-import { Activity, FolderTree, Gauge, Lock, Network, Users, type IconNode } from 'lucide';
+import { Activity, CalendarClock, FolderTree, Gauge, Lock, Network, Users, type IconNode } from 'lucide';
 import type { ComponentType } from 'preact';
 import { ClusterPage } from './cluster/cluster-page.js';
 import { lazy } from './ui/lazy.js';
@@ -31,6 +31,13 @@ export const PAGES: readonly Page[] = [
     name: 'Locks',
     icon: Lock,
     View: lazy(async () => (await import('./locks/locks-page.js')).LocksPage),
+    isAllowed: mayRead,
+  },
+  {
+    id: 'schedules',
+    name: 'Schedules',
+    icon: CalendarClock,
+    View: lazy(async () => (await import('./schedules/schedules-page.js')).SchedulesPage),
     isAllowed: mayRead,
   },
   {

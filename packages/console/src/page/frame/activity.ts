@@ -37,11 +37,14 @@ const isPaused = computed(() => updateMode.value === 'paused');
 
 export type Poll<T> = (client: Client, signal: AbortSignal) => Promise<T>;
 
+/** In milliseconds. A function is called after each poll. */
+type Interval = number | (() => number);
+
 /**
  * Runs `step` now and then at an interval, never twice at a time, except while the page is paused.
  * Errors of `step` are ignored. Returns a function that stops it.
  */
-export function repeat(step: Poll<unknown>, intervalMs: number): () => void {
+export function repeat(step: Poll<unknown>, interval: Interval): () => void {
   return effect(() => {
     if (isPaused.value) return undefined;
     const current = client.value;
@@ -49,6 +52,7 @@ export function repeat(step: Poll<unknown>, intervalMs: number): () => void {
     const run = async (): Promise<void> => {
       const startedMs = performance.now();
       await step(current, stop.signal).catch(() => undefined);
+      const intervalMs = typeof interval === 'number' ? interval : interval();
       // A slow server is polled less often.
       const tookMs = performance.now() - startedMs;
       if (!stop.signal.aborted) timer = setTimeout(run, Math.max(intervalMs - tookMs, Math.min(tookMs, intervalMs)));
@@ -70,7 +74,7 @@ export interface Polled<T> {
 }
 
 /** Polls while the component is mounted, and starts again when one of `keys` changes. */
-export function usePolled<T>(read: Poll<T>, intervalMs: number, keys: readonly unknown[]): Polled<T> {
+export function usePolled<T>(read: Poll<T>, interval: Interval, keys: readonly unknown[]): Polled<T> {
   const [state, setState] = useState<Polled<T>>({});
   useEffect(() => {
     const step: Poll<unknown> = (current, stop) =>
@@ -78,7 +82,7 @@ export function usePolled<T>(read: Poll<T>, intervalMs: number, keys: readonly u
         (value) => stop.aborted || setState({ value }),
         (error: unknown) => stop.aborted || setState((previous) => ({ ...previous, error })),
       );
-    return repeat(step, intervalMs);
+    return repeat(step, interval);
   }, keys);
   return state;
 }

@@ -55,6 +55,12 @@ export function deleteCommand(path: string, mzxid: bigint, isRecursive: boolean)
   return command('delete', ...(isRecursive ? ['-R'] : []), path, '--if-mzxid', hex(mzxid));
 }
 
+/** @param parent - Undefined for the default path. */
+export function jobCommand(action: string, name: string, parent: string | undefined): string {
+  const flags = [...(parent === undefined ? [] : ['--path', parent]), ...(name.startsWith('-') ? ['--'] : [])];
+  return command('schedules', action, ...flags, name);
+}
+
 const QUOTA_FLAGS = [
   ['countSoft', '--count-soft'],
   ['countHard', '--count-hard'],

@@ -1,0 +1,77 @@
+import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
+import { Info, TriangleAlert } from 'lucide';
+import { escapeControls, messageOf, plural } from '../format.js';
+import { usePolled } from '../frame/activity.js';
+import { serverNowMs } from '../frame/cluster-state.js';
+import { readableRoots } from '../frame/connection.js';
+import { outage } from '../frame/heartbeat.js';
+import { linkTo } from '../frame/links.js';
+import { groupOf, readLocks } from '../locks/read-locks.js';
+import { useJobs } from '../schedules/use-jobs.js';
+import { Icon } from '../ui/icon.js';
+import { warningsOf } from './health.js';
+
+const LOCKS_INTERVAL_MS = 3_000;
+const PATHS_SHOWN_MAX = 4;
+
+function listPaths(paths: readonly string[]): string {
+  const shown = escapeControls(paths.slice(0, PATHS_SHOWN_MAX).join(', '));
+  return paths.length > PATHS_SHOWN_MAX ? `${shown} and ${paths.length - PATHS_SHOWN_MAX} more` : shown;
+}
+
+/** What needs an operator: in the cluster, its locks and its scheduled jobs. */
+export function Warnings({ overview }: { readonly overview: Overview }) {
+  const warnings = warningsOf(overview);
+  const roots = readableRoots.value;
+  const { value: locks } = usePolled(
+    (client, signal) => readLocks(new Inspector(client), { roots, contended: true, nowMs: serverNowMs(), signal }),
+    LOCKS_INTERVAL_MS,
+    [roots],
+  );
+  // Without a leader, the holders may be long gone.
+  const rows = overview.leaderId === 0 ? [] : (locks?.rows ?? []);
+  const deadlocked = rows.flatMap(({ lock, problem }) => (problem === 'deadlock' ? lock.path : []));
+  const stuck = new Set(rows.flatMap(({ lock, problem }) => (problem === 'stuck' ? (groupOf(lock.path) ?? []) : [])));
+  const { value: jobs = [], error: jobsError } = useJobs();
+  const troubled = jobs.flatMap(({ name, problems, states }) =>
+    problems.length > 0 ? `${name} (${states.join(', ')})` : [],
+  );
+  if (jobsError !== undefined && outage.value === undefined)
+    warnings.push([`the scheduled jobs could not be checked: ${messageOf(jobsError)}`, 'warn']);
+  if (warnings.length + deadlocked.length + stuck.size + troubled.length === 0) return null;
+  return (
+    <ul class="card warnings" aria-label="Warnings">
+      {deadlocked.length > 0 && (
+        <li class="bad">
+          <Icon of={TriangleAlert} />{' '}
+          <p>
+            Deadlock? The holders of {listPaths(deadlocked)} wait for each other.{' '}
+            <a href={linkTo('locks')}>Show the holders</a>
+          </p>
+        </li>
+      )}
+      {troubled.length > 0 && (
+        <li class="bad">
+          <Icon of={TriangleAlert} />{' '}
+          <p>
+            Problems in {plural(troubled.length, 'scheduled job')}: {listPaths(troubled)}.{' '}
+            <a href={linkTo('schedules')}>Show the jobs</a>
+          </p>
+        </li>
+      )}
+      {stuck.size > 0 && (
+        <li class="warn">
+          <Icon of={TriangleAlert} />{' '}
+          <p>
+            A handover of partitions is stuck in {listPaths([...stuck])}. <a href={linkTo('locks')}>Show the workers</a>
+          </p>
+        </li>
+      )}
+      {warnings.map(([text, severity]) => (
+        <li class={severity}>
+          <Icon of={severity === 'plain' ? Info : TriangleAlert} /> <p>{escapeControls(text)}</p>
+        </li>
+      ))}
+    </ul>
+  );
+}

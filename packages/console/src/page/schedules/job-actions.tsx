@@ -1,0 +1,67 @@
+import { SCHEDULES_PATH } from '@zkl/client-sdk/internal';
+import { Schedules } from '@zkl/client-sdk/web';
+import { useState } from 'preact/hooks';
+import { escapeControls } from '../format.js';
+import { client, may } from '../frame/connection.js';
+import { navigate } from '../frame/router.js';
+import { parentOf } from '../paths.js';
+import { ConfirmDialog } from '../ui/confirm-dialog.js';
+import { jobCommand } from '../value/commands.js';
+import type { Job } from './read-jobs.js';
+
+/** By the subcommand of `zkl schedules` that does the same. */
+const ACTIONS = {
+  run: {
+    verb: 'Run now',
+    method: 'runNow',
+    effect:
+      'A run starts as soon as an instance can run it, even during a pause. If a run is due or waits for a retry, that one starts.',
+  },
+  pause: {
+    verb: 'Pause',
+    method: 'pause',
+    effect: 'No further attempt starts until the job is resumed. A running attempt continues.',
+  },
+  resume: {
+    verb: 'Resume',
+    method: 'resume',
+    effect: 'The times of the pause are recorded as skipped. The job continues with a waiting retry, or its next time.',
+  },
+  remove: {
+    verb: 'Remove',
+    method: 'remove',
+    effect:
+      'The job is deleted with its record, and a run that is due is not made up. Its instances must be stopped first.',
+  },
+} as const;
+
+type Action = keyof typeof ACTIONS;
+
+export function JobActions({ job }: { readonly job: Job }) {
+  const [chosen, setChosen] = useState<Action>();
+  const offered: readonly Action[] = ['run', job.isPaused ? 'resume' : 'pause', 'remove'];
+  const parent = parentOf(job.path);
+  const perform = async (action: Action): Promise<void> => {
+    await new Schedules(client.value, parent)[ACTIONS[action].method](job.name);
+    if (action === 'remove') navigate('schedules', may('read', parent) ? parent : '/');
+  };
+  return (
+    <>
+      {offered.map((action) => (
+        <button onClick={() => setChosen(action)}>{ACTIONS[action].verb}</button>
+      ))}
+      {chosen && (
+        <ConfirmDialog
+          title={`${ACTIONS[chosen].verb}: ${escapeControls(job.name)}`}
+          verb={ACTIONS[chosen].verb}
+          command={jobCommand(chosen, job.name, parent === SCHEDULES_PATH ? undefined : parent)}
+          isDanger={chosen === 'remove'}
+          onConfirm={() => perform(chosen)}
+          onClose={() => setChosen(undefined)}
+        >
+          <p>{ACTIONS[chosen].effect}</p>
+        </ConfirmDialog>
+      )}
+    </>
+  );
+}

@@ -1,0 +1,102 @@
+import type { JobRun } from '@zkl/client-sdk/web';
+import { escapeControls } from '../format.js';
+import { may } from '../frame/connection.js';
+import { Empty } from '../ui/empty.js';
+import { PathLink } from '../ui/path-link.js';
+import { JobActions } from './job-actions.js';
+import { durationOf, Expression, Outcome, State, Time, TimeFromNow } from './job-facts.js';
+import type { Job } from './read-jobs.js';
+
+export const JobDetails = ({ job }: { readonly job: Job }) => (
+  <>
+    <div class="head">
+      <div>
+        <h1>{escapeControls(job.name)}</h1>
+        <p class="lead">
+          <State job={job} /> <PathLink path={job.path} />
+        </p>
+      </div>
+      {may('write', job.path) && <JobActions job={job} />}
+    </div>
+    {job.problems.map(({ kind, message }) => (
+      <p key={kind} class="notice spaced">
+        {escapeControls(message)}
+      </p>
+    ))}
+    <dl class="card job-facts">
+      <div>
+        <dt>Schedule</dt>
+        <dd>
+          <Expression job={job} />
+        </dd>
+      </div>
+      <div>
+        <dt>Next run</dt>
+        <dd>
+          <TimeFromNow at={job.nextAt} />
+        </dd>
+      </div>
+      <div>
+        <dt>Last success</dt>
+        <dd>
+          <TimeFromNow at={job.lastSuccessAt} />
+        </dd>
+      </div>
+      <div>
+        <dt>Instances</dt>
+        <dd>{escapeControls(job.instances.join(', ')) || 'none'}</dd>
+      </div>
+    </dl>
+    <section class="card job-table" tabindex={0} aria-label="Recent runs">
+      {job.runs.length === 0 ? <Empty title="No run is on record" /> : <RunTable runs={job.runs} />}
+    </section>
+  </>
+);
+
+const RunTable = ({ runs }: { readonly runs: readonly JobRun[] }) => (
+  <table>
+    <thead>
+      <tr>
+        <th>Scheduled for</th>
+        <th>Outcome</th>
+        <th>Attempts</th>
+        <th>Instance</th>
+        <th>Started</th>
+        <th>Took</th>
+      </tr>
+    </thead>
+    {runs.map((run) => (
+      <RunRows run={run} />
+    ))}
+  </table>
+);
+
+const RunRows = ({ run }: { readonly run: JobRun }) => (
+  <tbody>
+    <tr>
+      <td>
+        <Time at={run.scheduledAt} />
+        {run.until && run.until > run.scheduledAt && (
+          <>
+            {' '}
+            to <Time at={run.until} />
+          </>
+        )}
+      </td>
+      <td>
+        <Outcome run={run} />
+      </td>
+      <td>{run.attempts || ''}</td>
+      <td>{escapeControls(run.instance ?? '')}</td>
+      <td>{run.startedAt && <Time at={run.startedAt} />}</td>
+      <td>{durationOf(run)}</td>
+    </tr>
+    {run.error !== undefined && (
+      <tr>
+        <td class="job-error" colSpan={6}>
+          {escapeControls(run.error)}
+        </td>
+      </tr>
+    )}
+  </tbody>
+);

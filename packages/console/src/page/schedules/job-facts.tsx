@@ -1,0 +1,54 @@
+/** The facts that both the list and a job's own view show. */
+import { describeRun } from '@zkl/client-sdk/internal';
+import type { JobRun } from '@zkl/client-sdk/web';
+import { ago, clock, duration, escapeControls, shortDuration } from '../format.js';
+import { serverNowMs } from '../frame/cluster-state.js';
+import type { Job } from './read-jobs.js';
+
+const TONES: Readonly<Record<JobRun['outcome'], string>> = {
+  succeeded: 'good',
+  failed: 'bad',
+  waiting: 'warn',
+  skipped: 'quiet',
+  running: '',
+};
+
+export function State({ job }: { readonly job: Job }) {
+  const isDelayed = job.isPaused || job.runs[0]?.outcome === 'waiting';
+  const tone = job.problems.length > 0 ? 'bad' : isDelayed ? 'warn' : 'good';
+  return <span class={`session-state ${tone}`}>{job.states.join(', ')}</span>;
+}
+
+export const Expression = ({ job }: { readonly job: Job }) => (
+  <>
+    <code>{escapeControls(job.cron ?? '')}</code> <small>{escapeControls(job.timeZone ?? 'unknown')}</small>
+  </>
+);
+
+export const Outcome = ({ run }: { readonly run: JobRun }) => (
+  <span class={TONES[run.outcome]}>{escapeControls(describeRun(run))}</span>
+);
+
+/** A time in the browser's zone. */
+export const Time = ({ at }: { readonly at: Date }) => (
+  <time title={at.toISOString()}>
+    {at.toLocaleDateString('en-CA')} {clock(at.getTime())}
+  </time>
+);
+
+export function TimeFromNow({ at }: { readonly at: Date | undefined }) {
+  if (at === undefined) return <span class="quiet">none</span>;
+  const [atMs, nowMs] = [at.getTime(), serverNowMs()];
+  return (
+    <>
+      <Time at={at} /> <small>{atMs > nowMs ? `in ${shortDuration(atMs - nowMs)}` : ago(atMs, nowMs)}</small>
+    </>
+  );
+}
+
+export function durationOf({ outcome, startedAt, durationMs }: JobRun): string {
+  if (outcome === 'running' && startedAt !== undefined)
+    return `${duration(serverNowMs() - startedAt.getTime())} so far`;
+  if (durationMs === undefined) return '';
+  return durationMs < 1_000 ? `${durationMs} ms` : duration(durationMs);
+}

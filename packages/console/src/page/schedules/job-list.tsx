@@ -1,0 +1,123 @@
+import { lastRunOf } from '@zkl/client-sdk/internal';
+import { useState } from 'preact/hooks';
+import { count, escapeControls, plural } from '../format.js';
+import { linkTo } from '../frame/links.js';
+import { navigate } from '../frame/router.js';
+import { Empty } from '../ui/empty.js';
+import { Pager, usePaging } from '../ui/pager.js';
+import { SearchField } from '../ui/search-field.js';
+import { durationOf, Expression, Outcome, State, TimeFromNow } from './job-facts.js';
+import type { Job } from './read-jobs.js';
+
+const PAGE_SIZE = 50;
+
+interface JobListProps {
+  /** Undefined for the default paths. */
+  readonly path: string | undefined;
+  readonly jobs: readonly Job[] | undefined;
+  readonly isStale: boolean;
+}
+
+export function JobList({ path, jobs, isStale }: JobListProps) {
+  const [filter, setFilter] = useState('');
+  const paging = usePaging<number>(filter);
+  const matching = jobs?.filter(({ name }) => name.toLowerCase().includes(filter.toLowerCase())) ?? [];
+  const start = paging.cursor ?? 0;
+  const end = start + PAGE_SIZE;
+  return (
+    <>
+      <div class="head">
+        <div>
+          <h1>{jobs?.length && !isStale ? titleOf(jobs) : 'Schedules'}</h1>
+          <p class="lead">Problems come first. Open a job for its runs and actions.</p>
+        </div>
+        <input
+          aria-label="Parent path"
+          placeholder="Another parent path"
+          defaultValue={path}
+          onKeyDown={({ key, currentTarget }) =>
+            key === 'Enter' && navigate('schedules', currentTarget.value.replace(/^\/?/, '/'))
+          }
+        />
+        <SearchField label="Filter by name" onSearch={setFilter} />
+      </div>
+      {matching.length > 0 && <JobTable jobs={matching.slice(start, end)} />}
+      {jobs && matching.length === 0 && (
+        <div class="card">
+          {jobs.length > 0 ? (
+            <Empty title="No job matches" />
+          ) : (
+            <Empty title={`No job is scheduled at ${escapeControls(path ?? 'the default path')}`}>
+              Try <code>zkl schedule demo --cron '* * * * *' -- date</code>, or enter another parent path.
+            </Empty>
+          )}
+        </div>
+      )}
+      <Pager paging={paging} next={end < matching.length ? end : undefined} />
+    </>
+  );
+}
+
+function titleOf(jobs: readonly Job[]): string {
+  const troubled = jobs.filter(({ problems }) => problems.length > 0).length;
+  return `${plural(jobs.length, 'job')}, ${troubled === 0 ? 'none' : count(troubled)} with problems.`;
+}
+
+const JobTable = ({ jobs }: { readonly jobs: readonly Job[] }) => (
+  <section class="card job-table" tabindex={0} aria-label="Jobs">
+    <table>
+      <thead>
+        <tr>
+          <th>Job</th>
+          <th>State</th>
+          <th>Schedule</th>
+          <th>Next run</th>
+          <th>Last run</th>
+          <th>Outcome</th>
+          <th>Instances</th>
+        </tr>
+      </thead>
+      {jobs.map((job) => (
+        <JobRows key={job.path} job={job} />
+      ))}
+    </table>
+  </section>
+);
+
+function JobRows({ job }: { readonly job: Job }) {
+  const last = lastRunOf(job);
+  return (
+    <tbody>
+      <tr>
+        <td class="job-name">
+          <a href={linkTo('schedules', job.path)} title={escapeControls(job.path)}>
+            {escapeControls(job.name)}
+          </a>
+        </td>
+        <td>
+          <State job={job} />
+        </td>
+        <td>
+          <Expression job={job} />
+        </td>
+        <td>
+          <TimeFromNow at={job.nextAt} />
+        </td>
+        <td>
+          <TimeFromNow at={last?.scheduledAt} />
+        </td>
+        <td>
+          {last && <Outcome run={last} />} <small>{last && durationOf(last)}</small>
+        </td>
+        <td>{count(job.instances.length)}</td>
+      </tr>
+      {job.problems.map(({ kind, message }) => (
+        <tr key={kind}>
+          <td class="job-error" colSpan={7}>
+            {escapeControls(message)}
+          </td>
+        </tr>
+      ))}
+    </tbody>
+  );
+}

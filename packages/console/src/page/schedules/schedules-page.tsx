@@ -1,0 +1,23 @@
+import { messageOf } from '../format.js';
+import { route } from '../frame/router.js';
+import { JobDetails } from './job-details.js';
+import { JobList } from './job-list.js';
+import { useJobs } from './use-jobs.js';
+
+/** The address has the path of a job, or of a parent of jobs. */
+export function SchedulesPage() {
+  const { path } = route.value;
+  return <JobsAt key={path} path={path === '/' ? undefined : path} />;
+}
+
+function JobsAt({ path }: { readonly path: string | undefined }) {
+  const { value: jobs, error } = useJobs(path);
+  const job = jobs?.find((each) => each.path === path);
+  return (
+    <main class="page schedules">
+      {error !== undefined && <p class="notice spaced">The jobs could not be read: {messageOf(error)}</p>}
+      {job ? <JobDetails job={job} /> : <JobList path={path} jobs={jobs} isStale={error !== undefined} />}
+      <p class="footnote">Times are in this browser's zone, {new Intl.DateTimeFormat().resolvedOptions().timeZone}.</p>
+    </main>
+  );
+}

@@ -1,0 +1,134 @@
+import { once } from 'node:events';
+import { createClient, schedule, Schedules } from '@zkl/client-sdk';
+import type { Page } from 'playwright-core';
+import { describe, expect, it, vi } from 'vitest';
+import { startGuarded, tokenOf, untilRisen } from '../auth/support.js';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+import { RARELY, storeJob } from '../support/stored-job.js';
+import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
+
+const DAY_MS = 86_400_000;
+
+function pastRuns(length: number): object[] {
+  return Array.from({ length }, (_, index) => {
+    const scheduledAt = Date.now() - (length - index) * DAY_MS;
+    return {
+      scheduledAt,
+      startedAt: scheduledAt,
+      outcome: 'succeeded',
+      attempts: 1,
+      instance: 'billing-2',
+      durationMs: 84_000,
+    };
+  });
+}
+
+async function confirm(page: Page, name: string): Promise<void> {
+  await page.getByRole('dialog').waitFor({ state: 'detached' });
+  await page.getByRole('button', { name }).click();
+  await page.getByRole('dialog').getByRole('button', { name }).click();
+}
+
+describe.skipIf(!hasChromium)('the schedules page', () => {
+  const open = useChromium();
+
+  it('the console reports each kind of problem, and shows errors as text', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const client = cleanup.use(
+      createClient({ endpoints: [baseUrl], name: 'billing-1', logger: false, drainTimeoutMs: 100 }),
+    );
+    await client.create('/schedules', null);
+    for (const name of ['backup', 'invoices', 'newsletter', 'old-export', 'sitemap'])
+      await storeJob(client, `/schedules/${name}`, { runs: pastRuns(4), lastSuccessAt: Date.now() - DAY_MS });
+    await client.set('/schedules/sitemap', '{');
+    const end = new AbortController();
+    cleanup.add(() => end.abort());
+    const options = { cron: RARELY, timeZone: 'Europe/Berlin', attempts: 1 };
+    await schedule(client, 'backup', options, () => undefined).ready;
+    await schedule(client, 'invoices', options, () => Promise.reject(new Error('<h1>502 Bad Gateway</h1>\u202e')))
+      .ready;
+    await schedule(client, 'reindex', { ...options, timeoutMs: 1 }, () => once(end.signal, 'abort')).ready;
+    const jobs = new Schedules(client);
+    await Promise.all([jobs.runNow('invoices'), jobs.runNow('reindex'), jobs.pause('newsletter')]);
+
+    const page = await open(baseUrl);
+    const problems = 'invoices (failed), old-export (no instance), reindex (overdue, running), sitemap (damaged';
+    await page.getByRole('list', { name: 'Warnings' }).getByText(problems).waitFor();
+    await screenshot(page, 'schedules-warning');
+    await page.getByRole('link', { name: 'Show the jobs' }).click();
+    await page.getByRole('heading', { name: '6 jobs, 4 with problems.' }).waitFor();
+    const names = await page.getByRole('table').getByRole('link').allInnerTexts();
+    expect(names).toEqual(['invoices', 'old-export', 'reindex', 'sitemap', 'backup', 'newsletter']);
+    const error = page.getByRole('cell', { name: '<h1>502 Bad Gateway</h1>\\u{202e}' });
+    await error.waitFor();
+    await screenshot(page, 'schedules');
+    await expectAccessible(page);
+    await expectNoOverflow(page, 'schedules');
+
+    await page.getByRole('link', { name: 'invoices' }).click();
+    await page.getByRole('row', { name: /failed \(manual\) 1 billing-1 .* m?s/ }).waitFor();
+    await error.waitFor();
+    await screenshot(page, 'job');
+    await expectAccessible(page);
+    await expectNoOverflow(page, 'job');
+    await page.getByRole('link', { name: 'Locks' }).click();
+    await page.getByText('No lock is held').waitFor();
+  });
+
+  it('the console offers the commands only with the grant write, and they are audited', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl, events, as } = await startGuarded(cleanup, { console: 'on', audit: { level: 'changes' } });
+    await untilRisen(as('ops'));
+    const client = cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf('app') } }));
+    const [path, fn] = ['/top/app/schedules', vi.fn<() => void>()];
+    const job = schedule(client, 'daily mail', { cron: RARELY, path }, fn);
+    await job.ready;
+    const page = await open(baseUrl, '#/schedules');
+    await signIn(page, tokenOf('reader'));
+    await page.getByText('No job is scheduled').waitFor();
+    await page.getByLabel('Parent path').fill(path);
+    await page.keyboard.press('Enter');
+    await page.getByRole('link', { name: 'daily mail' }).click();
+    await page.getByText('No run is on record').waitFor();
+    expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
+
+    const own = await open(baseUrl, '#/schedules/top/apple');
+    await signIn(own, tokenOf('app'));
+    await own.getByText('The jobs could not be read: NO_AUTH').waitFor();
+    await own.getByRole('link', { name: 'Schedules' }).click();
+    await own.getByRole('link', { name: 'daily mail' }).click();
+    for (const name of ['Pause', 'Resume', 'Run now']) await confirm(own, name);
+    await own.getByText('succeeded (manual)').waitFor();
+    expect(fn).toHaveBeenCalledOnce();
+    await confirm(own, 'Remove');
+    await own.getByText('a process still schedules it').waitFor();
+    await own.getByText(`zkl schedules remove --path ${path} 'daily mail'`).waitFor();
+    await screenshot(own, 'job-remove');
+    await job.close();
+    await own.getByRole('dialog').getByRole('button', { name: 'Remove' }).click();
+    await own.getByText(`No job is scheduled at ${path}`, { exact: true }).waitFor();
+    expect(events('audit')).toContainEqual(
+      expect.objectContaining({ caller: 'app', path: `${path}/daily mail/paused`, code: 'OK' }),
+    );
+  });
+
+  it('the console puts the one problem of 1,000 jobs first, and pages and filters the rest', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const client = cleanup.use(createClient({ endpoints: [baseUrl] }));
+    await client.create('/schedules', null);
+    const names = Array.from({ length: 1_000 }, (_, index) => `job-${String(index).padStart(3, '0')}`);
+    await Promise.all(names.map((name) => storeJob(client, `/schedules/${name}`, { runs: pastRuns(20) })));
+    await Promise.all(names.slice(0, -1).map((name) => new Schedules(client).pause(name)));
+    const page = await open(baseUrl, '#/schedules');
+    await page.getByRole('heading', { name: '1,000 jobs, 1 with problems.' }).waitFor();
+    const links = page.getByRole('table').getByRole('link');
+    expect(await links.allInnerTexts()).toEqual(['job-999', ...names.slice(0, 49)]);
+    await page.getByRole('button', { name: 'Next' }).click();
+    await expect.poll(() => links.allInnerTexts()).toEqual(names.slice(49, 99));
+    await page.getByRole('searchbox').fill('777');
+    await expect.poll(() => links.allInnerTexts()).toEqual(['job-777']);
+  });
+});
