@@ -243,6 +243,29 @@ describe('a closing client', () => {
   );
 });
 
+describe('a lock that is lost', () => {
+  const lose = async (client: Client, signal?: AbortSignal): Promise<void> => {
+    await client.deleteRecursive('/a');
+    await until(() => signal!.aborted);
+  };
+
+  it('fails a job inside it that reads its signal', async () => {
+    const client = fixture.client();
+    await expect(leading(client, (signal) => once(client, () => lose(client, signal)).then(nothing))).rejects.toThrow(
+      'was deleted',
+    );
+    expect(await once(client, nothing)).toMatchObject({ ran: true });
+  });
+
+  it('does not fail a job around it, which can take it again', async () => {
+    const client = fixture.client();
+    const job = once(client, () =>
+      expect(locked(client, (signal) => lose(client, signal))).rejects.toThrow('LOCK_LOST'),
+    );
+    expect(await job).toMatchObject({ ran: true });
+  });
+});
+
 describe('callbacks', () => {
   it('tell a candidate who leads, in their own context, although they throw', async () => {
     const first = await startBlocked(fixture, leading, fixture.client());
