@@ -155,7 +155,6 @@ describe('a closing client', () => {
   });
 
   it.each<[string, (client: Client) => Promise<unknown>]>([
-    ['a lease', (client) => acquireLease(client, '/a', { ttlMs: 60_000 })],
     ['a redlock', (client) => new Redlock(client).acquire(['a'], NEVER_MS)],
     ['the turn of onlyOne', (client) => onlyOne(client, 'a', { quietMs: NEVER_MS }, () => true)()],
     ['a firing of node-cron', async (client) => zklCoordinator(client).shouldRun('a', 1)],
@@ -167,9 +166,17 @@ describe('a closing client', () => {
     expect(String(await outcome)).toContain('CLIENT_CLOSED');
     finish();
     await closing;
-    const next = await acquire(fixture.client());
-    expect(next).toBeTruthy();
-    expect(next).not.toHaveProperty('acquired', false);
+    expect(await acquire(fixture.client())).toBeTruthy();
+  });
+
+  it('removes the queue entry of a waiting lease', async () => {
+    const [client, holder] = [fixture.client(), fixture.client()];
+    await startBlocked(fixture, locked, holder);
+    const waiting = outcomeOf(acquireLease(client, '/a', { ttlMs: 120_000, waitMs: Infinity }));
+    await until(async () => (await heldPaths(holder)).length === 2);
+    await client.close();
+    expect(await waiting).toMatchObject({ code: 'CLIENT_CLOSED' });
+    await until(async () => (await heldPaths(holder)).length === 1);
   });
 
   it('rejects a waiting call, but lets a running function take another lock', async () => {
