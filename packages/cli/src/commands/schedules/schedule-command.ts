@@ -93,7 +93,10 @@ export const scheduleCommand: CommandSpec = {
 
 function toScheduleOptions(options: Options): ScheduleOptions {
   if (options.cron === undefined)
-    throw new UsageError('`schedule` needs --cron', "For 3:00 every day, add --cron '0 3 * * *', with the quotes.");
+    throw new UsageError(
+      '`schedule` needs --cron',
+      "For 3:00 every day, add --cron '0 3 * * *', with the quotes. To show or control a job, use `schedules`.",
+    );
   return {
     cron: options.cron,
     timeZone: options.timeZone,

@@ -101,6 +101,7 @@ function hasProblems({ problems }: JobStatus): boolean {
 }
 
 function showList(output: Output, path: string, jobs: readonly JobStatus[], onlyProblems: boolean): void {
+  const paused = jobs.filter(({ isPaused }) => isPaused).length;
   const troubled = jobs.filter(hasProblems);
   if (output.json)
     for (const job of onlyProblems ? troubled : jobs)
@@ -110,7 +111,7 @@ function showList(output: Output, path: string, jobs: readonly JobStatus[], only
     return [
       ...(onlyProblems ? [] : [formatJobs(jobs, output.style, output.columns)]),
       ...troubled.flatMap((job) => formatProblems(job, output.style)),
-      `${countOf(jobs.length, 'job', 'jobs')}, ${troubled.length || 'none'} with problems`,
+      `${countOf(jobs.length, 'job', 'jobs')}, ${troubled.length || 'none'} with problems${paused > 0 ? `, ${paused} paused` : ''}`,
     ].join('\n');
   });
 }

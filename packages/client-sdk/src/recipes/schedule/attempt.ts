@@ -52,7 +52,16 @@ export class Attempt {
     const result = await this.#resultOf(record);
     const durationMs = Math.round(performance.now() - startMs);
     this.task.stuckMessage = `${this.task.name} has returned, but zkl has not confirmed the record of its result, so it may run again. Check that a majority of the servers is reachable`;
-    await this.#turn.save(endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs));
+    try {
+      await this.#turn.save(endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs));
+    } catch (err) {
+      if (result.kind === 'succeeded')
+        diagnosticsOf(this.#turn.session).report(
+          { event: 'job_failed', path: this.#settings.path, err },
+          `${this.task.name} has finished, but zkl has not confirmed its record, so it may run again`,
+        );
+      throw err;
+    }
   }
 
   async #resultOf(record: JobRecord): Promise<Result> {

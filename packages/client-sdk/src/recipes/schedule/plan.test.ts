@@ -93,6 +93,7 @@ describe('times', () => {
     const job = new Job('0 3 * * *', '2027-01-01T00:00');
     const pauses = [{ name: '', from: at('2027-01-01T04:00'), until: at('2027-01-02T04:00') }];
     expect(job.wake(at('2027-01-02T05:00'), { pauses })).toEqual(['2027-01-01T03:00']);
+    expect(job.record.runs.map(({ outcome }) => outcome)).toEqual(['succeeded', 'skipped']);
   });
 
   it('a new expression counts from the first of its instances', () => {

@@ -185,5 +185,10 @@ function endRun({ current, ...record }: JobRecord, outcome: EndedRun['outcome'])
 }
 
 function append(record: JobRecord, run: EndedRun): JobRecord {
-  return { ...record, runs: [...record.runs, run].slice(-RUNS_MAX) };
+  const { runs } = record;
+  // Later times can be skipped while a run is open.
+  const isLater = (other: EndedRun): boolean => other.outcome === 'skipped' && other.scheduledAt > run.scheduledAt;
+  const kept = runs.slice(1 - RUNS_MAX);
+  const at = kept.findLastIndex((other) => !isLater(other)) + 1;
+  return { ...record, runs: [...kept.slice(0, at), run, ...kept.slice(at)] };
 }
