@@ -16,6 +16,18 @@ export function createContextStorage<T>(): ContextStorage<T> | undefined {
   return hooks && new hooks.AsyncLocalStorage<T>();
 }
 
+/** The part of `AsyncResource` that the client uses. */
+export interface Context {
+  runInAsyncScope<T, R>(callback: (value: T) => R, self: undefined, value: T): R;
+}
+
+const NO_CONTEXT: Context = { runInAsyncScope: (callback, _, value) => callback(value) };
+
+/** Returns the current async context, for a caller that cannot afford a closure per callback. */
+export function captureContext(): Context {
+  return hooks === undefined ? NO_CONTEXT : new hooks.AsyncResource('ZklCallback');
+}
+
 /**
  * Binds a callback to the current async context. It would otherwise run in the context of whichever
  * request opened the connection.

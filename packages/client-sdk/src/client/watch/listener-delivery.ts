@@ -1,3 +1,4 @@
+import { captureContext, type Context } from '../../base/async-context.js';
 import { isThenable } from '../../base/is-thenable.js';
 import { withResolvers, type Resolvers } from '../../base/signals/with-resolvers.js';
 import type { WatchIteratorEvents } from './watch-iterator.js';
@@ -14,6 +15,8 @@ const NOTHING: readonly never[] = [];
  * of watches receive the same event.
  */
 export class ListenerDelivery<T> implements StepConsumer {
+  /** The async context in which the listener was registered, and must run. */
+  readonly context: Context = captureContext();
   readonly #buffer: StepBuffer;
   readonly #itemsOf: (step: WatchStep) => readonly T[];
   readonly #listener: (item: T) => unknown;
@@ -116,7 +119,7 @@ export class ListenerDelivery<T> implements StepConsumer {
     for (let next = from; next < items.length; next += 1) {
       if (next + 1 === items.length) this.#events.onHandedOut(zxid);
       try {
-        const answer = this.#listener(items[next]!);
+        const answer = this.context.runInAsyncScope(this.#listener, undefined, items[next]!);
         if (answer === undefined || !isThenable(answer)) continue;
         this.#items = items;
         this.#next = next + 1;

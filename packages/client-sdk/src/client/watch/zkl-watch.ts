@@ -26,7 +26,6 @@ import { WatchBatches } from './watch-batches.js';
 import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
 import type { StreamWatch } from '../../engine/stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
-import { bindContext } from '../../base/async-context.js';
 import { closedError, type Drain } from '../../engine/shared/drain.js';
 import { interrupt, type Task } from '../../engine/shared/tasks.js';
 
@@ -160,7 +159,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       if (typeof listener !== 'function')
         throw badArguments(`Invalid listener: ${show(listener)}`, 'Pass a function', this.#path);
       this.#consume();
-      this.#callout = new ListenerDelivery(this.#buffer, eventsOf, bindContext(listener), this);
+      this.#callout = new ListenerDelivery(this.#buffer, eventsOf, listener, this);
       this.#start();
       this.#followDrain();
       return this.#callout.over;
@@ -267,7 +266,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     // A group tracks one position per member, so everything received must have been delivered.
     if (this.#ended || this.#wantsSnapshot || this.#buffered !== this.#handedOut) return false;
     const listener = this.#callout?.idle;
-    if (listener === undefined || !run.add(this, listener, this.zxid)) return false;
+    if (listener === undefined || !run.add(this, listener, this.#callout!.context, this.zxid)) return false;
     this.#run = run;
     return true;
   }

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest';
+import { captureContext } from '../../base/async-context.js';
 import { ListenerGroup, type GroupListener, type GroupMember } from './listener-group.js';
 import type { ChangeEvent } from '../../base/api/watch.js';
 
@@ -24,7 +25,7 @@ class Watches {
       this.lines.push(`${name} ${each.zxid}`);
       return listener(each);
     };
-    return this.run.add(owner, call, told);
+    return this.run.add(owner, call, captureContext(), told);
   }
 
   placeOf(index: number): number {

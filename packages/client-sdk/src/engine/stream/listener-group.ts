@@ -1,3 +1,4 @@
+import type { Context } from '../../base/async-context.js';
 import { isThenable } from '../../base/is-thenable.js';
 import type { SharedBatch } from './shared-batch.js';
 import type { ChangeEvent, WatchStep } from '../../base/api/watch.js';
@@ -38,6 +39,7 @@ const NOBODY = Number.MAX_SAFE_INTEGER;
 export class ListenerGroup {
   #listeners: (GroupListener | undefined)[] = [];
   #members: (GroupMember | undefined)[] = [];
+  #contexts: (Context | undefined)[] = [];
   #left = 0;
   /** The position of the members up to index `#at`. Later members are still at `#before`. */
   #told = 0n;
@@ -62,12 +64,13 @@ export class ListenerGroup {
    * Adds a watch at position `told`. Returns false if the group is at a different position or is
    * delivering an event.
    */
-  add(member: GroupMember, listener: GroupListener, told: bigint): boolean {
+  add(member: GroupMember, listener: GroupListener, context: Context, told: bigint): boolean {
     if (this.#at !== NOBODY || (this.size > 0 && told !== this.#told)) return false;
     this.#told = told;
     member.place = this.#listeners.length;
     this.#listeners.push(listener);
     this.#members.push(member);
+    this.#contexts.push(context);
     return true;
   }
 
@@ -80,14 +83,14 @@ export class ListenerGroup {
   tell(event: ChangeEvent, zxid: bigint): void {
     this.#before = this.#told;
     this.#told = zxid;
-    const [listeners, members] = [this.#listeners, this.#members];
+    const [listeners, members, contexts] = [this.#listeners, this.#members, this.#contexts];
     for (let at = 0; at < listeners.length; at += 1) {
       const listener = listeners[at];
       if (listener === undefined) continue;
       const member = members[at]!;
       this.#at = at;
       try {
-        const answer = listener(event);
+        const answer = contexts[at]!.runInAsyncScope(listener, undefined, event);
         const isIn = listeners[at] === listener;
         if (isIn && (answer === undefined || !isThenable(answer))) continue;
         if (isIn) this.remove(at);
@@ -112,6 +115,7 @@ export class ListenerGroup {
     if (member === undefined) return;
     this.#listeners[place] = undefined;
     this.#members[place] = undefined;
+    this.#contexts[place] = undefined;
     this.#left += 1;
     member.onSingle(this.handedOut(place), place === this.#at);
     if (this.#at === NOBODY && this.#left * 2 > this.#listeners.length) this.#compact();
@@ -125,6 +129,7 @@ export class ListenerGroup {
   #compact(): void {
     this.#listeners = this.#listeners.filter((listener) => listener !== undefined);
     this.#members = this.#members.filter((member) => member !== undefined);
+    this.#contexts = this.#contexts.filter((context) => context !== undefined);
     for (const [place, member] of this.#members.entries()) member!.place = place;
     this.#left = 0;
   }
