@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname, join, relative, sep } from 'node:path';
 import { build, transform, type BuildOptions, type Metafile } from 'esbuild';
-import { lazyCroner } from '../../packages/dev-tools/src/tsup.mjs';
+import { lazyCroner } from '@zkl/dev-tools/tsup';
 import { prebuildConsole, PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
 import {
   CHILD,

@@ -1,7 +1,7 @@
-import { cpSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { dirname, join, posix } from 'node:path';
+import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { join, posix, sep } from 'node:path';
+import { emitDeclarations } from '@zkl/dev-tools/declarations';
 import { build } from 'tsup';
-import ts from 'typescript';
 import { nameInOne, userName, type Entry } from './entries.js';
 
 /** Holds the declarations of all source files until they are bundled. */
@@ -37,23 +37,9 @@ export async function makeTypes(entries: readonly Entry[], sources: ReadonlyMap<
 
 /** Emits one declaration file per source file, with imports between packages resolved to paths. */
 function declare(entries: readonly Entry[], sources: ReadonlyMap<string, string>): void {
-  const { config } = ts.readConfigFile('tsconfig.base.json', (path) => ts.sys.readFile(path)) as { config: object };
-  const { options } = ts.parseJsonConfigFileContent(config, ts.sys, '.');
-  const program = ts.createProgram(
-    entries.map(({ source }) => source),
-    {
-      ...options,
-      ...{ noEmit: false, declaration: true, emitDeclarationOnly: true, sourceMap: false },
-      ...{ noCheck: true, stripInternal: true, rootDir: 'packages', outDir: LOOSE },
-      // Without this mapping they would count as external packages, and get no declarations.
-      paths: Object.fromEntries([...sources].map(([name, source]) => [name, [`./${source}`]])),
-      pathsBasePath: process.cwd(),
-    },
-  );
-  program.emit(undefined, (path, text) => {
-    mkdirSync(dirname(path), { recursive: true });
-    writeFileSync(path, withPaths(text, path, sources));
-  });
+  const roots = entries.map(({ source }) => source);
+  for (const path of emitDeclarations(roots, LOOSE, sources))
+    writeFileSync(path, withPaths(readFileSync(path, 'utf8'), path.replaceAll(sep, '/'), sources));
 }
 
 /** @param path - With forward slashes, which TypeScript uses on every system, as imports must. */

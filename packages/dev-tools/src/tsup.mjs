@@ -9,7 +9,8 @@
 import { readFileSync } from 'node:fs';
 import { readFile, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
-import { basename, dirname, join } from 'node:path';
+import { basename, dirname, join, relative, sep } from 'node:path';
+import { emitDeclarations } from './declarations.mjs';
 
 /** @type {Options} */
 const common = {
@@ -21,15 +22,31 @@ const common = {
   clean: false,
 };
 
-const dts = {
-  // No yearly `lib` has `Disposable` yet, so the declarations reference it themselves.
-  banner: '/// <reference lib="esnext.disposable" />',
-  // tsup sets `baseUrl`, which TypeScript 6 deprecates. `npm run typecheck` checks the types.
-  compilerOptions: { ignoreDeprecations: '6.0', stripInternal: true, noCheck: true },
-};
+/** Holds the declarations of all source files until they are bundled. */
+const LOOSE = '.temp/declarations';
 
-/** Builds what the `exports` of the package in the current directory name. @returns {Options} */
-export function library() {
+/** @param {Record<string, string>} entry @param {Record<string, string>} bundled */
+function dtsOf(entry, bundled) {
+  emitDeclarations(Object.values(entry), LOOSE, Object.entries(bundled));
+  /** @param {string} source */
+  const declared = (source) => `./${LOOSE}/${relative('..', source).replaceAll(sep, '/').replace(/\.ts$/, '.d.ts')}`;
+  const paths = Object.fromEntries(Object.entries(bundled).map(([name, source]) => [name, [declared(source)]]));
+  return {
+    entry: Object.fromEntries(Object.entries(entry).map(([name, source]) => [name, declared(source)])),
+    // No yearly `lib` has `Disposable` yet, so the declarations reference it themselves.
+    banner: '/// <reference lib="esnext.disposable" />',
+    // tsup sets `baseUrl`, which TypeScript 6 deprecates.
+    compilerOptions: { ignoreDeprecations: '6.0', paths },
+  };
+}
+
+/**
+ * Builds what the `exports` of the package in the current directory name.
+ *
+ * @param {Record<string, string>} bundled - The sources of the packages whose types it contains.
+ * @returns {Options}
+ */
+export function library(bundled = {}) {
   /** @type {Record<string, string>} */
   const entry = {};
   for (const target of Object.values(JSON.parse(readFileSync('package.json', 'utf8')).exports)) {
@@ -42,7 +59,8 @@ export function library() {
     format: ['esm', 'cjs'],
     // Entry points share chunks, in CommonJS too, so that `instanceof` works across subpaths.
     splitting: true,
-    dts,
+    // Loading the configuration runs the compiler, which a build without types can save.
+    dts: !process.argv.includes('--no-dts') && dtsOf(entry, bundled),
   };
 }
 
@@ -55,12 +73,11 @@ export function library() {
  */
 export function bundledLibrary() {
   return {
-    ...library(),
+    ...library({ '@zkl/wire': '../wire/src/index.ts' }),
     esbuildPlugins: [lazyCroner],
     esbuildOptions(options) {
       options.conditions = ['@zkl/source'];
     },
-    dts: { ...dts, compilerOptions: { ...dts.compilerOptions, paths: { '@zkl/wire': ['../wire/src/index.ts'] } } },
     onSuccess: writeProtobufLicenses,
   };
 }
