@@ -127,6 +127,14 @@ describe('a closing client', () => {
     expect(job).not.toHaveBeenCalled();
   });
 
+  it('does not fail a function because a finished one inside it has read an outer signal', async () => {
+    const client = fixture.client();
+    await leading(client, async (signal) => {
+      const work = () => withLock(client, '/c', () => signal!.aborted).then(() => client.close());
+      expect(await outcomeOf(withLock(client, '/b', work))).toBe('resolved');
+    });
+  });
+
   it('fails a function whose loop over a watch it has ended', async () => {
     const client = fixture.client();
     const running = lockedWithoutSignal(client, async () => {

@@ -17,15 +17,15 @@ export interface SignalUseOptions {
  * Records which tasks have taken the signal of one lock, and interrupts them when it is aborted: a
  * function that returns after that looks the same whether it has finished or given up.
  *
- * A shutdown interrupts every task in which the signal was taken or read. The loss of the lock
+ * A shutdown interrupts each running task that took it, and those around it. The loss of the lock
  * interrupts only its own function and those inside it, because an outer one can take it again.
  */
 export class SignalUse {
   readonly #signal: AbortSignal;
   readonly #owner: Task | undefined;
   readonly #check: (() => unknown) | undefined;
-  /** For each task that has used the signal, whether it runs under the lock. */
-  readonly #users = new Map<Task, boolean>();
+  /** For each task that has used the signal, that task and those around it, outermost first. */
+  readonly #users = new Map<Task, readonly Task[]>();
   #pruneAtSize = 16;
   #isFinished = false;
   #abort: { readonly reason: unknown } | undefined;
@@ -63,10 +63,12 @@ export class SignalUse {
 
   #addUsers(): void {
     if (this.#users.size >= this.#pruneAtSize) this.#prune();
-    let isUnderLock = false;
-    for (const task of enclosingTasks()) this.#users.set(task, (isUnderLock ||= task === this.#owner));
-    // The caller may have no async context.
-    if (this.#owner !== undefined) this.#users.set(this.#owner, true);
+    const tasks = enclosingTasks();
+    if (tasks.length > 0) this.#users.set(tasks.at(-1)!, tasks);
+    const owner = this.#owner;
+    // The caller may be a nested function, or have no async context.
+    if (owner !== undefined && !this.#users.has(owner))
+      this.#users.set(owner, [...tasks.slice(0, Math.max(0, tasks.indexOf(owner))), owner]);
     this.#interruptUsers();
   }
 
@@ -74,7 +76,10 @@ export class SignalUse {
     if (this.#abort === undefined) return;
     const { reason } = this.#abort;
     const isShutdown = isZklError(reason, 'CLIENT_CLOSED');
-    for (const [task, isUnderLock] of this.#users) if (isShutdown || isUnderLock) interrupt([task], reason);
+    for (const [user, tasks] of this.#users) {
+      const from = isShutdown ? 0 : tasks.findIndex((task) => task === this.#owner);
+      if (from >= 0 && isRunning(user)) interrupt(tasks.slice(from), reason);
+    }
     this.#users.clear();
   }
 
