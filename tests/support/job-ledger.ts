@@ -73,7 +73,9 @@ export class JobLedger {
       if (outcome === 'skipped') assert.equal(own.length, 0, 'a skipped time has run');
       if (outcome === 'failed') assert.equal(attempts, 3, 'a run failed with attempts left');
       if (outcome !== 'succeeded') continue;
-      assert.ok(own.at(-1)?.isComplete, 'an unfinished run is recorded as a success');
+      // A paused runner whose entry was deleted can start after its successor.
+      const last = own.find((call) => own.every(({ token }) => token <= call.token));
+      assert.ok(last?.isComplete, 'an unfinished run is recorded as a success');
       lastSuccessAt = scheduledAt;
     }
   }
