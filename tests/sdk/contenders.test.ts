@@ -2,7 +2,8 @@ import { LeaderElection, Lock, ReadWriteLock, TimeoutError, withLock } from '@zk
 import { startTestCluster } from '@zkl/testing';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
-import { PlacesAhead, placeOf } from '../../packages/client-sdk/src/recipes/internal/places.js';
+import { parseEntryName } from '@zkl/wire/internal';
+import { PlacesAhead } from '../../packages/client-sdk/src/recipes/internal/places.js';
 import { PATIENCE_MS } from '../support/until.js';
 
 const cluster = await startTestCluster({ servers: 1 });
@@ -63,7 +64,7 @@ describe('other children of a lock', () => {
       }
       const { path, zxid } = await session.create(`${folder}/lock-`, null, { mode: 'ephemeralSequential' });
       await client.create(`${folder}/lock-${String(noted).padStart(10, '0')}.note`);
-      const own = { ...placeOf(path.split('/')[2]!)!, path, czxid: zxid };
+      const own = { ...parseEntryName(path.split('/')[2]!)!, path, czxid: zxid };
       expect((await new PlacesAhead(session, folder, own, undefined).look())?.inTheWay?.name).toBe(predecessor);
     });
     await fc.assert(property, {
@@ -71,6 +72,20 @@ describe('other children of a lock', () => {
       numRuns: 20,
       examples: [
         [[['lock-', 100, true]], 70],
+        [
+          [
+            ['lock-', 100, true],
+            ['read-', 70, false],
+          ],
+          0,
+        ],
+        [
+          [
+            ['7f__lock__', 100, true],
+            ['lock-', 70, true],
+          ],
+          0,
+        ],
         [
           [
             ['', 100, true],

@@ -47,6 +47,39 @@ describe('LockService', () => {
     await until(async () => (await sessions()) === before + 1);
   });
 
+  it('a request with the same id and other data is refused, also if both arrive at once', async () => {
+    const request = terms('/job', NEVER_MS);
+    const ask = (id: number) => on(id).acquire({ ...request, data: Buffer.from(`worker ${id}`) });
+    const results = await Promise.allSettled(cluster.ids.map(ask));
+    const granted = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
+    expect(granted).toMatchObject([{ acquired: true }]);
+    await expect(on(1).acquire(request)).rejects.toThrow('An id identifies one acquisition');
+    expect(await queued('/job')).toBe(1);
+    await on(1).release({ lease: granted[0]!.lease });
+    expect(await on(2).acquire(request)).toMatchObject({ acquired: true });
+  });
+
+  it('a request with the id of another caller is refused', async () => {
+    await using own = new Cleanup();
+    const guarded = await startGuarded(own);
+    const request = terms('/top/app/job');
+    const ask = (caller: 'app' | 'ops') => createClient(LockService, guarded.as(caller)).acquire(request);
+    const { lease } = await ask('app');
+    expect(await codeOf(ask('ops'))).toBe('BAD_ARGUMENTS');
+    expect(await ask('app')).toMatchObject({ acquired: true, lease });
+  });
+
+  it('holders renew and release beyond the limit on requests, with one call each', async () => {
+    await using own = new Cleanup();
+    const small = await startCluster(own, 1, { limits: { requestsInFlightMax: 1 } });
+    const locks = createClient(LockService, transportOf(own, small.server(1).address.port, 'gRPC'));
+    const leases: { lease: string }[] = [];
+    for (let n = 0; n < 20; n++) leases.push({ lease: (await locks.acquire(terms(`/${n}`))).lease });
+    await Promise.all(leases.map((lease) => locks.renew(lease)));
+    expect(await Promise.all(leases.map(() => codeOf(locks.renew(leases[0]!))))).toContain('THROTTLED');
+    await Promise.all(leases.map((lease) => locks.release(lease)));
+  });
+
   it('a caller that is refused learns the holder and leaves no entry', async () => {
     const { token } = await on(1).acquire({ ...terms('/taken'), data: Buffer.from('host-a') });
     for (const [waitMs, timeoutMs, cversion] of [
@@ -171,7 +204,7 @@ describe('LockService', () => {
     expect([await waiting, await codeOf(locks.renew({ lease: held.lease }))]).toEqual(['NO_AUTH', 'NO_AUTH']);
     await locks.release({ lease: held.lease });
     const audit = JSON.stringify(guarded.events('audit').filter(({ caller }) => caller === 'app'));
-    for (const text of ['/top/app/lock/lock-', 'Close']) expect(audit).toContain(text);
+    for (const text of [/\/top\/app\/lock\/_c_[\da-f-]{37}lock-/, 'Close']) expect(audit).toMatch(text);
     for (const secret of [request.id, held.lease]) expect(JSON.stringify(guarded.log)).not.toContain(secret);
   });
 });
@@ -198,6 +231,28 @@ describe("the SDK's lease", () => {
     expect(await next).toMatchObject({ acquired: true });
     await expect(renewLease(client, lease)).rejects.toMatchObject({ code: 'LOCK_LOST' });
     await expect(renewLease(client, 'nonsense')).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
+  });
+
+  it('is renewed while waiters fill its connection', async () => {
+    await using own = new Cleanup();
+    const small = await startCluster(own, 1, { limits: { http2StreamsMax: 3 } });
+    const [shared, observer] = [small.client({ attemptTimeoutMs: NEVER_MS }), small.client()];
+    const held = await acquireLease(shared, '/full', { ttlMs });
+    assert(held.acquired);
+    const waiters = [1, 2, 3].map(async () => {
+      const next = await acquireLease(shared, '/full', { ttlMs, waitMs: Infinity });
+      assert(next.acquired);
+      await releaseLease(shared, next.lease);
+    });
+    await until(async () => (await observer.exists('/full'))?.numChildren === 4);
+    await observer.put('/tick', '');
+    expect(await renewLease(shared, held.lease)).toMatchObject({ token: held.token });
+    await releaseLease(shared, held.lease);
+    await Promise.all(waiters);
+  });
+
+  it('refuses a TTL that the servers do not grant, instead of shortening it', async () => {
+    await expect(acquireLease(client, '/long', { ttlMs: 600_000 })).rejects.toThrow('timing.maxSessionTimeoutMs');
   });
 
   it('leaves the queue when its wait is aborted', async () => {

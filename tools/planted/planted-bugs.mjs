@@ -367,9 +367,9 @@ const SERVER = [
     planted: `(planted('lease-withdrawn-unconditionally') ? [joined] : [joined, older])`,
   },
   {
-    file: '../../server/src/coordination/watch/lock-turns.ts',
-    text: `!this.#hasOnlyEntries(lock)`,
-    planted: `!this.#hasOnlyEntries(lock) && !planted('turn-ignores-other-entries')`,
+    file: '../../server/src/coordination/queue/lock-queues.ts',
+    text: `session.counter !== 0`,
+    planted: `session.counter !== 0 && (name.startsWith('lock-') || !planted('turn-ignores-other-entries'))`,
   },
   {
     file: '../../server/src/peer/peer-directory.ts',

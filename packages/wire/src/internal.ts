@@ -2,3 +2,4 @@
 export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './command-kinds.js';
 export { callGuarded } from './call-guarded.js';
 export { LOGGERS_HINT, toLogWriter, type LogWriter } from './log-writer.js';
+export { formatEntryName, lockEntryOf, nextEntryNumber, parseEntryName, type EntryName } from './lock-entries.js';

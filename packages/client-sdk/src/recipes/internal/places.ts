@@ -1,40 +1,24 @@
+import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
 import type { Child, ChildrenPage } from '../../base/api/results.js';
 import type { Session } from '../../client/api/session.js';
 import { PATIENTLY, type OwnZnode } from './own-znode.js';
 
-/** The number of digits at the end of a sequential znode's name. */
-const SUFFIX_CHARS = 10;
 /** The page size for listing a queue. Most queues fit into one page. */
 export const LOOK = 64;
 /** The first character that sorts after all digits. */
 export const AFTER_DIGITS = ':';
 
 /** One queue entry: a sequential znode. */
-export interface Place {
-  readonly name: string;
-  /** The part of the name before the sequence number. */
-  readonly prefix: string;
-  readonly number: number;
-}
-
-/** Parses the name of a queue entry. Undefined if the name has no sequence number. */
-export function placeOf(name: string): Place | undefined {
-  const suffix = name.slice(-SUFFIX_CHARS);
-  return /^\d{10}$/.test(suffix) ? { name, prefix: name.slice(0, -SUFFIX_CHARS), number: Number(suffix) } : undefined;
-}
+export type Place = EntryName;
 
 /** The queue entries among `names`, sorted by sequence number. */
 export function queueOf(names: readonly string[]): readonly Place[] {
-  return names.flatMap((name) => placeOf(name) ?? []).sort((a, b) => a.number - b.number);
+  return names.flatMap((name) => parseEntryName(name) ?? []).sort((a, b) => a.number - b.number);
 }
 
-/**
- * The queue entry of a child that was listed with its stat, if it is a contender. Only an ephemeral
- * znode is one: an application's `INV-0000000001` would never leave the queue. Any prefix counts,
- * so that the locks of other libraries exclude ours.
- */
+/** The queue entry of a child that was listed with its stat, if it is a contender. */
 export function contenderOf({ name, stat }: Child): Place | undefined {
-  return stat?.ephemeralOwner === 0n ? undefined : placeOf(name);
+  return lockEntryOf(name, stat?.ephemeralOwner !== 0n);
 }
 
 /**
@@ -140,10 +124,15 @@ export class PlacesAhead {
    */
   async #last(first: ChildrenPage, others: ChildrenPage): Promise<Place | undefined> {
     let last: Place | undefined;
+    // Skipped entries that are far ahead of ours matter only if no prefix has a near one.
+    let hasSkippedFar = false;
     for (let page = first; ;) {
       last = later(last, this.#lastOf(page));
       const end = page.children.at(-1);
-      if (!page.more || end === undefined) return last;
+      if (!page.more || end === undefined) {
+        const isNear = last !== undefined && last.number >= this.#own.number - LOOK;
+        return hasSkippedFar && !isNear ? this.#lastOfAll() : last;
+      }
       const place = contenderOf(end);
       if (place === undefined || !canSkip(place)) {
         page = await this.#page(end.name, 1_000);
@@ -154,7 +143,8 @@ export class PlacesAhead {
         // Other children among the entries can push our predecessor off this page.
         const isCut = nearby.more && (nearby.children.at(-1)?.name ?? '') < place.prefix + digits(this.#own.number - 1);
         const near = this.#lastOf(nearby);
-        if (isCut || near?.prefix !== place.prefix) return this.#lastOfAll();
+        if (isCut) return this.#lastOfAll();
+        hasSkippedFar ||= near?.prefix !== place.prefix;
         last = later(last, near);
       }
       page = place.prefix === this.#own.prefix ? others : await this.#page(place.prefix + AFTER_DIGITS);
@@ -202,5 +192,5 @@ function later(a: Place | undefined, b: Place | undefined): Place | undefined {
 }
 
 function digits(number: number): string {
-  return String(Math.max(0, number)).padStart(SUFFIX_CHARS, '0');
+  return formatEntryName('', Math.max(0, number));
 }

@@ -1,4 +1,5 @@
 /** Reads of a queue by a client that has no entry in it. */
+import { nextEntryNumber } from '@zkl/wire/internal';
 import type { ChildrenOptions } from '../../base/api/call-options.js';
 import type { Child, Stat } from '../../base/api/results.js';
 import { isZklError } from '../../base/api/zkl-error.js';
@@ -35,8 +36,7 @@ export async function readFront(
     for (let next: ChildrenOptions = { pageSize: LOOK }; ;) {
       const { children, more, stat } = await session.listChildren(folder, { ...options, ...next, withStat: true });
       parent ??= stat;
-      // A name can also end in a number that the parent has not issued, such as a timestamp.
-      const issued = ((stat.cversion >>> 0) + stat.numChildren) / 2;
+      const issued = nextEntryNumber(stat);
       let place: Place | undefined;
       for (const child of children) {
         place = contenderOf(child);

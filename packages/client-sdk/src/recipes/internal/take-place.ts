@@ -3,7 +3,8 @@ import type { Transaction, TransactionResult } from '../../base/api/transaction.
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
-import { placeOf, type Place } from './places.js';
+import { parseEntryName } from '@zkl/wire/internal';
+import type { Place } from './places.js';
 import type { Front } from './queue-front.js';
 
 /** Describes the queue entry to create. */
@@ -156,7 +157,7 @@ function placeIn(
   turn: Turn | undefined,
 ): OwnPlace {
   const [found, created] = [results[0], results.at(-1)];
-  const place = created?.kind === 'created' ? placeOf(created.path.slice(folder.length + 1)) : undefined;
+  const place = created?.kind === 'created' ? parseEntryName(created.path.slice(folder.length + 1)) : undefined;
   if (created?.kind !== 'created' || place === undefined)
     throw new Error(`The server did not return the new queue entry under ${folder}`);
   const countBefore = found?.kind === 'existed' ? (found.stat?.numChildren ?? Infinity) : 0;

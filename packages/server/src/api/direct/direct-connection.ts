@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net';
 import type { ConnectError } from '@connectrpc/connect';
-import { AuthService } from '@zkl/protocol';
+import { AuthService, LockService } from '@zkl/protocol';
 import {
   CALL_GREETING,
   CALL_MAGIC,
@@ -41,6 +41,7 @@ import { BUFFERED_BYTES_MAX, CLOGGED_BYTES, DirectStream, type StreamCarrier } f
 import { UnaryCall, type RunningCall } from './unary-call.js';
 
 const AUTHENTICATE = `/${AuthService.typeName}/Authenticate`;
+const ACQUIRE = `/${LockService.typeName}/Acquire`;
 
 /** Dependencies shared by all direct connections of a port. */
 export interface DirectOptions {
@@ -65,6 +66,8 @@ export class DirectConnection implements StreamCarrier {
   readonly #stopListening: (() => void) | undefined;
   readonly #cutter: FrameCutter;
   readonly #calls = new Map<number, RunningCall>();
+  /** The calls that wait for a lock. They are limited separately, to leave space for a `Renew`. */
+  readonly #acquires = new Set<number>();
   /**
    * Flood limiters for pings and for cancelled calls. Created lazily: most connections need
    * neither.
@@ -285,7 +288,8 @@ export class DirectConnection implements StreamCarrier {
     const { id } = start;
     this.#incoming = id;
     const unidentified = this.#holding.identify(this.#permit);
-    const isFull = this.#calls.size >= this.#limits.http2StreamsMax;
+    const running = start.path === ACQUIRE ? this.#acquires.size : this.#calls.size - this.#acquires.size;
+    const isFull = running >= this.#limits.http2StreamsMax;
     const failure = unidentified ?? (this.#isDraining ? DRAINING : isFull ? rejected('THROTTLED') : this.#serve(start));
     if (failure !== undefined) this.#end(id, refusalIn(refusalOf(toConnectError(failure, 0))));
     if (unidentified !== undefined) this.goAway();
@@ -310,6 +314,7 @@ export class DirectConnection implements StreamCarrier {
       if (path === AUTHENTICATE) this.pause(id);
       return services.call(path, message, timeoutMs, onAnswer, this.#permit, remoteAddress);
     };
+    if (path === ACQUIRE) this.#acquires.add(id);
     return void this.#calls.set(id, new UnaryCall(begin, onAnswer));
   }
 
@@ -345,6 +350,7 @@ export class DirectConnection implements StreamCarrier {
   #forget(id: number): void {
     if (this.#calls.get(id) instanceof DirectStream) this.#holding.add('memoryBytes', -STREAM_BYTES);
     this.#calls.delete(id);
+    this.#acquires.delete(id);
     if (this.#calls.size === 0) this.idleSinceMs = performance.now();
     if (this.#paused.delete(id)) this.#read();
   }

@@ -8,13 +8,14 @@ import {
   type LockService,
   type ResponseHeader,
 } from '@zkl/protocol';
-import { ERROR_CODES, isValidPath, LOCK_ENTRY_PREFIX } from '@zkl/wire';
+import { ERROR_CODES, isValidPath } from '@zkl/wire';
 import { badArguments, type Failure } from '../../base/failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import { Acquisition } from '../../coordination/lock/acquisition.js';
 import { formatLease, parseLease, type Lease } from '../../coordination/lock/lease.js';
 import { failIf, LockCall, LockError, type LockDependencies } from '../../coordination/lock/lock-call.js';
-import { release, renew } from '../../coordination/lock/use-lease.js';
+import { entryPrefixOf } from '../../coordination/lock/repeat.js';
+import { LeasePriority, release, renew } from '../../coordination/lock/use-lease.js';
 import { pathFailure, valueFailure } from './request-checks.js';
 import type { UnaryRequests } from './unary-requests.js';
 
@@ -26,6 +27,7 @@ const DATA_BYTES_MAX = 4_096;
 /** Implements LockService. */
 export function lockService(unary: UnaryRequests, dependencies: LockDependencies): ServiceImpl<typeof LockService> {
   const header = (): ResponseHeader => unary.header(unary.state.appliedZxid);
+  const priority = new LeasePriority();
 
   function serve<T>(context: HandlerContext, waitMs: number, run: (call: LockCall) => Promise<T>): Promise<T> {
     const timeoutMs = Math.min(context.timeoutMs() ?? Infinity, waitMs + dependencies.requestTimeoutMs);
@@ -45,7 +47,7 @@ export function lockService(unary: UnaryRequests, dependencies: LockDependencies
   return {
     acquire: (request, context) =>
       serve(context, request.waitMs, async (call) => {
-        failIf(acquireFailure(request, dependencies));
+        failIf(acquireFailure(request, call.client.permit?.callerName ?? '', dependencies));
         const outcome = await new Acquisition(call, request).run();
         const common = {
           header: header(),
@@ -64,12 +66,12 @@ export function lockService(unary: UnaryRequests, dependencies: LockDependencies
       }),
     renew: (request, context) =>
       serve(context, 0, async (call) => {
-        const { token, validMs } = await renew(call, leaseOf(request));
+        const { token, validMs } = await priority.run(call, leaseOf(request), renew);
         return create(RenewResponseSchema, { header: header(), token: zxidToBigint(token), validMs });
       }),
     release: (request, context) =>
       serve(context, 0, async (call) => {
-        await release(call, leaseOf(request));
+        await priority.run(call, leaseOf(request), release);
         return create(ReleaseResponseSchema, { header: header() });
       }),
   };
@@ -77,6 +79,7 @@ export function lockService(unary: UnaryRequests, dependencies: LockDependencies
 
 function acquireFailure(
   { path, id, ttlMs, data }: AcquireRequest,
+  caller: string,
   { limits, state }: LockDependencies,
 ): Failure | undefined {
   const { minSessionTimeoutMs: min, maxSessionTimeoutMs: max } = limits;
@@ -93,7 +96,7 @@ function acquireFailure(
       `ttl_ms is ${ttlMs}, but this server grants ${min} to ${max} (timing.minSessionTimeoutMs and timing.maxSessionTimeoutMs). To hold a lock for longer, renew it.`,
     );
   return (
-    pathFailure(`${path}/${LOCK_ENTRY_PREFIX}`, true) ??
+    pathFailure(`${path}/${entryPrefixOf(path, caller)}`, true) ??
     valueFailure(data, Math.min(DATA_BYTES_MAX, state.rules.limits.valueBytesMax), path)
   );
 }

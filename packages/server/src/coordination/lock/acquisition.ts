@@ -1,11 +1,14 @@
 import { compareZxid, type Zxid } from '@zkl/consensus';
 import { LOCK_ENTRY_PREFIX, type Compare, type TransactionOperation } from '@zkl/wire';
+import { formatEntryName } from '@zkl/wire/internal';
 import { badArguments, rejected } from '../../base/failure.js';
+import type { QueuedEntry } from '../queue/entry-queue.js';
+import { isQueued, type Entry, type QueueView } from '../queue/lock-queues.js';
 import { secretHashOf } from '../session/session-access.js';
 import { parentOf } from '../watch/watch-spec.js';
 import { secretOf, validMs, WAIT_TTLS_MAX, type Lease } from './lease.js';
 import { failIf, LockError, type LockCall } from './lock-call.js';
-import { isQueued, scanQueue, type Entry, type Queue } from './scan-queue.js';
+import { entryPrefixOf, ID_IN_USE, isRepeat } from './repeat.js';
 
 /** The validated fields of an `AcquireRequest`. */
 export interface AcquireTerms {
@@ -33,7 +36,7 @@ interface Confirmation {
   readonly ttlMs: number;
 }
 
-type Joined = Omit<Entry, 'number'>;
+type Joined = Pick<Entry, 'path' | 'czxid' | 'session'>;
 
 const HEARTBEATS_PER_TTL = 4;
 /** After this many lost races a join has no condition, so that a busy lock cannot starve it. */
@@ -50,6 +53,7 @@ const WAIT_MS_MAX = 86_400_000;
  * A repeat may reach any server, even while the first call still runs. Write ids cannot deduplicate
  * it, because one for each acquisition would fill the exactly-once table. Instead the session's
  * secret is derived from the caller's id, and a call adopts the oldest entry that has that secret.
+ * If that entry has another caller or other data, the call is refused instead.
  *
  * So any entry may have been granted by another call, and any write of this call may be applied
  * much later. Three rules keep such a write from removing a held lock:
@@ -63,6 +67,7 @@ export class Acquisition {
   readonly #terms: AcquireTerms;
   readonly #secret: Uint8Array;
   readonly #secretHash: Uint8Array;
+  readonly #prefix: string;
   /** Sessions whose heartbeat was refused. Their entries remain until they expire. */
   readonly #ending: Zxid[] = [];
   #confirmed: Confirmation | undefined;
@@ -78,6 +83,7 @@ export class Acquisition {
     this.#terms = terms;
     this.#secret = secretOf(terms.path, terms.id);
     this.#secretHash = secretHashOf(this.#secret);
+    this.#prefix = entryPrefixOf(terms.path, call.client.permit?.callerName ?? '');
     const { arrivedAtMs, deadlineMs } = call;
     const reserveMs = Math.min(RESERVE_MS_MAX, (deadlineMs - arrivedAtMs) / 4);
     this.#waitUntilMs = Math.min(arrivedAtMs + Math.min(terms.waitMs, WAIT_MS_MAX), deadlineMs - reserveMs);
@@ -90,17 +96,21 @@ export class Acquisition {
         // Otherwise the entry was removed during the wait, maybe by an earlier call that timed out.
         if (outcome.acquired || this.#terms.keepPlace || this.#isOver()) return outcome;
       }
+    } catch (error) {
+      // If this fails, the duplicate ends with its TTL.
+      await this.#withdrawDuplicate().catch(() => undefined);
+      throw error;
     } finally {
       await this.#closeUnused();
     }
   }
 
   /** Finds or creates the caller's entry, unless the lock is taken and the caller does not wait. */
-  async #enterQueue(): Promise<Queue> {
+  async #enterQueue(): Promise<QueueView> {
     const mayWait = this.#terms.waitMs > 0 || this.#terms.keepPlace;
     // This server may lag. Opening a session brings it up to date, so a free lock needs no barrier.
     for (let linearizable = false; ;) {
-      const queue = await this.#scan(linearizable, (entry) => this.#hasSecret(entry));
+      const queue = await this.#readQueue(linearizable, ({ session }) => !this.#isEnding(session));
       const { own, holder } = queue;
       const joined = this.#joined;
       const wasLinearizable = linearizable;
@@ -111,7 +121,11 @@ export class Acquisition {
         else linearizable = true;
       } else if (joined && compareZxid(own.czxid, joined.czxid) < 0) await this.#withdraw(joined, own);
       else if (isSame(own.session, this.#confirmed?.session)) return queue;
-      else {
+      else if (!this.#isRepeatOf(own)) {
+        // A lagging server may still have an entry that was released.
+        if (wasLinearizable && isQueued(this.#call.state, own)) throw new LockError(ID_IN_USE);
+        linearizable = true;
+      } else {
         await this.#closeUnused();
         if (!(await this.#confirm(own.session))) this.#ending.push(own.session);
         linearizable = true;
@@ -119,33 +133,37 @@ export class Acquisition {
     }
   }
 
-  /** Waits for the entries ahead, nearest first, and keeps the session alive meanwhile. */
-  async #awaitTurn(first: Queue): Promise<AcquireOutcome> {
+  /** Waits until the caller's entry is the first, and keeps the session alive meanwhile. */
+  async #awaitTurn(first: QueueView): Promise<AcquireOutcome> {
     const call = this.#call;
     const { state, arrivedAtMs } = call;
     const { ttlMs } = this.#confirmed ?? this.#terms;
     this.#waitUntilMs = Math.min(this.#waitUntilMs, arrivedAtMs + WAIT_TTLS_MAX * ttlMs);
     const heartbeatAtMs = (): number => this.#confirmed!.atMs + ttlMs / HEARTBEATS_PER_TTL;
     for (let queue = first; ;) {
-      const { own, holder, previous } = queue;
+      const { own, holder } = queue;
       if (own === undefined) return this.#notAcquired(holder, undefined);
       const isAlive = performance.now() < heartbeatAtMs() || (await this.#confirm(own.session));
       call.authorize(this.#terms.path);
       const lease = { session: own.session, secret: this.#secret };
-      const isOver = this.#isOver();
-      const blocker = isOver ? holder : previous;
-      if (!isAlive || !isQueued(state, own) || (blocker && !isQueued(state, blocker)))
-        queue = await this.#scan(false, ({ czxid }) => isAlive && isSame(czxid, own.czxid));
-      else if (blocker === undefined)
+      const readAgain = (): Promise<QueueView> =>
+        this.#readQueue(false, ({ czxid }) => isAlive && isSame(czxid, own.czxid));
+      if (!isAlive || !isQueued(state, own) || (holder && !isQueued(state, holder))) queue = await readAgain();
+      else if (holder === undefined)
         return {
           acquired: true,
           lease,
           token: own.czxid,
           validMs: validMs(ttlMs, this.#confirmed!.atMs - arrivedAtMs),
         };
-      else if (!isOver) await call.untilDeleted(blocker.path, Math.min(this.#waitUntilMs, heartbeatAtMs()));
-      else if (this.#terms.keepPlace) return this.#notAcquired(holder, lease);
-      else await this.#withdraw(own, blocker);
+      else if (!this.#isOver()) {
+        await call.untilTurn(this.#terms.path, own, Math.min(this.#waitUntilMs, heartbeatAtMs()));
+        queue = await readAgain();
+      } else if (this.#terms.keepPlace) return this.#notAcquired(holder, lease);
+      else {
+        call.failIfEnded();
+        await this.#withdraw(own, holder);
+      }
     }
   }
 
@@ -159,17 +177,19 @@ export class Acquisition {
     return { acquired: false, lease, holder: { token: found.stat.czxid, data: found.data ?? new Uint8Array() } };
   }
 
-  #scan(linearizable: boolean, isOwn: (entry: Entry) => boolean): Promise<Queue> {
+  #readQueue(linearizable: boolean, isOwn: (entry: QueuedEntry) => boolean): Promise<QueueView> {
     this.#call.authorize(this.#terms.path);
-    return this.#call.read(linearizable, () => scanQueue(this.#call.state, this.#terms.path, isOwn));
+    return this.#call.read(linearizable, () => this.#call.queues.read(this.#terms.path, this.#secretHash, isOwn));
   }
 
-  #hasSecret({ session }: Entry): boolean {
-    const hash = this.#call.state.session(session)?.secretHash;
-    // A hash does not reveal its secret, so the comparison need not take constant time.
+  #isEnding(session: Zxid): boolean {
+    return this.#ending.some((ending) => isSame(ending, session));
+  }
+
+  #isRepeatOf({ path, name }: Entry): boolean {
+    const found = this.#call.state.get(path);
     return (
-      hash?.every((byte, at) => byte === this.#secretHash[at]) === true &&
-      !this.#ending.some((ending) => isSame(ending, session))
+      found.kind === 'node' && isRepeat({ prefix: this.#prefix, data: this.#terms.data }, { name, data: found.data })
     );
   }
 
@@ -181,7 +201,7 @@ export class Acquisition {
   }
 
   /** Opens a session, or joins with the one that was opened before `queue` was read. */
-  async #prepareOrJoin(queue: Queue): Promise<void> {
+  async #prepareOrJoin(queue: QueueView): Promise<void> {
     if (this.#unused !== undefined) return this.#join(this.#unused, queue);
     const atMs = performance.now();
     const opened = await this.#call.write({
@@ -194,16 +214,16 @@ export class Acquisition {
     this.#confirmed = { session: opened.session, atMs, ttlMs: opened.timeoutMs };
   }
 
-  async #join(session: Zxid, { nextNumber }: Queue): Promise<void> {
+  async #join(session: Zxid, { nextNumber }: QueueView): Promise<void> {
     const { path, data } = this.#terms;
-    const prefix = `${path}/${LOCK_ENTRY_PREFIX}`;
-    // Whoever has joined since the scan may be a repeat of this request.
-    const nobodyJoined: Compare = {
-      path: prefix + String(nextNumber).padStart(10, '0'),
+    const prefix = `${path}/${this.#prefix}`;
+    // Whoever has joined since the read may be a repeat of this request.
+    const nobodyJoined = [...new Set([this.#prefix, LOCK_ENTRY_PREFIX])].map((each): Compare => ({
+      path: `${path}/${formatEntryName(each, nextNumber)}`,
       target: 'exists',
       operator: '=',
       operand: false,
-    };
+    }));
     const isConditional = this.#joins++ < RACES_MAX;
     const then: TransactionOperation[] = [
       ...this.#parentSteps(),
@@ -211,7 +231,7 @@ export class Acquisition {
     ];
     this.#unused = undefined;
     const result = await this.#call
-      .write({ kind: 'transaction', compares: isConditional ? [nobodyJoined] : [], then, else: [] }, session)
+      .write({ kind: 'transaction', compares: isConditional ? nobodyJoined : [], then, else: [] }, session)
       .catch((error: unknown) => {
         if (error instanceof LockError && error.failure.outcome === 'rejected') this.#unused = session;
         throw error;
@@ -241,9 +261,18 @@ export class Acquisition {
     }
   }
 
+  /** The join of a cancelled call can be applied after that of its repeat, which never sees it. */
+  async #withdrawDuplicate(): Promise<void> {
+    const joined = this.#joined;
+    if (joined === undefined) return;
+    const { own } = await this.#call.readEvenIfEnded(false, () =>
+      this.#call.queues.read(this.#terms.path, this.#secretHash, ({ session }) => !this.#isEnding(session)),
+    );
+    if (own && compareZxid(own.czxid, joined.czxid) < 0) await this.#withdraw(joined, own);
+  }
+
   /** Deletes an entry if `older` still exists, which proves that it was never granted. */
   async #withdraw(joined: Joined, older: Entry): Promise<void> {
-    this.#call.failIfEnded();
     const compares = [joined, older].map(({ path, czxid }): Compare => ({
       path,
       target: 'czxid',
@@ -252,7 +281,7 @@ export class Acquisition {
     }));
     const then = [{ kind: 'delete', path: joined.path, expectedVersion: -1 } as const];
     await this.#call.write({ kind: 'transaction', compares, then, else: [] });
-    if (await this.#call.read(false, () => isQueued(this.#call.state, joined))) return;
+    if (await this.#call.readEvenIfEnded(false, () => isQueued(this.#call.state, joined))) return;
     this.#joined = undefined;
     this.#unused ??= joined.session;
     await this.#closeUnused();

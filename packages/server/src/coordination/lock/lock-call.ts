@@ -3,6 +3,7 @@ import { encodeCommand, type Command, type ReadSteps, type Result, type ZnodeSta
 import { rejected, type Failure } from '../../base/failure.js';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Client } from '../owners/owners.js';
+import type { Entry, LockQueues } from '../queue/lock-queues.js';
 import { admitWrite } from '../request/admit-write.js';
 import { deadlineOf } from '../request/deadline.js';
 import { noLeader } from '../request/leader-wait.js';
@@ -10,10 +11,7 @@ import { awaitRead } from '../request/read-path.js';
 import { WriteCompletion } from '../request/write-completion.js';
 import { submitWrite } from '../request/write-path.js';
 import type { SessionStreamDependencies } from '../stream/stream-dependencies.js';
-import { openWatch } from '../watch/open-watch.js';
-import { PROGRESS_INTERVAL_MS } from '../watch/progress-interval.js';
-import { TYPE_BITS } from '../watch/watch-spec.js';
-import type { WatchSink } from '../watch/watcher.js';
+import { admitWatch } from '../watch/open-watch.js';
 
 /** The server components that serve `LockService`. */
 export interface LockDependencies extends SessionStreamDependencies {
@@ -38,14 +36,6 @@ export function failIf(failure: Failure | undefined): void {
 /** What a step counts towards the limit on bytes in flight, in addition to its write. */
 const STEP_BYTES = 1_024;
 const STEP_TIMEOUT_MS_MIN = 500;
-const DELETION = {
-  scope: 'node',
-  types: TYPE_BITS.deleted,
-  withData: false,
-  withStat: false,
-  withPrevious: false,
-  reportGaps: true,
-} as const;
 
 /**
  * The steps of one call of `LockService`. Each has the grants, limits and audit of a request that
@@ -53,10 +43,13 @@ const DELETION = {
  */
 export class LockCall {
   readonly state: ZnodeStateMachine;
+  readonly queues: LockQueues;
   /** These times are on the `performance.now()` clock. */
   readonly arrivedAtMs: number = performance.now();
   readonly deadlineMs: number;
   readonly method: string;
+  /** Whether the steps are admitted even if the server has reached its limits on requests. */
+  hasPriority: boolean = false;
   readonly #clientOf: () => Client;
   readonly #dependencies: LockDependencies;
   #lastWrite: Zxid | undefined;
@@ -68,6 +61,7 @@ export class LockCall {
   constructor(dependencies: LockDependencies, method: string, clientOf: () => Client, timeoutMs: number) {
     this.#dependencies = dependencies;
     this.state = dependencies.state;
+    this.queues = dependencies.queues;
     this.method = method;
     this.#stepTimeoutMs = dependencies.requestTimeoutMs;
     this.#clientOf = clientOf;
@@ -102,7 +96,13 @@ export class LockCall {
   /** Reads a state that includes this call's writes. */
   read<T>(linearizable: boolean, read: () => T | ReadSteps<T>): Promise<T> {
     this.failIfEnded();
-    const { owner } = this.client;
+    return this.readEvenIfEnded(linearizable, read);
+  }
+
+  /** The same, for cleaning up after a call whose client has gone. */
+  readEvenIfEnded<T>(linearizable: boolean, read: () => T | ReadSteps<T>): Promise<T> {
+    // Owners take turns at reading, so this keeps a holder from queueing behind its own waiters.
+    const owner = this.hasPriority ? this.queues : this.client.owner;
     return this.#step(0, (deadlineMs, done) =>
       awaitRead(this.#dependencies, { read, owner, linearizable, atLeast: this.#lastWrite, deadlineMs }, done),
     );
@@ -150,38 +150,23 @@ export class LockCall {
   }
 
   /**
-   * Waits until an existing znode is deleted, or until `untilMs`. It may return early. The wait
+   * Waits until an entry is first or deleted, or until `untilMs`. It may return early. The wait
    * counts as a watch and not as a request in flight, so waiters cannot keep a release out.
    */
-  async untilDeleted(path: string, untilMs: number): Promise<void> {
-    const { hub, view } = this.#dependencies;
+  async untilTurn(lock: string, { name, czxid }: Entry, untilMs: number): Promise<void> {
     this.failIfEnded();
     const wake = (): void => this.#wake?.();
-    const sink: WatchSink = {
-      writable: true,
-      events: wake,
-      snapshot: wake,
-      fail: wake,
-      fellBehind: wake,
-      progress: wake,
-      caughtUp: wake,
-    };
-    const start = {
-      spec: { ...DELETION, path },
-      sink,
-      id: 0,
-      from: undefined,
-      withSnapshot: false,
-      progressIntervalMs: PROGRESS_INTERVAL_MS.max,
-    };
-    const watcher = openWatch(hub, start, this.client, wake);
-    if ('code' in watcher) throw new LockError(watcher);
+    const release = admitWatch(lock, this.client, wake);
+    if ('code' in release) throw new LockError(release);
+    const woken = new Promise<void>((resolve) => (this.#wake = resolve));
     const timer = setTimeout(wake, Math.max(1, Math.ceil(untilMs - performance.now())));
-    const unsubscribe = view.onChange(wake);
-    await new Promise<void>((resolve) => (this.#wake = resolve));
+    const unsubscribe = this.#dependencies.view.onChange(wake);
+    const waiter = { lock, name, czxid, onTurn: wake };
+    if (this.queues.add(waiter)) await woken;
+    this.queues.remove(waiter);
     unsubscribe();
     clearTimeout(timer);
-    hub.remove(watcher);
+    release();
   }
 
   /** Throws if the client has gone, or this server is stopping. */
@@ -198,7 +183,7 @@ export class LockCall {
     return new Promise((resolve, reject) => {
       const nowMs = performance.now();
       if (nowMs >= this.deadlineMs) failIf(rejected('REQUEST_TIMEOUT'));
-      const exceeded = admission.enter(STEP_BYTES + bytes, owner);
+      const exceeded = admission.enter(STEP_BYTES + bytes, owner, this.hasPriority);
       failIf(exceeded && owner.refuse(exceeded, permit));
       begin(Math.min(this.deadlineMs, nowMs + this.#stepTimeoutMs), (failure, value) => {
         admission.leave(STEP_BYTES + bytes, owner);

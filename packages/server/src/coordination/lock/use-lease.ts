@@ -1,14 +1,31 @@
-import { compareZxid, type Zxid } from '@zkl/consensus';
+import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
 import { rejected } from '../../base/failure.js';
-import { isSecretOf } from '../session/session-access.js';
+import { isQueued } from '../queue/lock-queues.js';
+import { isSecretOf, secretHashOf } from '../session/session-access.js';
 import { parentOf } from '../watch/watch-spec.js';
 import { validMs, type Lease } from './lease.js';
 import { LockError, type LockCall } from './lock-call.js';
-import { isQueued, scanQueue } from './scan-queue.js';
 
 const NOT_HELD =
   'The lease does not hold the lock: it has expired, was released or removed, or is still waiting. Stop the protected work, and acquire the lock again.';
 const FORGED = 'The lease was not issued by this cluster. Pass it exactly as Acquire returned it.';
+
+/**
+ * Keeps waiters, whose calls can fill the limits on requests, from starving the holder. A valid
+ * lease has priority for one call at a time, so the limit on sessions bounds these calls.
+ */
+export class LeasePriority {
+  readonly #busy = new Set<string>();
+
+  async run<T>(call: LockCall, lease: Lease, use: (call: LockCall, lease: Lease) => Promise<T>): Promise<T> {
+    const key = formatZxid(lease.session);
+    const session = call.state.session(lease.session);
+    if (session === undefined || this.#busy.has(key) || !isSecretOf(session, lease.secret)) return use(call, lease);
+    call.hasPriority = true;
+    this.#busy.add(key);
+    return use(call, lease).finally(() => this.#busy.delete(key));
+  }
+}
 
 /** Restarts the TTL of a lease that holds its lock. */
 export async function renew(call: LockCall, lease: Lease): Promise<{ token: Zxid; validMs: number }> {
@@ -20,7 +37,7 @@ export async function renew(call: LockCall, lease: Lease): Promise<{ token: Zxid
     const lock = parentOf(path)!;
     call.authorize(lock);
     const { own, holder } = await call.read(false, () =>
-      scanQueue(state, lock, ({ session }) => compareZxid(session, lease.session) === 0),
+      call.queues.read(lock, secretHashOf(lease.secret), ({ session }) => compareZxid(session, lease.session) === 0),
     );
     if (own !== undefined && holder === undefined) {
       const ttlMs = await call.heartbeat(lease.session);

@@ -50,9 +50,11 @@ export class Admission {
   /**
    * Admits a request, or returns the limit that it does not fit. An admitted request must `leave`
    * exactly once, with the same size and owner.
+   *
+   * @param hasPriority - Admits it beyond the limits. The caller must limit such requests itself.
    */
-  enter(bytes: number, owner: Owner): 'requests' | 'requestBytes' | undefined {
-    if (!this.#fits(bytes) && !this.#evictFor(bytes, owner)) {
+  enter(bytes: number, owner: Owner, hasPriority = false): 'requests' | 'requestBytes' | undefined {
+    if (!hasPriority && !this.#fits(bytes) && !this.#evictFor(bytes, owner)) {
       if (!owner.fits('requests', 1)) return 'requests';
       if (!owner.fits('requestBytes', bytes)) return 'requestBytes';
     }

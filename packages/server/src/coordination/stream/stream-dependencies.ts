@@ -7,7 +7,7 @@ import type { ReplicatedLimits } from '../owners/replicated-limits.js';
 import type { Admission } from '../request/admission.js';
 import type { ReadSlices } from '../request/read-slices.js';
 import type { SessionTimeouts } from '../request/granted-timeout.js';
-import type { LockTurns } from '../watch/lock-turns.js';
+import type { LockQueues } from '../queue/lock-queues.js';
 import type { WatchHub } from '../watch/watch-hub.js';
 import type { Attachments } from './attachments.js';
 import type { OperationCounts } from './operation-counts.js';
@@ -19,8 +19,9 @@ import type { WritePipelineDependencies } from './write-pipeline.js';
 export interface SessionStreamDependencies extends AttachmentDependencies, WritePipelineDependencies {
   readonly state: ZnodeStateMachine;
   readonly hub: WatchHub;
-  /** Undefined if lock waiters must use watches. */
-  readonly turns: LockTurns | undefined;
+  readonly queues: LockQueues;
+  /** False if the SDK's lock waiters must use watches. */
+  readonly supportsAwaitTurn: boolean;
   readonly attachments: Attachments;
   readonly admission: Admission;
   readonly owners: Owners;

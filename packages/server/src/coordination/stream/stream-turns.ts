@@ -1,11 +1,11 @@
 import { appendReply, decodeResult, type Result, type TurnReply } from '@zkl/wire';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Client } from '../owners/owners.js';
-import type { TurnWaiter } from '../watch/lock-turns.js';
+import type { TurnWaiter } from '../queue/lock-queues.js';
 import type { SessionStreamDependencies } from './stream-dependencies.js';
 import type { StreamOutput } from './stream-output.js';
 
-type Dependencies = Pick<SessionStreamDependencies, 'turns' | 'state'>;
+type Dependencies = Pick<SessionStreamDependencies, 'queues' | 'state'>;
 
 /** The lock waiters of one stream. Like a watch, a waiter needs the right to read the lock. */
 export class StreamTurns {
@@ -52,7 +52,7 @@ export class StreamTurns {
     if (slash === 0 || !owner.fits('watches', 1) || !this.#mayRead(waiter)) return false;
     owner.add('watches', 1);
     this.#waiters.add(waiter);
-    const isAdded = this.#dependencies.turns?.add(waiter) === true;
+    const isAdded = this.#dependencies.queues.add(waiter);
     if (!isAdded) this.#forget(waiter);
     return isAdded;
   }
@@ -71,14 +71,14 @@ export class StreamTurns {
   recheckAccess(): void {
     for (const waiter of this.#waiters) {
       if (this.#mayRead(waiter)) continue;
-      this.#dependencies.turns?.remove(waiter);
+      this.#dependencies.queues.remove(waiter);
       waiter.onTurn(false);
     }
   }
 
   end(): void {
     for (const waiter of this.#waiters) {
-      this.#dependencies.turns?.remove(waiter);
+      this.#dependencies.queues.remove(waiter);
       this.#forget(waiter);
     }
   }

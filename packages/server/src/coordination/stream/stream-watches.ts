@@ -11,7 +11,7 @@ import type { StreamOutput } from './stream-output.js';
 import { StreamTurns } from './stream-turns.js';
 import { watchStartOf } from './watch-operation.js';
 
-type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'turns' | 'state' | 'view' | 'limits'>;
+type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' | 'view' | 'limits'>;
 
 /**
  * The watches of one stream, and its lock waiters, which count as watches against the limits. A

@@ -23,14 +23,31 @@ const AT_STREAM_LIMIT = 'The client has reached limits.watchesPerStreamMax. Clos
 export function openWatch(
   hub: WatchHub,
   start: WatchStart,
-  { permit, owner }: Client,
+  client: Client,
   onRevoked: (watcher: Watcher, failure: Failure) => void,
   isAtLimit = false,
 ): Watcher | Failure {
-  const refusal = permit?.check(NEEDS.watch, start.spec.path);
+  const revoke = (failure: Failure): void => {
+    hub.remove(watcher);
+    onRevoked(watcher, failure);
+  };
+  const release = admitWatch(start.spec.path, client, revoke, isAtLimit);
+  if ('code' in release) return release;
+  const watcher = hub.add(start, release);
+  return watcher;
+}
+
+/** Applies the grant and the limits of a watch, until the returned function is called. */
+export function admitWatch(
+  path: string,
+  { permit, owner }: Client,
+  onRevoked: (failure: Failure) => void,
+  isAtLimit = false,
+): (() => void) | Failure {
+  const refusal = permit?.check(NEEDS.watch, path);
   if (refusal !== undefined) return refusal;
   if (isAtLimit) return rejected('TOO_MANY_WATCHES', { hint: AT_STREAM_LIMIT });
-  const bytes = WATCH_BYTES + 2 * start.spec.path.length;
+  const bytes = WATCH_BYTES + 2 * path.length;
   if (!owner.fits('watches', 1)) return owner.refuse('watches', permit);
   if (!owner.fits('memoryBytes', bytes)) return { ...owner.refuse('memoryBytes', permit), code: 'TOO_MANY_WATCHES' };
   const charge = (count: number): void => {
@@ -38,15 +55,12 @@ export function openWatch(
     owner.add('memoryBytes', count * bytes);
   };
   const unsubscribe = permit?.onChange(() => {
-    const failure = permit.check(NEEDS.watch, start.spec.path);
-    if (failure === undefined) return;
-    hub.remove(watcher);
-    onRevoked(watcher, failure);
+    const failure = permit.check(NEEDS.watch, path);
+    if (failure !== undefined) onRevoked(failure);
   });
   charge(1);
-  const watcher = hub.add(start, () => {
+  return () => {
     charge(-1);
     unsubscribe?.();
-  });
-  return watcher;
+  };
 }

@@ -29,7 +29,9 @@ export type AcquireRequest = Message<"zkl.v1.AcquireRequest"> & {
 
   /**
    * A random string of 22 to 128 characters, such as a UUID. Choose a new one for each acquisition,
-   * and keep it for the repeats. Keep it secret: whoever sends it gets the same lease.
+   * and keep it for the repeats. Keep it secret: the lease can be derived from it. It is not the
+   * name of a job or a host. While it is in use, a request with this id from another caller, or
+   * with other data, fails with BAD_ARGUMENTS.
    *
    * @generated from field: string id = 2;
    */

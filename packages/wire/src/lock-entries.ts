@@ -1,0 +1,42 @@
+/**
+ * The definition of a lock's queue, for the SDK, the server and the listings.
+ *
+ * An entry is an ephemeral child whose name ends in ten digits. Any prefix counts, so that the
+ * locks of other libraries exclude ours. An entry is the first if no entry has a lower number.
+ */
+
+const DIGITS = 10;
+
+/** The name of a queue entry, and its two parts. */
+export interface EntryName {
+  readonly name: string;
+  readonly prefix: string;
+  readonly number: number;
+}
+
+/** Splits the name of a sequential znode. Undefined if it has no sequence number. */
+export function parseEntryName(name: string): EntryName | undefined {
+  const suffix = name.slice(-DIGITS);
+  return /^\d{10}$/.test(suffix) ? { name, prefix: name.slice(0, -DIGITS), number: Number(suffix) } : undefined;
+}
+
+/** The name that a sequential znode with this prefix gets. */
+export function formatEntryName(prefix: string, number: number): string {
+  return prefix + String(number).padStart(DIGITS, '0');
+}
+
+/**
+ * The queue entry that a child is, if any. A persistent znode, such as an application's
+ * `INV-0000000001`, is none, because it would never leave the queue.
+ */
+export function lockEntryOf(name: string, isEphemeral: boolean): EntryName | undefined {
+  return isEphemeral ? parseEntryName(name) : undefined;
+}
+
+/**
+ * The number of the next entry under a parent with this stat. A child that ends in this number or a
+ * higher one, such as a timestamp, is ahead of nobody.
+ */
+export function nextEntryNumber(parent: { readonly cversion: number; readonly numChildren: number }): number {
+  return Math.floor(((parent.cversion >>> 0) + parent.numChildren) / 2);
+}
