@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createClient } from '@zkl/client-sdk';
+import { acquireLease, createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -211,4 +211,16 @@ test('`elect` fails over with a higher fencing token, and resigns when its comma
   await writeFile(first, '');
   const done = await one(['elect', '/e', '--', 'node', '-e', 'process.exit(3)']);
   expect([done.code, done.stdout]).toEqual([3, '']);
+});
+
+test("`locks` shows a lease's data, redlock's locks, and kinds that ignore each other", async () => {
+  await using own = client();
+  await using session = await own.session();
+  await acquireLease(own, '/kinds/a', { ttlMs: 60_000, data: `upload ${'é'.repeat(30)}` });
+  await session.create('/kinds/a/0f__lock__', '', { mode: 'ephemeralSequential' });
+  await own.create('/kinds/redlock/lock-stock', '60000 id', { mode: 'ttl', ttlMs: 60_000, parents: true });
+  const { stdout } = await one(['locks', '/kinds']);
+  expect(stdout).toContain('upload éé');
+  expect(stdout).toMatch(/lock-stock .* holder .*\(redlock\)/);
+  expect(stdout).toMatch(/\/kinds\/a: .*second holder: kazoo lock, zkl lock.*extra_lock_patterns/);
 });

@@ -55,6 +55,21 @@ describe.skipIf(!hasChromium)('the pages of locks and sessions', () => {
     await page.getByRole('heading', { name: '2 locks, 0 waiters.' }).waitFor();
   });
 
+  it("the locks page shows a lease's data as text, redlock's locks, and kinds that ignore each other", async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    const client = cleanup.use(createClient({ endpoints: [baseUrl] }));
+    await acquireLease(client, '/upload', { ttlMs: 120_000, data: MARKUP });
+    await (await client.session()).create('/upload/0f__lock__', 'worker-2', { mode: 'ephemeralSequential' });
+    await client.create('/redlock/lock-stock', '120000 id', { mode: 'ttl', ttlMs: 120_000, parents: true });
+    const page = await open(baseUrl, '#/locks');
+    await page.getByText('second holder: kazoo lock, zkl lock').waitFor();
+    const holders = await page.getByRole('list', { name: 'Holders' }).allInnerTexts();
+    expect(holders).toEqual([expect.stringContaining(MARKUP), expect.stringContaining('redlock')]);
+    await expectAccessible(page);
+    await screenshot(page, 'locks-kinds');
+  });
+
   it('the locks page names an election, folds a group of partitions, and marks the holders as outdated without a quorum', async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { console: 'on', timing: { electionTimeoutMs: 2_000 } });

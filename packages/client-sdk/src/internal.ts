@@ -16,3 +16,4 @@ export { outsideTasks } from './engine/shared/tasks.js';
 export { describeRun, jobStates, lastRunOf } from './inspect/job-summary.js';
 export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
 export { statusOf } from './recipes/schedule/status.js';
+export { conflictNote } from './inspect/conflict-note.js';

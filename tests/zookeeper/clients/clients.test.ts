@@ -1,5 +1,4 @@
 // Runs unmodified ZooKeeper clients against three servers. Each server is killed once during a run.
-import { spawnSync } from 'node:child_process';
 import { once, type EventEmitter } from 'node:events';
 import { existsSync } from 'node:fs';
 import { createRequire } from 'node:module';
@@ -9,11 +8,8 @@ import type { Cluster } from '../../support/cluster.js';
 import { eventually, until } from '../../support/until.js';
 import { startZklCluster } from '../harness.js';
 import { CURATOR_CLASS_PATH, hasCurator, hasZooKeeper, JAVA_FLAGS } from '../real-zookeeper.js';
-import { killEachServer, sourceOf, startProgram, zkCli, type Program } from './programs.js';
+import { hasKazoo, killEachServer, PYTHON, sourceOf, startProgram, zkCli, type Program } from './programs.js';
 
-/** Use the system Python: another Python earlier in `PATH` would not see Debian's packages. */
-const PYTHON = '/usr/bin/python3';
-const hasKazoo = spawnSync(PYTHON, ['-c', 'import kazoo']).status === 0;
 const C_CLIENT = '/usr/lib/zookeeper/bin/cli_mt';
 
 const cleanup = new Cleanup();

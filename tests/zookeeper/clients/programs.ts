@@ -1,11 +1,15 @@
 // Runs the ZooKeeper clients that `.ci/install-programs` takes from Debian.
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
 import { LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import type { Cleanup } from '../../support/cleanup.js';
 import type { Cluster } from '../../support/cluster.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
 import { JAVA_FLAGS, ZOOKEEPER_JAR } from '../real-zookeeper.js';
+
+/** Use the system Python: another Python earlier in `PATH` would not see Debian's packages. */
+export const PYTHON = '/usr/bin/python3';
+export const hasKazoo = spawnSync(PYTHON, ['-c', 'import kazoo']).status === 0;
 
 /** The Netty libraries that TLS needs, which the manifest of Debian's ZooKeeper omits. */
 const NETTY_JARS = ['codec', 'resolver', 'transport-native-unix-common'].map(
@@ -31,6 +35,8 @@ export interface Program {
   type(line: string): void;
   /** Waits for this text on stdout or stderr, after the text of the previous call. */
   printed(text: string): Promise<void>;
+  /** The same, and returns what was printed in between. */
+  readUntil(text: string): Promise<string>;
   /**
    * Closes the program's standard input, and waits for it to exit. Rejects unless the exit code is
    * 0.
@@ -56,12 +62,16 @@ export function startProgram(cleanup: Cleanup, [command, ...args]: readonly stri
     await until(() => isDone() || hasEnded, 2 * PATIENCE_MS).catch(() => undefined);
     if (!isDone()) throw new Error(`expected ${what} from ${command}, which printed:\n${output.both}`);
   };
+  const readUntil = async (text: string): Promise<string> => {
+    await waitFor(JSON.stringify(text), () => output.both.includes(text, position));
+    const between = output.both.slice(position, output.both.indexOf(text, position));
+    position += between.length + text.length;
+    return between;
+  };
   return {
     type: (line) => void child.stdin.write(`${line}\n`),
-    printed: async (text) => {
-      await waitFor(JSON.stringify(text), () => output.both.includes(text, position));
-      position = output.both.indexOf(text, position) + text.length;
-    },
+    printed: async (text) => void (await readUntil(text)),
+    readUntil,
     finish: async () => {
       child.stdin.end();
       await waitFor('the exit code 0', () => hasEnded && child.exitCode === 0);

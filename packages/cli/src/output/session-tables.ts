@@ -6,7 +6,7 @@ import type { Style } from './style.js';
 import { formatTable } from './table.js';
 import { hexZxid } from '../base/zxid.js';
 
-/** The table shows only the length of longer data. */
+/** The table shows only the beginning of longer data. */
 const DATA_BYTES_SHOWN = 40;
 
 /** The table of `zkl sessions`. @param columns - The maximum width; undefined: unlimited. */
@@ -34,7 +34,8 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
     const rowsOf = (entries: readonly LockEntry[], count: number, role: 'holder' | 'waiter'): string[][] => [
       ...entries.map(({ mode, sessionId, session, createdAtMs, token, data }) => {
         return [
-          ...[role, mode === 'exclusive' ? '' : mode, hexZxid(sessionId), session ? nameOf(session.client) : ''],
+          ...[role, mode === 'exclusive' ? '' : mode],
+          ...(sessionId === 0n ? ['', '(redlock)'] : [hexZxid(sessionId), session ? nameOf(session.client) : '']),
           ...[showName(session?.client?.caller ?? ''), showName(session?.client?.address ?? '')],
           ...[`${formatSpan(Math.max(0, nowMs - createdAtMs))} ago`, role === 'holder' ? String(token) : ''],
           ...[showData(data), session ? stateOf(session, style) : ''],
@@ -48,7 +49,12 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
     ];
     return all.map((cells, at) => [at === 0 ? showName(lock.path) : '', ...cells]);
   });
-  return formatTable(head, rows, style, { columns, optional: ['data', 'token', 'queued', 'address'] });
+  // A lease has no client name, so only its data say who has it.
+  const needsData = locks.some(({ holders }) =>
+    holders.some(({ data, session }) => data?.length && !session?.client?.name),
+  );
+  const optional = needsData ? ['token', 'queued', 'address', 'data'] : ['data', 'token', 'queued', 'address'];
+  return formatTable(head, rows, style, { columns, optional });
 }
 
 export function jsonSession({ sessionId, client, ...session }: SessionInfo): JsonObject {
@@ -83,5 +89,11 @@ function stateOf({ ending, silent, client }: SessionInfo, style: Style): string 
 
 function showData(data: Uint8Array | undefined): string {
   if (data === undefined || data.length === 0) return '';
-  return data.length > DATA_BYTES_SHOWN ? `${data.length} bytes` : showValue(data);
+  return data.length > DATA_BYTES_SHOWN ? `${showValue(beginningOf(data))}… (${data.length} bytes)` : showValue(data);
+}
+
+/** Cuts between two UTF-8 characters, so that text is still shown as text. */
+function beginningOf(data: Uint8Array): Uint8Array {
+  const end = data.findLastIndex((byte, at) => at <= DATA_BYTES_SHOWN / 2 && (byte & 0xc0) !== 0x80);
+  return data.subarray(0, Math.max(0, end));
 }

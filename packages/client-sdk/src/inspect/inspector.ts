@@ -136,7 +136,8 @@ export class Inspector {
   /**
    * Returns one page of the locks, read-write locks, semaphores and leader elections at or below
    * `path`: those of the SDK's recipes, of Curator and of kazoo. Needs the right `read` at `path`.
-   * The queue of a scheduled job is listed only if `path` is that queue.
+   * The queue of a scheduled job is listed only if `path` is that queue. The redlock adapter's
+   * locks come last, if `path` is the root of its client, or lies at or below its `/redlock`.
    */
   async listLocks(path = '/', options: ListLocksOptions = {}): Promise<LockPage> {
     checkCallOptions('listLocks', options, ['contended', 'contains', 'pageSize', 'cursor', 'entriesMax']);
@@ -267,8 +268,9 @@ export class Inspector {
       session: byId.get(sessionId),
     });
     return {
-      locks: locks.map((lock) => ({
+      locks: locks.map(({ conflictingKinds, ...lock }) => ({
         ...fieldsOf(lock),
+        ...(conflictingKinds.length > 0 && { conflictingKinds }),
         path: this.#relative(lock.path) ?? '/',
         holders: lock.holders.map(toEntry),
         waiters: lock.waiters.map(toEntry),

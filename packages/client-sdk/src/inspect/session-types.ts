@@ -67,6 +67,7 @@ export interface LockEntry {
   /** The path of its ephemeral znode. */
   readonly path: string;
   readonly mode: LockMode;
+  /** 0 for a lock of the redlock adapter, which is a TTL znode. */
   readonly sessionId: bigint;
   /** The zxid that created the znode. For a holder, this is the fencing token. */
   readonly token: bigint;
@@ -89,6 +90,11 @@ export interface LockInfo {
   readonly waiterCount: number;
   /** True for an election of this SDK that created its parent znode, and for Curator's latch. */
   readonly isElection?: boolean | undefined;
+  /**
+   * Set if kinds of lock that do not all wait for each other by default share this path, such as
+   * `Curator mutex` and `zkl write lock`. A waiter may then be a second holder.
+   */
+  readonly conflictingKinds?: readonly string[] | undefined;
 }
 
 /** Options of {@link Inspector.listLocks}. */

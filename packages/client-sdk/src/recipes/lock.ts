@@ -81,10 +81,10 @@ export class Lock {
   }
 
   /** Acquires the lock if it is free. Otherwise resolves with undefined, without queueing. */
-  async tryAcquire(): Promise<Holding | undefined> {
+  async tryAcquire({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
     const again = this.#enter();
     if (again !== undefined) return again;
-    const holding = await holdIfFree(this.#session, this.#terms);
+    const holding = await holdIfFree(this.#session, this.#terms, signal);
     return holding && this.#remember(holding);
   }
 

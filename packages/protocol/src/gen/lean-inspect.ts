@@ -160,6 +160,7 @@ const registry = /*@__PURE__*/ describeOutline({
       holderCount: 13,
       waiterCount: 13,
       isElection: 8,
+      conflictingKinds: [7,9,"repeated"],
     },
     ZnodeAttributes: {
       path: 9,

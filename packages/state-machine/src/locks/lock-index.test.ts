@@ -176,3 +176,16 @@ describe('a lock index that is too large', () => {
     expect(list().locks[0]!.waiterCount).toBeLessThan(1_000);
   });
 });
+
+it('an entry of an unknown recipe is listed only while a known one shares its queue', () => {
+  const { add, brief, list, feeder } = setUp();
+  add(numbered('/x/other-', 0));
+  add('/x/worker-1767225600');
+  expect(brief()).toEqual([]);
+  const session = feeder.open();
+  add(numbered('/x/write-', 2), session);
+  expect(brief()).toEqual(['/x: exclusive < write']);
+  expect(list().locks[0]!.conflictingKinds).toEqual(['unknown recipe', 'zkl write lock']);
+  feeder.delete(numbered('/x/write-', 2));
+  expect(brief()).toEqual([]);
+});

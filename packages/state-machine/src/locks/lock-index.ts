@@ -1,8 +1,10 @@
 import { compareZxids, type Stat } from '@zkl/wire';
+import { nextEntryNumber } from '@zkl/wire/internal';
 import type { ChangeHistory } from '../history/change-history.js';
 import { ChangeView } from '../history/change-view.js';
 import type { ZnodeStateMachine } from '../znode-state-machine.js';
-import { isJobQueue, lockModeOf, SEMAPHORE_LAYOUTS } from './lock-names.js';
+import { conflictsAmong, UNKNOWN_KIND } from './lock-kinds.js';
+import { classify, isJobQueue, SEMAPHORE_LAYOUTS } from './lock-names.js';
 import { LockQueue, type LockEntry } from './lock-queue.js';
 
 /** Which locks {@link LockIndex.list} returns. */
@@ -27,11 +29,15 @@ export interface LockAnswer {
   readonly waiters: readonly LockEntry[];
   readonly holderCount: number;
   readonly waiterCount: number;
+  /** The kinds of lock on this path that do not all wait for each other. */
+  readonly conflictingKinds?: string[];
 }
 
 /** The limits on the work of one `advance` call. Each takes about a millisecond. */
 const STEP_CHANGES = 16_384;
 const STEP_EPHEMERALS = 64;
+/** How many children of a new lock are searched for earlier entries of an unknown recipe. */
+const SIBLINGS_MAX = 32;
 /** The maximum total weight (see `weightOf`) of the locks that one page examines. */
 const PAGE_WEIGHT_MAX = 20_000;
 const PAGE_ENTRIES_MAX = 500;
@@ -52,7 +58,7 @@ const OVERSIZE_FACTOR = 1.25;
  * idempotent, so the scan need not see one consistent state.
  */
 export class LockIndex {
-  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get'>;
+  readonly #state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children'>;
   readonly #history: ChangeHistory;
   readonly #weightMax: number;
   readonly #view = new ChangeView();
@@ -66,7 +72,7 @@ export class LockIndex {
   #scanCursor: number | undefined;
 
   constructor(
-    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get'>,
+    state: Pick<ZnodeStateMachine, 'scanEphemerals' | 'exists' | 'get' | 'children'>,
     history: ChangeHistory,
     weightMax = WEIGHT_MAX,
   ) {
@@ -135,6 +141,7 @@ export class LockIndex {
       waiters: sorted.slice(holderCount, holderCount + query.entriesMax),
       holderCount,
       waiterCount,
+      conflictingKinds: conflictsAmong(queue.kinds),
     };
   }
 
@@ -195,15 +202,33 @@ export class LockIndex {
 
   #add(path: string, { ephemeralOwner: session, czxid, ctimeMs }: Stat): void {
     const key = path.slice(0, path.lastIndexOf('/') + 1);
-    const mode = lockModeOf(key.slice(0, -1), path.slice(key.length), this.#exists);
-    if (mode === undefined) return;
-    let queue = this.#queues.get(key);
-    if (queue === undefined) {
-      this.#queues.set(key, (queue = new LockQueue(key)));
-      this.#sorted.splice(this.#firstFrom(key), 0, queue);
-    }
+    const found = classify(key.slice(0, -1), path.slice(key.length), this.#exists);
+    if (found === undefined) return;
+    const existing = this.#queues.get(key);
+    if (found.kind === UNKNOWN_KIND && !(existing && this.#blocksLaterEntries(existing, found.sequence))) return;
+    const queue = existing ?? new LockQueue(key);
     if (!queue.entries.has(path)) this.#weight += weightOf(path);
-    queue.add({ path, mode, session, czxid, ctimeMs, sequence: mode === 'permit' ? 0 : Number(path.slice(-10)) });
+    queue.add({ path, ...found, mode: found.kind.mode, session, czxid, ctimeMs });
+    if (existing !== undefined) return;
+    this.#queues.set(key, queue);
+    this.#sorted.splice(this.#firstFrom(key), 0, queue);
+    if (found.sequence > 0) this.#addUnknownSiblings(queue);
+  }
+
+  /** These were skipped while their parent was not known to be a lock. */
+  #addUnknownSiblings({ key, path }: LockQueue): void {
+    const page = this.#state.children(path, { startAfter: '', limit: SIBLINGS_MAX, withStat: true });
+    for (const { name, stat } of page.kind === 'error' ? [] : page.children) {
+      const isEphemeral = stat!.ephemeralOwner.counter !== 0;
+      if (isEphemeral && classify(path, name, this.#exists)?.kind === UNKNOWN_KIND) this.#add(key + name, stat!);
+    }
+  }
+
+  #blocksLaterEntries({ path, hasPermits }: LockQueue, sequence: number): boolean {
+    const parent = this.#state.exists(path);
+    return (
+      !hasPermits && parent.kind === 'exists' && parent.stat !== undefined && sequence < nextEntryNumber(parent.stat)
+    );
   }
 
   #remove(path: string): void {
@@ -211,7 +236,8 @@ export class LockIndex {
     if (queue?.entries.has(path) !== true) return;
     queue.delete(path);
     this.#weight -= weightOf(path);
-    if (queue.entries.size > 0) return;
+    if (queue.kinds.some((kind) => kind !== UNKNOWN_KIND)) return;
+    for (const unknown of queue.entries.keys()) this.#weight -= weightOf(unknown);
     this.#queues.delete(queue.key);
     this.#sorted.splice(this.#firstFrom(queue.key), 1);
   }

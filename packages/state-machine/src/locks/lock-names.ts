@@ -1,36 +1,22 @@
+import { lockEntryOf } from '@zkl/wire/internal';
 import type { ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
-
-/** How a holder or a waiter uses a lock. `permit` is one permit of a semaphore. */
-export type LockMode = 'exclusive' | 'read' | 'write' | 'permit';
-
-/**
- * The names of queue entries, before their sequence number, in the recipes of zkl's SDK, Curator
- * and kazoo. Curator puts `_c_<uuid>-` in front, and kazoo 32 hexadecimal digits.
- */
-const QUEUE_NAME =
-  /(?:^(?:_c_[\da-f-]{37})?(lock-|read-|write-|permit-|latch-|lease-|__READ__|__WRIT__)|(__r?lock__))\d{10}$/;
-const MODES: Readonly<Record<string, LockMode>> = {
-  'read-': 'read',
-  __READ__: 'read',
-  __rlock__: 'read',
-  'write-': 'write',
-  __WRIT__: 'write',
-  'permit-': 'permit',
-  'lease-': 'permit',
-};
+import { kindOfPrefix, PERMIT_KIND, type LockKind } from './lock-kinds.js';
 
 const KAZOO_LEASE_NAME = /^[\da-f]{32}$/;
 const KAZOO_QUEUE = '-__lock__';
 
-/**
- * Returns the mode of the ephemeral znode `name` under `parent`, or undefined if it belongs to no
- * known lock recipe.
- */
-export function lockModeOf(parent: string, name: string, exists: (path: string) => boolean): LockMode | undefined {
-  const match = QUEUE_NAME.exec(name);
-  if (match !== null) return MODES[match[1] ?? match[2]!] ?? 'exclusive';
+/** The kind and the order of the ephemeral znode `name`, if it is a queue entry or a permit. */
+export function classify(
+  parent: string,
+  name: string,
+  exists: (path: string) => boolean,
+): { readonly kind: LockKind; readonly sequence: number } | undefined {
   // A name of 32 hexadecimal digits could be anything, so also require kazoo's semaphore queue.
-  return KAZOO_LEASE_NAME.test(name) && exists(parent + KAZOO_QUEUE) ? 'permit' : undefined;
+  if (KAZOO_LEASE_NAME.test(name) && exists(parent + KAZOO_QUEUE)) return { kind: PERMIT_KIND, sequence: 0 };
+  const entry = lockEntryOf(name, true);
+  if (entry === undefined) return undefined;
+  const kind = kindOfPrefix(entry.prefix);
+  return { kind, sequence: kind === PERMIT_KIND ? 0 : entry.number };
 }
 
 /**

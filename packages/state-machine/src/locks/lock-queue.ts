@@ -1,9 +1,10 @@
 import { compareZxids, type SessionId, type Zxid } from '@zkl/wire';
-import type { LockMode } from './lock-names.js';
+import type { LockKind, LockMode } from './lock-kinds.js';
 
 /** The ephemeral znode of one holder or waiter. */
 export interface LockEntry {
   readonly path: string;
+  readonly kind: LockKind;
   readonly mode: LockMode;
   readonly session: SessionId;
   readonly czxid: Zxid;
@@ -17,6 +18,7 @@ export class LockQueue {
   /** The parent's path with a trailing slash, so that the keys of a subtree sort together. */
   readonly key: string;
   readonly entries = new Map<string, LockEntry>();
+  readonly #counts = new Map<LockKind, number>();
   #sorted: LockEntry[] | undefined;
   #isShuffled = false;
   #lastSequence = 0;
@@ -57,7 +59,13 @@ export class LockQueue {
     return this.entries.values().next().value?.mode === 'permit';
   }
 
+  get kinds(): LockKind[] {
+    return [...this.#counts].flatMap(([kind, count]) => (count > 0 ? kind : []));
+  }
+
   add(entry: LockEntry): void {
+    this.delete(entry.path);
+    this.#counts.set(entry.kind, (this.#counts.get(entry.kind) ?? 0) + 1);
     this.#isShuffled ||= entry.sequence < this.#lastSequence;
     this.#lastSequence = Math.max(this.#lastSequence, entry.sequence);
     this.entries.set(entry.path, entry);
@@ -65,6 +73,10 @@ export class LockQueue {
   }
 
   delete(path: string): void {
-    if (this.entries.delete(path)) this.#sorted = undefined;
+    const entry = this.entries.get(path);
+    if (entry === undefined) return;
+    this.entries.delete(path);
+    this.#counts.set(entry.kind, this.#counts.get(entry.kind)! - 1);
+    this.#sorted = undefined;
   }
 }

@@ -1,4 +1,5 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
+import { conflictNote } from '@zkl/client-sdk/internal';
 import { showName } from '../../output/bytes.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
@@ -30,7 +31,8 @@ export const inspectCommands: readonly CommandSpec[] = [
     summary: 'show the holders and waiters of the locks at or below a path',
     teaches:
       'Lists the locks, read-write locks, semaphores and leader elections of the SDK, Curator and ' +
-      'kazoo, which it recognizes by the names of their ephemeral znodes. A holder is silent if it ' +
+      'kazoo, which it recognizes by the names of their ephemeral znodes, and the holders of the ' +
+      'redlock adapter. It warns if kinds that ignore each other share a path. A holder is silent if it ' +
       'has missed a heartbeat. Client names and addresses need the right observe. To free a lock, ' +
       "end its holder's session with `zkl sessions end ID`: deleting the holder's znode lets the next " +
       'waiter start while the holder may still be running. This command needs no quorum.',
@@ -101,6 +103,10 @@ async function locks(context: Context, [path = '/']: readonly string[], options:
     return [
       formatLocks(items, output.style, output.columns),
       `${countOf(items.length, 'lock', 'locks')}${more ? '; there may be more: see --limit' : ''}`,
+      ...items.flatMap((lock) => {
+        const note = conflictNote(lock);
+        return note === undefined ? [] : output.style.bad(`${showName(lock.path)}: ${note}`);
+      }),
       ...deadlocks.map((paths) =>
         output.style.bad(
           `possible deadlock: a holder of each of these locks waits for another: ${paths.map(showName).join(', ')}`,

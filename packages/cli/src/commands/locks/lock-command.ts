@@ -1,5 +1,5 @@
 import { isZklError } from '@zkl/client-sdk';
-import type { Holding } from '@zkl/client-sdk/recipes/lock';
+import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { showName } from '../../output/bytes.js';
@@ -80,16 +80,16 @@ async function acquire(context: Context, path: string, options: Options): Promis
       { ...context, signal },
       options,
       async (session) => {
-        // The write lock and a plain `Lock` on the same path also exclude each other.
-        const lock = new ReadWriteLock(session, path);
+        // Curator's mutex waits for a plain `Lock`, but ignores a `ReadWriteLock`.
+        const [lock, shared] = [new Lock(session, path), new ReadWriteLock(session, path)];
         if (options.wait !== undefined) {
           // --wait does not limit this attempt, because even a free lock takes a round trip.
           const once = { signal: context.signal };
-          const holding = await (isShared ? lock.tryAcquireRead(once) : lock.tryAcquireWrite(once));
+          const holding = await (isShared ? shared.tryAcquireRead(once) : lock.tryAcquire(once));
           if (holding !== undefined) return holding;
           isTaken = true;
         }
-        return isShared ? lock.acquireRead({ signal }) : lock.acquireWrite({ signal });
+        return isShared ? shared.acquireRead({ signal }) : lock.acquire({ signal });
       },
       (reason) => {
         isTaken = false;

@@ -1,4 +1,5 @@
 import type { LockEntry, LockInfo, LockMode, SessionInfo } from '@zkl/client-sdk/inspect';
+import { conflictNote } from '@zkl/client-sdk/internal';
 import { BookOpen, Crown, LayoutGrid, Lock, Ticket, TriangleAlert, type IconNode } from 'lucide';
 import { useState } from 'preact/hooks';
 import { count, duration, escapeControls, hex, plural } from '../format.js';
@@ -140,11 +141,17 @@ export function LockItem({ lock, problem, waitsFor, nowMs, onEnd }: LockItemProp
             <small>
               {(entry.mode === 'read' || entry.mode === 'write') && `${entry.mode} · `}
               waiting {duration(nowMs - entry.createdAtMs)}
+              <EntryData entry={entry} />
             </small>
           </li>
         ))}
         <More lock={lock} total={waiterCount} />
       </ol>
+      {lock.conflictingKinds && (
+        <p class="lock-conflict bad">
+          <Icon of={TriangleAlert} /> {conflictNote(lock)}
+        </p>
+      )}
     </li>
   );
 }
@@ -156,8 +163,22 @@ const More = ({ lock, total }: { readonly lock: LockInfo; readonly total: number
     </li>
   );
 
+const DATA_CHARS_SHOWN = 60;
+
+function EntryData({ entry: { data } }: { readonly entry: LockEntry }) {
+  if (data === undefined || data.length === 0) return null;
+  const text = escapeControls(new TextDecoder().decode(data));
+  return (
+    <span class="entry-data" title={text}>
+      {' · '}
+      {text.length > DATA_CHARS_SHOWN ? `${text.slice(0, DATA_CHARS_SHOWN)}…` : text}
+    </span>
+  );
+}
+
 /** Without the right `observe`, a caller learns only the session id. */
 function ClientName({ entry: { session, sessionId } }: { readonly entry: LockEntry }) {
+  if (sessionId === 0n) return <code>redlock</code>;
   if (session === undefined) return <code>session {hex(sessionId)}</code>;
   const label = clientLabel(session);
   return (
@@ -178,6 +199,7 @@ function Holder({ entry, nowMs, onEnd }: Pick<LockItemProps, 'nowMs' | 'onEnd'> 
       </div>
       <small>
         fencing token {String(token)} · requested {duration(nowMs - createdAtMs)} ago
+        <EntryData entry={entry} />
       </small>
       {session && onEnd && mayInCluster('operate') && (
         <button class="small" aria-label={`End session of ${clientLabel(session)}`} onClick={() => onEnd(session)}>

@@ -24,7 +24,7 @@ export interface LockQuery extends Pick<ListLocksOptions, 'contended' | 'contain
 }
 
 /** From the most urgent to the least. */
-const PROBLEMS = ['deadlock', 'silent', 'stuck'] as const;
+const PROBLEMS = ['deadlock', 'conflict', 'silent', 'stuck'] as const;
 
 export interface LockRow {
   readonly lock: LockInfo;
@@ -119,7 +119,12 @@ function diagnose(locks: readonly LockInfo[], nowMs: number | undefined): LockRo
       .get(lock)
       ?.find((other) => other !== lock && other.waiters.some((w) => isHolder(w.sessionId)));
     const isSilent = lock.holders.some(({ session }) => session?.silent === true || session?.ending === true);
-    const has = { deadlock: awaited !== undefined, silent: isSilent, stuck: isStuckHandover(lock, nowMs) };
+    const has = {
+      conflict: lock.conflictingKinds !== undefined,
+      deadlock: awaited !== undefined,
+      silent: isSilent,
+      stuck: isStuckHandover(lock, nowMs),
+    };
     return { lock, problem: PROBLEMS.find((problem) => has[problem]), waitsFor: awaited?.path };
   });
   const rank = ({ lock, problem }: LockRow): number =>

@@ -13,6 +13,7 @@ import { toConnectError } from '../rpc/connect-error.js';
 import { permitOf } from '../rpc/rpc-call.js';
 import { EventLoopBudget } from './event-loop-budget.js';
 import type { HistorySource } from './history-service.js';
+import { listRedlocks } from './list-redlocks.js';
 import { overviewCall, type OverviewDependencies } from './overview.js';
 import { pathFailure } from './request-checks.js';
 
@@ -103,20 +104,30 @@ class Inspector {
       if (progress === 'ready') break;
     }
     const mayRead = (at: string): boolean => permit?.allows(NEEDS.locks, at) ?? true;
-    const page = index.list({ ...request, path, locksMax: pageSize || 50, entriesMax: entriesMax || 10, mayRead });
+    const locksMax = pageSize || 50;
+    const page = index.list({ ...request, path, locksMax, entriesMax: entriesMax || 10, mayRead });
     const locks = page.locks.map((lock) => ({
       ...lock,
       isElection: isElection(unary.state, lock),
       holders: lock.holders.map(this.#toEntry),
       waiters: lock.waiters.map(this.#toEntry),
     }));
+    const rest =
+      page.next === '' && !request.contended
+        ? listRedlocks(unary.state, { ...request, path }, locksMax - locks.length)
+        : { locks: [], next: page.next };
     const entries =
       permit?.allows(NEEDS.clients) === false ? [] : locks.flatMap((lock) => [...lock.holders, ...lock.waiters]);
     await this.#steps.take(1);
     const sessions = await this.#describe(this.#find(entries.map(({ sessionId }) => sessionId)), 0, permit);
     // Encoding the response is the longest step.
     await this.#steps.take(1);
-    return create(p.ListLocksResponseSchema, { header, locks, nextCursor: page.next, sessions });
+    return create(p.ListLocksResponseSchema, {
+      header,
+      locks: [...locks, ...rest.locks],
+      nextCursor: rest.next,
+      sessions,
+    });
   }
 
   async describeZnode({ path }: p.DescribeZnodeRequest, context: HandlerContext): Promise<p.DescribeZnodeResponse> {
