@@ -1,5 +1,7 @@
 /** What no lock on one Redis can promise. */
 // @module-tag stepped-clock
+import { acquireLease } from '@zkl/client-sdk';
+import { Inspector } from '@zkl/client-sdk/inspect';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { ExecutionError, Redlock } from './index.js';
@@ -108,4 +110,44 @@ it('is refused without a list of resources', async () => {
 
 it.each([[[]], [['a', 'b']], [{}], [undefined]])('is refused without one client: %o', (clients) => {
   expect(() => new Redlock(clients as never)).toThrow('needs exactly one client from @zkl/client-sdk');
+});
+
+it('the writes of an acquisition do not grow with the number of waiters', async () => {
+  const client = cluster.client();
+  const before = await client.put('/mark', '');
+  const turns = Array.from({ length: 50 }, async () => {
+    const lock = await new Redlock(client, forEver).acquire(['busy'], 60_000);
+    await lock.release();
+  });
+  await Promise.all(turns);
+  expect((await client.put('/mark', '')).zxid - before.zxid).toBeLessThan(50 * 5);
+});
+
+it('a waiter that gives up, or that needs another resource too, does not delay those behind it', async () => {
+  const redlock = new Redlock(cluster.client(), forEver);
+  const take = (...resources: string[]) => redlock.acquire(resources, 600_000);
+  const giveUp = () => expect(redlock.acquire(['a'], 1_000, { retryCount: 1 })).rejects.toBeInstanceOf(ExecutionError);
+  const [a, b] = [await take('a'), await take('b')];
+  const [first, both, single, last] = [giveUp(), take('a', 'b'), take('a'), giveUp()];
+  await Promise.all([first, last]);
+  await a.release();
+  await (await single).release();
+  await b.release();
+  await (await both).release();
+});
+
+it('the inspector lists held resources with their tokens, page by page after the other locks', async () => {
+  await cluster.client().create('/listed');
+  const client = cluster.client({ chroot: '/listed' });
+  const lock = await (await new Redlock(client).acquire(['a', 'b'], 60_000)).extend(90_000);
+  await client.put('/redlock/lock-not-a-lock', '1 x');
+  await acquireLease(client, '/z', { ttlMs: 60_000 });
+  const inspector = new Inspector(client);
+  const first = await inspector.listLocks('/', { pageSize: 2 });
+  const second = await inspector.listLocks('/', { cursor: first.next });
+  const holders = [{ sessionId: 0n, token: BigInt(lock.value) }];
+  expect(first.locks).toMatchObject([{ path: '/z' }, { path: '/redlock/lock-a', holders }]);
+  expect(second).toMatchObject({ locks: [{ path: '/redlock/lock-b', holders }], next: undefined });
+  expect(await inspector.listLocks('/redlock/lock-b')).toEqual(second);
+  expect((await inspector.listLocks('/', { contended: true })).locks).toEqual([]);
 });

@@ -14,6 +14,7 @@
 import { isZklError, type CallOptions, type Client, type GetResult, type Transaction } from '@zkl/client-sdk';
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
+import { LocalQueues, type LocalEntry } from './local-queues.js';
 import { drainOf, outsideTasks } from '@zkl/client-sdk/internal';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
@@ -52,13 +53,22 @@ type Attempt = { readonly token: bigint; readonly taken: string | undefined };
 type LeaseClient = Pick<Client, 'create' | 'get' | 'transaction' | 'watch'>;
 
 export class Leases {
+  static readonly #byClient = new WeakMap<LeaseClient, Leases>();
+  readonly #queues = new LocalQueues();
   readonly #client: LeaseClient;
   /**
    * For each resource that was found held: its mzxid, and when this client first saw that mzxid.
    */
   readonly #seen = new Map<string, { readonly mzxid: bigint; readonly at: number }>();
 
-  constructor(client: LeaseClient) {
+  /** Applications may create a `Redlock` for each request, so its waiters are kept by client. */
+  static of(client: LeaseClient): Leases {
+    const leases = Leases.#byClient.get(client) ?? new Leases(client);
+    Leases.#byClient.set(client, leases);
+    return leases;
+  }
+
+  private constructor(client: LeaseClient) {
     this.#client = client;
   }
 
@@ -73,15 +83,31 @@ export class Leases {
     const drain = drainOf(this.#client);
     using wait = drain.wait();
     const undo = ({ token, taken }: Attempt): unknown => taken === undefined && this.release({ resources, token });
-    for (;;) {
-      const since = Date.now();
-      const { token, taken } = await drain.acquire(wait.signal, () => this.#tryTake(batches, ttlOf(durationMs)), undo);
-      if (taken === undefined) return { resources, token, since };
-      const leftMs = endsAt - performance.now();
-      if (leftMs <= 0) {
-        throw new Taken(`Another client holds the lock on "${resources.find((name) => pathOf(name) === taken)}".`);
+    let entry: LocalEntry | undefined;
+    try {
+      for (;;) {
+        const since = Date.now();
+        const { token, taken } = await drain.acquire(
+          wait.signal,
+          () => this.#tryTake(batches, ttlOf(durationMs)),
+          undo,
+        );
+        if (taken === undefined) return { resources, token, since };
+        const leftMs = endsAt - performance.now();
+        if (leftMs <= 0) {
+          throw new Taken(`Another client holds the lock on "${resources.find((name) => pathOf(name) === taken)}".`);
+        }
+        // Waiting in one queue at a time, a call never delays others for a resource that is free.
+        if (entry?.path !== taken) {
+          entry?.leave();
+          entry = this.#queues.join(taken);
+        }
+        using limit = joinSignals([wait.signal], Math.min(leftMs, TIMEOUT_MS_MAX));
+        await entry.untilFirst(limit.signal);
+        if (!limit.signal.aborted) await outsideTasks(() => this.#untilFree(taken, limit.signal));
       }
-      await outsideTasks(() => this.#untilFree(taken, leftMs, wait.signal));
+    } finally {
+      entry?.leave();
     }
   }
 
@@ -221,8 +247,8 @@ export class Leases {
     }
   }
 
-  /** Waits until the resource is released, its lease is overdue, or `waitMs` has passed. */
-  async #untilFree(path: string, waitMs: number, stop: AbortSignal): Promise<void> {
+  /** Waits until the resource is released, its lease is overdue, or `stop` is aborted. */
+  async #untilFree(path: string, stop: AbortSignal): Promise<void> {
     const node = await this.#read(path);
     if (node === undefined) return;
     const { czxid, mzxid } = node.stat;
@@ -231,7 +257,7 @@ export class Leases {
       await this.#remove(path, { mzxid });
       return;
     }
-    using limit = joinSignals([stop], Math.min(overMs, waitMs));
+    using limit = joinSignals([stop], Math.min(overMs, TIMEOUT_MS_MAX));
     for await (const _ of this.#client.watch(path, { types: ['deleted'], from: node.zxid, signal: limit.signal }))
       return;
   }

@@ -56,7 +56,7 @@ export class Redlock extends EventEmitter {
     this.#client = oneClient(clients);
     this.clients = new Set([this.#client]);
     this.settings = withSettings(DEFAULTS, settings);
-    this.#leases = new Leases(this.#client);
+    this.#leases = Leases.of(this.#client);
   }
 
   /** Closes the client, which first waits for the running functions of `using`. */

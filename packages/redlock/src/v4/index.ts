@@ -90,7 +90,7 @@ export class Redlock extends EventEmitter {
     const client = oneClient(clients);
     this.servers = [client];
     this.#settings = withSettings(DEFAULTS, options);
-    this.#leases = new Leases(client);
+    this.#leases = Leases.of(client);
   }
 
   /** Closes the client. */
