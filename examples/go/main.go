@@ -21,27 +21,37 @@ func main() {
 	}
 }
 
-func run(ctx context.Context, command, path string) error {
-	client, err := Dial(strings.Split(os.Getenv("ZKL_ENDPOINTS"), ","))
+func workUnderLock(ctx context.Context, endpoints []string, path string) error {
+	steps, err := strconv.Atoi(os.Args[3])
 	if err != nil {
 		return err
 	}
-	if command == "lock" {
-		steps, err := strconv.Atoi(os.Args[3])
-		if err != nil {
-			return err
-		}
-		return WithLock(ctx, client.conns, path, func(token uint64, held func() bool) {
-			for step := 0; step < steps; step++ {
-				nowMs := time.Now().UnixMilli()
-				if !held() {
-					fmt.Println("lost the lock")
-					return
-				}
-				fmt.Println("working with token", token, "at", nowMs)
-				time.Sleep(50 * time.Millisecond)
+	locker, err := NewLocker(endpoints, os.Getenv("ZKL_CA_FILE"), os.Getenv("ZKL_TOKEN"))
+	if err != nil {
+		return err
+	}
+	defer locker.Close()
+	return locker.WithLock(ctx, path, func(ctx context.Context, lease *Lease) error {
+		for step := 0; step < steps && ctx.Err() == nil; step++ {
+			nowMs := time.Now().UnixMilli()
+			if !lease.Held() {
+				return ErrLockLost
 			}
-		})
+			fmt.Println("working with token", lease.Token, "at", nowMs)
+			time.Sleep(50 * time.Millisecond)
+		}
+		return ctx.Err()
+	})
+}
+
+func run(ctx context.Context, command, path string) error {
+	endpoints := strings.Split(os.Getenv("ZKL_ENDPOINTS"), ",")
+	if command == "lock" {
+		return workUnderLock(ctx, endpoints, path)
+	}
+	client, err := Dial(endpoints)
+	if err != nil {
+		return err
 	}
 	if command == "watch" {
 		return Watch(ctx, client, path, func(_ uint64, znodes Znodes) bool {

@@ -12,6 +12,9 @@ type bearer string
 
 func (token bearer) RequireTransportSecurity() bool { return true }
 func (token bearer) GetRequestMetadata(context.Context, ...string) (map[string]string, error) {
+	if token == "" {
+		return nil, nil
+	}
 	return map[string]string{"authorization": "Bearer " + string(token)}, nil
 }
 

@@ -1,34 +1,162 @@
-# lock.py
-import contextlib, http.client, json, os, threading, time, urllib.request, uuid
-servers = os.environ["ZKL_ENDPOINTS"].split(",")
+"""A lock on zkl's LockService, with only the standard library.
 
-def call(method, **body):
-    for _ in range(100):
-        url, sent = f"http://{servers[0]}/zkl.v1.LockService/{method}", time.monotonic()
-        request = urllib.request.Request(url, json.dumps(body).encode(), {"content-type": "application/json"})
+ZKL_ENDPOINTS  the servers, as host:port or https://host:port, with commas
+ZKL_CA_FILE    turns TLS on, and names the CA of the servers' certificates
+ZKL_TOKEN      a bearer token
+"""
+
+import base64
+import contextlib
+import http.client
+import json
+import logging
+import os
+import random
+import ssl
+import threading
+import time
+import uuid
+
+TTL_MS = 10000
+# One Acquire waits this long. Its server keeps the queue entry alive meanwhile.
+WAIT_MS = 2 * TTL_MS
+# A server that takes this much longer to respond is given up for the next.
+RESPONSE_S = 2
+# How long a waiter retries while no server completes its call.
+OUTAGE_S = 60
+# 502 and 504 come from proxies.
+RETRYABLE = (429, 502, 503, 504)
+
+log = logging.getLogger("zkl.lock")
+
+
+class LockError(Exception):
+    """The cluster refused a call, or was unavailable."""
+
+
+class LockLost(LockError):
+    """The lock ended during the work, which may have overlapped with another's."""
+
+
+class Servers:
+    """Repeats a call on one server after the other, which is always safe."""
+
+    def __init__(self):
+        self.endpoints = os.environ["ZKL_ENDPOINTS"].split(",")
+        self.current = 0
+        self.ca_file = os.environ.get("ZKL_CA_FILE")
+        self.headers = {"content-type": "application/json"}
+        if token := os.environ.get("ZKL_TOKEN"):
+            self.headers["authorization"] = f"Bearer {token}"
+
+    def call(self, method, body, retry_s):
+        """Returns the response, and the time until which the lock is held."""
+        wait_s = body.get("waitMs", 0) / 1000
+        deadline = time.monotonic() + wait_s + retry_s
+        backoff_s = 0.1
+        problem = "no time was left"
+        while (sent := time.monotonic()) < deadline:
+            endpoint = self.endpoints[self.current]
+            timeout_s = min(wait_s + RESPONSE_S, deadline - sent)
+            try:
+                status, text = self._post(endpoint, method, body, timeout_s)
+                if status == 200:
+                    reply = json.loads(text)
+                    return reply, sent + reply.get("validMs", 0) / 1000
+                problem = f"HTTP {status}: {text!r}"
+                if status not in RETRYABLE:
+                    raise LockError(f"{method} was refused with {problem}")
+            except (OSError, http.client.HTTPException, json.JSONDecodeError) as error:
+                problem = repr(error)
+            log.warning("%s failed on %s: %s", method, endpoint, problem)
+            self.current = (self.current + 1) % len(self.endpoints)
+            time.sleep(random.uniform(backoff_s / 2, backoff_s))
+            backoff_s = min(2 * backoff_s, 1)
+        raise LockError(f"no server completed {method}: {problem}")
+
+    def _post(self, endpoint, method, body, timeout_s):
+        scheme, _, address = endpoint.strip().rpartition("://")
+        if self.ca_file or scheme in ("https", "zkls"):
+            tls = ssl.create_default_context(cafile=self.ca_file)
+            connection = http.client.HTTPSConnection(address, timeout=timeout_s, context=tls)
+        else:
+            connection = http.client.HTTPConnection(address, timeout=timeout_s)
+        with contextlib.closing(connection):
+            path = f"/zkl.v1.LockService/{method}"
+            connection.request("POST", path, json.dumps(body), self.headers)
+            response = connection.getresponse()
+            return response.status, response.read().decode(errors="replace")
+
+
+class Lease:
+    """One acquisition of a lock."""
+
+    def __init__(self, path):
+        self.path = path
+        self.servers = Servers()
+        self.secret = None
+        self.valid_until = 0
+        self.ended = threading.Event()
+
+    def acquire(self, data):
+        """Waits for the lock, and returns the fencing token."""
+        request = {
+            "path": self.path,
+            "id": str(uuid.uuid4()),
+            "ttlMs": TTL_MS,
+            "data": base64.b64encode(data.encode()).decode(),
+            "keepPlace": True,
+            # The first call returns at once, with the lease that leaves the queue at Ctrl-C.
+            "waitMs": 0,
+        }
+        while True:
+            reply, self.valid_until = self.servers.call("Acquire", request, OUTAGE_S)
+            self.secret = reply.get("lease")
+            # A response that was delayed leaves too little time. A repeat renews the lease.
+            if reply["acquired"] and self._left_s() > TTL_MS / 1000 / 3:
+                return int(reply["token"])
+            request["waitMs"] = WAIT_MS
+
+    def held(self):
+        if self._left_s() <= 0:
+            self.ended.set()
+        return not self.ended.is_set()
+
+    def keep_renewing(self):
         try:
-            reply = json.load(urllib.request.urlopen(request, timeout=2))
-            return {**reply, "end": sent + reply.get("validMs", 0) / 1000}
-        except (OSError, http.client.HTTPException) as error:
-            if getattr(error, "code", 503) not in (429, 503):
-                raise RuntimeError(error.read().decode())
-        servers[:] = servers[1:] + servers[:1]
-        time.sleep(0.1)
-    raise TimeoutError(f"no server completed {method}")
+            while not self.ended.wait(self._left_s() / 4):
+                request = {"lease": self.secret}
+                _, self.valid_until = self.servers.call("Renew", request, self._left_s())
+        except LockError as error:
+            if not self.ended.is_set():
+                self.ended.set()
+                log.error("lost the lock %s: %s", self.path, error)
+
+    def release(self):
+        self.ended.set()
+        try:
+            if self.secret:
+                self.servers.call("Release", {"lease": self.secret}, TTL_MS / 1000)
+        except LockError as error:
+            log.warning("%s may stay locked until its TTL has passed: %s", self.path, error)
+
+    def _left_s(self):
+        return self.valid_until - time.monotonic()
+
 
 @contextlib.contextmanager
-def lock(path):  # Yields the fencing token, and a function that says whether the lock is still held.
-    key, held, done = str(uuid.uuid4()), {"end": 0}, threading.Event()
-    while held["end"] < time.monotonic() + 3:
-        held = call("Acquire", path=path, id=key, ttlMs=10000, waitMs=1000, keepPlace=True)
-    def renew():
-        with contextlib.suppress(Exception):
-            while not done.wait(2):
-                held.update(call("Renew", lease=held["lease"]))
-        done.set()
-    threading.Thread(target=renew, daemon=True).start()
+def lock(path, data=""):
+    """Waits for a lock. Yields its fencing token, and a function that says if it is still held.
+
+    Other contenders and `zkl locks` see `data`. Raises LockError if the lock cannot be acquired,
+    and LockLost after a block during which it was lost.
+    """
+    lease = Lease(path)
     try:
-        yield int(held["token"]), lambda: not done.is_set() and time.monotonic() < held["end"]
+        token = lease.acquire(data)
+        threading.Thread(target=lease.keep_renewing, daemon=True).start()
+        yield token, lease.held
+        if not lease.held():
+            raise LockLost(f"lost the lock {path} before the work had finished")
     finally:
-        done.set()
-        call("Release", lease=held["lease"])
+        lease.release()

@@ -96,3 +96,20 @@ test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holde
   await next.resume();
   expect((await db.query('SELECT balance FROM accounts')).rows).toEqual([{ balance: '110' }]);
 });
+
+test('the TTL lock of docs/locks.md obeys only its owner, and expires with its changed TTL', async () => {
+  await using cleanup = new Cleanup();
+  const client = (await startCluster(cleanup, 1)).client();
+  type TtlLock = Record<'acquire' | 'extend' | 'release', (ttlMs?: number) => Promise<boolean>>;
+  const { ttlLock } = (await import(fileOf('docs/locks.md', '// ttl-lock.ts'))) as {
+    ttlLock: (client: Client, key: string, owner: string) => TtlLock;
+  };
+  const [a, b] = [ttlLock(client, '../cart/7', 'a'), ttlLock(client, '../cart/7', 'b')];
+  const hourMs = 3_600_000;
+  expect(await a.acquire(hourMs)).toBe(true);
+  expect([await b.acquire(hourMs), await b.extend(1), await b.release()]).toEqual([false, false, false]);
+  expect(await a.extend(50)).toBe(true);
+  await until('the lock to expire', () => b.acquire(hourMs));
+  expect([await a.extend(hourMs), await a.release(), await b.release()]).toEqual([false, false, true]);
+  expect([await b.extend(hourMs), await a.acquire(hourMs)]).toEqual([false, true]);
+});

@@ -1,4 +1,4 @@
-// The documented locks in shell, Python and Go contend with `withLock` while processes fail.
+// The documented locks in Python and Go contend with `withLock` while processes fail.
 import { join } from 'node:path';
 import { build } from 'esbuild';
 import { expect, test } from 'vitest';
@@ -13,7 +13,6 @@ const TTL_MS = 5_000;
 
 /** Each prints the times at which it considered the lock held, for about a second. */
 const PROGRAMS = {
-  shell: `bash -x lock.sh /lock sh -c 'for i in 1 2 3 4 5; do echo "working with token $ZKL_FENCING_TOKEN at $(date +%s%3N)"; sleep 0.2; done'`,
   python: 'python3 work.py /lock 20',
   go: './app lock /lock 20',
   sdk: '"$NODE" sdk.cjs',
@@ -40,11 +39,7 @@ function holdOf({
   command,
 }: Run): { name: string; output: string; token: bigint; fromMs: number; toMs: number }[] {
   const output = command.output();
-  // The shell's command does not know when the lease ends, but the script's trace shows it.
-  // Release sets the variable too, to a time at which the lease may be long over.
-  const ends = [...output.split('+ call Release')[0]!.matchAll(/\+ end=(\d+)/g)].map(([, ms]) => Number(ms));
-  const endMs = name === 'shell' ? Math.max(...ends) : Infinity;
-  const steps = [...output.matchAll(/token (\d+) at (\d+)\n/g)].filter(([, , ms]) => Number(ms) < endMs);
+  const steps = [...output.matchAll(/token (\d+) at (\d+)\n/g)];
   const [first, last] = [steps[0], steps.at(-1)];
   return first && last
     ? [{ name, output, token: BigInt(first[1]!), fromMs: Number(first[2]), toMs: Number(last[2]) }]
@@ -52,12 +47,12 @@ function holdOf({
 }
 
 test.skipIf(!hasTools)(
-  `four languages share a lock through ${FAULTS} killed or paused servers and holders`,
+  `three languages share a lock through ${FAULTS} killed or paused servers and holders`,
   { timeout: 1_200_000 },
   async ({ annotate }) => {
     await using cleanup = new Cleanup();
     const project = await buildExamples(cleanup);
-    await project.run(`sed -i s/10000/${TTL_MS}/ lock.sh lock.py lock.go && go build -o app .`);
+    await project.run(`sed -i s/10000/${TTL_MS}/ lock.py lock.go && go build -o app .`);
     const outfile = join(project.directory, 'sdk.cjs');
     await build({
       stdin: { contents: SDK_PROGRAM, resolveDir: ROOT },
@@ -90,7 +85,7 @@ test.skipIf(!hasTools)(
     };
     for (let fault = 0; fault < FAULTS; fault++) {
       const round = Math.floor(fault / 4);
-      const { command } = await nextHolder(fault % 2 === 0 ? undefined : Object.keys(PROGRAMS)[round % 4]);
+      const { command } = await nextHolder(fault % 2 === 0 ? undefined : Object.keys(PROGRAMS)[round % 3]);
       const leader = await cluster.untilLeader();
       const id = round % 3 === 2 ? (leader % 3) + 1 : leader;
       if (fault % 4 === 0) {

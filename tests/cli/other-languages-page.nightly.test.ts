@@ -1,5 +1,7 @@
 // Runs the programs of docs/other-languages.md and the Python and Go examples through failures.
+import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
+import { createServer } from 'node:http';
 import { join } from 'node:path';
 import { acquireLease, type Client } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
@@ -7,11 +9,23 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startCluster, type Cluster } from '../support/cluster.js';
 import { PATIENCE_MS, until } from '../support/until.js';
-import { readPage, type Command, type Project } from './follow-page.js';
+import { blocksOf, readPage, type Command, type Project } from './follow-page.js';
 import { buildExamples, hasTools } from './language-examples.js';
 
 const JOINED = 'joined as ';
 const WORKING = 'working with token ';
+const RETRY_PROGRAM = `
+import sys, uuid, grpc
+from zkl.v1.lock_pb2 import AcquireRequest
+from zkl.v1.lock_pb2_grpc import LockServiceStub
+channel = grpc.insecure_channel(sys.argv[1], [("grpc.service_config", open("retry.json").read())])
+try:
+    for _ in range(3):
+        LockServiceStub(channel).Acquire(AcquireRequest(path="/retry", id=str(uuid.uuid4()), ttl_ms=5000))
+    print("OK")
+except grpc.RpcError as error:
+    print(error.code().name)
+`;
 
 const cleanup = new Cleanup();
 afterAll(() => cleanup[Symbol.asyncDispose]());
@@ -50,17 +64,40 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
 
   test('the page shows the files of the Python example', async () => {
     const page = await readPage('docs/other-languages.md');
-    for (const name of ['lock', 'client', 'watch'])
-      expect(page).toContain(await readPage(`examples/python/${name}.py`));
+    for (const name of ['client', 'watch']) expect(page).toContain(await readPage(`examples/python/${name}.py`));
   });
 
-  describe('the locks in shell, Python and Go', () => {
+  test('the retries of curl and gRPC fail over as the page says', async () => {
+    await using own = new Cleanup();
+    const minority = await startCluster(own, 2);
+    const [alone, down] = minority.endpoints;
+    await minority.kill([2]);
+    const config = blocksOf(await readPage('docs/other-languages.md')).find(({ language }) => language === 'json')!;
+    await project.save('retry.py', RETRY_PROGRAM);
+    const grpc = async (policy: string, first: string | undefined): Promise<string> => {
+      await project.save('retry.json', config.text.replace('round_robin', policy));
+      return project.run(`python3 retry.py ipv4:${first},${cluster.endpoints[0]}`);
+    };
+    expect(await grpc('pick_first', down)).toBe('OK\n');
+    expect(await grpc('pick_first', alone)).toBe('UNAVAILABLE\n');
+    for (const first of [down, alone]) expect(await grpc('round_robin', first)).toBe('OK\n');
+
+    // The addresses of one name share a port, so a second loopback address plays the bad server.
+    const { port } = cluster.server(1).address;
+    const bad = createServer((_, response) => response.writeHead(503).end()).listen(port, '127.0.0.2');
+    own.add(() => void bad.close());
+    await once(bad, 'listening');
+    const curl = `curl -sSf --noproxy zkl --retry 2 --resolve zkl:${port}:127.0.0.2,127.0.0.1 zkl:${port}/zkl.v1.ZnodeService/Get --json '{"path": "/"}'`;
+    await project.run(`! ${curl} # prints: 503`);
+    await once(bad.close(), 'close');
+    await project.run(curl);
+  });
+
+  describe('the locks in Python and Go', () => {
     const startAll = (parent: string, endpoints: readonly string[]): Command[] =>
-      [
-        `bash lock.sh ${parent}/shell sh -c 'echo "${WORKING}"; exec sleep 600'`,
-        `python3 work.py ${parent}/python 12000`,
-        `./app lock ${parent}/go 12000`,
-      ].map((line) => project.start(`ZKL_ENDPOINTS=${endpoints.join(',')} exec ${line}`));
+      [`python3 work.py ${parent}/python 12000`, `./app lock ${parent}/go 12000`].map((line) =>
+        project.start(`ZKL_ENDPOINTS=${endpoints.join(',')} exec ${line}`),
+      );
 
     test('outlast their TTL while each server is killed, and are released at Ctrl-C', async () => {
       const holders = startAll('/kept', cluster.endpoints);
@@ -69,13 +106,11 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
       await killEachServer(() => client.put('/tick', ''));
       await untilQueued('/unrenewed', 0);
       const entries = () =>
-        Promise.all(
-          ['shell', 'python', 'go'].map(async (name) => (await client.exists(`/kept/${name}`))?.numChildren ?? 0),
-        );
-      expect(await entries()).toEqual([1, 1, 1]);
+        Promise.all(['python', 'go'].map(async (name) => (await client.exists(`/kept/${name}`))?.numChildren ?? 0));
+      expect(await entries()).toEqual([1, 1]);
       for (const holder of holders) holder.kill('SIGINT');
       await Promise.all(holders.map(({ exited }) => exited));
-      expect(await entries()).toEqual([0, 0, 0]);
+      expect(await entries()).toEqual([0, 0]);
     });
 
     test('give up without any response from the cluster', async () => {
@@ -84,6 +119,25 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
       for (const holder of holders) await holder.printed(WORKING);
       proxy.muted = true;
       for (const holder of holders) await holder.printed('lost the lock');
+    });
+
+    test('report a server that fails, leave the queue at Ctrl-C, and fail if the lock is lost', async () => {
+      await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+      proxy.muted = true;
+      const holders = startAll('/lost', [proxy.address, ...cluster.endpoints]);
+      for (const holder of holders) {
+        await holder.printed(WORKING);
+        expect(holder.output()).toContain(`Acquire failed on ${proxy.address}`);
+      }
+      const waiters = startAll('/lost', cluster.endpoints);
+      for (const name of ['python', 'go']) await untilQueued(`/lost/${name}`, 2);
+      for (const waiter of waiters) waiter.kill('SIGINT');
+      for (const name of ['python', 'go']) await untilQueued(`/lost/${name}`, 1);
+      await client.deleteRecursive('/lost');
+      for (const holder of holders) {
+        expect(await holder.exited).toBe(1);
+        expect(holder.output()).toContain('lost the lock');
+      }
     });
 
     test('exit on an error that is not retryable', async () => {
@@ -207,6 +261,10 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
 
     const read = (name: string): Promise<string> => readFile(join(project.directory, name), 'utf8');
     const credentials = `".zkl/tls/ca.pem", "${(await read('app.token')).trim()}"`;
+    for (const program of ['python3 work.py', './app lock'])
+      await project.run(
+        `env ZKL_CA_FILE=.zkl/tls/ca.pem ZKL_TOKEN=$(cat app.token) ${program} /tls 1 # prints: ${WORKING}`,
+      );
     const python = (await read('client.py')).replace(
       /grpc\.insecure_channel\(.*?\)/,
       `secure_channel(each, options, ${credentials})`,
