@@ -50,9 +50,9 @@ const LEARNER = [
   },
   {
     file: 'core/learner.ts',
-    text: `    if (from === this.leader && attempt === this.attempt) this.#progress();`,
+    text: `    if (from !== this.leader || attempt !== this.attempt) return;`,
     planted: `    const told = planted('snapshot-progress-misread') ? from : attempt;
-    if (from === this.leader && told === this.attempt) this.#progress();`,
+    if (from !== this.leader || told !== this.attempt) return;`,
   },
   {
     file: 'core/learner.ts',
@@ -112,9 +112,8 @@ const LEADER = [
   },
   {
     file: 'core/leader.ts',
-    text: `    if (this.#barriers.openNext(`,
-    planted: `    if (planted('read-without-quorum')) this.#barriers.openNext(this.#ctx.committed);
-    else if (this.#barriers.openNext(`,
+    text: `this.#ctx.committed, this.#pingAll)`,
+    planted: `this.#ctx.committed, planted('read-without-quorum') ? () => 0 : this.#pingAll)`,
   },
   {
     file: 'core/leader.ts',
@@ -434,10 +433,45 @@ const LIVENESS = [
     if (planted('bad-disk-keeps-clients')) return undefined;`,
   },
   {
-    file: 'core/disk-health.ts',
-    text: `  get hasStopped(): boolean {`,
-    planted: `  get hasStopped(): boolean {
-    if (planted('bad-disk-keeps-clients')) return false;`,
+    file: 'core/consensus-core.ts',
+    text: `      case 'receiving':`,
+    planted: `      case 'receiving':
+        if (planted('only-messages-count')) return;`,
+  },
+  {
+    file: 'core/learner.ts',
+    text: `waitedTicks < transferTicksMaxOf(ticks)`,
+    planted: `(planted('slow-leader-stays') || waitedTicks < transferTicksMaxOf(ticks))`,
+  },
+  {
+    file: 'core/lag-detector.ts',
+    text: `  get #isProbeLate(): boolean {`,
+    planted: `  get #isProbeLate(): boolean {
+    if (planted('link-queue-unnoticed')) return false;`,
+  },
+  {
+    file: 'core/link-window.ts',
+    text: `  get freeBytes(): number {`,
+    planted: `  get freeBytes(): number {
+    if (planted('link-queue-unnoticed')) return Infinity;`,
+  },
+  {
+    file: 'core/learner.ts',
+    text: `  #onPing(message: Ping): void {`,
+    planted: `  #onPing(message: Ping): void {
+    if (planted('bad-disk-is-silent') && this.#ctx.disk.isOverdue) return;`,
+  },
+  {
+    file: 'core/leader-yield.ts',
+    text: `export function hasSlowLinks(ctx: CoreContext): boolean {`,
+    planted: `export function hasSlowLinks(ctx: CoreContext): boolean {
+  if (planted('congested-leader-stays')) return false;`,
+  },
+  {
+    file: 'core/leader-yield.ts',
+    text: `  if (!ctx.disk.isFailed) return false;`,
+    planted: `  if (!ctx.disk.isFailed) return false;
+  if (planted('leader-yields-to-slow-disks')) return true;`,
   },
   {
     file: 'core/attempt-timeouts.ts',

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import { endOf, weightOf, type Block } from './block.js';
 import { CoreContext } from './core-context.js';
 import { LearnerProgress } from './learner-progress.js';
+import { DEFAULT_TICKS } from './timing.js';
 import { ZXID_ZERO, type Zxid } from './zxid.js';
 
 const BYTES = 100;
@@ -52,7 +53,7 @@ function grow(ctx: CoreContext, blocks: number): void {
 }
 
 function learnerAt(counter: number): LearnerProgress {
-  const learner = new LearnerProgress(2, 1, 'voter', 1, 0);
+  const learner = new LearnerProgress(2, 1, 'voter', 1, { now: 0, ticks: DEFAULT_TICKS });
   learner.stage = 'sending';
   if (counter > 0) learner.onDurable({ epoch: 1, counter });
   return learner;

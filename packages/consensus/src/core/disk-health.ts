@@ -5,6 +5,7 @@
  * committed, but not durable here, proves that a quorum can write without this server.
  */
 
+import { weightOfAll } from './block.js';
 import type { PersistBatch } from './core-io.js';
 import { stallTicksOf, type Ticks } from './timing.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
@@ -18,8 +19,6 @@ const COMMITS_PER_WRITE_MAX = 6;
 const SYNCS_PER_HARD_STATE = 2;
 /** An idle server forgets a slow write after this many synchronization timeouts. */
 const SAMPLE_TIMEOUTS = 5;
-/** A disk has stopped once a write is overdue by this many synchronization timeouts. */
-const STOPPED_TIMEOUTS = 4;
 
 /** The clock and the log positions of a server. */
 export interface LogProgress {
@@ -34,7 +33,9 @@ export interface LogProgress {
 export class DiskHealth {
   readonly #log: LogProgress;
   /** The writes that are not durable yet, oldest first. */
-  readonly #writes: { readonly batch: number; readonly at: number; readonly syncs: number }[] = [];
+  readonly #writes: { readonly batch: number; readonly at: number; readonly syncs: number; readonly bytes: number }[] =
+    [];
+  #unwrittenBytes = 0;
   /** The end of the log at each tick at which it had grown, until that zxid is committed. */
   #uncommitted: { readonly zxid: Zxid; readonly at: number }[] = [];
   #committed: Zxid = ZXID_ZERO;
@@ -55,10 +56,13 @@ export class DiskHealth {
     return this.#isFailed;
   }
 
-  /** Whether the disk seems full or hung, as opposed to slow. */
-  get hasStopped(): boolean {
-    const { now, ticks } = this.#log;
-    return Math.min(this.#pendingTicks, now - this.#writtenAt) >= this.commitTicksMax + STOPPED_TIMEOUTS * ticks.sync;
+  /** Whether a write has been pending for longer than a healthy disk stalls. */
+  get isOverdue(): boolean {
+    return this.#pendingTicks >= stallTicksOf(this.#log.ticks);
+  }
+
+  get unwrittenBytes(): number {
+    return this.#unwrittenBytes;
   }
 
   get isWriting(): boolean {
@@ -97,12 +101,15 @@ export class DiskHealth {
 
   onWrite({ batch, blocks, truncateTo, hardState }: PersistBatch): void {
     const syncs = (blocks.length > 0 || truncateTo ? 1 : 0) + (hardState ? SYNCS_PER_HARD_STATE : 0);
-    this.#writes.push({ batch, at: this.#log.now, syncs });
+    const bytes = weightOfAll(blocks);
+    this.#unwrittenBytes += bytes;
+    this.#writes.push({ batch, at: this.#log.now, syncs, bytes });
   }
 
   onPersisted(batch: number): void {
     while (this.#writes.length > 0 && this.#writes[0]!.batch <= batch) {
-      const { at, syncs } = this.#writes.shift()!;
+      const { at, syncs, bytes } = this.#writes.shift()!;
+      this.#unwrittenBytes -= bytes;
       // A batch that only releases messages can wait for the disk, but does not measure it.
       if (syncs === 0) continue;
       const { now } = this.#log;

@@ -59,7 +59,7 @@ it.each([
   const ctx = contextOfServer2();
   const message = { kind: 'notification', state: 'leading', round: 1, vote: leaderVote, standing: 'fresh' } as const;
   new Election(ctx, 0).onNotification(3, message);
-  expect(ctx.transition).toEqual(follows ? { to: 'following', leader: 3 } : undefined);
+  expect(ctx.transition).toEqual(follows ? { to: 'following', leader: 3, epoch: message.vote.epoch } : undefined);
 });
 
 it.each([

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { CoreContext } from './core-context.js';
 import { Leader } from './leader.js';
 import { ZXID_ZERO, type Zxid } from './zxid.js';
@@ -50,4 +50,47 @@ it.each([8, 100])('a log read of %i ticks does not shorten the timeout of the sn
   expect(leader.learners.get(1)?.stage).toBe('snapshot');
   run(1);
   expect(leader.learners.has(1)).toBe(false);
+});
+
+describe('a pong of a learner that has not stored the epoch', () => {
+  const attempt = 7;
+
+  /** Starts a leadership with server 3, and returns the number of the ping that confirms a read. */
+  function leadAndRead(ctx: CoreContext): { leader: Leader; ping: number } {
+    const leader = new Leader(ctx);
+    leader.onMessage(3, { kind: 'followerInfo', attempt, acceptedEpoch: 4, standing: 'voter' });
+    const { epoch } = leader;
+    leader.onMessage(3, {
+      kind: 'ackEpoch',
+      attempt,
+      epoch,
+      counts: true,
+      currentEpoch: 4,
+      lastZxid: ctx.last,
+      standing: 'voter',
+    });
+    leader.onPersisted(ctx.outbox.batch);
+    leader.flush();
+    leader.onMessage(3, { kind: 'ackNewLeader', attempt, epoch, zxid: ctx.last });
+    leader.onRead(1);
+    leader.flush();
+    const [ping] = ctx.outbox.takeSend().flatMap(({ message }) => (message.kind === 'ping' ? [message.barrier] : []));
+    return { leader, ping: ping! };
+  }
+
+  it.each([
+    ['confirms a read', 'voter', 'current', 1],
+    ['confirms none if the learner is damaged', 'damaged', 'current', 0],
+    ['confirms none if the learner has lost its disk', 'fresh', 'current', 0],
+    ['confirms none if it answers an earlier leadership', 'voter', 'earlier', 0],
+    ['confirms none if it answers an earlier process', 'voter', 'unknown', 0],
+  ] as const)('%s', (_title, standing, answered, reads) => {
+    const ctx = createContext();
+    const earlier = leadAndRead(ctx).ping;
+    const { leader, ping: current } = leadAndRead(ctx);
+    leader.onMessage(1, { kind: 'followerInfo', attempt, acceptedEpoch: 0, standing });
+    leader.onMessage(1, { kind: 'pong', attempt, barrier: { earlier, current, unknown: current + 1 }[answered] });
+    leader.flush();
+    expect(ctx.outbox.reads).toHaveLength(reads);
+  });
 });

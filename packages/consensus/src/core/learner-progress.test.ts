@@ -2,6 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { weightOf, type Block } from './block.js';
 import { LearnerProgress } from './learner-progress.js';
+import { DEFAULT_TICKS } from './timing.js';
 
 function block(counter: number, bytes: number): Block {
   return {
@@ -21,7 +22,7 @@ function block(counter: number, bytes: number): Block {
 
 describe('LearnerProgress', () => {
   it('treats acks as cumulative, and ignores an ack that arrives out of order', () => {
-    const learner = new LearnerProgress(2, 1, 'voter', 0, 0);
+    const learner = new LearnerProgress(2, 1, 'voter', 0, { now: 0, ticks: DEFAULT_TICKS });
     learner.onSent([block(1, 10), block(2, 10)]);
     learner.onSent([block(3, 10)]);
     learner.onDurable({ epoch: 1, counter: 3 });
@@ -33,7 +34,7 @@ describe('LearnerProgress', () => {
   it('counts the bytes that were sent and not yet acknowledged as in flight', () => {
     fc.assert(
       fc.property(fc.array(fc.nat(100), { minLength: 1, maxLength: 20 }), fc.array(fc.nat(25)), (sizes, acks) => {
-        const learner = new LearnerProgress(2, 1, 'voter', 0, 0);
+        const learner = new LearnerProgress(2, 1, 'voter', 0, { now: 0, ticks: DEFAULT_TICKS });
         const blocks = sizes.map((bytes, index) => block(index + 1, bytes));
         for (const each of blocks) learner.onSent([each]);
         let durable = 0;

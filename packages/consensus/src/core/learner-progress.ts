@@ -1,8 +1,10 @@
 import type { Block } from './block.js';
-import { endOf, weightOf } from './block.js';
+import { endOf, weightOfAll } from './block.js';
 import type { BlockWindow } from './block-window.js';
+import { LinkWindow } from './link-window.js';
 import type { Standing } from './messages.js';
 import type { ServerId } from './server-id.js';
+import { roundTripTicksMaxOf, type TickClock } from './timing.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 
 /** A peer's replication progress, as the leader sees it. */
@@ -69,20 +71,29 @@ export class LearnerProgress {
   /** The zxid of the second NEWLEADER message, which admits a recovering member to quorums. */
   admission: Zxid | undefined;
   committedSent: Zxid = ZXID_ZERO;
+  /** The tick of the last message, or of later data that excuses the lack of one. */
   lastHeard: number;
+  lastMessageAt: number;
+  lastPongAt = -Infinity;
   /** The tick at which the latest read from disk for this learner began. */
-  historyAskedAt = 0;
-  /** The number of the newest read barrier (ReadIndex round) that the learner has confirmed. */
+  diskReadAt = 0;
+  /** The number of the newest ping that the learner has answered. It confirms read barriers. */
   barrier = 0;
-  readonly #inflight: { end: Zxid; bytes: number }[] = [];
+  /** How long the learner took to acknowledge the latest blocks. */
+  ackTicks = 0;
+  readonly link: LinkWindow;
+  readonly #clock: TickClock;
+  readonly #inflight: { end: Zxid; bytes: number; at: number }[] = [];
   #inflightBytes = 0;
 
-  constructor(id: ServerId, attempt: number, standing: Standing, acceptedEpoch: number, now: number) {
+  constructor(id: ServerId, attempt: number, standing: Standing, acceptedEpoch: number, clock: TickClock) {
     this.id = id;
     this.attempt = attempt;
     this.standing = standing;
     this.acceptedEpoch = acceptedEpoch;
-    this.lastHeard = now;
+    this.lastHeard = this.lastMessageAt = clock.now;
+    this.link = new LinkWindow(clock);
+    this.#clock = clock;
   }
 
   /** Whether the learner's acks count toward quorums, provided that it is listed as a voter. */
@@ -94,25 +105,39 @@ export class LearnerProgress {
     return this.#inflightBytes;
   }
 
+  /** A learner with a stopped disk may stay for days, so no blocks are cached for it. */
+  get isAckOverdue(): boolean {
+    const { now, ticks } = this.#clock;
+    return now - (this.#inflight[0]?.at ?? now) > roundTripTicksMaxOf(ticks);
+  }
+
   report(window: BlockWindow): PeerProgress {
     const { id, synced, counts, durable } = this;
     return { id, synced, counts, durable, lagBytes: window.bytesAfter(durable) };
   }
 
   onSent(blocks: readonly Block[]): void {
-    let bytes = 0;
-    for (const block of blocks) bytes += weightOf(block);
+    const bytes = weightOfAll(blocks);
     this.sent = endOf(blocks[blocks.length - 1]!);
-    this.#inflight.push({ end: this.sent, bytes });
+    this.#inflight.push({ end: this.sent, bytes, at: this.#clock.now });
+    this.link.onSent(this.sent, bytes);
     this.#inflightBytes += bytes;
+  }
+
+  onPong(number: number): void {
+    this.lastPongAt = this.#clock.now;
+    this.barrier = Math.max(this.barrier, number);
+    this.link.onPong(number);
   }
 
   onDurable(zxid: Zxid): void {
     if (compareZxid(zxid, this.durable) <= 0) return;
     this.durable = zxid;
+    this.link.onAck(zxid);
     let done = 0;
     while (done < this.#inflight.length && compareZxid(this.#inflight[done]!.end, zxid) <= 0) {
       this.#inflightBytes -= this.#inflight[done]!.bytes;
+      this.ackTicks = this.#clock.now - this.#inflight[done]!.at;
       done++;
     }
     if (done > 0) this.#inflight.splice(0, done);

@@ -51,17 +51,25 @@ export class LearnerSender {
   }
 
   /**
-   * Sends the learner its next blocks, up to the limit on unacknowledged bytes. Sends NEWLEADER as
-   * soon as the epoch's initial history has been sent.
+   * Sends the learner its next blocks, within the limits of its memory and its link. Sends
+   * NEWLEADER as soon as the epoch's initial history has been sent.
    */
   pump(learner: LearnerProgress): void {
     while (learner.stage === 'sending' && learner.inflightBytes < this.#ctx.options.inflightBytes) {
       this.#sendNewLeader(learner);
-      if (sameZxid(learner.sent, this.#ctx.last)) return;
-      const next = this.#ctx.window.read(learner.sent, this.#ctx.options.appendBytes);
+      if (sameZxid(learner.sent, this.#ctx.last)) return learner.link.onNoBacklog();
+      // The learner cannot serve before it has the initial history, so that delays nothing.
+      const maxBytes = Math.min(
+        this.#ctx.options.appendBytes,
+        learner.newLeaderSent ? learner.link.freeBytes : Infinity,
+      );
+      if (maxBytes <= 0) return learner.link.onBacklog();
+      const next = this.#ctx.window.read(learner.sent, maxBytes);
       if (next.kind === 'blocks') this.#append(learner, next.blocks);
-      else this.#askHistory(learner, learner.sent);
+      else this.#askHistory(learner, learner.sent, maxBytes);
     }
+    // The rest waits for a disk.
+    learner.link.onNoBacklog();
   }
 
   /** Sends the commit point to each learner that has not already received it in an Append. */
@@ -111,18 +119,18 @@ export class LearnerSender {
     this.#ctx.outbox.send(learner.id, { kind: 'newLeader', attempt, epoch, zxid: syncTarget! });
   }
 
-  #askHistory(learner: LearnerProgress, after: Zxid): void {
+  #askHistory(learner: LearnerProgress, after: Zxid, maxBytes = this.#ctx.options.appendBytes): void {
     learner.stage = 'history';
-    learner.historyAskedAt = this.#ctx.now;
+    learner.diskReadAt = this.#ctx.now;
     const { id: to, attempt } = learner;
-    this.#ctx.outbox.readHistory.push({ to, attempt, after, maxBytes: this.#ctx.options.appendBytes });
+    this.#ctx.outbox.readHistory.push({ to, attempt, after, maxBytes });
   }
 
   #askSnapshot(learner: LearnerProgress): void {
     // An unsynchronized learner had nothing to respond to while the log was read. If a stalled read
     // counted as its silence, every attempt could time out before the snapshot's first chunk.
     const { now, ticks } = this.#ctx;
-    if (!learner.synced && now - learner.historyAskedAt >= ticks.election) learner.lastHeard = now;
+    if (!learner.synced && now - learner.diskReadAt >= ticks.election) learner.lastHeard = now;
     learner.stage = 'snapshot';
     learner.syncSent = false;
     this.#ctx.outbox.sendSnapshot.push({ to: learner.id, attempt: learner.attempt });

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { CoreContext } from './core-context.js';
 import { Learner } from './learner.js';
 import type { Zxid } from './zxid.js';
@@ -53,4 +53,80 @@ it('a learner truncates its log at the zxid of a TRUNC message', () => {
   learner.onMessage(1, { kind: 'sync', attempt, mode: 'trunc', zxid: of(7, 100) });
   expect(ctx.transition).toBeUndefined();
   expect(ctx.last).toEqual(of(7, 100));
+});
+
+it('a learner that waits for its disk answers pings only after it has checked the epoch', () => {
+  const ctx = deposed();
+  ctx.promise(8);
+  ctx.disk.onWrite(ctx.outbox.takePersist()!);
+  const learner = new Learner(ctx, 1);
+  const { attempt } = learner;
+  learner.onMessage(1, { kind: 'ping', attempt, barrier: 1, committed: ctx.last });
+  learner.onMessage(1, { kind: 'leaderInfo', attempt, epoch: 8 });
+  learner.onMessage(1, { kind: 'ping', attempt, barrier: 2, committed: ctx.last });
+  expect(ctx.outbox.takeSend()).toEqual([{ to: 1, message: { kind: 'pong', attempt, barrier: 2 } }]);
+  expect(ctx.committed).toEqual(of(7, 90));
+});
+
+describe('while a large message arrives', () => {
+  const TICKS_MAX = 1_000;
+
+  function serving(ctx: CoreContext): Learner {
+    const learner = new Learner(ctx, 1);
+    const { attempt } = learner;
+    learner.onMessage(1, { kind: 'leaderInfo', attempt, epoch: 8 });
+    learner.onMessage(1, { kind: 'sync', attempt, mode: 'diff', zxid: ctx.last });
+    learner.onMessage(1, { kind: 'newLeader', attempt, epoch: 8, zxid: ctx.last });
+    learner.onMessage(1, { kind: 'upToDate', attempt, committed: ctx.last });
+    return learner;
+  }
+
+  function receiveUntil(ctx: CoreContext, learner: Learner, isDone: () => boolean): number {
+    while (!isDone() && ctx.now < TICKS_MAX) {
+      learner.onReceiving(1);
+      ctx.now++;
+      learner.onTick();
+      learner.flush();
+    }
+    return ctx.now;
+  }
+
+  it.each([
+    ['for two synchronization timeouts more', [1, 2], 71],
+    ['no longer than usual for a leader of release 0.5', [0, 0], 8],
+  ])('a follower waits %s', (_title, pings, ticks) => {
+    const ctx = deposed();
+    const learner = serving(ctx);
+    for (const barrier of pings)
+      learner.onMessage(1, { kind: 'ping', attempt: learner.attempt, barrier, committed: ctx.last });
+    expect(receiveUntil(ctx, learner, () => ctx.transition !== undefined)).toBe(ticks);
+  });
+
+  it.each([
+    ['without limit for a serving leader', 8, TICKS_MAX],
+    ['only briefly for a leader that holds up an election', 7, 63],
+  ])('a synchronizing learner waits %s, and acknowledges no block', (_title, reportedEpoch, ticks) => {
+    const ctx = deposed();
+    const learner = new Learner(ctx, 1, reportedEpoch);
+    const { attempt } = learner;
+    learner.onMessage(1, { kind: 'leaderInfo', attempt, epoch: 8 });
+    expect(receiveUntil(ctx, learner, () => ctx.transition !== undefined)).toBe(ticks);
+    expect(ctx.outbox.takeSend().at(-1)?.message).toEqual({ kind: 'ack', attempt, zxid: of(0, 0) });
+  });
+
+  it('a follower whose pings are as old as its data lags until a probe returns in time', () => {
+    const ctx = deposed();
+    const learner = serving(ctx);
+    const { attempt } = learner;
+    const lagsAfterPing = (): boolean => {
+      learner.onMessage(1, { kind: 'ping', attempt, barrier: ctx.now, committed: ctx.last });
+      return learner.isLagging;
+    };
+    expect(receiveUntil(ctx, learner, lagsAfterPing)).toBe(5 * ctx.ticks.sync);
+    learner.onMessage(1, { kind: 'readReply', attempt, request: 1, zxid: ctx.last });
+    learner.flush();
+    expect(learner.isLagging).toBe(true);
+    learner.onMessage(1, { kind: 'readReply', attempt, request: 2, zxid: ctx.last });
+    expect(learner.isLagging).toBe(false);
+  });
 });

@@ -6,6 +6,8 @@ import { DEFAULT_TICKS } from './timing.js';
 /** The ticks in a second, with the default timing. */
 const SECOND = 40;
 const HUNG = Infinity;
+/** The size of these servers' block cache, and their limit of unacknowledged bytes. */
+const MIB = 1 << 20;
 
 /** A cluster in which each disk needs its own number of ticks for a write. */
 class Disks {
@@ -135,13 +137,66 @@ describe('a failed disk that is only slow', () => {
   });
 });
 
-it('a follower with a hung disk stops collecting blocks', () => {
+it('a follower with a hung disk stops collecting blocks at the limit of unacknowledged bytes', () => {
   const disks = new Disks(3);
   disks.set([1], HUNG);
-  disks.play('propose 3', 10);
+  disks.story.cluster.propose(3, 1, MIB);
+  disks.play('', 2);
   const { last } = disks.core(1);
   disks.write(1, [2, 3]);
   expect(disks.core(1).last).toEqual(last);
+});
+
+it.each([
+  ['a follower', 1, ''],
+  ['a follower that has reconnected', 1, 'cut 1 3\nmend 1 3'],
+  ['the former leader', 3, ''],
+])('reads continue if the quorum needs %s with a hung disk, and writes wait', (_who, id, commands) => {
+  const disks = new Disks(3);
+  disks.set([id], HUNG);
+  disks.play('propose 3', 15);
+  disks.play(commands, 1);
+  const leader = disks.leader!;
+  const { committed } = disks.core(leader);
+  disks.play(`crash ${6 - id - leader}\npropose ${leader}`, 70);
+  expect(disks.story.play(`read ${leader}\nsettle`)).toContain('is answered');
+  expect(disks.core(leader).committed).toEqual(committed);
+});
+
+it('among slow disks, a leader with a hung disk stays until its backlog reaches the limit', () => {
+  const disks = new Disks(3);
+  disks.set([1, 2], SECOND);
+  disks.set([3], HUNG);
+  for (let write = 0; write < 10; write++) disks.play('propose 3', 2);
+  expect(disks.serving).toEqual([1, 2, 3]);
+  expect(disks.core(3).leadsWithoutDisk).toBe(true);
+  disks.story.cluster.propose(3, 1, MIB);
+  disks.play('', 15);
+  expect(disks.serving).toEqual([1, 2]);
+});
+
+describe('a leader steps down if a quorum waits for reads of its disk', () => {
+  it('to synchronize a follower (liveness seed 7200071)', () => {
+    const disks = new Disks(3);
+    disks.play('cut 1 3', 0);
+    for (let block = 0; block < 3; block++) disks.story.cluster.propose(3, 1, MIB);
+    disks.play('', 1);
+    disks.set([3], 3 * SECOND);
+    disks.story.cluster.server(3).readsHang = true;
+    disks.play('mend 1 3\npropose 3', 2.5);
+    expect(disks.serving).toEqual([1, 2]);
+  });
+
+  it('for a serving follower that is behind (liveness seed 7301573)', () => {
+    const disks = new Disks(3);
+    disks.play('hold 3 1', 0);
+    for (let block = 0; block < 4; block++) disks.story.cluster.propose(3, 1, MIB);
+    disks.play('', 0.1);
+    disks.set([3], HUNG);
+    disks.story.cluster.server(3).readsHang = true;
+    disks.play('unhold 3 1\npropose 3', 2.5);
+    expect(disks.serving).toEqual([1, 2]);
+  });
 });
 
 it('a server that crashes at each write does not keep slow disks from electing', () => {

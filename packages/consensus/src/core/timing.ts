@@ -36,9 +36,28 @@ export interface Ticks {
   readonly resendMax: number;
 }
 
+/** The current tick, and the timeouts. */
+export interface TickClock {
+  readonly now: number;
+  readonly ticks: Ticks;
+}
+
 /** The value of `Ticks.stall` that is in effect. */
 export function stallTicksOf({ election, stall = 0 }: Ticks): number {
   return Math.max(stall, 2.4 * election);
+}
+
+/**
+ * For how long arriving bytes excuse a missing heartbeat. Reads and session heartbeats wait
+ * meanwhile, so a slower leader must be replaced while sessions can still survive the election.
+ */
+export function transferTicksMaxOf({ election, sync }: Ticks): number {
+  return 2 * Math.max(election, sync);
+}
+
+/** How long a request to the leader may take, with a transfer ahead of it in each direction. */
+export function roundTripTicksMaxOf(ticks: Ticks): number {
+  return 2 * transferTicksMaxOf(ticks);
 }
 
 export const DEFAULT_TICKS: Ticks = {

@@ -57,6 +57,8 @@ export class ConsensusNode<R> {
   readonly #scheduler: TurnScheduler;
   readonly #waiters = new AppliedWaiters();
   readonly #inputs = new InputQueue();
+  /** The peers whose data has arrived since the last tick. Only timeouts depend on that. */
+  readonly #receiving = new Set<ServerId>();
   readonly #pending = new PendingWrites<R>();
   /** After adding to one of these three queues, call `#schedule`. */
   readonly #writes = new WriteQueue<R>();
@@ -356,7 +358,7 @@ export class ConsensusNode<R> {
     }
     const { pendingBytesMax, pendingWritesMax } = this.#limits;
     // Followers commit without the leader's disk, so applied writes may still be waiting for it.
-    if (this.#persister.unwrittenBytes > pendingBytesMax && this.#core?.status.role === 'leading') return 'overloaded';
+    if (this.#core?.status.role === 'leading' && this.#core.unwrittenBytes > pendingBytesMax) return 'overloaded';
     if (this.#pending.bytes + this.#writes.bytes + bytes > pendingBytesMax) return 'overloaded';
     return this.#pending.count + this.#writes.count >= pendingWritesMax ? 'overloaded' : undefined;
   }
@@ -404,6 +406,7 @@ export class ConsensusNode<R> {
   #peerEvents(): PeerEvents {
     return {
       onMessage: (from, message) => this.#input({ kind: 'message', from, message }),
+      onReceiving: (from) => void this.#receiving.add(from),
       onPeerUp: (peer) => this.#input({ kind: 'peerUp', peer }),
       onPeerLost: (peer) => this.#input({ kind: 'peerLost', peer }),
       onSnapshot: (from, attempt, zxid, chunks) => this.#receiver.receive(from, attempt, zxid, chunks),
@@ -454,6 +457,8 @@ export class ConsensusNode<R> {
     for (const input of this.#inputs.take()) core.step(input);
     if (this.#tickDue) {
       this.#tickDue = false;
+      for (const from of this.#receiving) core.step({ kind: 'receiving', from });
+      this.#receiving.clear();
       core.step({ kind: 'tick' });
     }
     this.#proposeAll(core);
@@ -486,6 +491,8 @@ export class ConsensusNode<R> {
   #handOut(ready: Ready): void {
     if (this.#core!.memberList !== undefined) this.#requireMemberListSupport();
     if (ready.status?.serving === true) this.#status.servesFrom = this.#core!.committed;
+    // First, so that the confirmations of session heartbeats do not wait behind the new blocks.
+    for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
     for (const { to, message } of ready.send) this.#options.transport.send(to, message);
     if (ready.persist !== undefined) this.#persister.add(ready.persist);
     if (ready.persist !== undefined) this.#scheduler.onBlocks(ready.persist.blocks);
@@ -496,7 +503,6 @@ export class ConsensusNode<R> {
     // instead of the outcome `unknown`.
     if (ready.status !== undefined) this.#onRoleChanged();
     this.#requests.settle(ready);
-    for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
     for (const request of ready.readHistory) this.#readHistory(request);
     for (const { to, attempt } of ready.sendSnapshot) this.#snapshots.send(to, attempt);
     this.#receiver.check();

@@ -63,6 +63,8 @@ export interface NodeStatus {
   readonly withdrawn?: Withdrawal | undefined;
   /** True while this server cannot join a quorum before an overdue disk write has finished. */
   readonly waitsForDisk?: boolean | undefined;
+  /** Whether this leader stays despite its failed disk, because an election would take too long. */
+  readonly leadsWithoutDisk?: boolean | undefined;
   /** Why this server last started a leader election. */
   readonly lookingBecause: string;
 }
@@ -80,6 +82,7 @@ export type Announcement = Pick<
   | 'snapshotsRefused'
   | 'withdrawn'
   | 'waitsForDisk'
+  | 'leadsWithoutDisk'
   | 'members'
   | 'appliedMembers'
 >;
@@ -99,6 +102,7 @@ export function isSameAnnouncement(one: Announcement, other: Announcement): bool
     one.snapshotsRefused === other.snapshotsRefused &&
     one.withdrawn === other.withdrawn &&
     one.waitsForDisk === other.waitsForDisk &&
+    one.leadsWithoutDisk === other.leadsWithoutDisk &&
     isSameList(one.members, other.members) &&
     one.members?.isCommitted === other.members?.isCommitted &&
     isSameList(one.appliedMembers, other.appliedMembers)

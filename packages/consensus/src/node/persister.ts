@@ -1,4 +1,4 @@
-import { weightOf } from '../core/block.js';
+import { weightOfAll } from '../core/block.js';
 import type { Envelope, PersistBatch } from '../core/core-io.js';
 import type { LogStore, LogWrite } from './ports.js';
 import { asError } from './as-error.js';
@@ -28,7 +28,6 @@ export class Persister {
   readonly #store: LogStore;
   readonly #events: PersisterEvents;
   readonly #queue: PersistBatch[] = [];
-  #unwrittenBytes = 0;
   #busy = false;
   #held = false;
   #diskFull = false;
@@ -45,13 +44,7 @@ export class Persister {
     return this.#busy;
   }
 
-  /** The size of the blocks that are queued or being written. */
-  get unwrittenBytes(): number {
-    return this.#unwrittenBytes;
-  }
-
   add(batch: PersistBatch): void {
-    this.#unwrittenBytes += bytesIn(batch);
     this.#queue.push(batch);
     this.#flush();
   }
@@ -96,9 +89,9 @@ export class Persister {
    */
   #takeGroup(): PersistBatch[] {
     let size = 1;
-    let bytes = bytesIn(this.#queue[0]!);
+    let bytes = weightOfAll(this.#queue[0]!.blocks);
     while (size < this.#queue.length) {
-      bytes += bytesIn(this.#queue[size]!);
+      bytes += weightOfAll(this.#queue[size]!.blocks);
       if (bytes > GROUP_BYTES_MAX) break;
       if (this.#queue[size - 1]!.hardState !== undefined || this.#queue[size]!.truncateTo !== undefined) break;
       size++;
@@ -108,7 +101,6 @@ export class Persister {
 
   #onWritten(batches: readonly PersistBatch[]): void {
     this.#busy = false;
-    for (const batch of batches) this.#unwrittenBytes -= bytesIn(batch);
     this.#setDiskFull(false);
     this.#events.onPersisted(batches);
     this.#flush();
@@ -141,12 +133,6 @@ export class Persister {
   }
 }
 
-function bytesIn({ blocks }: PersistBatch): number {
-  let bytes = 0;
-  for (const block of blocks) bytes += weightOf(block);
-  return bytes;
-}
-
 export function isDiskFull(error: unknown): boolean {
   return typeof error === 'object' && error !== null && 'code' in error && error.code === 'DISK_FULL';
 }
@@ -168,8 +154,7 @@ function mergeBatches(batches: readonly PersistBatch[]): LogWrite {
  */
 export function releasedBy(batches: readonly PersistBatch[]): Envelope[] {
   const released = batches.flatMap((batch) => batch.release as Envelope[]);
-  const isStaleAck = (envelope: Envelope, index: number): boolean =>
-    envelope.message.kind === 'ack' &&
-    released.some((later, at) => at > index && later.message.kind === 'ack' && later.to === envelope.to);
-  return released.length < 2 ? released : released.filter((envelope, index) => !isStaleAck(envelope, index));
+  if (released.length < 2) return released;
+  const lastAcks = new Map(released.filter(({ message }) => message.kind === 'ack').map((ack) => [ack.to, ack]));
+  return released.filter((envelope) => envelope.message.kind !== 'ack' || lastAcks.get(envelope.to) === envelope);
 }

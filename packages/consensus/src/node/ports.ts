@@ -195,6 +195,12 @@ export interface LogStore {
  */
 export interface PeerEvents {
   onMessage(from: ServerId, message: Message): void;
+  /**
+   * Data has arrived behind which this peer's messages may be waiting: a part of a message or of a
+   * snapshot, or other traffic on their connection. Without these calls, a message that takes an
+   * election timeout to arrive causes an election. Do not report the transport's own pings.
+   */
+  onReceiving?(from: ServerId): void;
   /** Messages can now be exchanged with this peer. */
   onPeerUp(peer: ServerId): void;
   /** A connection to or from this peer was closed, so messages may have been lost. */

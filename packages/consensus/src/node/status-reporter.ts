@@ -73,6 +73,7 @@ export class StatusReporter {
       writesRefused: this.#source.isDiskFull() ? 'the disk is full' : undefined,
       snapshotsRefused: this.#source.snapshots.isWithoutRoom ? 'the disk is full' : undefined,
       withdrawn: core?.withdrawn,
+      leadsWithoutDisk: core?.leadsWithoutDisk,
       waitsForDisk: core?.waitsForDisk,
       members: membersStatusOf(
         core === undefined ? this.recovered?.memberLists?.at(-1) : core.memberList,

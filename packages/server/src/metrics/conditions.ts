@@ -90,6 +90,12 @@ export class Conditions {
     if (status.withdrawn !== undefined && before?.withdrawn === undefined) {
       logger.error({ event: 'withdrawn', reason: status.withdrawn, dataFolder }, diskTroubleOf(status));
     }
+    if (status.leadsWithoutDisk === true && before?.leadsWithoutDisk !== true) {
+      logger.error(
+        { event: 'leading_without_disk', dataFolder },
+        'this leader cannot write its log, but stays, because the other servers are too slow for a quick election: check all disks',
+      );
+    }
     if (before?.standing === 'damaged' && status.standing !== 'damaged') {
       logger.info({ event: 'log_repaired' }, 'a leader has repaired the log: this server votes again');
     }

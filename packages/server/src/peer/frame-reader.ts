@@ -31,6 +31,11 @@ export class FrameReader {
     this.bytesMax = bytesMax;
   }
 
+  /** How much of an incomplete frame has arrived. */
+  get partialBytes(): number {
+    return this.#partial === undefined ? 0 : this.#filled;
+  }
+
   /**
    * Adds a chunk from the socket. It is not copied, so the caller must not modify it afterwards.
    */

@@ -35,6 +35,8 @@ export class FrameSocket {
   hasReceived = false;
   /** A commit that the next flush encodes, unless a later message makes it redundant. */
   heldCommit: Commit | undefined;
+  /** Called when data has arrived that ends inside a frame, with that frame's bytes so far. */
+  onPartialFrame: ((bytes: number) => void) | undefined;
   readonly #socket: Socket;
   readonly #reader: FrameReader;
   readonly #bufferedBytesMax: number;
@@ -284,6 +286,8 @@ export class FrameSocket {
     if (this.#error !== undefined) return;
     this.#reader.push(chunk);
     this.#drain();
+    const { partialBytes } = this.#reader;
+    if (partialBytes > 0) this.onPartialFrame?.(partialBytes);
   }
 
   #drain(): void {

@@ -12,13 +12,13 @@ type SnapshotPurpose = Extract<Purpose, { kind: 'snapshot' }>;
 export class IncomingSnapshots {
   readonly #limits: ResolvedPeerLimits;
   readonly #logger: Logger;
-  readonly #onSnapshot: PeerEvents['onSnapshot'];
+  readonly #events: () => PeerEvents | undefined;
   readonly #receiving = new Map<ServerId, { readonly frames: FrameSocket; readonly done: Promise<unknown> }>();
 
-  constructor(limits: ResolvedPeerLimits, logger: Logger, onSnapshot: PeerEvents['onSnapshot']) {
+  constructor(limits: ResolvedPeerLimits, logger: Logger, events: () => PeerEvents | undefined) {
     this.#limits = limits;
     this.#logger = logger;
-    this.#onSnapshot = onSnapshot;
+    this.#events = events;
   }
 
   /** Resolves when the snapshot on `frames` has been installed or its transfer has failed. */
@@ -38,8 +38,12 @@ export class IncomingSnapshots {
   async #install(frames: FrameSocket, from: ServerId, { attempt, zxid, sizeBytes }: SnapshotPurpose): Promise<void> {
     const fields = { peer: from, attempt, zxid, sizeBytes };
     this.#logger.info({ event: 'snapshot_receiving', ...fields });
-    const failure = await receiveSnapshot(frames, sizeBytes, this.#limits, (chunks) =>
-      this.#onSnapshot(from, attempt, zxid, chunks),
+    const failure = await receiveSnapshot(
+      frames,
+      sizeBytes,
+      this.#limits,
+      async (chunks) => this.#events()?.onSnapshot(from, attempt, zxid, chunks),
+      () => this.#events()?.onReceiving?.(from),
     );
     if (failure === undefined) this.#logger.info({ event: 'snapshot_received', ...fields });
     else this.#logger.warn({ event: 'snapshot_failed', ...fields, code: failure.code }, failure.message);

@@ -25,12 +25,17 @@ export async function receiveSnapshot(
   sizeBytes: number,
   limits: ResolvedPeerLimits,
   install: (chunks: AsyncIterable<Uint8Array>) => Promise<void>,
+  onReceiving: () => void,
 ): Promise<PeerError | undefined> {
   const sendAlive = (): void => {
-    encodeSnapshotAlive(frames.writer, stream.consumedBytes);
+    encodeSnapshotAlive(frames.writer, stream.progressBytes);
     frames.flush();
   };
   const stream = new SnapshotStream(frames, sizeBytes, limits, sendAlive);
+  frames.onPartialFrame = (bytes) => {
+    stream.onPartialFrame(bytes);
+    onReceiving();
+  };
   const alive = setInterval(sendAlive, ALIVE_INTERVAL_MS);
   try {
     await install(stream.chunks());
@@ -60,7 +65,8 @@ export async function receiveSnapshot(
 class SnapshotStream {
   /** True once the end frame has arrived and the snapshot's size and checksum are verified. */
   isComplete = false;
-  consumedBytes = 0;
+  #consumedBytes = 0;
+  #partialBytes = 0;
   readonly #frames: FrameSocket;
   readonly #sizeBytes: number;
   readonly #limits: ResolvedPeerLimits;
@@ -82,13 +88,23 @@ class SnapshotStream {
     this.#read();
   }
 
+  /** It includes an incomplete frame, which may take longer to arrive than a transfer may stall. */
+  get progressBytes(): number {
+    return this.#consumedBytes + this.#partialBytes;
+  }
+
+  onPartialFrame(bytes: number): void {
+    this.#partialBytes = bytes;
+    this.#wakeUp();
+  }
+
   async *chunks(): AsyncGenerator<Uint8Array, void, void> {
     for (;;) {
       const chunk = this.#queue.shift();
       if (chunk !== undefined) {
         this.#queuedBytes -= chunk.byteLength;
         yield chunk;
-        this.consumedBytes += chunk.byteLength;
+        this.#consumedBytes += chunk.byteLength;
         continue;
       }
       if (this.isComplete) {
@@ -113,6 +129,7 @@ class SnapshotStream {
   }
 
   #onFrame(cursor: FrameCursor): void {
+    this.#partialBytes = 0;
     if (this.isComplete) throw cursor.fault('it arrived after the end of the snapshot');
     if (cursor.kind === FRAME.snapshotEnd) {
       const end = decodeSnapshotEnd(cursor);
@@ -137,7 +154,7 @@ class SnapshotStream {
   }
 
   /**
-   * Waits for the next frame or for the connection to close. Rejects with `SNAPSHOT_STALLED` after
+   * Waits for more data or for the connection to close. Rejects with `SNAPSHOT_STALLED` after
    * `snapshotStallMs`.
    */
   async #more(): Promise<void> {

@@ -1,7 +1,7 @@
 import type { NodeStatus } from '@zkl/consensus';
 
 /** What the consensus node reports about this server's ability to write its log. */
-export type DiskStatus = Partial<Pick<NodeStatus, 'withdrawn' | 'waitsForDisk' | 'writesRefused'>>;
+export type DiskStatus = Partial<Pick<NodeStatus, 'withdrawn' | 'waitsForDisk' | 'leadsWithoutDisk' | 'writesRefused'>>;
 
 /** Why this server's disk keeps it from serving clients, if it does. */
 export function diskTroubleOf({ withdrawn, waitsForDisk, writesRefused }: DiskStatus): string | undefined {

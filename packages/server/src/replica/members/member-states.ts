@@ -22,6 +22,7 @@ export class MemberStates {
   readonly #sources: MemberStateSources;
   readonly #announcedAtMs = new Map<ServerId, number>();
   #countingSinceMs = new Map<ServerId, number>();
+  #withdrawnSinceMs = new Map<ServerId, number>();
 
   constructor(sources: MemberStateSources) {
     this.#sources = sources;
@@ -37,19 +38,23 @@ export class MemberStates {
     const { membership, node, transport, reports, options } = this.#sources;
     const { selfId, voters } = membership;
     const nowMs = performance.now();
-    const since = countingIds(node.status, selfId).map((id) => [id, this.#countingSinceMs.get(id) ?? nowMs] as const);
-    this.#countingSinceMs = new Map(since);
+    const counting = countingIds(node.status, selfId);
+    const withdrawn = counting.filter((id) => reports.of(id)?.withdrawn === true);
+    const healthy = counting.filter((id) => !withdrawn.includes(id));
+    this.#countingSinceMs = new Map(healthy.map((id) => [id, this.#countingSinceMs.get(id) ?? nowMs]));
+    this.#withdrawnSinceMs = new Map(withdrawn.map((id) => [id, this.#withdrawnSinceMs.get(id) ?? nowMs]));
     for (const [id, atMs] of this.#announcedAtMs)
       if (nowMs - atMs >= options.timing.replaceAfterMs) this.#announcedAtMs.delete(id);
     return membership.currentList.members.map(({ id, wantsVote }) => ({
       id,
       isVoter: voters.includes(id),
       wantsVote,
-      counts: this.#countingSinceMs.has(id),
+      counts: counting.includes(id),
       countingMs: nowMs - (this.#countingSinceMs.get(id) ?? nowMs),
       isStopping: reports.isStopping(id),
       isPresent: id === selfId || transport.isConnected(id) || this.#announcedAtMs.has(id),
       silentMs: id === selfId ? 0 : (node.silentMs(id) ?? 0),
+      withdrawnMs: nowMs - (this.#withdrawnSinceMs.get(id) ?? nowMs),
       connected: reports.of(id)?.connected,
       defect: this.#defectOf(id),
     }));
@@ -58,7 +63,7 @@ export class MemberStates {
   #defectOf(id: ServerId): string | undefined {
     const { membership, transport, state, reports, agreeing } = this.#sources;
     const report = reports.of(id);
-    if (report?.withdrawn === true) return 'cannot write the log as fast as the voters: check its disk';
+    if (report?.withdrawn === true) return 'cannot write the log as fast as the voters: check its disk and its network';
     const leaderBytesMax = reports.of(membership.selfId)!.dataBytesMax;
     const bytesNeeded = Math.ceil(Math.min(DATA_HEADROOM * state.dataBytes, LIMIT_TOLERANCE * leaderBytesMax));
     if (report !== undefined && report.dataBytesMax < bytesNeeded)

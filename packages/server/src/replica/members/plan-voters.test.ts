@@ -14,7 +14,7 @@ function membersOf(count: number, voters: readonly number[], differences: Differ
   const ids = Array.from({ length: count }, (_, index) => index + 1);
   const healthy = { wantsVote: true, counts: true, countingMs: REPLACE_AFTER_MS, isStopping: false, isPresent: true };
   return ids.map((id) => ({
-    ...{ ...healthy, id, isVoter: voters.includes(id), silentMs: 0, connected: ids, defect: undefined },
+    ...{ ...healthy, id, isVoter: voters.includes(id), silentMs: 0, withdrawnMs: 0, connected: ids, defect: undefined },
     ...differences[id],
   }));
 }
@@ -26,6 +26,8 @@ describe('planVoters', () => {
     ['replaces the only voter', 2, [1], { 1: { isStopping: true } }, [2]],
     ['replaces a stopping voter before a lost one', 4, [1, 2, 3], { 1: LOST, 2: { isStopping: true } }, [1, 3, 4]],
     ['promotes no stopping observer', 4, [1, 2, 3], { 1: LOST, 4: { isStopping: true } }, [1, 2, 3]],
+    ['replaces a voter that withdrew long ago', 4, [1, 2, 3], { 1: { withdrawnMs: REPLACE_AFTER_MS } }, [2, 3, 4]],
+    ['keeps the spares for a voter that has just withdrawn', 5, [1, 2, 3], { 1: { withdrawnMs: 1 } }, [1, 2, 3]],
     ['does not grow while a voter is down', 5, [1, 2, 3], { 1: DOWN }, [1, 2, 3]],
     ['replaces a lost voter instead of growing', 5, [1, 2, 3], { 1: LOST }, [2, 3, 4]],
     ['promotes no observer that misses a voter', 5, [1, 2, 3], { 4: { connected: [1, 3, 5] } }, [1, 2, 3]],

@@ -9,13 +9,15 @@ export interface MemberState {
   readonly wantsVote: boolean;
   /** Whether it has the leader's log and is not recovering. */
   readonly counts: boolean;
-  /** For how long it has counted without interruption. */
+  /** For how long it has counted without interruption, and without withdrawing. */
   readonly countingMs: number;
   /** Whether it has announced its stop. It may still be running. */
   readonly isStopping: boolean;
   /** Whether it is connected to the leader, or is starting. */
   readonly isPresent: boolean;
   readonly silentMs: number;
+  /** For how long it has rejected clients, because it cannot write its log or keep up with it. */
+  readonly withdrawnMs: number;
   /** The members to which it is connected. Undefined for a release that does not report them. */
   readonly connected: readonly ServerId[] | undefined;
   /** Why it could not vote even with all connections, as the end of a sentence about it. */
@@ -55,15 +57,15 @@ function obstacleOf(observer: MemberState, members: readonly MemberState[], chos
   return observer.defect ?? (missing && `has no connection to server ${missing.id}: check addresses and firewalls`);
 }
 
-function isAvailable({ counts, isStopping }: MemberState): boolean {
-  return counts && !isStopping;
+function isAvailable({ counts, isStopping, withdrawnMs }: MemberState): boolean {
+  return counts && !isStopping && withdrawnMs === 0;
 }
 
 /**
  * The voters that the cluster should have, in ascending order.
  *
- * 1. Observers replace the voters that stop, that have been silent for `replaceAfterMs`, and that
- *    want no vote, in that order.
+ * 1. Observers replace the voters that stop, that have been silent or withdrawn for
+ *    `replaceAfterMs`, and that want no vote, in that order.
  * 2. While a voter is down, the remaining observers are kept to replace it. Promoting them would
  *    enlarge the quorum, and the next replacement of a machine could then lose it.
  * 3. Otherwise the voters grow to an odd number.
@@ -76,7 +78,7 @@ export function planVoters(members: readonly MemberState[], replaceAfterMs: numb
   const spare = promotable(members);
   const replaceable = new Set([
     ...voters.filter(({ isStopping }) => isStopping),
-    ...voters.filter(({ silentMs }) => silentMs >= replaceAfterMs),
+    ...voters.filter(({ silentMs, withdrawnMs }) => Math.max(silentMs, withdrawnMs) >= replaceAfterMs),
     ...voters.filter(({ wantsVote }) => !wantsVote),
   ]);
   const replaced = [...replaceable].slice(0, spare.length);
