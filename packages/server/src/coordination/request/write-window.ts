@@ -15,6 +15,8 @@ const WRITE_BYTES = 512;
 const PROBE_SHARE = 1 / 8;
 /** The rounds between two probes double up to this number. */
 const PROBE_INTERVAL_MAX = 64;
+/** More is the time to transfer a large value. Heartbeats would wait behind a window that long. */
+const BASE_LATENCY_MS_MAX = 1_000;
 
 interface Write {
   readonly operation: Uint8Array;
@@ -138,7 +140,7 @@ class WindowSize {
     const latencyMs = performance.now() - sentAtMs;
     if (latencyMs === 0) return;
     // The base at most doubles, so that one stall does not count as the cluster's latency.
-    this.#baseLatencyMs = Math.min(latencyMs, (isUnqueued ? 2 : 1) * this.#baseLatencyMs);
+    this.#baseLatencyMs = Math.min(BASE_LATENCY_MS_MAX, latencyMs, (isUnqueued ? 2 : 1) * this.#baseLatencyMs);
     const { queueBytes, rounds } = this.#limits;
     const wasProbe = this.bytes < queueBytes;
     if (fullBytes !== undefined && !wasProbe) this.#bytesPerMs = fullBytes / latencyMs;

@@ -3,7 +3,12 @@ import { rejected, type Failure } from '../../base/failure.js';
 import type { Permit } from '../../security/auth/permit.js';
 import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { AccessVerdict, SessionAccess, SessionCredentials } from '../session/session-access.js';
-import { touchBatchDelayMs, type SessionToucher, type TouchOutcome } from '../session/session-toucher.js';
+import {
+  TOUCH_OVERLAP_MS,
+  touchBatchDelayMs,
+  type SessionToucher,
+  type TouchOutcome,
+} from '../session/session-toucher.js';
 
 /**
  * The version of the binary encoding of stream operations and replies that this server supports.
@@ -55,6 +60,9 @@ export interface AttachmentEvents {
   onFailed(failure: Failure): void;
 }
 
+/** The SDK sends this many heartbeats in a session timeout. Further ones wait. */
+const TOUCHES_IN_FLIGHT_MAX = 4;
+
 const TOUCH_FAILURES: Readonly<Record<Exclude<TouchOutcome, 'alive'>, Failure>> = {
   expired: rejected('SESSION_EXPIRED'),
   moved: rejected('SESSION_MOVED'),
@@ -78,8 +86,8 @@ export class StreamAttachment {
   #state: 'new' | 'attaching' | 'attached' | 'ended' = 'new';
   /** The number of the newest ping received from the client. */
   #ping = 0;
-  /** True while a heartbeat awaits the leader's confirmation. Newer pings wait until it has it. */
-  #touching = false;
+  /** The heartbeats that await the leader's confirmation, oldest first. */
+  #touches: readonly { readonly ping: number; readonly atMs: number; readonly cancel: () => void }[] = [];
 
   constructor(dependencies: AttachmentDependencies, events: AttachmentEvents, permit: Permit | undefined) {
     this.#permit = permit;
@@ -137,6 +145,7 @@ export class StreamAttachment {
     this.#state = 'ended';
     clearTimeout(this.#timer);
     this.#cancel?.();
+    for (const { cancel } of this.#touches) cancel();
   }
 
   #onLost(hello: StreamHello): void {
@@ -168,13 +177,21 @@ export class StreamAttachment {
     const refusal = this.#permit?.checkHeartbeat('Attach', verdict.timeoutMs);
     if (refusal !== undefined) return this.#fail(refusal);
     this.#timeoutMs = verdict.timeoutMs;
-    this.#within(TOUCH_WAIT_MS, () => rejected('NO_LEADER'));
+    this.#failWithoutLeader();
     this.#cancel = this.#dependencies.toucher.touch({ session, attachment: this.attachment }, 0, (outcome) => {
       if (this.#state !== 'attaching') return;
       if (outcome === 'alive') this.#attached(verdict.timeoutMs);
       else this.#fail(TOUCH_FAILURES[outcome]);
     });
     return undefined;
+  }
+
+  /** With a leader, the confirmation may be waiting behind large writes. */
+  #failWithoutLeader(): void {
+    this.#timer = setTimeout(() => {
+      if (this.#dependencies.toucher.hasLeader) this.#failWithoutLeader();
+      else this.#fail(rejected('NO_LEADER'));
+    }, TOUCH_WAIT_MS);
   }
 
   #attached(timeoutMs: number): void {
@@ -187,19 +204,23 @@ export class StreamAttachment {
   #keepAlive(): void {
     const { session } = this;
     if (session === undefined) return this.#events.onPong(this.#ping);
-    if (this.#touching) return undefined;
+    const atMs = performance.now();
+    const isTooSoon = atMs - (this.#touches.at(-1)?.atMs ?? -Infinity) < TOUCH_OVERLAP_MS;
+    if (isTooSoon || this.#touches.length >= TOUCHES_IN_FLIGHT_MAX) return undefined;
     const refusal = this.#permit?.checkHeartbeat('KeepAlive', this.#timeoutMs);
     if (refusal !== undefined) return this.#fail(refusal);
-    this.#touching = true;
     const covered = this.#ping;
     const touch = { session, attachment: this.attachment };
-    this.#cancel = this.#dependencies.toucher.touch(touch, touchBatchDelayMs(this.#timeoutMs), (outcome) => {
-      this.#touching = false;
+    const cancel = this.#dependencies.toucher.touch(touch, touchBatchDelayMs(this.#timeoutMs), (outcome) => {
+      // A heartbeat that had to be resent can be overtaken, and must not lower the pong's number.
+      for (const older of this.#touches) if (older.ping <= covered) older.cancel();
+      this.#touches = this.#touches.filter(({ ping }) => ping > covered);
       if (this.#state !== 'attached') return;
       if (outcome !== 'alive') return this.#fail(TOUCH_FAILURES[outcome]);
       this.#events.onPong(covered);
-      if (this.#ping > covered) this.#keepAlive();
+      if (this.#ping > (this.#touches.at(-1)?.ping ?? covered)) this.#keepAlive();
     });
+    this.#touches = [...this.#touches, { ping: covered, atMs, cancel }];
     return undefined;
   }
 
