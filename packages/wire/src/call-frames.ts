@@ -40,6 +40,9 @@ export const FRAME_PONG = 0x15;
 /** From the server: it accepts no new calls on this connection. */
 export const FRAME_GOING = 0x16;
 
+/** The number in a server's ping if more of an incomplete message has arrived since the last. */
+export const PING_RECEIVING = 1;
+
 /** The size of a frame header: the kind and the length. */
 export const FRAME_HEAD_BYTES = 5;
 

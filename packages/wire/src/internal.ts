@@ -3,3 +3,4 @@ export { COMMAND_KINDS, KINDS_BY_NUMBER, levelToApply, type KindName } from './c
 export { callGuarded } from './call-guarded.js';
 export { LOGGERS_HINT, toLogWriter, type LogWriter } from './log-writer.js';
 export { formatEntryName, lockEntryOf, nextEntryNumber, parseEntryName, type EntryName } from './lock-entries.js';
+export { PING_RECEIVING } from './call-frames.js';

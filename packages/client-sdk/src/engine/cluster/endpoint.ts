@@ -19,6 +19,7 @@ export class Endpoint {
   readonly #open: OpenChannel;
   readonly #messageBytesMax: number;
   #channel: Channel | undefined;
+  #side: { readonly channel: Channel; borrowers: number } | undefined;
   #serverId: number | undefined;
   #shared = false;
   /** When the last response to any request arrived, on the `performance.now()` clock. */
@@ -70,13 +71,38 @@ export class Endpoint {
   }
 
   get channel(): Channel {
-    this.#channel ??= this.#open({ url: this.url, messageBytesMax: this.#messageBytesMax });
+    this.#channel ??= this.#openChannel();
     return this.#channel;
   }
 
-  /** Whether the server has answered any request since that time, and so is busy and not dead. */
+  /** A second connection, for calls that must not wait behind the data on the first. */
+  borrowSideChannel(): Channel {
+    this.#side ??= { channel: this.#openChannel(), borrowers: 0 };
+    this.#side.borrowers += 1;
+    return this.#side.channel;
+  }
+
+  /** Closes the second connection once all its borrowers have returned it. */
+  returnSideChannel(): void {
+    if (this.#side === undefined || --this.#side.borrowers > 0) return;
+    this.#side.channel.close();
+    this.#side = undefined;
+  }
+
+  #openChannel(): Channel {
+    return this.#open({ url: this.url, messageBytesMax: this.#messageBytesMax });
+  }
+
+  /**
+   * Whether the server has answered any request since that time, or a large message has made
+   * progress. It is then busy and not dead.
+   */
   answeredSince(timeMs: number): boolean {
-    return this.#answeredAtMs >= timeMs;
+    return this.#answeredAtMs >= timeMs || this.transferredSince(timeMs);
+  }
+
+  transferredSince(timeMs: number): boolean {
+    return (this.#channel?.transferAtMs ?? 0) >= timeMs;
   }
 
   /** When the last response or pong arrived, on the `performance.now()` clock. */

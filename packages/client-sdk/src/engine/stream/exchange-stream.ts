@@ -2,7 +2,6 @@ import { create, toBinary, type DescMethodBiDiStreaming } from '@bufbuild/protob
 import {
   AttachResponseSchema,
   ExchangeRequestSchema,
-  KeepAliveRequestSchema,
   SessionService,
   type AttachResponse,
   type AttachWelcome,
@@ -11,6 +10,7 @@ import {
 import { decodeReplies, ERROR_CODES_EDITION } from '@zkl/wire';
 import { decodeAnswer, garbled } from '../../transport/channel/call-results.js';
 import type { Channel, StreamEnd } from '../../transport/channel/channel.js';
+import { keepAliveOf } from './keep-alive-request.js';
 import {
   LAYOUT,
   type Hello,
@@ -73,9 +73,8 @@ export class ExchangeStream implements SessionStream {
 
   /** Sends a heartbeat as a separate call, because the request in flight may take a long time. */
   ping(number: number): void {
-    const { session, history } = this.#dependencies.hello(this.#hello.attachment);
-    if (session === undefined) return;
-    const request = create(KeepAliveRequestSchema, { session, ...(history && { history }) });
+    const request = keepAliveOf(this.#dependencies.hello(this.#hello.attachment));
+    if (request === undefined) return;
     this.#channel.unary(SessionService.method.keepAlive, request, undefined, (result) => {
       if (this.#isOver) return;
       // Do not report this as a goodbye, which would imply an outcome for the operations.

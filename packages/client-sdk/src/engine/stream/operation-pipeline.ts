@@ -201,10 +201,8 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   /** Sends a session heartbeat. Returns false if no stream is open. */
   ping(number: number): boolean {
-    const stream = this.#connection.open;
-    stream?.ping(number);
-    if (stream !== undefined) this.#connection.armSilence();
-    return stream !== undefined;
+    this.#connection.ping(number);
+    return this.isOpen;
   }
 
   /**

@@ -15,6 +15,7 @@ import type { Endpoint } from '../cluster/endpoint.js';
 import type { TokenAnswer } from '../../transport/credentials/token-source.js';
 import { AttachStream } from './attach-stream.js';
 import { ExchangeStream } from './exchange-stream.js';
+import { HeartbeatBypass } from './heartbeat-bypass.js';
 import { IdleStream } from './idle-stream.js';
 import { whyNotLetIn } from './operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
@@ -54,6 +55,7 @@ export class StreamConnection {
   #token: TokenAnswer | undefined;
   #stopRenewal: (() => void) | undefined;
   #idle: IdleStream | undefined;
+  #bypass: HeartbeatBypass | undefined;
   /** The stream's server and the current leader, which can change while the stream is open. */
   origin: Origin = { serverId: 0, leaderId: 0 };
 
@@ -137,6 +139,14 @@ export class StreamConnection {
     this.#onEnd(this.#endpoint, { kind: 'garbled', reason, cause: undefined });
   }
 
+  /** Sends a session heartbeat, if the stream is open. */
+  ping(number: number): void {
+    if (this.open === undefined) return;
+    this.#bypass?.onPing(number);
+    this.open.ping(number);
+    this.armSilence();
+  }
+
   /** Starts checking whether the server is alive, for as long as a response is awaited. */
   armSilence(): void {
     const endpoint = this.#endpoint;
@@ -148,6 +158,7 @@ export class StreamConnection {
       const health = liveness.look();
       if (health === 'dead') return this.#onSilent(endpoint);
       arm();
+      this.#bypass?.check();
       if (health === 'suspect') this.#onSuspect(endpoint);
     };
     const arm = (): void => {
@@ -260,6 +271,7 @@ export class StreamConnection {
       },
       onPong: (number) => {
         endpoint.answered();
+        this.#bypass?.onPong(number);
         this.#events.onPong(number);
       },
       onDrain: () => this.#events.onDrain(),
@@ -293,6 +305,7 @@ export class StreamConnection {
       const { tokens } = this.#dependencies.options;
       this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
+    this.#bypass = new HeartbeatBypass(endpoint, this.#events);
     this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);
     if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
@@ -393,6 +406,7 @@ export class StreamConnection {
     clearTimeout(this.#silenceTimer);
     this.#silenceTimer = undefined;
     this.#idle?.stop();
+    this.#bypass?.reset();
     this.#stopRenewal?.();
     this.#events.onDown(isServed);
   }

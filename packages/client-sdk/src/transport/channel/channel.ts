@@ -140,6 +140,11 @@ export interface Channel {
    * `performance.now()` clock; 0 if never.
    */
   readonly aliveAtMs: number;
+  /**
+   * When a part of a message last arrived, here or at the server. Responses and pongs may be
+   * waiting behind that message. Absent if the transport cannot tell.
+   */
+  readonly transferAtMs?: number;
   /** Closes the connection. Requests in flight are reported as lost. Idempotent. */
   close(): void;
 }

@@ -24,6 +24,8 @@ export interface ConnectionEvents {
   onGoing(): void;
   /** Data has arrived, so the server is alive. */
   onAlive(): void;
+  /** A part of a message has arrived, here or at the server. */
+  onTransfer(): void;
   /**
    * The connection is closed. Called once.
    *

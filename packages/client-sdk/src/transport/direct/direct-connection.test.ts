@@ -13,7 +13,14 @@ it('tells a writer that waits for room when there is some, whatever else was sen
     read: nothing,
     write: (_chunk, _encoding, done) => void onWritten.push(done),
   });
-  const owner = { onConnected: nothing, onReady: nothing, onGoing: nothing, onAlive: nothing, onClosed: nothing };
+  const owner = {
+    onConnected: nothing,
+    onReady: nothing,
+    onGoing: nothing,
+    onAlive: nothing,
+    onTransfer: nothing,
+    onClosed: nothing,
+  };
   const connection = new DirectConnection(socket, 1_000, owner);
   connection.open();
   let drained = 0;
@@ -40,7 +47,14 @@ it('tells a writer that waits for room when there is some, whatever else was sen
 
 it('changes to another call and sends its message by one write', () => {
   const socket = new Duplex({ read: nothing, write: (_chunk, _encoding, done) => done() });
-  const owner = { onConnected: nothing, onReady: nothing, onGoing: nothing, onAlive: nothing, onClosed: nothing };
+  const owner = {
+    onConnected: nothing,
+    onReady: nothing,
+    onGoing: nothing,
+    onAlive: nothing,
+    onTransfer: nothing,
+    onClosed: nothing,
+  };
   const connection = new DirectConnection(socket, 1_000, owner);
   const listener = { onMessage: nothing, onDrain: nothing, onEnd: nothing };
   const calls = [1, 2].map(() => new Call(SessionService.method.attach, listener));

@@ -22,6 +22,7 @@ import {
   writeFrameHead,
   type CallRefusal,
 } from '@zkl/wire';
+import { PING_RECEIVING } from '@zkl/wire/internal';
 import { decodeAnswer, ENDED, garbled, lost } from '../channel/call-results.js';
 import type { Failed } from '../channel/channel.js';
 import { Call } from '../connection/call.js';
@@ -187,6 +188,7 @@ export class DirectConnection implements Connection {
       if (!this.#onFrame(this.#cutter.kind, this.#cutter.payload)) return this.#garbled('A frame cannot be decoded');
     }
     if (this.#cutter.isTooLarge) this.#garbled('The message exceeds the size limit');
+    else if (this.#cutter.held > 0) this.#events.onTransfer();
   }
 
   /** Consumes the server's greeting. Returns the bytes after it once it is complete and valid. */
@@ -218,6 +220,7 @@ export class DirectConnection implements Connection {
         return this.#onEndFrame(payload);
       case FRAME_PING: {
         const number = decodePing(payload);
+        if (number === PING_RECEIVING) this.#events.onTransfer();
         if (number !== undefined) this.#write(encodePing(FRAME_PONG, number));
         return number !== undefined;
       }

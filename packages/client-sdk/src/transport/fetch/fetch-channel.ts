@@ -1,10 +1,12 @@
 import {
+  create,
   toBinary,
   type DescMessage,
   type DescMethod,
   type DescMethodServerStreaming,
   type MessageShape,
 } from '@bufbuild/protobuf';
+import { ClusterService } from '@zkl/protocol/lean';
 import { FRAME_HEAD_BYTES, FrameCutter, writeFrameHead } from '@zkl/wire';
 import type {
   CancelCall,
@@ -34,6 +36,8 @@ const END_STREAM = 2;
  * a progress notification every ten seconds.
  */
 const STREAM_SILENCE_MS = 15_000;
+/** A request of this size may be slow because of the link, and not because of the server. */
+const UPLOAD_BYTES_MIN = 16_384;
 
 /** A response stream that is being read. */
 interface OpenStream {
@@ -47,10 +51,13 @@ interface OpenStream {
  */
 class FetchChannel implements Channel {
   aliveAtMs = 0;
+  transferAtMs = 0;
   readonly #target: ChannelTarget;
   /** One controller per request, because listeners would accumulate on a shared signal. */
   readonly #controllers = new Set<AbortController>();
   readonly #streams = new Set<OpenStream>();
+  /** The signals of large requests. */
+  readonly #uploads = new WeakSet<AbortSignal>();
   #isProbed = false;
   #isClosed = false;
 
@@ -70,7 +77,7 @@ class FetchChannel implements Channel {
       if ('kind' in response) return response;
       if (response.status !== 200) return failureOf(response);
       const type = response.headers.get('content-type');
-      const body = await readBounded(response, this.#target.messageBytesMax);
+      const body = await readBounded(response, this.#target.messageBytesMax, this.#onTransfer);
       if (type !== UNARY_TYPE) return garbled(`The reply has the unexpected content-type ${JSON.stringify(type)}`);
       return decodeAnswer(method.output, body);
     }, onResult);
@@ -118,9 +125,15 @@ class FetchChannel implements Channel {
 
   /**
    * Browsers cannot ping a connection. Instead, streams that have been silent for too long are
-   * reported as lost.
+   * reported as lost. Nor do they show the progress of an upload, so a small request tests the
+   * server meanwhile.
    */
   probe(timeoutMs: number): void {
+    if ([...this.#controllers].some(({ signal }) => this.#uploads.has(signal))) {
+      const { status } = ClusterService.method;
+      const cancel = this.unary(status, create(status.input), undefined, () => clearTimeout(timer));
+      const timer = setTimeout(cancel, timeoutMs);
+    }
     if (this.#isProbed || this.#streams.size === 0) return;
     this.#isProbed = true;
     setTimeout(() => {
@@ -135,6 +148,10 @@ class FetchChannel implements Channel {
     this.#isClosed = true;
     for (const controller of this.#controllers) controller.abort();
   }
+
+  readonly #onTransfer = (): void => {
+    this.transferAtMs = performance.now();
+  };
 
   /** Runs a request and reports its result once, unless it is cancelled first. */
   #begin<R>(
@@ -166,6 +183,7 @@ class FetchChannel implements Channel {
   ): Promise<Response | Failed> {
     const token = this.#target.token && (await this.#target.token());
     if (typeof token === 'object') return token;
+    if (body.byteLength >= UPLOAD_BYTES_MIN) this.#uploads.add(signal);
     const response = await fetch(`${this.#target.url}/${parent.typeName}/${name}`, {
       method: 'POST',
       headers: { ...headers, ...tokenHeader(token) },
@@ -204,6 +222,7 @@ class FetchChannel implements Channel {
         if (wrong !== undefined) return giveUp(reader, wrong);
       }
       if (cutter.isTooLarge) return giveUp(reader, garbled(`The message is larger than ${messageBytesMax} bytes`));
+      if (cutter.held > 0) this.#onTransfer();
     }
   }
 }
@@ -234,7 +253,7 @@ export function openFetchChannel(target: ChannelTarget): Channel {
 class ReplyTooLarge extends Error {}
 
 /** Reads the whole body of a response. @throws {@link ReplyTooLarge} if it exceeds `bytesMax`. */
-async function readBounded(response: Response, bytesMax: number): Promise<Uint8Array> {
+async function readBounded(response: Response, bytesMax: number, onPart?: () => void): Promise<Uint8Array> {
   if (response.body === null) return new Uint8Array(0);
   const reader = (response.body as ReadableStream<Uint8Array>).getReader();
   const chunks: Uint8Array[] = [];
@@ -248,7 +267,7 @@ async function readBounded(response: Response, bytesMax: number): Promise<Uint8A
       void reader.cancel().catch(() => undefined);
       throw new ReplyTooLarge(`The reply is larger than ${bytesMax} bytes`);
     }
-    chunks.push(value);
+    if (chunks.push(value) > 1) onPart?.();
   }
   const whole = new Uint8Array(byteLength);
   let offset = 0;

@@ -36,6 +36,7 @@ export class Http2Call implements CallWriter {
   readonly #stream: ClientHttp2Stream;
   readonly #messageBytesMax: number;
   readonly #pacer: ResetPacer;
+  readonly #onTransfer: () => void;
   readonly #cutter: FrameCutter;
   #status = 0;
   /** Set if a response with status 200 has the wrong content type or encoding: the error text. */
@@ -45,13 +46,20 @@ export class Http2Call implements CallWriter {
   readonly #body: Buffer[] = [];
   #bodyBytes = 0;
 
-  constructor(session: ClientHttp2Session, call: Call, messageBytesMax: number, pacer: ResetPacer) {
+  constructor(
+    session: ClientHttp2Session,
+    call: Call,
+    messageBytesMax: number,
+    pacer: ResetPacer,
+    onTransfer: () => void,
+  ) {
     const headers = call.isUnary ? connectHeaders(UNARY_TYPE, call.timeoutMs) : GRPC_HEADERS;
     const stream = session.request({ ':method': 'POST', ':path': call.path, ...headers, ...tokenHeader(call.token) });
     this.#call = call;
     this.#stream = stream;
     this.#messageBytesMax = messageBytesMax;
     this.#pacer = pacer;
+    this.#onTransfer = onTransfer;
     this.#cutter = new FrameCutter(messageBytesMax);
     stream.on('response', (response) => this.#onResponse(response));
     // The trailers are examined after the data before them has been read.
@@ -95,6 +103,8 @@ export class Http2Call implements CallWriter {
   #onData(chunk: Buffer): void {
     if (this.#status !== 200) return this.#collect(chunk, ERROR_BYTES_MAX);
     if (this.#foreign !== undefined) return this.#garbled(this.#foreign);
+    // Even the data of a cancelled call delays the other calls.
+    this.#onTransfer();
     if (this.#call.isUnary) return this.#collect(chunk, this.#messageBytesMax);
     if (this.#call.isOver) return;
     const cutter = this.#cutter;

@@ -28,6 +28,7 @@ it('ends a stream whose connection falls silent after GOAWAY', async () => {
         onReady: () => connection.start(call),
         onGoing: () => seen.push('GOAWAY'),
         onAlive: nothing,
+        onTransfer: nothing,
         onClosed: nothing,
       },
       50,

@@ -44,6 +44,8 @@ export class Http2Connection implements Connection {
       session.setLocalWindowSize(SESSION_WINDOW_BYTES);
       events.onReady();
     });
+    // A server pings while it receives a large request.
+    session.on('ping', () => events.onTransfer());
     session.once('goaway', () => {
       // A proxy may let open streams continue for hours, and Node.js sends no ping after GOAWAY.
       // Without a timeout, a watch would never notice that this connection has died.
@@ -61,7 +63,9 @@ export class Http2Connection implements Connection {
 
   start(call: Call): void {
     try {
-      call.begin(new Http2Call(this.#session, call, this.#messageBytesMax, this.#pacer));
+      call.begin(
+        new Http2Call(this.#session, call, this.#messageBytesMax, this.#pacer, () => this.#events.onTransfer()),
+      );
     } catch (error) {
       // The session was destroyed in this event loop iteration, and has not emitted 'close' yet.
       queueMicrotask(() => call.fail('The connection was lost', error));

@@ -50,6 +50,7 @@ class NodeChannel implements Channel {
   #isClosed = false;
   #foreignUntilMs = 0;
   #foreignInARow = 0;
+  #transferAtMs = 0;
 
   /** @param fallback - Takes over the calls if the peer does not speak this channel's protocol. */
   constructor(target: ChannelTarget, makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
@@ -88,6 +89,10 @@ class NodeChannel implements Channel {
 
   get aliveAtMs(): number {
     return Math.max(this.#probe.aliveAtMs, this.#fallback?.aliveAtMs ?? 0);
+  }
+
+  get transferAtMs(): number {
+    return Math.max(this.#transferAtMs, this.#fallback?.transferAtMs ?? 0);
   }
 
   probe(timeoutMs: number): void {
@@ -141,6 +146,10 @@ class NodeChannel implements Channel {
         if (this.#connection === connection && this.#isReady) this.#abandon();
       },
       onAlive: () => this.#probe.alive(),
+      onTransfer: () => {
+        this.#probe.alive();
+        this.#transferAtMs = this.#probe.aliveAtMs;
+      },
       onClosed: (isForeign, cause) => {
         clearTimeout(timer);
         if (this.#connection === connection) this.#onClosed(isForeign, cause);

@@ -22,6 +22,7 @@ import {
   type CallRefusal,
   type CallStart,
 } from '@zkl/wire';
+import { PING_RECEIVING } from '@zkl/wire/internal';
 import { HOLDING, type HeldSocket, type Holding } from '../../coordination/owners/holding.js';
 import type { AccessControl } from '../../security/auth/access-control.js';
 import { NEEDS } from '../../security/auth/needs.js';
@@ -83,6 +84,7 @@ export class DirectConnection implements StreamCarrier {
   readonly #paused = new Set<number>();
   #isClogged = false;
   #isReading = false;
+  #hasReceivedSincePing = false;
   #isDraining = false;
   /**
    * Set once the server closes the connection, so that later socket events are not mistaken for the
@@ -146,7 +148,9 @@ export class DirectConnection implements StreamCarrier {
 
   /** Sends a ping. It checks that the client is alive, and shows the client that the server is. */
   ping(): void {
-    if (!this.#isOver) this.#socket.write(encodePing(FRAME_PING, 0));
+    const isReceiving = this.#hasReceivedSincePing && this.#partialRequest !== undefined;
+    this.#hasReceivedSincePing = false;
+    if (!this.#isOver) this.#socket.write(encodePing(FRAME_PING, isReceiving ? PING_RECEIVING : 0));
   }
 
   get isWritable(): boolean {
@@ -191,7 +195,7 @@ export class DirectConnection implements StreamCarrier {
 
   #onData(chunk: Buffer): void {
     if (this.#isOver) return;
-    this.hasReceived = true;
+    this.hasReceived = this.#hasReceivedSincePing = true;
     this.#cutter.push(chunk);
     this.#read();
   }
@@ -204,6 +208,8 @@ export class DirectConnection implements StreamCarrier {
     this.#isReading = true;
     try {
       while (!this.#isOver && !this.#mustHold() && this.#cutter.next()) {
+        // Each frame has its own timeout. On a busy link, the next one has always begun to arrive.
+        this.#endPartialRequest();
         if (!this.#onFrame(this.#cutter.kind, this.#cutter.payload)) return this.destroy();
       }
     } finally {
@@ -227,11 +233,7 @@ export class DirectConnection implements StreamCarrier {
    */
   #await(): void {
     const { held } = this.#cutter;
-    if (held === 0 || this.#mustHold()) {
-      this.#partialRequest?.end();
-      this.#partialRequest = undefined;
-      return;
-    }
+    if (held === 0 || this.#mustHold()) return this.#endPartialRequest();
     const isGuarded = held > STRANGER_BYTES_MAX && this.#permit?.isEnforced === true;
     const failure = isGuarded ? this.#permit?.check(NEEDS.largeMessage) : undefined;
     if (failure !== undefined) return this.#failAll(toConnectError(failure, 0));
@@ -239,6 +241,11 @@ export class DirectConnection implements StreamCarrier {
       this.#failAll(toConnectError(rejected(why), 0)),
     );
     this.#partialRequest.hold(held);
+  }
+
+  #endPartialRequest(): void {
+    this.#partialRequest?.end();
+    this.#partialRequest = undefined;
   }
 
   /** Handles a frame. Returns false on a protocol violation or a flood, to close the connection. */

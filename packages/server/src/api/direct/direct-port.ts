@@ -3,6 +3,7 @@ import { CALL_GREETING, encodeCallEnd, encodeGoing } from '@zkl/wire';
 import { toConnectError } from '../rpc/connect-error.js';
 import { refusalOf } from '../rpc/rpc-calls.js';
 import type { Rejection } from '../port/rejection.js';
+import { UPLOAD_PING_MS } from '../port/upload-pings.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 import { rejected } from '../../base/failure.js';
 import { refusalIn } from './call-refusal.js';
@@ -13,12 +14,6 @@ import { DirectConnection, type DirectOptions } from './direct-connection.js';
  * this many calls queued for a new connection.
  */
 const FIRST_CALLS = 16;
-
-/**
- * Interval in milliseconds at which the server pings clients whose input it has not finished
- * reading. After 500 ms of silence a client would start asking other servers for the leader.
- */
-const HEARTBEAT_MS = 250;
 
 /**
  * Serves the direct protocol: zkl's own framing of RPC calls over TCP or TLS, which the Node.js
@@ -38,7 +33,7 @@ export class DirectPort {
     this.#limits = limits;
     const { http2IdleTimeoutMs, http2KeepAliveMs } = limits;
     if (http2IdleTimeoutMs > 0) this.#every(Math.max(50, http2IdleTimeoutMs / 4), () => this.#closeIdle());
-    this.#every(HEARTBEAT_MS, () => this.#pingWaiting());
+    this.#every(UPLOAD_PING_MS, () => this.#pingWaiting());
     if (http2KeepAliveMs > 0) this.#every(http2KeepAliveMs, () => this.#pingSilent());
   }
 

@@ -1,6 +1,7 @@
 import { createServer, type Server } from 'node:http';
 import { createServer as createHttp2Server, type Http2Server } from 'node:http2';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
+import { UPLOAD_PINGS_MAX } from './upload-pings.js';
 
 /** Creates the HTTP/1.1 server of a port, configured with the port's limits. */
 export function createHttp1(limits: ResolvedPortLimits): Server {
@@ -27,6 +28,7 @@ export function createHttp2(limits: ResolvedPortLimits): Http2Server {
     // In MB. Reaching it would close the connection. Unsent responses are limited by `Holding`, and
     // requests by the flow-control windows and the number of streams.
     maxSessionMemory: 4_096,
+    maxOutstandingPings: UPLOAD_PINGS_MAX,
     maxSettings: 32,
     maxSessionInvalidFrames: limits.http2InvalidFramesMax,
     maxSessionRejectedStreams: limits.http2InvalidFramesMax,

@@ -1,6 +1,7 @@
 import { constants, type Http2Session, type ServerHttp2Session, type ServerHttp2Stream } from 'node:http2';
 import { ControlFrames, ResetBucket } from './flood-limits.js';
 import { UnreadChunks } from './unread-chunks.js';
+import { UPLOAD_PING_MS, UploadPings } from './upload-pings.js';
 import { HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
 
@@ -27,6 +28,7 @@ interface Watched {
   readonly resets: ResetBucket;
   /** Counts the resets of answered streams, if nghttp2 has a fixed limit for them. */
   readonly cancels: ResetBucket | undefined;
+  readonly uploads: UploadPings;
   pinged: boolean;
 }
 
@@ -50,6 +52,9 @@ export class Http2Guard {
     if (http2IdleTimeoutMs > 0) {
       this.#every(Math.max(50, http2IdleTimeoutMs / 4), () => this.#closeIdle());
     }
+    this.#every(UPLOAD_PING_MS, () => {
+      for (const { streams, uploads } of this.#sessions.values()) if (streams > 0) uploads.check();
+    });
     if (http2KeepAliveMs > 0) this.#every(http2KeepAliveMs, () => this.#pingAll());
   }
 
@@ -61,6 +66,7 @@ export class Http2Guard {
       control: new ControlFrames(this.#limits.http2ControlFramesMax, () => bytesWritten(session)),
       resets: new ResetBucket(this.#limits),
       cancels: FIXED_RESET_LIMIT && new ResetBucket(FIXED_RESET_LIMIT),
+      uploads: new UploadPings(session),
       pinged: false,
     };
     this.#sessions.set(session, watched);
