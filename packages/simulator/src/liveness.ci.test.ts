@@ -5,7 +5,7 @@ import type { LevelName } from './shared/level.js';
 import { describeAgain } from './shared/report.js';
 import { runMany, type Totals } from './shared/run-many.js';
 import { runSeed } from './shared/run-seed.js';
-import { PERMANENT_FAULTS } from './shared/liveness/settings.js';
+import { PERMANENT_FAULTS, SCENES } from './shared/liveness/settings.js';
 
 const MODE = { liveness: true };
 
@@ -17,6 +17,7 @@ it('a healthy majority of cores serves despite every kind of permanent fault', a
   const totals = await runMany(CORE_LEVEL, { ...MODE, from: 1, seeds: 200 });
   expect(failuresOf('core', totals)).toEqual([]);
   expect([...PERMANENT_FAULTS, 'allDisksSlow'].filter((kind) => !totals.counts.has(`permanent ${kind}`))).toEqual([]);
+  expect(SCENES.filter((scene) => !totals.counts.has(`scene ${scene}`))).toEqual([]);
 });
 
 it('a crashing server with the longest log does not keep deposing leaders that have slow disks', async () => {

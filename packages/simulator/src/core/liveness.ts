@@ -1,4 +1,6 @@
 import { PermanentFaults, type PermanentFaultContext } from '../shared/liveness/permanent-faults.js';
+import { Scenes } from '../shared/liveness/scenes.js';
+import type { Scene } from '../shared/liveness/settings.js';
 import { expectSteadyService, mayQueue, Progress, type Problem } from '../shared/liveness/steady-service.js';
 import type { Events } from '../shared/run-events.js';
 import { UNITS_PER_TICK } from '../shared/ticks.js';
@@ -22,6 +24,7 @@ interface CoreLivenessContext extends Omit<PermanentFaultContext<CoreServer>, Ow
 /** The liveness mode of the core level. Times are multiples of the election timeout. */
 export class CoreLiveness {
   readonly #context: CoreLivenessContext;
+  readonly #injection: PermanentFaultContext<CoreServer>;
   readonly #faults: PermanentFaults<CoreServer>;
   readonly #electionTimeout: number;
   /** The longest time without a commit or a read that still counts as steady service. */
@@ -37,20 +40,22 @@ export class CoreLiveness {
     this.#context = context;
     this.#electionTimeout = context.settings.ticks.election * UNITS_PER_TICK;
     this.#gapMax = 3 + 3 * context.liveness.healthySync;
-    this.#faults = new PermanentFaults({
+    this.#injection = {
       ...context,
       electionTimeout: this.#electionTimeout,
       crash: (server) => server.crash(),
       restart: (server) => server.retire(),
       slowDownDisk: (server, flushMin) => (server.diskSettings = { ...MILD_DISK, flushMin }),
       breakDisk: (server, fault) => (server.diskFault = fault),
-    });
+    };
+    this.#faults = new PermanentFaults(this.#injection);
   }
 
   *run(): Events {
     const context = this.#context;
     // The transport closes a connection that is silent, by default for six election timeouts.
     context.network.silenceMax = context.random.between(2, 7) * this.#electionTimeout;
+    if (context.liveness.scene !== undefined) return yield* this.#runScene(context.liveness.scene);
     yield* this.#faults.start();
     yield* expectSteadyService({
       recovery: 60 + 60 * context.liveness.healthySync,
@@ -60,6 +65,27 @@ export class CoreLiveness {
       describe: () => this.#describe(),
     });
     this.#faults.stop();
+  }
+
+  #runScene(scene: Scene): Events {
+    const { servers, network, settings, committed, workload } = this.#context;
+    return new Scenes({
+      ...this.#injection,
+      bandwidths: network.bandwidths,
+      syncTimeouts: settings.ticks.sync / settings.ticks.election,
+      write: (count, bytes) => {
+        const leader = servers.find(({ isLeading }) => isLeading) ?? servers[0]!;
+        const before = committed.length;
+        for (let made = 0; made < count; made++) workload.proposeAt(leader, bytes);
+        return () => committed.blocks.slice(before).filter(({ payload }) => payload.length === bytes).length >= count;
+      },
+      epoch: () => Math.max(...servers.map(({ disk }) => disk.current)),
+      reads: () => workload.readsServed,
+      committed: () => committed.length,
+      shownBy: ({ core }) =>
+        core?.status.serving === true && !core.withdrawn ? committed.positionOf(core.committed) : undefined,
+      describe: () => this.#context.describe(),
+    }).run(scene);
   }
 
   #describe(): string {
@@ -93,7 +119,7 @@ export class CoreLiveness {
         yield ['majority-serves', `the healthy server ${id} does not keep up`];
       if (server.diskFault !== undefined && server.disk.queued > (this.#longestQueues.get(server) ?? 0)) {
         this.#longestQueues.set(server, server.disk.queued);
-        if (mayQueue(core?.status.role, settings.inflightBytes)) continue;
+        if (mayQueue(core?.status.role, liveness.healthySync, settings.inflightBytes)) continue;
         yield ['no-queue-grows', `${server.disk.queued} batches wait for the disk of server ${id}`];
       }
     }

@@ -104,6 +104,17 @@ const SECOND_COPIES: Partial<Settings> = {
   },
 };
 
+/** Settings in which a deposed leader applies and snapshots new blocks while its disk stalls. */
+const SNAPSHOTS_AHEAD_OF_DISK: Partial<Settings> = {
+  servers: 5,
+  snapshotEvery: 2,
+  snapshotKeep: 0,
+  applyDelayMax: 0,
+  proposeEvery: 60,
+  aimAtLeader: 0.9,
+  disk: { flushMin: 1, flushSpread: 50, stallRate: 0.1, stallFactor: 20 },
+};
+
 /**
  * Settings in which a server pauses while it installs a snapshot, and meanwhile falls so far behind
  * that it needs the next one.
@@ -168,11 +179,11 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('disk-hard-state-first', 200, 800, 'ZOOKEEPER-4643'),
   bug('ack-counts-as-new-leader-ack', 1, 300, 'ZOOKEEPER-4685'),
   bug('skip-gap-check', 1, 300, 'ZOOKEEPER-4925'),
-  bug('disk-installs-in-place', 1540, 1500, 'ZOOKEEPER-3104, 3642'),
+  bug('disk-installs-in-place', 2040, 1500, 'ZOOKEEPER-3104, 3642'),
   bug('disk-takes-log-for-committed', 1, 300, 'ZOOKEEPER-2355, 4837'),
-  bug('driver-saves-undurable-state', 16650, 800, 'ZOOKEEPER-2355'),
+  bug('driver-saves-undurable-state', 180, 800, 'ZOOKEEPER-2355', SNAPSHOTS_AHEAD_OF_DISK),
   bug('driver-applies-any-disk-block', 280, 800, 'ZOOKEEPER-4925'),
-  bug('driver-tells-old-snapshots', 1750, 100, '', SNAPSHOTS_IN_A_ROW),
+  bug('driver-tells-old-snapshots', 3770, 100, '', SNAPSHOTS_IN_A_ROW),
   bug('disk-loses-a-flush', 1, 200, 'ZOOKEEPER-4882'),
   bug('disk-damage-taken-for-torn-tail', 50, 400, 'ZOOKEEPER-4846'),
   bug('election-ignores-leaders', 1, 200, 'ZOOKEEPER-1419, 1732'),

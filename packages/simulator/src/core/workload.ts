@@ -63,10 +63,10 @@ export class Workload {
     return read;
   }
 
-  proposeAt(server: CoreServer): void {
+  proposeAt(server: CoreServer, bytes?: number): void {
     const { random, queue } = this.#context;
     const count = random.between(1, 4);
-    const payload = random.pick(PAYLOADS);
+    const payload = bytes === undefined ? random.pick(PAYLOADS) : new Uint8Array(bytes);
     server.input({ kind: 'propose', ticket: ++this.#ticket, count, payload, timeMs: queue.now });
   }
 

@@ -163,6 +163,10 @@ export class NodeCluster extends SimulatedCluster<NodeSettings, NodeChecker> imp
         const run = this.servers[to - 1]?.run;
         run?.whenAwake(() => run.peerEvents?.onMessage(from, message));
       },
+      onReceiving: (to, from) => {
+        const run = this.servers[to - 1]?.run;
+        run?.whenAwake(() => run.peerEvents?.onReceiving?.(from));
+      },
       onPeerUp: (at, peer) => {
         const run = this.servers[at - 1]?.run;
         run?.whenAwake(() => run.peerEvents?.onPeerUp(peer));

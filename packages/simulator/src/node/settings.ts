@@ -2,6 +2,7 @@ import { Random } from '@zkl/testing/virtual-time';
 import { TICK_MS, UNITS_PER_TICK } from '../shared/ticks.js';
 import type { DrawOptions } from '../shared/level.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
+import { drawBandwidths } from '../shared/bandwidths.js';
 import type { NetworkSettings } from '../shared/virtual-network.js';
 
 /** The relative probability of each kind of fault in a simulation of consensus nodes. */
@@ -108,7 +109,11 @@ export function drawNodeSettings(seed: number, options: DrawNodeOptions = {}): N
     settleMs: TICK_MS * random.between(1, 2),
     skew: random.pick([0, 0.05, 0.3]),
     turnDelayMax: random.pick([1, 1, 8, 60]),
-    network: { ...drawNetwork(random), ...drawHarshness(more) },
+    network: {
+      ...drawNetwork(random),
+      ...drawHarshness(more),
+      bandwidths: drawBandwidths(seed, [200, 1_000, 20_000], options.plantedBugs),
+    },
     disk: drawDisk(random),
     faults: { ...drawNodeFaults(random), ...drawMoreFaults(more) },
     faultEvery: random.chance(0.03) ? 0 : UNITS_PER_TICK * random.pick([4, 10, 20, 30]),

@@ -4,6 +4,12 @@ export type BugDescriptions = Readonly<Record<string, string>>;
 const LIVENESS_DESCRIPTIONS: BugDescriptions = {
   'bad-disk-stands': 'A server that cannot store an epoch stands for election, and wins by its id.',
   'bad-disk-keeps-clients': 'A follower that cannot write its log keeps serving an outdated state.',
+  'only-messages-count': 'A peer counts as silent while a large message from it is arriving.',
+  'link-queue-unnoticed': 'The leader fills the queue of a slow link, and the follower trusts the pings in that queue.',
+  'slow-leader-stays': 'Followers keep a leader for as long as any of its bytes arrive.',
+  'congested-leader-stays': 'A leader stays although writes pile up behind its slow links.',
+  'bad-disk-is-silent': 'A follower that cannot write its log stops answering pings.',
+  'leader-yields-to-slow-disks': 'A leader with a stalled disk steps down, however long the election will take.',
   'timeouts-stop-growing': 'Discovery and synchronization never get more than the synchronization timeout.',
 };
 

@@ -1,11 +1,14 @@
 import type { Envelope, Message, ServerId } from '@zkl/consensus';
 import type { EventQueue, Random } from '@zkl/testing/virtual-time';
+import { Bandwidths, type BandwidthSettings, type SendQueue } from './bandwidths.js';
 import type { Link } from './faults.js';
 
 /** How the network behaves. Times are in units of virtual time. */
 export interface NetworkSettings {
   readonly latencyMin: number;
   readonly latencySpread: number;
+  /** Default: unlimited. */
+  readonly bandwidths?: BandwidthSettings | undefined;
   /** The longest time until a server notices that its connection has ended. */
   readonly noticeMax: number;
   readonly reconnectMax: number;
@@ -31,6 +34,8 @@ export const MILD_NETWORK: NetworkSettings = {
 
 export interface NetworkEvents {
   onMessage(to: ServerId, from: ServerId, message: Message): void;
+  /** A part of a message has arrived. */
+  onReceiving(to: ServerId, from: ServerId): void;
   onPeerUp(at: ServerId, peer: ServerId): void;
   onPeerLost(at: ServerId, peer: ServerId): void;
 }
@@ -51,8 +56,11 @@ interface Path {
   /** Messages are held, as if routers lost every packet, until the path is open again. */
   blocked: boolean;
   held: (() => void)[];
+  readonly unsent: SendQueue;
 }
 
+/** About the size of a frame without blocks, and of a block without its payload. */
+const HEADER_BYTES = 32;
 const HELD_MAX = 10_000;
 /** The longest delay of a duplicated message, in units of virtual time. */
 const DUPLICATE_DELAY_MAX = 4_000;
@@ -64,6 +72,7 @@ const DUPLICATE_DELAY_MAX = 4_000;
  */
 export class VirtualNetwork {
   settings: NetworkSettings;
+  readonly bandwidths: Bandwidths;
   observer: NetworkObserver | undefined;
   /** A connection breaks once it has been blocked for this long. By default it never does. */
   silenceMax: number | undefined;
@@ -90,9 +99,10 @@ export class VirtualNetwork {
     this.#random = random;
     this.settings = settings;
     this.#events = events;
+    this.bandwidths = new Bandwidths(queue, settings.bandwidths);
     for (const from of ids) {
       const paths: Path[] = (this.#paths[from] = []);
-      for (const to of ids) paths[to] = { connection: 0, lastArrival: 0, blocked: false, held: [] };
+      for (const to of ids) paths[to] = { connection: 0, lastArrival: 0, blocked: false, held: [], unsent: [] };
     }
   }
 
@@ -167,6 +177,7 @@ export class VirtualNetwork {
   healAll(settings: NetworkSettings): void {
     const { dropRate, reorderRate } = this.settings;
     const isHarsh = dropRate > 0 || reorderRate > 0;
+    this.bandwidths.limit(undefined);
     this.settings = settings;
     for (const from of this.#ids) {
       for (const to of this.#ids) {
@@ -188,7 +199,11 @@ export class VirtualNetwork {
     if (path === undefined || connection === 0) return;
     const { dropRate, duplicateRate } = this.settings;
     if (this.#random.chance(dropRate)) return;
-    this.#transmit(from, to, path, connection, message);
+    const bytes = sizeOf(message);
+    this.bandwidths.send([from, to], path.unsent, bytes, (_start, end) => {
+      if (end < bytes) this.#transmitPart(from, to, path, connection);
+      else this.#transmit(from, to, path, connection, message);
+    });
     if (this.#random.chance(duplicateRate)) this.#sendDuplicate(from, to, message);
   }
 
@@ -201,6 +216,13 @@ export class VirtualNetwork {
   /** Draws the latency of a message. */
   latency(): number {
     return this.settings.latencyMin + this.#random.below(this.settings.latencySpread);
+  }
+
+  #transmitPart(from: ServerId, to: ServerId, path: Path, connection: number): void {
+    if (path.blocked) return;
+    this.#queue.after(this.latency(), () => {
+      if (path.connection === connection && this.#alive.has(to)) this.#events.onReceiving(to, from);
+    });
   }
 
   #transmit(from: ServerId, to: ServerId, path: Path, connection: number, message: Message): void {
@@ -279,6 +301,7 @@ export class VirtualNetwork {
     ] as const)) {
       path.connection = connection;
       path.lastArrival = 0;
+      path.unsent.length = 0;
       this.#events.onPeerUp(to, from);
     }
   }
@@ -295,4 +318,9 @@ export class VirtualNetwork {
   #path(from: ServerId, to: ServerId): Path {
     return this.#paths[from]![to]!;
   }
+}
+
+function sizeOf(message: Message): number {
+  if (message.kind !== 'append') return HEADER_BYTES;
+  return message.blocks.reduce((bytes, { payload }) => bytes + HEADER_BYTES + payload.byteLength, HEADER_BYTES);
 }

@@ -13,3 +13,11 @@ export function seedBase(): number {
     return 1;
   }
 }
+
+const DAY_MS = 86_400_000;
+const SEEDS_PER_DAY = 100_000;
+
+/** The first seed of a nightly test: `ZKL_SIM_SEED`, or else a range that no other day uses. */
+export function nightlySeedBase(): number {
+  return Number(process.env['ZKL_SIM_SEED'] ?? Math.floor(Date.now() / DAY_MS) * SEEDS_PER_DAY);
+}

@@ -25,4 +25,13 @@ export type ServerMessage =
   | { readonly kind: 'message'; readonly id: number; readonly bytes: Uint8Array }
   | { readonly kind: 'end'; readonly id: number; readonly end: StreamEnd }
   | { readonly kind: 'taken'; readonly id: number; readonly bytes: number }
+  /** A part of a message has arrived at either end. */
+  | { readonly kind: 'transfer' }
   | { readonly kind: 'pong' };
+
+/** About the size of a frame without a message. */
+const HEADER_BYTES = 9;
+
+export function sizeOf(message: ClientMessage | ServerMessage): number {
+  return HEADER_BYTES + ('bytes' in message && typeof message.bytes !== 'number' ? message.bytes.byteLength : 0);
+}

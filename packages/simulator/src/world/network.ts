@@ -1,4 +1,5 @@
 import type { Machine, Random, VirtualProcess } from '@zkl/testing/virtual-time';
+import { Bandwidths, type BandwidthSettings, type OnPart, type SendQueue } from '../shared/bandwidths.js';
 import type { Link } from '../shared/faults.js';
 
 /** Identifies a network endpoint. Servers start at 1, and clients at `CLIENTS_FROM`. */
@@ -9,6 +10,8 @@ export const CLIENTS_FROM = 100;
 export interface WorldNetworkSettings {
   readonly latencyMin: number;
   readonly latencySpread: number;
+  /** Of the links of servers and of clients. Default: unlimited. */
+  readonly bandwidths?: BandwidthSettings | undefined;
   /** The longest time until one end of a connection notices that the other is gone. */
   readonly noticeMax: number;
   /** The probability that the bytes of one socket write arrive in several pieces. */
@@ -37,6 +40,7 @@ export interface WireEnd {
 /** One direction of a connection. Its messages arrive in order. */
 interface Direction {
   lastArrival: number;
+  readonly unsent: SendQueue;
 }
 
 /**
@@ -61,7 +65,7 @@ export class Wire {
     this.from = from;
     this.to = to;
     for (const party of [from, to]) {
-      this.#directions.set(party, { lastArrival: 0 });
+      this.#directions.set(party, { lastArrival: 0, unsent: [] });
       this.#open.add(party);
     }
   }
@@ -101,16 +105,17 @@ export class Wire {
     });
   }
 
-  /** Sends a message: `arrive` runs in the process at the other end, unless the message is lost. */
-  send(from: Party, arrive: () => void): void {
+  /** Sends a message. Unless it is lost, `arrive` runs at the other end for each of its parts. */
+  send(from: Party, arrive: OnPart, bytes = 0): void {
     const to = this.other(from);
     if (this.#isCut || !this.#open.has(from)) return;
-    this.#network.transmit(from, to, this.#directions.get(from)!, () => {
+    const onPart: OnPart = (start, end) => {
       if (this.#isCut || !this.#open.has(to)) return;
       this.#ends.get(to)?.process.deliver('input', () => {
-        if (!this.#isCut && this.#open.has(to)) arrive();
+        if (!this.#isCut && this.#open.has(to)) arrive(start, end);
       });
-    });
+    };
+    this.#network.transmit(from, to, this.#directions.get(from)!, onPart, bytes);
   }
 
   /** Closes one end. The other end notices that after it has received all earlier messages. */
@@ -169,6 +174,7 @@ export class Wire {
  */
 export class WorldNetwork {
   settings: WorldNetworkSettings;
+  readonly bandwidths: Bandwidths;
   readonly #machine: Machine;
   readonly #random: Random;
   readonly #paths = new Map<number, Path>();
@@ -178,6 +184,7 @@ export class WorldNetwork {
   constructor(machine: Machine, settings: WorldNetworkSettings) {
     this.#machine = machine;
     this.#random = machine.random;
+    this.bandwidths = new Bandwidths(machine.queue, settings.bandwidths);
     this.settings = settings;
   }
 
@@ -245,6 +252,7 @@ export class WorldNetwork {
 
   healAll(settings: WorldNetworkSettings): void {
     this.settings = settings;
+    this.bandwidths.limit(undefined);
     for (const path of this.#paths.values()) {
       path.isBlocked = false;
       const { held } = path;
@@ -261,7 +269,13 @@ export class WorldNetwork {
     this.#machine.after(1 + this.#random.below(this.settings.noticeMax), callback);
   }
 
-  transmit(from: Party, to: Party, direction: Direction, arrive: () => void): void {
+  transmit(from: Party, to: Party, direction: Direction, arrive: OnPart, bytes = 0): void {
+    this.bandwidths.send([from, to], direction.unsent, bytes, (start, end) =>
+      this.#propagate(from, to, direction, () => arrive(start, end)),
+    );
+  }
+
+  #propagate(from: Party, to: Party, direction: Direction, arrive: () => void): void {
     const path = this.#path(from, to);
     const depart = (): void => {
       const at = Math.max(direction.lastArrival, this.#machine.queue.now + this.latency());

@@ -1,7 +1,7 @@
 import type { ConnectError } from '@connectrpc/connect';
 import { refusalOf, type CallAnswer, type RpcCalls, type RpcStream, type RpcStreamEvents } from '@zkl/server/testing';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import type { ClientMessage, ServerMessage } from './call-messages.js';
+import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.js';
 import type { Party, Wire } from './network.js';
 
 /** The parts of a simulated server that a client's connection to it uses. */
@@ -16,6 +16,7 @@ export interface CallServer {
 
 /** The size of a gRPC message's prefix: one byte of flags, and four for the length. */
 const PREFIX_BYTES = 5;
+const UPLOAD_PING_MS = 250;
 
 /**
  * The server's end of a client connection. It passes calls and streams to the server's RPC
@@ -28,6 +29,7 @@ export class ServerConnection {
   readonly #arrive: (message: ServerMessage) => void;
   readonly #calls = new Map<number, () => void>();
   readonly #streams = new Map<number, EndpointStream>();
+  #pingedAtMs = -Infinity;
 
   /** `arrive` is called in the client's process for each message that reaches it. */
   constructor(
@@ -46,6 +48,13 @@ export class ServerConnection {
 
   begin(): void {
     this.#send({ kind: 'settings' });
+  }
+
+  /** Pings a client whose message is still arriving, as the server's port does. */
+  onPart(): void {
+    if (performance.now() - this.#pingedAtMs < UPLOAD_PING_MS) return;
+    this.#pingedAtMs = performance.now();
+    this.#send({ kind: 'transfer' });
   }
 
   onMessage(message: ClientMessage): void {
@@ -69,7 +78,8 @@ export class ServerConnection {
   }
 
   #send(message: ServerMessage): void {
-    this.#wire.send(this.#party, () => this.#arrive(message));
+    const bytes = sizeOf(message);
+    this.#wire.send(this.#party, (_start, end) => this.#arrive(end < bytes ? { kind: 'transfer' } : message), bytes);
   }
 
   #call({ id, path, bytes, timeoutMs }: Extract<ClientMessage, { kind: 'call' }>): void {

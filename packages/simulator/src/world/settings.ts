@@ -1,5 +1,6 @@
 import { Random } from '@zkl/testing/virtual-time';
 import { UNITS_PER_TICK } from '../shared/ticks.js';
+import { drawBandwidths } from '../shared/bandwidths.js';
 import type { DiskTimes } from '../shared/simulated-disk.js';
 import type { DrawOptions } from '../shared/level.js';
 import { drawLiveness, LIVENESS_SIZES, type LivenessSettings } from '../shared/liveness/settings.js';
@@ -221,7 +222,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     leaderGraceMs: hasBugs ? 1_500 : new Random(seed, 4_002).pick([50, 300, 1_500, 1_500]),
     skew: random.pick([0, 0.01, 0.02]),
     lateMax: random.pick([1, 1, 4, 20]),
-    network: drawNetwork(random),
+    network: { ...drawNetwork(random), bandwidths: drawBandwidths(seed, [400, 2_000, 20_000], options.plantedBugs) },
     disk: drawDisk(random),
     faults: drawFaults(random),
     faultEvery: random.chance(0.05) ? 0 : UNITS_PER_TICK * random.pick([8, 20, 40]),
@@ -277,7 +278,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
 function withMode(drawn: WorldSettings, options: DrawWorldOptions): WorldSettings {
   const { seed } = drawn;
   if (options.liveness === true)
-    return { ...drawn, ...drawWorldLiveness(seed, drawn.bounds, options.servers), ...options.override };
+    return { ...drawn, ...drawWorldLiveness(seed, drawn.bounds, options), ...options.override };
   const special = options.mixed === true ? drawMixed(seed, options.servers) : drawWorldMembers(drawn, options);
   const base = { ...drawn, ...special };
   return { ...(options.mixed === true ? base : drawZooKeeper(base, options)), ...options.override };
@@ -349,15 +350,15 @@ function drawMixed(seed: number, servers: number | undefined): Partial<WorldSett
 }
 
 /** What the liveness mode changes. A short first phase leaves it most of the CPU time. */
-function drawWorldLiveness(seed: number, bounds: WorldBounds, servers: number | undefined): Partial<WorldSettings> {
+function drawWorldLiveness(seed: number, bounds: WorldBounds, options: DrawWorldOptions): Partial<WorldSettings> {
   const random = new Random(seed, 5_003);
-  const liveness = drawLiveness(seed);
+  const liveness = options.override?.liveness ?? drawLiveness(seed);
   const size = random.pick(LIVENESS_SIZES);
   const electionTimeoutMs = random.pick([300, 500, 500]);
   const inflightBytes = random.pick([500, 2_000, 1 << 24]);
   return {
     liveness,
-    servers: servers ?? size,
+    servers: options.servers ?? size,
     electionTimeoutMs,
     heartbeatMs: electionTimeoutMs / random.pick([4, 5]),
     leaderGraceMs: electionTimeoutMs * random.pick([1, 3]),
@@ -380,6 +381,9 @@ function drawWorldLiveness(seed: number, bounds: WorldBounds, servers: number | 
     ...(liveness.healthySync > 0
       ? { segmentBytes: 1 << 18, snapshotEveryBytes: 1 << 20, bounds: USUAL_BOUNDS }
       : { segmentBytes: 4_096, bounds: { ...bounds, server: { ...bounds.server, node: { inflightBytes } } } }),
+    ...(liveness.scene !== undefined && { bounds: USUAL_BOUNDS, snapshotEveryBytes: 1 << 22, attemptTimeoutMs: 2_000 }),
+    ...(liveness.scene === 'congestedLeader' && { blockBytesMax: 1 << 20 }),
+    ...(liveness.scene === 'stallAmongSlowDisks' && { segmentBytes: 1 << 18 }),
   };
 }
 

@@ -15,7 +15,7 @@ import type {
   UnaryResult,
 } from '@zkl/client-sdk/channels';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
-import type { ClientMessage, ServerMessage } from './call-messages.js';
+import { sizeOf, type ClientMessage, type ServerMessage } from './call-messages.js';
 import { ServerConnection, type CallServer } from './server-connection.js';
 import type { Party, Wire, WorldNetwork } from './network.js';
 
@@ -50,7 +50,7 @@ interface Connection {
 }
 
 /**
- * An SDK channel over the simulated network. It delivers whole messages in order, and fails like an
+ * An SDK channel over the simulated network. It delivers messages in order, and fails like an
  * HTTP/2 connection.
  */
 export class SimulatedChannel implements Channel {
@@ -65,6 +65,7 @@ export class SimulatedChannel implements Channel {
   /** Numbers the pings, so that the timeout of an answered one does not apply to a later one. */
   #probes = 0;
   aliveAtMs = 0;
+  transferAtMs = 0;
 
   constructor(context: ChannelContext, server: Party) {
     this.#context = context;
@@ -140,7 +141,10 @@ export class SimulatedChannel implements Channel {
 
   #post(connection: Connection, message: ClientMessage): void {
     const sent = this.#context.onSend(this.#server, message);
-    connection.wire.send(this.#context.party, () => connection.there?.onMessage(sent));
+    const bytes = sizeOf(sent);
+    const arrive = (_start: number, end: number): void =>
+      end < bytes ? connection.there?.onPart() : connection.there?.onMessage(sent);
+    connection.wire.send(this.#context.party, arrive, bytes);
   }
 
   /** Cancels a call or a stream. Returns true if the request may have reached the server. */
@@ -195,6 +199,10 @@ export class SimulatedChannel implements Channel {
         for (const waiting of early) this.#post(connection, waiting);
         return;
       }
+      case 'transfer':
+        this.#isProbed = false;
+        this.aliveAtMs = this.transferAtMs = performance.now();
+        return;
       case 'pong':
         this.#isProbed = false;
         this.aliveAtMs = performance.now();

@@ -182,7 +182,13 @@ export class SimulatedSocket extends EventEmitter implements WireEnd {
 
   #send(bytes: Buffer): void {
     const { now } = this.process.machine.queue;
-    for (const piece of this.#pieces(bytes)) this.#wire.send(this.#party, () => this.#other!.#receive(piece, now));
+    for (const piece of this.#pieces(bytes)) {
+      this.#wire.send(
+        this.#party,
+        (start, end) => this.#other!.#receive(piece.subarray(start, end), now),
+        piece.length,
+      );
+    }
   }
 
   #sendEnd(): void {

@@ -3,6 +3,7 @@ import { drawLiveness, type LivenessSettings } from './settings.js';
 
 const HUNG_FOLLOWER: LivenessSettings = {
   ...drawLiveness(1),
+  scene: undefined,
   faults: [['hungDisk']],
   firstVictim: 'highestId',
   movesLeader: true,
@@ -29,4 +30,10 @@ export const PLANTED_LIVENESS_BUGS: readonly LivenessBug[] = [
     interruption: undefined,
   }),
   bug('timeouts-stop-growing', OUTAGE, { faults: [], healthySync: 4 }),
+  bug('only-messages-count', ['slow-link-keeps-leader'], { scene: 'largeWrites' }),
+  bug('link-queue-unnoticed', ['lag-is-noticed'], { scene: 'slowFollower' }),
+  bug('slow-leader-stays', ['slow-leader-is-replaced'], { scene: 'slowLeader' }),
+  bug('congested-leader-stays', ['slow-leader-is-replaced'], { scene: 'congestedLeader' }),
+  bug('bad-disk-is-silent', ['withdrawal-keeps-reads'], { scene: 'badDiskAndOutage' }),
+  bug('leader-yields-to-slow-disks', ['withdrawal-keeps-reads'], { scene: 'stallAmongSlowDisks' }),
 ];

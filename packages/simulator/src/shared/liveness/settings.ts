@@ -16,8 +16,22 @@ export const PERMANENT_FAULTS = [
 
 export type PermanentFault = (typeof PERMANENT_FAULTS)[number];
 
+/** Scripted scenes with slow links, or without a healthy majority. See `Scenes`. */
+export const SCENES = [
+  'largeWrites',
+  'slowFollower',
+  'slowLeader',
+  'congestedLeader',
+  'badDiskAndOutage',
+  'stallAmongSlowDisks',
+] as const;
+
+export type Scene = (typeof SCENES)[number];
+
 /** The settings of the liveness mode. Times are multiples of the election timeout. */
 export interface LivenessSettings {
+  /** If set, this scene takes the place of the permanent faults. */
+  readonly scene?: Scene | undefined;
   /** The faults of each server outside the healthy majority, for as many as a quorum can spare. */
   readonly faults: readonly (readonly PermanentFault[])[];
   /** Which server becomes faulty first. The highest id wins an election among equal logs. */
@@ -59,6 +73,7 @@ export function drawLiveness(seed: number): LivenessSettings {
     interruptionAfter: random.pick([0.5, 3, 8]) * random.fraction(),
     readsHang: random.chance(0.5),
     movesLeader: random.chance(0.5),
+    scene: healthySync === 0 && random.chance(0.25) ? random.pick(SCENES) : undefined,
   };
 }
 

@@ -17,7 +17,8 @@ export interface ServiceCheck {
   describe(): string;
 }
 
-const STEP = 0.25;
+/** The interval between two checks. */
+export const STEP = 0.25;
 const REACHED_BYTES_MAX = 2_000;
 
 /**
@@ -40,9 +41,10 @@ export function* expectSteadyService(check: ServiceCheck): Events {
 /**
  * Whether a server may still be queueing blocks for a stopped disk. The leader's limit on
  * unacknowledged bytes bounds a follower's queue, but the workload reaches only a small limit.
+ * The same limit applies to a leader that stays because the other disks are slow.
  */
-export function mayQueue(role: Status['role'] | undefined, inflightBytes = Infinity): boolean {
-  return role === 'following' && inflightBytes > REACHED_BYTES_MAX;
+export function mayQueue(role: Status['role'] | undefined, healthySync: number, inflightBytes = Infinity): boolean {
+  return (role === 'following' || (role === 'leading' && healthySync > 0)) && inflightBytes > REACHED_BYTES_MAX;
 }
 
 /** The past values of a counter that only grows, such as the number of committed writes. */

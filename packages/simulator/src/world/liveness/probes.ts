@@ -4,6 +4,7 @@ import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { WorldClient } from '../client.js';
 
 const COUNTER = '/counter';
+const LARGE = '/large';
 const LOCK = '/locks/liveness';
 /** Large enough to fill a log segment within a few election timeouts. */
 const VALUE = 'x'.repeat(400);
@@ -33,6 +34,30 @@ export function startWriter(client: WorldClient, pauseMs: number): Writer {
     client.log(`has written 0x${writer.zxid.toString(16)}`);
   });
   return writer;
+}
+
+/** Makes linearizable reads. The result counts them. */
+export function startReader(client: WorldClient, pauseMs: number): () => number {
+  let reads = 0;
+  repeat(client, pauseMs, async () => {
+    await client.client.exists(COUNTER);
+    reads++;
+  });
+  return () => reads;
+}
+
+/** Writes values at once, and reads them back. The result tells whether all have succeeded. */
+export function transferValues(client: WorldClient, count: number, bytes: number): () => boolean {
+  const options = { timeoutMs: 120_000 };
+  let left = count;
+  const transfer = async (): Promise<void> => {
+    await client.client.put(LARGE, new Uint8Array(bytes), options);
+    await client.client.get(LARGE, options);
+    left--;
+  };
+  for (let made = 0; made < count; made++)
+    client.process.soon(() => client.background('transfer', () => logErrors(client, transfer)));
+  return () => left === 0;
 }
 
 /** Mirrors what the writer writes, on a connection without calls that could reveal a fault. */
@@ -70,14 +95,16 @@ async function openSession(client: WorldClient, timeoutMs: number): Promise<Sess
 
 function repeat(client: WorldClient, pauseMs: number, action: () => Promise<void>): void {
   const loop = async (): Promise<void> => {
-    for (; ; await client.sleep(pauseMs)) {
-      try {
-        await action();
-      } catch (error) {
-        if (!isZklError(error)) throw error;
-        client.log(`gets ${error.code}: ${error.message}`);
-      }
-    }
+    for (; ; await client.sleep(pauseMs)) await logErrors(client, action);
   };
   client.process.soon(() => client.background('liveness', loop));
+}
+
+async function logErrors(client: WorldClient, action: () => Promise<void>): Promise<void> {
+  try {
+    await action();
+  } catch (error) {
+    if (!isZklError(error)) throw error;
+    client.log(`gets ${error.code}: ${error.message}`);
+  }
 }

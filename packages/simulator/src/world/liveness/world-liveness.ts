@@ -1,18 +1,31 @@
-import { compareZxid, sameZxid, type NodeStatus } from '@zkl/consensus';
+import { compareZxid, DEFAULT_TIMING, sameZxid, type NodeStatus } from '@zkl/consensus';
 import { UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { PermanentFaults, type DiskFault, type PermanentFaultContext } from '../../shared/liveness/permanent-faults.js';
+import { Scenes } from '../../shared/liveness/scenes.js';
+import type { Scene } from '../../shared/liveness/settings.js';
 import { expectSteadyService, mayQueue, Progress, type Problem } from '../../shared/liveness/steady-service.js';
 import type { Events } from '../../shared/run-events.js';
 import { Violation } from '../../shared/violation.js';
 import type { WorldClient } from '../client.js';
+import type { WorldNetwork } from '../network.js';
 import type { WorldServer } from '../server.js';
 import type { WorldSettings } from '../settings.js';
-import { startContender, startWatcher, startWriter, type Contender, type Watcher, type Writer } from './probes.js';
+import {
+  startContender,
+  startReader,
+  startWatcher,
+  startWriter,
+  transferValues,
+  type Contender,
+  type Watcher,
+  type Writer,
+} from './probes.js';
 
 type OwnParts = 'electionTimeout' | 'isQuorum' | 'crash' | 'restart' | 'slowDownDisk' | 'breakDisk';
 
 interface WorldLivenessContext extends Omit<PermanentFaultContext<WorldServer>, OwnParts> {
   readonly settings: WorldSettings;
+  readonly network: WorldNetwork;
   makeClient(pinnedTo?: number): WorldClient;
   runUntil(isDone: () => boolean, otherwise: string): Events;
   describe(): string;
@@ -24,6 +37,7 @@ const SESSION_TIMEOUT_MS = 10_000;
 /** The liveness mode of the world level. Times are multiples of the election timeout. */
 export class WorldLiveness {
   readonly #context: WorldLivenessContext;
+  readonly #injection: PermanentFaultContext<WorldServer>;
   readonly #faults: PermanentFaults<WorldServer>;
   readonly #electionTimeout: number;
   /** The longest time without an acknowledged write that still counts as steady service. */
@@ -45,7 +59,7 @@ export class WorldLiveness {
     this.#context = context;
     this.#electionTimeout = electionTimeoutMs * UNITS_PER_MS;
     this.#gapMax = 5 + 5 * liveness.healthySync;
-    this.#faults = new PermanentFaults({
+    this.#injection = {
       ...context,
       electionTimeout: this.#electionTimeout,
       isQuorum: ({ length }) => length > servers.length / 2,
@@ -53,7 +67,8 @@ export class WorldLiveness {
       restart: (server) => server.stop(),
       slowDownDisk: ({ disk }, writeUnits) => (disk.times = { ...disk.times, writeUnits }),
       breakDisk: (server, fault) => breakDisk(server, fault, liveness.readsHang),
-    });
+    };
+    this.#faults = new PermanentFaults(this.#injection);
     const pauseMs = electionTimeoutMs * random.pick([0.3, 1]);
     this.#writer = startWriter(this.#makeClient(), pauseMs);
     this.#freeWatcher = startWatcher(this.#makeClient(), pauseMs);
@@ -68,6 +83,36 @@ export class WorldLiveness {
     const haveStarted = (): boolean =>
       this.#watchers.every(({ mirror }) => mirror) && [...this.#contenders.keys()].every(({ session }) => session);
     yield* context.runUntil(haveStarted, 'a client is not served before the permanent faults');
+    const { scene } = context.liveness;
+    yield* scene === undefined ? this.#runFaults() : this.#runScene(scene);
+    for (const client of this.#clients) client.kill();
+  }
+
+  #runScene(scene: Scene): Events {
+    const { network, settings, servers, random } = this.#context;
+    // Large values share a connection with a session's heartbeats, or a follower forwards them.
+    const [contender] = this.#contenders.keys();
+    const isPinned = scene === 'largeWrites' && random.chance(0.5);
+    const client = isPinned ? this.#makeClient(random.pick(servers).id) : contender!.client;
+    return new Scenes({
+      ...this.#injection,
+      bandwidths: network.bandwidths,
+      syncTimeouts: DEFAULT_TIMING.syncTimeoutMs / settings.electionTimeoutMs,
+      write: (count, bytes) => transferValues(client, count, bytes),
+      epoch: () => Math.max(...servers.map(({ status }) => status?.epoch ?? 0)),
+      reads: startReader(this.#makeClient(), settings.electionTimeoutMs / 2),
+      committed: () => this.#writer.zxid,
+      shownBy: ({ id }) => {
+        const { isCurrent, zxid } = this.#watchers[id]!.mirror!;
+        return isCurrent ? Number(zxid) : undefined;
+      },
+      checkSessions: () => this.#checkSessions(),
+      describe: () => this.#context.describe(),
+    }).run(scene);
+  }
+
+  *#runFaults(): Events {
+    const context = this.#context;
     yield* this.#faults.start();
     yield* expectSteadyService({
       recovery: 60 + 60 * context.liveness.healthySync,
@@ -77,7 +122,6 @@ export class WorldLiveness {
       describe: () => this.#describe(),
     });
     this.#faults.stop();
-    for (const client of this.#clients) client.kill();
   }
 
   *#problems(now: number): Iterable<Problem> {
@@ -102,17 +146,24 @@ export class WorldLiveness {
     }
   }
 
-  *#lockProblems(now: number): Iterable<Problem> {
-    for (const [{ client, session, turns }, progress] of this.#contenders) {
-      const { name } = client;
+  #checkSessions(): void {
+    for (const { client, session } of this.#contenders.keys()) {
       if (client.isSessionOver(session!))
-        throw new Violation('live-session-survives', `${name} has lost its session: ${this.#describe()}`);
+        throw new Violation('live-session-survives', `${client.name} has lost its session: ${this.#describe()}`);
+    }
+  }
+
+  *#lockProblems(now: number): Iterable<Problem> {
+    this.#checkSessions();
+    for (const [{ client, turns }, progress] of this.#contenders) {
+      const { name } = client;
       progress.record(now, turns);
       if (now - progress.changedAt > 2 * this.#gapMax) yield ['lock-is-handed-over', `${name} does not get the lock`];
     }
   }
 
   *#diskProblems(): Iterable<Problem> {
+    const { healthySync } = this.#context.liveness;
     for (const server of this.#context.servers) {
       const isHung = this.#faults.has(server, 'hungDisk');
       const status = isHung || server.disk.isFull ? server.status : undefined;
@@ -121,9 +172,11 @@ export class WorldLiveness {
       this.#logs.set(server, status);
       const hasGrown =
         sameZxid(status.durable, before.durable) && compareZxid(status.lastLogged, before.lastLogged) > 0;
-      if (hasGrown && !mayQueue(status.role, this.#context.settings.bounds.server.node?.inflightBytes))
+      if (hasGrown && !mayQueue(status.role, healthySync, this.#context.settings.bounds.server.node?.inflightBytes))
         yield ['no-queue-grows', `more and more blocks wait for the disk of server ${server.id}`];
-      if (server.isReady) yield ['ready-can-write', `server ${server.id} is ready, but cannot write its log`];
+      // Among slow disks a leader stays, and commits its clients' writes on the others.
+      if (server.isReady && !(server.isLeading && healthySync > 0))
+        yield ['ready-can-write', `server ${server.id} is ready, but cannot write its log`];
     }
   }
 

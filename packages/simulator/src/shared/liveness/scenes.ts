@@ -1,0 +1,172 @@
+import type { Bandwidths } from '../bandwidths.js';
+import type { FaultyServer } from '../faults.js';
+import type { Events } from '../run-events.js';
+import { UNITS_PER_TICK } from '../ticks.js';
+import { Violation } from '../violation.js';
+import type { PermanentFaultContext } from './permanent-faults.js';
+import type { Scene } from './settings.js';
+import { Progress, STEP } from './steady-service.js';
+
+/** What a level adds for the scenes. Its clients keep reading and writing throughout. */
+export interface SceneContext<V extends FaultyServer> extends PermanentFaultContext<V> {
+  readonly bandwidths: Bandwidths;
+  /** The synchronization timeout, as a multiple of the election timeout. */
+  readonly syncTimeouts: number;
+  /** Starts writes. The result tells whether all of them have been committed. */
+  write(count: number, bytes: number): () => boolean;
+  epoch(): number;
+  /** The number of linearizable reads that have been served. */
+  reads(): number;
+  /** The position of the last committed write. */
+  committed(): number;
+  /** The position that the server's clients take for current, if they take any for current. */
+  shownBy(server: V): number | undefined;
+  /** Throws if a client has lost its session. */
+  checkSessions?(): void;
+  describe(): string;
+}
+
+const LARGE_BYTES = 70_000;
+
+/**
+ * Scenes whose properties hold at every moment, and not only after a recovery. Each starts in a
+ * healthy cluster. Times are multiples of the election timeout.
+ */
+export class Scenes<V extends FaultyServer> {
+  readonly #context: SceneContext<V>;
+
+  constructor(context: SceneContext<V>) {
+    this.#context = context;
+  }
+
+  *run(scene: Scene): Events {
+    // Connections that broke earlier may be noticed only now.
+    yield* this.#runFor(10);
+    this.#context.count(`scene ${scene}`);
+    this.#context.trace.line(0, `the scene ${scene} begins`);
+    yield* this[scene]();
+  }
+
+  /** On every link, a large value takes longer than the election timeout. */
+  *largeWrites(): Events {
+    const context = this.#context;
+    const { random, syncTimeouts } = context;
+    const epoch = context.epoch();
+    const slowest = 1.2 + (Math.min(syncTimeouts, 4) - 1.2) * random.fraction();
+    context.bandwidths.limit(() => this.#rateOf(LARGE_BYTES, 1.1 + (slowest - 1.1) * random.fraction()));
+    const count = random.between(1, 8);
+    const isWritten = context.write(count, LARGE_BYTES);
+    for (let now = 0; !isWritten(); now += STEP) {
+      yield* this.#runFor(STEP);
+      this.#require(context.epoch() === epoch, 'slow-link-keeps-leader', 'a large write has caused an election');
+      this.#require(now < 4 * (count + 2) * slowest, 'slow-link-keeps-leader', 'large writes are not committed');
+    }
+  }
+
+  /** The links to one follower deliver each message in time, but cannot carry all the writes. */
+  *slowFollower(): Events {
+    const context = this.#context;
+    const { random, servers, syncTimeouts } = context;
+    const follower = random.pick(this.#followers());
+    const bytes = random.pick([2_000, 8_000]);
+    const rate = this.#rateOf(bytes, 0.5);
+    context.bandwidths.limit(([from, to]) => (to === follower.id && from <= servers.length ? rate : Infinity));
+    const lagMax = 6 * syncTimeouts + 2;
+    const commits = new Progress();
+    for (let now = 0; now < 2 * lagMax; now += STEP / 2) {
+      if (now < lagMax) context.write(1, bytes);
+      yield* this.#runFor(STEP / 2);
+      commits.record(now, context.committed());
+      const lag = now - commits.passedAt(context.shownBy(follower) ?? Infinity);
+      this.#require(lag <= lagMax, 'lag-is-noticed', `server ${follower.id} serves an outdated state`);
+    }
+  }
+
+  /** The leader's bytes keep arriving, but a large value would take longer than a session lasts. */
+  *slowLeader(): Events {
+    const context = this.#context;
+    const { random, servers, syncTimeouts } = context;
+    const { id } = this.#leader();
+    const rate = this.#rateOf(LARGE_BYTES, random.between(50, 200));
+    context.bandwidths.limit(([from, to]) => (from === id && to <= servers.length ? rate : Infinity));
+    context.write(1, LARGE_BYTES);
+    const gapMax = 2 * syncTimeouts + 6;
+    yield* this.#expectReads('slow-leader-is-replaced', 2 * gapMax, gapMax);
+  }
+
+  /** The leader's links deliver each message in time, but writes pile up behind them. */
+  *congestedLeader(): Events {
+    const context = this.#context;
+    const { random, servers, syncTimeouts } = context;
+    const leader = this.#leader();
+    const rate = this.#rateOf(LARGE_BYTES, syncTimeouts * (0.5 + random.fraction() / 2));
+    context.bandwidths.limit(([from, to]) => (from === leader.id && to <= servers.length ? rate : Infinity));
+    for (let now = 0; now < 7 * syncTimeouts + 4; now += syncTimeouts / 4) {
+      context.write(1, LARGE_BYTES);
+      yield* this.#runFor(syncTimeouts / 4);
+    }
+    this.#require(this.#leader() !== leader, 'slow-leader-is-replaced', 'writes keep piling up on the leader');
+  }
+
+  /** One disk fails. Later so many followers stop that the leader's quorum needs that server. */
+  *badDiskAndOutage(): Events {
+    const context = this.#context;
+    const { random, servers, network, syncTimeouts } = context;
+    const victim = random.pick(servers);
+    context.breakDisk(victim, random.pick(['hungDisk', 'fullDisk'] as const));
+    yield* this.#runFor(random.between(1, 8) * syncTimeouts);
+    if (random.chance(0.3)) {
+      const links = servers.filter((other) => other !== victim).map(({ id }) => [victim.id, id] as const);
+      network.cut(links, true);
+      network.heal(links);
+    }
+    yield* this.#runFor(12);
+    const others = random.shuffled(this.#followers().filter((server) => server !== victim));
+    for (const server of others.slice(0, Math.floor((servers.length - 1) / 2))) context.crash(server);
+    yield* this.#expectReads('withdrawal-keeps-reads', 6 * syncTimeouts, 5);
+  }
+
+  /** All disks are so slow that an election would take long, and then the leader's hangs. */
+  *stallAmongSlowDisks(): Events {
+    const context = this.#context;
+    const { random, servers, electionTimeout, syncTimeouts } = context;
+    const sync = syncTimeouts * random.pick([0.35, 0.5]);
+    for (const server of servers) context.slowDownDisk(server, Math.ceil(sync * electionTimeout));
+    yield* this.#runFor(random.between(4, 8) * sync);
+    context.breakDisk(this.#leader(), 'hungDisk');
+    yield* this.#expectReads('withdrawal-keeps-reads', 30 * sync, 5);
+  }
+
+  *#expectReads(property: string, timeouts: number, gapMax: number): Events {
+    const reads = new Progress();
+    for (let now = 0; now < timeouts; now += STEP) {
+      reads.record(now, this.#context.reads());
+      this.#require(now - reads.changedAt <= gapMax, property, `no read is served for ${gapMax} election timeouts`);
+      yield* this.#runFor(STEP);
+    }
+  }
+
+  *#runFor(timeouts: number): Events {
+    yield* this.#context.runFor(Math.ceil(timeouts * this.#context.electionTimeout));
+    this.#context.checkSessions?.();
+  }
+
+  #leader(): V {
+    const leader = this.#context.servers.find(({ isLeading }) => isLeading);
+    this.#require(leader !== undefined, 'leader-is-stable', 'a connected cluster has lost its leader');
+    return leader!;
+  }
+
+  #followers(): V[] {
+    return this.#context.servers.filter(({ isLeading }) => !isLeading);
+  }
+
+  /** The bytes per tick at which a message takes this long. */
+  #rateOf(bytes: number, timeouts: number): number {
+    return (bytes * UNITS_PER_TICK) / (timeouts * this.#context.electionTimeout);
+  }
+
+  #require(holds: boolean, property: string, message: string): void {
+    if (!holds) throw new Violation(property, `${message}: ${this.#context.describe()}`);
+  }
+}
