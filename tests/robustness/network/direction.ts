@@ -9,6 +9,8 @@ interface Held {
   readonly bytes: Buffer | undefined;
   /** The earliest time at which to forward the data, on the monotonic clock. */
   readonly dueMs: number;
+  /** The same by the path's bandwidth. It is set when all earlier data has been forwarded. */
+  passesAtMs?: number;
 }
 
 /**
@@ -31,7 +33,9 @@ export class Direction {
     this.#from = from;
     this.#to = to;
     this.#path = path;
-    from.on('data', (bytes) => this.#hold(bytes));
+    from.on('data', (bytes) => {
+      for (let at = 0; at < bytes.length; at += path.partBytes) this.#hold(bytes.subarray(at, at + path.partBytes));
+    });
     from.on('end', () => this.#hold(undefined));
     path.directions.add(this);
   }
@@ -42,8 +46,10 @@ export class Direction {
     const nowMs = performance.now();
     while (this.#held.length > 0 && !this.#path.isBlocked && !this.#isDraining) {
       const next = this.#held[0] as Held;
-      if (next.dueMs > nowMs) {
-        this.#timer = setTimeout(() => this.pump(), next.dueMs - nowMs);
+      if (next.dueMs <= nowMs) next.passesAtMs ??= this.#path.reserve(next.bytes?.length ?? 0);
+      const waitMs = (next.passesAtMs ?? next.dueMs) - nowMs;
+      if (waitMs > 0) {
+        this.#timer = setTimeout(() => this.pump(), waitMs);
         return;
       }
       this.#held.shift();

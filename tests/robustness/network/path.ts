@@ -15,6 +15,8 @@ export interface PathFaultSpec {
    * retransmission.
    */
   readonly loss?: number;
+  /** The bandwidth, which all connections share. Default: unlimited. */
+  readonly mbitPerSecond?: number;
 }
 
 /**
@@ -22,6 +24,10 @@ export interface PathFaultSpec {
  * further loss.
  */
 const RETRANSMIT_MS = 200;
+/** The size of the parts in which a path with a limited bandwidth forwards data. */
+const PART_BYTES = 4_096;
+/** Timers fire late, so a path may make up for this much time. */
+const CREDIT_MS = 10;
 
 /** One direction of a connection, which resumes forwarding when its path's faults change. */
 interface Traffic {
@@ -33,6 +39,7 @@ export class Path {
   readonly directions = new Set<Traffic>();
   readonly #random: Random;
   #spec: PathFaultSpec = {};
+  #freeAtMs = 0;
 
   constructor(random: Random) {
     this.#random = random;
@@ -40,6 +47,17 @@ export class Path {
 
   get isBlocked(): boolean {
     return this.#spec.blocked === true;
+  }
+
+  get partBytes(): number {
+    return this.#spec.mbitPerSecond === undefined ? Infinity : PART_BYTES;
+  }
+
+  /** Takes bandwidth for some bytes, and returns the time at which they have passed. */
+  reserve(bytes: number): number {
+    const { mbitPerSecond = Infinity } = this.#spec;
+    this.#freeAtMs = Math.max(this.#freeAtMs, performance.now() - CREDIT_MS) + bytes / (125 * mbitPerSecond);
+    return this.#freeAtMs;
   }
 
   /** Replaces the faults in this direction of the network. `{}` removes them all. */
