@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log"
 	mathrand "math/rand"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -43,6 +44,10 @@ func NewLocker(endpoints []string, caFile, token string) (*Locker, error) {
 		return nil, errors.New("there are no endpoints")
 	}
 	dial := func(endpoint string) (*grpc.ClientConn, error) {
+		// Ignoring a chroot would lock another path than the clients that obey it.
+		if strings.ContainsAny(endpoint, "/?") {
+			return nil, fmt.Errorf("%q is not host:port: put a chroot in the path", endpoint)
+		}
 		if caFile != "" {
 			return dialSecure(endpoint, caFile, token)
 		}

@@ -2,7 +2,7 @@
 
 ZKL_ENDPOINTS  the servers, as host:port or https://host:port, with commas
 ZKL_CA_FILE    turns TLS on, and names the CA of the servers' certificates
-ZKL_TOKEN      a bearer token
+ZKL_TOKEN      a bearer token, which needs TLS
 """
 
 import base64
@@ -12,6 +12,7 @@ import json
 import logging
 import os
 import random
+import socket
 import ssl
 import threading
 import time
@@ -42,11 +43,18 @@ class Servers:
     """Repeats a call on one server after the other, which is always safe."""
 
     def __init__(self):
-        self.endpoints = os.environ["ZKL_ENDPOINTS"].split(",")
+        parts = [each.strip().rpartition("://") for each in os.environ["ZKL_ENDPOINTS"].split(",")]
+        self.endpoints = [address.rstrip("/") for _, _, address in parts]
+        # Ignoring a chroot would lock another path than the clients that obey it.
+        if any("/" in address or "?" in address for address in self.endpoints):
+            raise LockError("ZKL_ENDPOINTS must have no options or chroot: put that in the path")
         self.current = 0
         self.ca_file = os.environ.get("ZKL_CA_FILE")
+        self.uses_tls = self.ca_file or any(scheme in ("https", "zkls") for scheme, _, _ in parts)
         self.headers = {"content-type": "application/json"}
         if token := os.environ.get("ZKL_TOKEN"):
+            if not self.uses_tls:
+                raise LockError("a bearer token needs TLS: set ZKL_CA_FILE, or use https://")
             self.headers["authorization"] = f"Bearer {token}"
 
     def call(self, method, body, retry_s):
@@ -74,9 +82,8 @@ class Servers:
             backoff_s = min(2 * backoff_s, 1)
         raise LockError(f"no server completed {method}: {problem}")
 
-    def _post(self, endpoint, method, body, timeout_s):
-        scheme, _, address = endpoint.strip().rpartition("://")
-        if self.ca_file or scheme in ("https", "zkls"):
+    def _post(self, address, method, body, timeout_s):
+        if self.uses_tls:
             tls = ssl.create_default_context(cafile=self.ca_file)
             connection = http.client.HTTPSConnection(address, timeout=timeout_s, context=tls)
         else:
@@ -148,12 +155,12 @@ class Lease:
 def lock(path, data=""):
     """Waits for a lock. Yields its fencing token, and a function that says if it is still held.
 
-    Other contenders and `zkl locks` see `data`. Raises LockError if the lock cannot be acquired,
-    and LockLost after a block during which it was lost.
+    Other contenders and `zkl locks` see `data`, or else the host and process id. Raises LockError
+    if the lock cannot be acquired, and LockLost after a block during which it was lost.
     """
     lease = Lease(path)
     try:
-        token = lease.acquire(data)
+        token = lease.acquire(data or f"{socket.gethostname()}#{os.getpid()}")
         threading.Thread(target=lease.keep_renewing, daemon=True).start()
         yield token, lease.held
         if not lease.held():

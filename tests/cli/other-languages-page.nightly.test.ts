@@ -140,6 +140,13 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
       }
     });
 
+    test('refuse endpoints with a chroot, which they would ignore', async () => {
+      for (const failing of startAll('/chroot', [...cluster.endpoints, `${cluster.endpoints[0]}/app`])) {
+        expect(await failing.exited).toBe(1);
+        expect(failing.output()).toContain('in the path');
+      }
+    });
+
     test('exit on an error that is not retryable', async () => {
       for (const failing of startAll('no-slash', cluster.endpoints)) {
         expect(await failing.exited).toBe(1);

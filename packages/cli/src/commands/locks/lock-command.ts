@@ -109,7 +109,7 @@ function reportTaken(output: Output, path: string, options: Options): number {
   const error = new CommandError(
     'LOCK_TAKEN',
     options.wait === 0 ? `the lock ${path} is taken` : `timed out waiting for the lock ${path}`,
-    `List the holder and the waiters: ls -R ${path} --stat`,
+    `List the holder and the waiters: locks ${path}`,
   );
   const code = options.conflictExitCode as number | undefined;
   if (code === undefined) throw error;
