@@ -27,7 +27,9 @@ export class HeartbeatBypass {
   }
 
   onPing(number: number): void {
-    this.#pending = { number, dueAtMs: this.#pending?.dueAtMs ?? performance.now() + DELAY_MS_MAX, isRepeated: false };
+    // Each repeat needs a transfer of its own, or the repeats would hide a connection that is dead.
+    const dueAtMs = Math.max(performance.now(), this.#pending?.dueAtMs ?? performance.now() + DELAY_MS_MAX);
+    this.#pending = { number, dueAtMs, isRepeated: false };
   }
 
   /** Call it regularly while a heartbeat is unconfirmed. */

@@ -63,7 +63,9 @@ export class MemberRequests {
     if (leader !== undefined) return { kind: 'redirect', address: formatAddress(leader) };
     if (this.#core.node.status.withdrawn === undefined) return retry(NO_LEADER);
     // The others probably have a leader, so the advice to restore would be wrong.
-    return retry(`Server ${this.#core.membership.selfId} has withdrawn because of its disk. Use another server.`);
+    return retry(
+      `Server ${this.#core.membership.selfId} has withdrawn because of its disk or its network. Use another server.`,
+    );
   }
 
   /** Makes pending requests give up after their current attempt. */

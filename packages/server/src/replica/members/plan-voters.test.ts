@@ -25,6 +25,7 @@ describe('planVoters', () => {
     ['replaces a stopping voter at once', 4, [1, 2, 3], { 1: { isStopping: true } }, [2, 3, 4]],
     ['replaces the only voter', 2, [1], { 1: { isStopping: true } }, [2]],
     ['replaces a stopping voter before a lost one', 4, [1, 2, 3], { 1: LOST, 2: { isStopping: true } }, [1, 3, 4]],
+    ['replaces a lost voter before a withdrawn one', 4, [1, 2, 3], { 1: { withdrawnMs: 60_000 }, 2: LOST }, [1, 3, 4]],
     ['promotes no stopping observer', 4, [1, 2, 3], { 1: LOST, 4: { isStopping: true } }, [1, 2, 3]],
     ['replaces a voter that withdrew long ago', 4, [1, 2, 3], { 1: { withdrawnMs: REPLACE_AFTER_MS } }, [2, 3, 4]],
     ['keeps the spares for a voter that has just withdrawn', 5, [1, 2, 3], { 1: { withdrawnMs: 1 } }, [1, 2, 3]],

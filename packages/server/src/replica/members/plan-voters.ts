@@ -78,7 +78,8 @@ export function planVoters(members: readonly MemberState[], replaceAfterMs: numb
   const spare = promotable(members);
   const replaceable = new Set([
     ...voters.filter(({ isStopping }) => isStopping),
-    ...voters.filter(({ silentMs, withdrawnMs }) => Math.max(silentMs, withdrawnMs) >= replaceAfterMs),
+    ...voters.filter(({ silentMs }) => silentMs >= replaceAfterMs),
+    ...voters.filter(({ withdrawnMs }) => withdrawnMs >= replaceAfterMs),
     ...voters.filter(({ wantsVote }) => !wantsVote),
   ]);
   const replaced = [...replaceable].slice(0, spare.length);
