@@ -1,0 +1,8 @@
+import { expect, it } from 'vitest';
+import { runMany } from '../shared/run-many.js';
+import { CORE_LEVEL } from './level.js';
+
+it('two candidates with slow disks do not choose the same epoch in every attempt', async () => {
+  const { failures } = await runMany(CORE_LEVEL, { from: 78_002_163, seeds: 1, liveness: true });
+  expect(failures.map(({ failure }) => failure?.message)).toEqual([]);
+});
