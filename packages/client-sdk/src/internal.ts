@@ -17,3 +17,5 @@ export { describeRun, jobStates, lastRunOf } from './inspect/job-summary.js';
 export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
 export { statusOf } from './recipes/schedule/status.js';
 export { conflictNote } from './inspect/conflict-note.js';
+export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
+export { Schedules } from './recipes/schedule/schedules.js';

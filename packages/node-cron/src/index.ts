@@ -13,7 +13,7 @@
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';
 import type { RunCoordinator } from 'node-cron';
-import { drainOf } from '@zkl/client-sdk/internal';
+import { acquireOrUndo, drainOf } from '@zkl/client-sdk/internal';
 
 /** Options of {@link zklCoordinator}. */
 export interface CoordinatorOptions {
@@ -55,7 +55,12 @@ export function zklCoordinator(client: Pick<Client, 'create'>, options: Coordina
       const drain = drainOf(client);
       const firing = `${path}/${nameOf(key)}`;
       const request = () => claim(client, firing, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs });
-      return drain.acquire(drain.closing, request, (isWon) => isWon && (client as Partial<Client>).delete?.(firing));
+      return acquireOrUndo(
+        drain,
+        drain.closing,
+        request,
+        (isWon) => isWon && (client as Partial<Client>).delete?.(firing),
+      );
     },
   };
 }

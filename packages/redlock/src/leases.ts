@@ -15,7 +15,7 @@ import { isZklError, type CallOptions, type Client, type GetResult, type Transac
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
 import { LocalQueues, type LocalEntry } from './local-queues.js';
-import { drainOf, outsideTasks } from '@zkl/client-sdk/internal';
+import { acquireOrUndo, drainOf, outsideTasks } from '@zkl/client-sdk/internal';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;
@@ -87,7 +87,8 @@ export class Leases {
     try {
       for (;;) {
         const since = Date.now();
-        const { token, taken } = await drain.acquire(
+        const { token, taken } = await acquireOrUndo(
+          drain,
           wait.signal,
           () => this.#tryTake(batches, ttlOf(durationMs)),
           undo,

@@ -2,6 +2,7 @@ import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { badArguments, show, wholeNumber } from '../base/options/validate.js';
+import { acquireOrUndo } from './internal/acquire-or-undo.js';
 import { createClaim } from './internal/create-claim.js';
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { reasonOf } from './internal/until-aborted.js';
@@ -84,7 +85,7 @@ export function onlyOne<This, A extends unknown[], T>(
     using wait = drain.wait();
     // A turn that is won too late would keep the other machines from running the job.
     const undo = (czxid: bigint | undefined): unknown => czxid && removeOwn(calls, { path: task.path, czxid });
-    return await drain.acquire(wait.signal, () => turns.take({ timeoutMs, signal }), undo);
+    return await acquireOrUndo(drain, wait.signal, () => turns.take({ timeoutMs, signal }), undo);
   };
   return async function (...args) {
     const turn = await takeTurn().catch((error: unknown) => {

@@ -9,7 +9,7 @@ import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js'
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
-import { closedError } from '../engine/shared/drain.js';
+import { callerInterruption, closedError } from '../engine/shared/drain.js';
 import { drainOf } from './internal/lasting.js';
 
 export type { Holding } from './internal/holding.js';
@@ -89,7 +89,7 @@ export async function runOnce<T>(
     const { session, entry, held } = turn;
     await using _ = deferred(() => held.release());
     // Its success could not be recorded, so another process would repeat it.
-    if (drainOf(session).interruption !== undefined) {
+    if (callerInterruption(drainOf(session)) !== undefined) {
       drainOf(session).interruptCallers();
       throw closedError();
     }

@@ -19,6 +19,19 @@ const CONTENT_TYPES: Readonly<Record<string, string>> = {
   '.woff2': 'font/woff2',
 };
 
+/**
+ * esbuild puts a module into the first script if that can reach it, even through an export that it
+ * does not use. Pages therefore import recipes from `@zkl/client-sdk/internal`.
+ */
+const withoutRecipeExports: esbuild.Plugin = {
+  name: 'without recipe exports',
+  setup: (build) =>
+    build.onLoad({ filter: /client-sdk.src.surface\.ts$/ }, ({ path }) => ({
+      contents: readFileSync(path, 'utf8').replace(/^export [^;]* from '\.\/recipes\/.*$/gm, ''),
+      loader: 'ts',
+    })),
+};
+
 /** Bundles the page. A script that is imported with `import()` becomes a file of its own. */
 export async function loadFiles(): Promise<ConsoleFiles> {
   // `npm start` runs this module inside a bundle, which contains neither the page nor esbuild.
@@ -36,6 +49,7 @@ export async function loadFiles(): Promise<ConsoleFiles> {
     target: 'es2022',
     conditions: ['@zkl/source'],
     loader: { '.woff2': 'file', '.svg': 'copy' },
+    plugins: [withoutRecipeExports],
     legalComments: 'none',
     metafile: true,
     write: false,

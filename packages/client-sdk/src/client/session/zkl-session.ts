@@ -15,6 +15,7 @@ import { toBigint } from '../../base/zxid.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/histories.js';
+import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import type { ClientObserver } from '../../engine/shared/client-observer.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
@@ -140,8 +141,7 @@ export class ZklSession extends ZklCalls implements Session {
   /** Servers confirm this call at once, whereas they batch the pings of streams for 100 ms. */
   async #keepAlive(): Promise<void> {
     const [sentAtMs, attachment] = [this.#clock.nowMs(), this.#attachment];
-    const { session, history } = this.caller.pipeline.hello(attachment);
-    const request = () => ({ session: session!, ...(history && { history }) });
+    const request = () => keepAliveOf(this.caller.pipeline.hello(attachment))!;
     await this.#clusterAccess.askLeader(
       { method: SessionService.method.keepAlive, request, result: () => undefined },
       { signal: this.signal, timeoutMs: REFRESH_MS },

@@ -113,29 +113,11 @@ export class Drain {
     this.#noLocks.abort(closedError());
   }
 
-  /** Why the shutdown has interrupted one of the calling tasks, if it has. */
-  get interruption(): Task['interruption'] {
-    return this.closing.aborted ? enclosingTasks().find((task) => task.interruption)?.interruption : undefined;
-  }
-
   /** Notes that the shutdown has ended something that the calling tasks were waiting for. */
   interruptCallers(): void {
     // Without an async context any job may be the caller, and a false record would lose its work.
     const tasks = HAS_ASYNC_CONTEXT ? this.enclosing() : [...this.#tasks].filter((task) => task.isJob);
     interrupt(tasks, this.closing.reason);
-  }
-
-  /**
-   * Acquires something that would outlive the client, such as a lease. If the signal is aborted
-   * first, this rejects at once, and the client stays open until the result has been undone.
-   */
-  acquire<T>(signal: AbortSignal, request: () => Promise<T>, undo: (result: T) => unknown): Promise<T> {
-    return new Promise((resolve, reject) => {
-      signal.throwIfAborted();
-      const result = request();
-      const leave = onAbort(signal, () => reject(signal.reason as Error));
-      this.stayOpenFor(result.then((value) => (signal.aborted ? undo(value) : resolve(value)), reject).finally(leave));
-    });
   }
 
   /** Delays the release until the promise has settled, but not for long. */
@@ -270,6 +252,11 @@ export class Drain {
     if (onStuck !== undefined) onStuck(waitTimeout(message));
     else this.#diagnostics.report({ event: 'still_running', ...(path && { path }) }, message);
   }
+}
+
+/** Why the shutdown has interrupted one of the calling tasks, if it has. */
+export function callerInterruption(drain: Drain): Task['interruption'] {
+  return drain.closing.aborted ? enclosingTasks().find((task) => task.interruption)?.interruption : undefined;
 }
 
 /** The error of a wait that ends because its client is closed. */

@@ -1,5 +1,6 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
+import { callerInterruption } from '../../engine/shared/drain.js';
 import { SignalUse } from '../../engine/shared/signal-use.js';
 import type { Task } from '../../engine/shared/tasks.js';
 import type { OnLoss } from './removal.js';
@@ -129,7 +130,7 @@ export class SessionHolding implements Holding {
     this.#use?.finish();
     // A job may have learned of the shutdown through a variable of an outer function. Repeating a
     // finished job is allowed, but recording an unfinished one would lose it.
-    return own ?? (this.#task?.isJob === true ? drainOf(this.#session).interruption : undefined);
+    return own ?? (this.#task?.isJob === true ? callerInterruption(drainOf(this.#session)) : undefined);
   }
 
   /** Sets the function that is called when ownership ends. */

@@ -1,5 +1,4 @@
-import { SCHEDULES_PATH } from '@zkl/client-sdk/internal';
-import { Schedules } from '@zkl/client-sdk/web';
+import { Schedules, SCHEDULES_PATH } from '@zkl/client-sdk/internal';
 import { useState } from 'preact/hooks';
 import { escapeControls } from '../format.js';
 import { client, may } from '../frame/connection.js';
