@@ -11,6 +11,7 @@ import { hostileWebTargets } from './targets/hostile-web.js';
 import { logStoreTargets } from './targets/log-store.js';
 import { memberListTargets } from './targets/member-list.js';
 import { partitionTargets } from './targets/partitions.js';
+import { scheduleTargets } from './targets/schedules.js';
 import { peerTargets } from './targets/peer.js';
 import { peerControlTargets } from './targets/peer-control.js';
 import { stateMachineTargets } from './targets/state-machine.js';
@@ -40,6 +41,7 @@ export const allTargets: readonly FuzzTarget[] = [
   ...tlsTargets,
   ...clientTargets,
   ...partitionTargets,
+  ...scheduleTargets,
   ...hostileServerTargets,
   ...hostileWebTargets,
   ...endpointTargets,

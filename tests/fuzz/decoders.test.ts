@@ -24,6 +24,10 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
   'packages/cli/src/transfer/read-backup.ts': "passes an option's text to the parser of zxids or of --until",
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
+  'packages/cli/src/output/job-tables.ts': 'JSON that it has just written itself',
+  'packages/client-sdk/src/client/typed-znode/read-back.ts': 'JSON that an edit has just written',
+  'packages/server/src/coordination/queue/lock-queues.ts': 'TextDecoder, which takes any bytes',
+  'packages/wire/src/lock-entries.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/wire/src/log-writer.ts': 'JSON that it has just written itself',
   'packages/client-sdk/src/recipes/group.ts': 'TextDecoder, which takes any bytes',
   'packages/client-sdk/src/recipes/counter.ts':

@@ -26,7 +26,7 @@ export const WITNESSES: Readonly<Record<string, number>> = {
   'driver-releases-before-flush': 3,
   'ack-new-leader-before-durable': 5,
   'ack-counts-as-new-leader-ack': 5,
-  'serve-without-quorum': 3,
+  'serve-without-quorum': 5,
 };
 
 const ONLY_THIS_RULE = ALL_CHECKERS.map((create): CheckerFactory => (world) => {

@@ -122,7 +122,7 @@ function isRecord(fields: Fields): boolean {
     format === FORMAT &&
     [cron, timeZone].every(isText) &&
     (nextAt === undefined || ((nextAt === null || isTime(nextAt)) && isTime(plannedAt))) &&
-    mayHave(fields, ['dueAt', 'lastSuccessAt'], isTime) &&
+    mayHave(fields, ['plannedAt', 'dueAt', 'lastSuccessAt'], isTime) &&
     mayHave(fields, ['current'], isRun) &&
     Array.isArray(runs) &&
     runs.every((run: Fields) => isRun(run) && isText(run['outcome']))

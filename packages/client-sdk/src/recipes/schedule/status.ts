@@ -1,11 +1,4 @@
-import {
-  CLOCK_STEP_MS_MAX,
-  parseRecord,
-  type EndedRun,
-  type JobRecord,
-  type OpenRun,
-  type SkipReason,
-} from './job-record.js';
+import { CLOCK_STEP_MS_MAX, parseRecord, type EndedRun, type JobRecord, type OpenRun } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
@@ -15,7 +8,7 @@ const OVERDUE_MS = 60_000;
 export interface JobRun {
   readonly scheduledAt: Date;
   /** A run is `waiting` between two attempts. */
-  readonly outcome: 'running' | 'waiting' | EndedRun['outcome'];
+  readonly outcome: 'running' | 'waiting' | 'succeeded' | 'failed' | 'skipped';
   /** Whether `runNow` started it. */
   readonly isManual: boolean;
   readonly attempts: number;
@@ -27,7 +20,7 @@ export interface JobRun {
   readonly error: string | undefined;
   /** For skipped times: the last of them, and why they were skipped. */
   readonly until: Date | undefined;
-  readonly reason: SkipReason | undefined;
+  readonly reason: 'missed' | 'late' | 'paused' | undefined;
 }
 
 /** Something about a job that needs an operator. */
