@@ -42,8 +42,9 @@ async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroke
   const contention = contend(sim, other, program);
   let execution!: Execution;
 
-  sim.process('app', async (p) => {
-    const client = p.client({ drainTimeoutMs, sessionTimeoutMs, timeoutMs: sessionTimeoutMs });
+  sim.process('app', async () => {
+    const { endpoints } = sim.cluster;
+    const client = sdk.createClient({ endpoints, drainTimeoutMs, sessionTimeoutMs, timeoutMs: sessionTimeoutMs });
     if (execution !== undefined) return client.exists('/');
     let step = 0;
     const onStep = (): void => void progress.emit(`step ${step++}`);
