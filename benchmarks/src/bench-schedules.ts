@@ -56,7 +56,8 @@ async function measureIdle(cluster: ProcessCluster, count: number, seconds: numb
   while ((await new Schedules(observer, options.path).list()).some(({ nextAt }) => nextAt === undefined))
     await sleep(10);
   const startedMs = performance.now() - startMs;
-  await sleep(3_000);
+  // V8 collects the garbage of the start once the process has been idle for a while.
+  await sleep(30_000);
   const totals = async (): Promise<number[]> => {
     const { user, system } = process.cpuUsage();
     const serversMs = [...(await serverCpuMs(cluster)).values()].reduce((sum, ms) => sum + ms);
