@@ -18,10 +18,10 @@ export function createContextStorage<T>(): ContextStorage<T> | undefined {
 
 /** The part of `AsyncResource` that the client uses. */
 export interface Context {
-  runInAsyncScope<T, R>(callback: (value: T) => R, self: undefined, value: T): R;
+  runInAsyncScope<A extends unknown[], R>(callback: (...values: A) => R, self: undefined, ...values: A): R;
 }
 
-const NO_CONTEXT: Context = { runInAsyncScope: (callback, _, value) => callback(value) };
+const NO_CONTEXT: Context = { runInAsyncScope: (callback, _, ...values) => callback(...values) };
 
 /** Returns the current async context, for a caller that cannot afford a closure per callback. */
 export function captureContext(): Context {
@@ -33,7 +33,6 @@ export function captureContext(): Context {
  * request opened the connection.
  */
 export function bindContext<A extends unknown[], R>(callback: (...values: A) => R): (...values: A) => R {
-  if (hooks === undefined) return callback;
-  const resource = new hooks.AsyncResource('ZklCallback');
-  return (...values) => resource.runInAsyncScope(callback, undefined, ...values);
+  const context = captureContext();
+  return (...values) => context.runInAsyncScope(callback, undefined, ...values);
 }

@@ -2,6 +2,7 @@ import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ClientBounds } from '../base/options/client-bounds.js';
 import type { ClientOptions } from '../base/api/client-options.js';
 import { resolveOptions } from '../engine/shared/resolve-options.js';
+import { attach } from '../engine/stream/attach-stream.js';
 import type { Client } from './api/client.js';
 import { ZklClient } from './zkl-client.js';
 
@@ -23,5 +24,5 @@ export function createClientOver(
   bounds: Partial<ClientBounds> = {},
 ): Client {
   const resolved = resolveOptions(options, { discover: true, noClusterNames: NOT_ON_TCP });
-  return new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open);
+  return new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, attach);
 }

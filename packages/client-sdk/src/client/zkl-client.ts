@@ -22,6 +22,7 @@ import type { ConnectOptions } from '../base/api/call-options.js';
 import type { ServerInfo } from '../base/api/cluster-results.js';
 import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
+import type { Attach } from '../engine/stream/attach-stream.js';
 import { Presence } from './presence.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
@@ -49,10 +50,10 @@ export class ZklClient extends ZklCalls implements Client {
   #asker: Caller | undefined;
   #mayOpenSessions = true;
 
-  constructor(options: ResolvedOptions, open: OpenChannel) {
+  constructor(options: ResolvedOptions, open: OpenChannel, attach: Attach | undefined) {
     super();
     this.#historyListeners = new Listeners(options.diagnostics, 'onHistory');
-    this.#clusterAccess = new ClusterAccess(options, open);
+    this.#clusterAccess = new ClusterAccess(options, open, attach);
     this.#clusterAccess.histories.onChange = (change) => this.#onHistory(change);
     this.caller = new Caller(this.#clusterAccess);
     this.register = new Register(this.caller);

@@ -20,6 +20,7 @@ import type { Endpoint } from './cluster/endpoint.js';
 import { Histories } from './cluster/histories.js';
 import { Router, type Route } from './cluster/router.js';
 import { toZxid } from '../base/zxid.js';
+import type { Attach } from './stream/attach-stream.js';
 import type { PipelineDependencies } from './stream/pipeline-dependencies.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
 import { SeenZxid } from './stream/seen-zxid.js';
@@ -32,6 +33,7 @@ export class ClusterAccess {
   readonly options: ResolvedOptions;
   readonly router: Router;
   readonly histories: Histories;
+  readonly #attach: Attach | undefined;
   readonly #discovery: Discovery;
   readonly #calls = new Set<CallContext>();
   #pinned: number | undefined;
@@ -43,7 +45,8 @@ export class ClusterAccess {
   byRequests: boolean;
   #closed = false;
 
-  constructor(options: ResolvedOptions, open: OpenChannel) {
+  constructor(options: ResolvedOptions, open: OpenChannel, attach: Attach | undefined) {
+    this.#attach = attach;
     this.options = options;
     const { endpoints, messageBytesMax, leaderAfterCalls, tokens } = options;
     this.router = new Router({
@@ -69,6 +72,7 @@ export class ClusterAccess {
   pipelineDependencies(session: PipelineSession | undefined, isForWatches: boolean): PipelineDependencies {
     if (session !== undefined) this.router.preference.preferAlways();
     return {
+      attach: this.#attach,
       byRequests: this.byRequests,
       isForWatches,
       onUnsupported: () => {

@@ -18,5 +18,6 @@ export function createWebClient(input: unknown, observer?: ClientObserver): Clie
   return new ZklClient(
     { ...resolveOptions(input, { discover: false, noClusterNames, defaultWarning }), stream: false, observer },
     openFetchChannel,
+    undefined,
   );
 }

@@ -18,6 +18,11 @@ import {
 const OPERATIONS_FIELD = 2;
 const REPLIES_FIELD = 3;
 
+/** Entries that can stream pass this to the client, so that bundles for browsers omit this file. */
+export type Attach = (channel: StreamingChannel, hello: Hello, listener: SessionStreamListener) => SessionStream;
+
+export const attach: Attach = (channel, hello, listener) => new AttachStream(channel, hello, listener);
+
 /** A session stream that runs on one bidirectional `SessionService.Attach` call. */
 export class AttachStream implements SessionStream {
   readonly #listener: SessionStreamListener;

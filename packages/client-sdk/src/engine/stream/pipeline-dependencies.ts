@@ -1,3 +1,4 @@
+import type { Attach } from './attach-stream.js';
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { Failure } from '../../transport/errors/call-failure.js';
@@ -17,6 +18,7 @@ export interface StreamConnectionDependencies {
   readonly histories: Histories;
   /** Whether to send individual requests, because streams are disabled or unsupported. */
   readonly byRequests: boolean;
+  readonly attach: Attach | undefined;
   /** The destination: the pinned server, or else the leader or any server. */
   readonly route: () => Route;
   /** Records what a server reported about the cluster. */

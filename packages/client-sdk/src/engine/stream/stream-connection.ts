@@ -13,7 +13,6 @@ import { Rounds } from '../cluster/rounds.js';
 import { Pause } from '../cluster/pause.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import type { TokenAnswer } from '../../transport/credentials/token-source.js';
-import { AttachStream } from './attach-stream.js';
 import { ExchangeStream } from './exchange-stream.js';
 import { HeartbeatBypass } from './heartbeat-bypass.js';
 import { IdleStream } from './idle-stream.js';
@@ -236,10 +235,11 @@ export class StreamConnection {
     this.#endpoint = endpoint;
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
+    const { attach } = this.#dependencies;
     this.#stream =
-      byRequests || !canStream(channel)
+      byRequests || attach === undefined || !canStream(channel)
         ? new ExchangeStream(channel, this.#events, listener)
-        : new AttachStream(channel, this.#events.hello(), listener);
+        : attach(channel, this.#events.hello(), listener);
     this.armSilence();
   }
 
