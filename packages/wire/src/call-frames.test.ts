@@ -82,6 +82,8 @@ describe('the frames of calls', () => {
 });
 
 describe('the cutter of frames', () => {
+  const headOf = (length: number) => Uint8Array.of(0, 0, length >> 16, length >> 8, length);
+
   it('finds the same frames wherever the bytes are cut, joined or not', () => {
     const long = encodeCallEnd({ id: 2, refusal: { code: '', message: '', detail: new Uint8Array(300) } });
     const frames = [encodeSelect(1), long, encodeGoing(), long, encodeSelect(3)];
@@ -120,6 +122,41 @@ describe('the cutter of frames', () => {
       while (cutter.next()) payloads.push(cutter.payload);
     }
     expect(payloads).toEqual([Uint8Array.of(1, 2, 3), Uint8Array.of(4)]);
+  });
+
+  it.each([[[65_536]], [[8_192]], [[3, 20_000, 20_000]], [[9_000, 9_000, 1, 0, 70_000]]])(
+    'assembles large frames from chunks of %j bytes',
+    (sizes) => {
+      const payloads = [200_000, 7, 16_379, 0, 90_000].map((length) =>
+        Buffer.from(Uint8Array.from({ length }, (_, at) => (at + length) % 251)),
+      );
+      const bytes = Buffer.concat(payloads.flatMap((payload) => [headOf(payload.length), payload]));
+      const cutter = new FrameCutter(200_000);
+      const found = [];
+      for (let at = 0, turn = 0; at < bytes.length; turn += 1) {
+        const chunk = new Uint8Array(bytes.subarray(at, at + sizes[turn % sizes.length]!));
+        at += chunk.length;
+        cutter.push(chunk);
+        while (cutter.next()) found.push(cutter.payload);
+      }
+      expect(found.map((payload, index) => payloads[index]!.equals(payload))).toEqual(payloads.map(() => true));
+      expect(cutter.held).toBe(0);
+    },
+  );
+
+  it('copies large chunks only when their frame is complete, unless they are views of more memory', () => {
+    const cutter = new FrameCutter(100_000);
+    const view = new Uint8Array(65_536).subarray(0, 10_000);
+    const whole = new Uint8Array(10_000);
+    for (const chunk of [headOf(20_001), view, whole]) {
+      cutter.push(chunk);
+      expect(cutter.next()).toBe(false);
+    }
+    expect(cutter.held).toBe(FRAME_HEAD_BYTES + 20_000);
+    view.fill(9);
+    whole.fill(9);
+    cutter.push(new Uint8Array(1));
+    expect([cutter.next(), cutter.payload[0], cutter.payload[10_000]]).toEqual([true, 0, 9]);
   });
 
   it('says how much waits for the rest of its frame', () => {

@@ -25,13 +25,20 @@ const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 
 const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-invocations-after-ic-update': 30 };
 
 /**
+ * V8 runs a cheap minor collection when new buffers take twice this size, and a full one after 64
+ * MiB. With the default of Node.js 24 the full one always comes first. Once the heap exists, the
+ * flag does not change the size of the young generation.
+ */
+const FREE_BUFFERS_YOUNG: Flags = { '--scavenger-max-new-space-capacity-mb': 4 };
+
+/**
  * Flags by V8 major version, for Node.js 20, 22, 24 and 26. Other versions get no flags, because V8
  * prints an error for an unknown flag.
  */
 const FLAGS: Readonly<Record<string, Flags>> = {
   11: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_BYTECODE },
   12: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
-  13: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER },
+  13: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER, ...FREE_BUFFERS_YOUNG },
   14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER },
 };
 
