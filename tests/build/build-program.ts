@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { dirname, join } from 'node:path';
+import type { Plugin } from 'esbuild';
 import { build } from 'tsup';
 import { makeBuildDirectory } from './reaper.js';
 
@@ -27,7 +28,7 @@ export async function buildProgram(packageName: string, name: string): Promise<P
 }
 
 /** Bundles one file with all the zkl code that it imports. */
-export async function buildFile(entry: string, outDir: string): Promise<void> {
+export async function buildFile(entry: string, outDir: string, esbuildPlugins: Plugin[] = []): Promise<void> {
   await build({
     entry: [entry],
     config: false,
@@ -38,6 +39,7 @@ export async function buildFile(entry: string, outDir: string): Promise<void> {
     skipNodeModulesBundle: true,
     noExternal: [/^@zkl\//],
     sourcemap: 'inline',
+    esbuildPlugins,
     esbuildOptions: (options) => {
       options.conditions = ['@zkl/source'];
     },

@@ -107,7 +107,7 @@ export class ReleaseSource {
 }
 
 /** An esbuild plugin that resolves `@zkl/*` to the release's source instead of today's. */
-function ownPackages(folder: string): Plugin {
+export function ownPackages(folder: string): Plugin {
   return {
     name: 'packages of a release',
     setup(building) {

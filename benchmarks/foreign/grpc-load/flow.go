@@ -7,11 +7,13 @@ import (
 	"time"
 )
 
+const retryDelay = 50 * time.Millisecond
+
 func folderOf(i int) string { return fmt.Sprintf("/fill-%06d", i) }
 
 // runFlow writes at a steady rate until its input ends, and tells of every time in which no write
-// was acknowledged for `gap-ms`, and, every `window-ms`, of the durations in it. Each write has a
-// second, and goes to the next connection.
+// was acknowledged for `gap-ms`, and, every `window-ms`, of the durations in it. A write that
+// fails or takes a second is retried on the next connection, as zkl's SDK would retry it.
 func runFlow(given options, p *pool) {
 	given["op"] = "set"
 	calls := prepareKeys(given, p)
@@ -35,16 +37,21 @@ func runFlow(given options, p *pool) {
 		}
 	}()
 	go pace(given.number("rate", 1000), time.Now().Add(time.Hour), func(number int, due time.Time) {
-		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		err := p.do(ctx, number, calls[number%len(calls)])
-		cancel()
+		for attempt := 0; ; attempt++ {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			err := p.do(ctx, number+attempt, calls[number%len(calls)])
+			cancel()
+			if err == nil {
+				break
+			}
+			lock.Lock()
+			errors++
+			lock.Unlock()
+			time.Sleep(retryDelay)
+		}
 		now := time.Now()
 		lock.Lock()
 		defer lock.Unlock()
-		if err != nil {
-			errors++
-			return
-		}
 		if gap := float64(now.Sub(last)) / 1e6; gap >= gapMs {
 			tell("gap", map[string]interface{}{"from": epochMs(last), "to": epochMs(now)})
 		}

@@ -159,7 +159,8 @@ func pace(rate int, end time.Time, do func(number int, due time.Time)) {
 				<-slots
 			}(number)
 		}
-		time.Sleep(500 * time.Microsecond)
+		// Lateness counts as latency, so all generators sleep for 1 ms, the minimum in Node.js.
+		time.Sleep(time.Millisecond)
 	}
 	group.Wait()
 }

@@ -1,10 +1,16 @@
 import java.util.Locale;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.Executor;
+import java.util.concurrent.TimeUnit;
+import org.apache.zookeeper.KeeperException;
 
 /**
  * A steady flow of writes, and what was seen of it: gaps between acknowledgements, and durations by
  * windows.
  */
 final class Flow {
+  private static final Executor RETRY = CompletableFuture.delayedExecutor(50, TimeUnit.MILLISECONDS, Runnable::run);
+
   private final String[] keys;
   private final double gapMs;
   private final int windowMs;
@@ -26,12 +32,14 @@ final class Flow {
   void once(int number, long dueNs) {
     Load.handles
         .get(number % Load.handles.size())
-        .setData(keys[number % keys.length], Load.value, -1, (rc, path, context, stat) -> answered(rc, dueNs), null);
+        .setData(keys[number % keys.length], Load.value, -1, (rc, path, context, stat) -> answered(rc, number, dueNs), null);
   }
 
-  private synchronized void answered(int rc, long dueNs) {
+  private synchronized void answered(int rc, int number, long dueNs) {
     if (rc != 0) {
       window.errors++;
+      // zkl's SDK retries too. Otherwise the slowest writes would not be counted.
+      if (rc == KeeperException.Code.CONNECTIONLOSS.intValue()) RETRY.execute(() -> once(number, dueNs));
       return;
     }
     double now = nowMs();

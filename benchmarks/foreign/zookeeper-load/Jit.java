@@ -13,8 +13,6 @@ final class Jit {
     void runUntil(long endNs) throws Exception;
   }
 
-  private static final long WINDOW_NS = 3_000_000_000L;
-
   /** The compilers count as idle below this share of the CPU time of all these processes. */
   private static final double IDLE_SHARE = 0.03;
 
@@ -29,7 +27,7 @@ final class Jit {
     compilerShare();
     do {
       if (System.nanoTime() > deadline) throw new IllegalStateException("the JIT compilers are still busy");
-      work.runUntil(System.nanoTime() + WINDOW_NS);
+      work.runUntil(System.nanoTime() + Load.number("jit-window-ms", 3000) * 1_000_000L);
     } while (compilerShare() > IDLE_SHARE);
   }
 

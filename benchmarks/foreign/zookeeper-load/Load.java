@@ -5,7 +5,10 @@ import java.util.Arrays;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.concurrent.Callable;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Semaphore;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.atomic.AtomicInteger;
@@ -30,6 +33,41 @@ public final class Load {
 
   public static void main(String[] args) throws Exception {
     parse(args);
+    String mode = text("mode", "load");
+    if (mode.equals("jobs")) jobs();
+    if (!mode.equals("turns")) untilInputEnds(() -> Runtime.getRuntime().halt(0));
+    run();
+    // The parent reads this process's CPU time, and then ends it.
+    Thread.currentThread().join();
+  }
+
+  /**
+   * Treats each line of standard input like the arguments of a new process, so that the JVM
+   * compiles the client only once. The line "mode=close" closes the connections of the last job.
+   */
+  static void jobs() throws Exception {
+    BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
+    for (String line = input.readLine(); line != null; line = input.readLine()) {
+      given.clear();
+      parse(line.split(" "));
+      if (text("mode", "").equals("close")) closeAll();
+      else run();
+    }
+    Runtime.getRuntime().halt(0);
+  }
+
+  /** Uses a thread for each connection, because the client sleeps for 100 ms while it closes one. */
+  static void closeAll() throws Exception {
+    List<Callable<Boolean>> tasks = new ArrayList<>();
+    for (ZooKeeper handle : handles) tasks.add(() -> handle.close(5000));
+    ExecutorService threads = Executors.newCachedThreadPool();
+    threads.invokeAll(tasks);
+    threads.shutdown();
+    handles.clear();
+    tell("closed", "");
+  }
+
+  static void run() throws Exception {
     value = new byte[number("value-bytes", 256)];
     Arrays.fill(value, (byte) 'z');
     String[] endpoints = text("endpoints", "").split(",");
@@ -43,8 +81,6 @@ public final class Load {
       case "watch" -> watch();
       default -> throw new IllegalArgumentException("unknown mode " + text("mode", ""));
     }
-    // Whoever started this process looks at what it used, and then ends it.
-    Thread.currentThread().join();
   }
 
   /**
@@ -150,7 +186,6 @@ public final class Load {
   }
 
   static void load() throws Exception {
-    untilInputEnds(() -> Runtime.getRuntime().halt(1));
     String[] keys = prepareKeys();
     // Single calls are too few to make the JVM compile.
     Jit.awaitIdle(
@@ -201,7 +236,6 @@ public final class Load {
    * (op=set).
    */
   static void fill() throws Exception {
-    untilInputEnds(() -> Runtime.getRuntime().halt(1));
     int count = number("count", 1000);
     int perFolder = number("per-folder", 1000);
     long begin = System.nanoTime();
@@ -232,7 +266,6 @@ public final class Load {
   static void flow() throws Exception {
     String[] keys = prepareKeys();
     Flow flow = new Flow(keys, number("gap-ms", 10), number("window-ms", 1000));
-    untilInputEnds(() -> Runtime.getRuntime().halt(0));
     tell("ready", "");
     flow.start();
     Pacer.run(number("rate", 1000), Long.MAX_VALUE, flow::once);
@@ -244,7 +277,6 @@ public final class Load {
    * connection to the server, and calls its watchers itself.
    */
   static void watch() throws Exception {
-    untilInputEnds(() -> Runtime.getRuntime().halt(1));
     int watchers = number("watchers", 1000);
     makeParent("/bench");
     create(1, 1, i -> keyOf(0));
@@ -264,6 +296,7 @@ public final class Load {
     }
     tell("ready", "");
     ZooKeeper writer = connect(new String[] {text("writer", "")}, 0);
+    handles.add(writer);
     Jit.awaitIdle(
         endNs -> {
           while (System.nanoTime() < endNs) change(writer, heard, all);

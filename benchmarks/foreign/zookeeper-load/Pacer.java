@@ -11,7 +11,8 @@ final class Pacer {
     for (int number = 0; System.nanoTime() < endNs; ) {
       long due = (long) ((System.nanoTime() - from) / 1e9 * rate);
       for (; number <= due; number++) call.begin(number, from + (long) (number * 1e9 / rate));
-      LockSupport.parkNanos(500_000);
+      // Lateness counts as latency, so all generators sleep for 1 ms, the minimum in Node.js.
+      LockSupport.parkNanos(1_000_000);
     }
   }
 

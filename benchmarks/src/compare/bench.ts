@@ -1,9 +1,10 @@
 import { join } from 'node:path';
 import { Generator, type GeneratorArgs, type GeneratorEvent } from './generators/generator.js';
+import type { Kept } from './kept.js';
 import type { Metrics, Round } from './results.js';
 import { laterWarmupSeconds, type Settings } from './settings.js';
 import { Cluster } from './systems/cluster.js';
-import type { Launch, ServerKind, SystemName } from './systems/system.js';
+import { productOf, type Launch, type ServerKind, type SystemName } from './systems/system.js';
 import { usageOf } from './systems/usage.js';
 import type { Toolbox } from './toolbox.js';
 
@@ -15,11 +16,25 @@ export interface Bench {
   readonly signal: AbortSignal;
   /** The measurements so far. */
   readonly rounds: Round[];
+  readonly warm: Kept<WarmServers>;
+  /** The stopped clusters of the row `restart`. */
+  readonly filled: Kept<Cluster>;
   /** Prints progress. */
   readonly say: (line: string) => void;
 }
 
+/** Servers that keep running between their turns, so that they are warmed up only once. */
+export interface WarmServers extends AsyncDisposable {
+  readonly cluster: Cluster;
+  /** ZooKeeper's generator, which takes long to warm up too. */
+  readonly jvm: Generator | undefined;
+  /** The rows that have run on these servers. */
+  readonly rows: Set<string>;
+}
+
 interface GeneratorOptions {
+  /** A running generator in the mode `jobs`. Default: a new process. */
+  readonly jvm?: Generator | undefined;
   /** Default: the system's own generator. */
   readonly launch?: Launch | undefined;
   /** By default a generator gets only the leader's address, unless it uses zkl's SDK. */
@@ -49,10 +64,17 @@ export async function withGenerator<T>(
 ): Promise<T> {
   bench.signal.throwIfAborted();
   const all = await cluster.endpoints();
-  const usesSdk = cluster.system === 'zkl' && options.launch === undefined;
+  const usesSdk = productOf(cluster.system) === 'zkl' && options.launch === undefined;
   const endpoints = usesSdk || options.to === 'all' ? all : all.slice(0, 1);
   const launch = options.launch ?? bench.toolbox.load(cluster.system);
   const common = { endpoints: endpoints.join(','), writer: all[0] ?? '', 'value-bytes': bench.settings.valueBytes };
+  if (options.jvm) {
+    options.jvm.send({ ...common, ...args });
+    const result = await untilAborted(bench.signal, body(options.jvm));
+    options.jvm.send({ mode: 'close' });
+    await untilAborted(bench.signal, options.jvm.next('closed'));
+    return result;
+  }
   const logFile = join(cluster.logFolder, 'generator.log');
   await using generator = Generator.start(launch, { ...common, ...args }, logFile);
   return await untilAborted(bench.signal, body(generator));
@@ -102,7 +124,7 @@ export async function measureLoad(
 
 /** Makes `args.count` writes as fast as possible. */
 export async function fill(bench: Bench, cluster: Cluster, args: GeneratorArgs): Promise<GeneratorEvent> {
-  const parallel = { connections: cluster.system === 'zkl' ? 1 : 8, 'in-flight': 1_024 };
+  const parallel = { connections: productOf(cluster.system) === 'zkl' ? 1 : 8, 'in-flight': 1_024 };
   return await withGenerator(bench, cluster, { mode: 'fill', ...parallel, ...args }, (generator) =>
     generator.next('end'),
   );
@@ -114,7 +136,7 @@ export function numberOf(event: GeneratorEvent, name: string): number {
 }
 
 /** Settles like `work`, or rejects as soon as the signal is aborted. */
-async function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
+export async function untilAborted<T>(signal: AbortSignal, work: Promise<T>): Promise<T> {
   let stop: (() => void) | undefined;
   const aborted = new Promise<never>((_, reject) => {
     stop = () => reject(signal.reason as Error);

@@ -1,17 +1,23 @@
 import { readFile } from 'node:fs/promises';
 import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
+import { isInHistory } from '../../../tests/upgrade/release-source.js';
 import { compare } from './compare.js';
+import { summaryTable } from './report/tables.js';
 import { writeReport } from './report/write-report.js';
 import type { Results } from './results.js';
 import { defaultNames, otherNames } from './rows/all-groups.js';
 import { fullSettings, quickSettings, type Settings } from './settings.js';
-import { SYSTEM_NAMES, type SystemName } from './systems/system.js';
+import { PRODUCTS, type SystemName } from './systems/system.js';
 
 interface Flags {
   readonly rows?: readonly string[];
   readonly systems?: readonly SystemName[];
+  readonly beside?: string;
+  readonly resume?: string;
   readonly rounds?: number;
+  readonly roundsMax?: number;
+  readonly minutes?: number;
   readonly seconds?: number;
   readonly warmupSeconds?: number;
   readonly kills?: number;
@@ -34,12 +40,21 @@ export function compareCommand(): Command {
       `default: ${defaultNames.join(', ')}; also ${otherNames.join(', ')}`,
       listOf([...defaultNames, ...otherNames]),
     )
-    .option('--systems <list>', `of ${SYSTEM_NAMES.join(', ')} (default: all that are available)`, listOf(SYSTEM_NAMES))
+    .option('--systems <list>', `of ${PRODUCTS.join(', ')} (default: all that are available)`, listOf(PRODUCTS))
+    .option('--beside <commit>', 'measure the servers and the SDK of this commit, too', knownCommit)
+    .addOption(
+      new Option('--resume <json>', 'continue this run, with its settings, into a new file').conflicts([
+        'beside',
+        'quick',
+      ]),
+    )
     .option(
       '--rounds <n>',
-      `without --rows, memory, restart and idle run once (default: ${fullSettings.rounds})`,
+      `of every row; without --rows, memory and idle run once (default: ${fullSettings.rounds})`,
       positive,
     )
+    .option('--rounds-max <n>', `of a close row (default: ${fullSettings.roundsMax})`, positive)
+    .option('--minutes <n>', `after which close rows get no more rounds (default: ${fullSettings.minutes})`, positive)
     .option('--seconds <n>', `duration of each measurement (default: ${fullSettings.seconds})`, positive)
     .option(
       '--warmup-seconds <n>',
@@ -56,11 +71,17 @@ export function compareCommand(): Command {
         inRepository('docs/benchmarks.md'),
       ),
     )
-    .action(async ({ rows, systems, install, output, report, quick, ...flags }: Flags) => {
+    .action(async ({ rows, systems, install, output, report, quick, resume, beside: commit, ...flags }: Flags) => {
       const chosen = Object.entries(flags).filter(([, value]) => value !== undefined);
-      const settings: Settings = { ...(quick ? quickSettings : fullSettings), ...Object.fromEntries(chosen) };
+      const resumed = resume === undefined ? undefined : await readRun(resume);
+      const beside = commit ?? resumed?.versions['earlier'];
+      const settings: Settings = {
+        ...(quick ? quickSettings : fullSettings),
+        ...resumed?.settings,
+        ...Object.fromEntries(chosen),
+      };
       const page = typeof report === 'string' ? report : undefined;
-      const ok = await compare({ settings, rows, systems, install, output, report: page }, print);
+      const ok = await compare({ settings, rows, systems, beside, resumed, install, output, report: page }, print);
       // An interrupted turn may still poll its stopped servers, which would delay the exit.
       if (!ok) process.exit(1);
     });
@@ -73,11 +94,21 @@ export function reportCommand(): Command {
     .argument('<json...>', 'the file of the run; of several files, the newest run is used')
     .option('--page <page>', 'the Markdown page', inRepository('docs/benchmarks.md'))
     .action(async (files: string[], { page }: { readonly page: string }) => {
-      const runs = await Promise.all(files.map(async (file) => JSON.parse(await readFile(file, 'utf8')) as Results));
+      const runs = await Promise.all(files.map(readRun));
       const newest = runs.reduce((a, b) => (a.startedAt > b.startedAt ? a : b));
       print(`run: ${files[runs.indexOf(newest)]}`);
+      print(summaryTable(newest));
       await writeReport(newest, page, print);
     });
+}
+
+async function readRun(file: string): Promise<Results> {
+  return JSON.parse(await readFile(file, 'utf8')) as Results;
+}
+
+function knownCommit(text: string): string {
+  if (isInHistory(text)) return text;
+  throw new InvalidArgumentError('This repository has no such commit.');
 }
 
 function listOf(choices: readonly string[]): (text: string) => string[] {

@@ -1,16 +1,18 @@
 import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { Bench } from './bench.js';
+import type { Bench, WarmServers } from './bench.js';
+import { Kept } from './kept.js';
 import { currentLoad, describeMachine } from './machine.js';
 import type { Say } from './peers/packages.js';
 import { findPeers } from './peers/find-peers.js';
-import { formatNumber, terminalTable } from './report/tables.js';
+import { elapsedMinutes, planTurns, type Turn } from './plan.js';
+import { formatNumber, summaryTable, terminalTable } from './report/tables.js';
 import { writeReport } from './report/write-report.js';
 import type { Results, Round } from './results.js';
-import { groupsOfRound } from './rows/all-groups.js';
-import type { RowGroup } from './rows/row-group.js';
 import type { Settings } from './settings.js';
-import type { SystemName } from './systems/system.js';
+import type { Cluster } from './systems/cluster.js';
+import { flushDisk } from './systems/flush-disk.js';
+import { productOf, type SystemName } from './systems/system.js';
 import { Toolbox } from './toolbox.js';
 
 /** Options of `bench compare`. */
@@ -19,18 +21,15 @@ export interface CompareOptions {
   /** Default: the rows that the page shows. */
   readonly rows: readonly string[] | undefined;
   readonly systems: readonly SystemName[] | undefined;
+  /** A commit that takes turns as one more system. */
+  readonly beside: string | undefined;
+  /** A run to continue. */
+  readonly resumed: Results | undefined;
   readonly install: boolean;
   /** The directory for the JSON file. */
   readonly output: string;
   /** The Markdown page to update, if any. */
   readonly report: string | undefined;
-}
-
-/** One system measures one group. */
-interface Turn {
-  readonly round: number;
-  readonly group: RowGroup;
-  readonly system: SystemName;
 }
 
 /**
@@ -42,43 +41,50 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
   const onSignal = (): void => stop.abort(new Error('interrupted'));
   process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
   try {
-    const { settings } = options;
+    const { settings, beside, resumed } = options;
     const loadBefore = currentLoad();
     const peers = await findPeers(say, options);
-    await using toolbox = await Toolbox.build(peers);
-    const systems = toolbox.systems.filter((system) => options.systems?.includes(system) ?? true);
-    const bench: Bench = { toolbox, settings, signal: stop.signal, rounds: [], say };
-    const turns = planTurns(options, systems);
-    say(`${systems.join(', ')}; ${estimate(bench, turns)}`);
+    await using toolbox = await Toolbox.build(peers, beside);
+    await using warm = new Kept<WarmServers>();
+    await using filled = new Kept<Cluster>();
+    const systems = toolbox.systems.filter((system) => options.systems?.includes(productOf(system)) ?? true);
+    const rounds = [...(resumed?.rounds ?? [])];
+    const bench: Bench = { toolbox, settings, signal: stop.signal, rounds, warm, filled, say };
     const startedAt = new Date().toISOString();
     const file = join(options.output, `${startedAt.replaceAll(/[:.]/g, '-')}.json`);
     await mkdir(options.output, { recursive: true });
-    say(`measurements: ${file}`);
+    say(`measurements of ${systems.join(', ')}: ${file}`);
     const failures: string[] = [];
+    const finished = { ...resumed?.finished };
     const results = (): Results => ({
       startedAt,
       endedAt: new Date().toISOString(),
-      command: `npm run bench -- ${process.argv.slice(2).join(' ')}`,
+      command: resumed?.command ?? `npm run bench -- ${process.argv.slice(2).join(' ')}`,
       machine: describeMachine(loadBefore),
-      versions: { etcd: peers.etcd?.version ?? 'absent', zookeeper: peers.zookeeper?.version ?? 'absent' },
+      versions: {
+        etcd: peers.etcd?.version ?? 'absent',
+        zookeeper: peers.zookeeper?.version ?? 'absent',
+        ...(beside !== undefined && { earlier: beside }),
+      },
       settings,
-      rounds: bench.rounds,
-      failures,
+      rounds,
+      finished,
+      failures: [...(resumed?.failures ?? []), ...failures],
     });
-    for (const turn of turns) {
+    for (const turn of planTurns(options.rows, systems, results)) {
       if (stop.signal.aborted) break;
       const name = `${turn.group.name}, ${turn.system}`;
-      say(
-        `[round ${turn.round + 1}/${settings.rounds}, ${duration((Date.now() - Date.parse(startedAt)) / 1_000)}] ${name}`,
-      );
+      say(`[round ${turn.round + 1}, ${elapsedMinutes(results()).toFixed(1)} min] ${name}`);
       await runTurn(bench, turn).catch((error: Error) => {
         if (!stop.signal.aborted) failures.push(`${name}: ${error.message}`);
         say(`${name}: ${error.message}`);
       });
+      if (turn.isLast && !stop.signal.aborted) finished[turn.group.name] = turn.round + 1;
       await writeFile(`${file}.tmp`, `${JSON.stringify(results(), null, 1)}\n`);
       await rename(`${file}.tmp`, file);
     }
     say(terminalTable(results()));
+    say(summaryTable(results()));
     if (options.report !== undefined) await writeReport(results(), options.report, say);
     return failures.length === 0 && !stop.signal.aborted;
   } finally {
@@ -86,34 +92,12 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
   }
 }
 
-function planTurns({ settings, rows }: CompareOptions, systems: readonly SystemName[]): Turn[] {
-  return Array.from({ length: settings.rounds }, (_, round) =>
-    groupsOfRound(rows, round).flatMap((group) => {
-      const order = systems.filter((system) => group.systems?.includes(system) ?? true);
-      // The system that was first in one round is last in the next.
-      return order.map((_, turn) => ({ round, group, system: order[(turn + round) % order.length] as SystemName }));
-    }),
-  ).flat();
-}
-
 async function runTurn(bench: Bench, { round, group, system }: Turn): Promise<void> {
   const measured: Round = (bench.rounds[round] ??= {});
+  await flushDisk();
   await group.measure(bench, system, (row, metrics) => {
     (measured[row] ??= {})[system] = metrics;
     const figures = Object.entries(metrics).map(([name, value]) => `${name} ${formatNumber(value)}`);
     bench.say(`  ${row}: ${figures.slice(0, 3).join('; ')}`);
   });
-}
-
-function estimate(bench: Bench, turns: readonly Turn[]): string {
-  const byGroup = new Map<string, number>();
-  for (const { group, system } of turns)
-    byGroup.set(group.name, (byGroup.get(group.name) ?? 0) + group.seconds(bench, system));
-  const total = [...byGroup.values()].reduce((sum, seconds) => sum + seconds, 0);
-  const parts = [...byGroup].map(([name, seconds]) => `${name} ${duration(seconds)}`);
-  return `${bench.settings.rounds} round(s), about ${duration(total)}: ${parts.join(', ')}`;
-}
-
-function duration(seconds: number): string {
-  return seconds < 90 ? `${Math.round(seconds)} s` : `${(seconds / 60).toFixed(1)} min`;
 }

@@ -17,6 +17,8 @@ export interface Results {
   readonly versions: Readonly<Record<string, string>>;
   readonly settings: Settings;
   readonly rounds: readonly Round[];
+  /** The number of finished rounds of each group, from which `--resume` continues. */
+  readonly finished: Readonly<Record<string, number>>;
   /** What could not be measured, and why. */
   readonly failures: readonly string[];
 }
@@ -57,10 +59,32 @@ export function bestOfPeers(round: Round | undefined, row: string, metric: strin
 
 /** zkl's figure divided by that of the better peer in the same round. */
 export function ratioToPeers(results: Results, row: string, metric: string): Spread | undefined {
-  return spreadOf(
-    results.rounds.map((round) => {
-      const [own, best] = [round[row]?.zkl?.[metric], bestOfPeers(round, row, metric)];
-      return isMeasured(own) && best !== undefined ? own / best : undefined;
-    }),
-  );
+  return ratioOf(results.rounds.map((round) => [round[row]?.zkl?.[metric], bestOfPeers(round, row, metric)]));
+}
+
+/** zkl's figure divided by that of the earlier commit in the same round. */
+export function ratioToEarlier(results: Results, row: string, metric: string): Spread | undefined {
+  return ratioOf(results.rounds.map((round) => [round[row]?.zkl?.[metric], round[row]?.earlier?.[metric]]));
+}
+
+/** A single round has no range, and so no verdict. */
+export function verdictOf({ min, max, count }: Spread, metric: string): 'better' | 'tie' | 'worse' | undefined {
+  if (count < 2) return undefined;
+  if (min <= 1 && max >= 1) return 'tie';
+  const isHigher = min > 1;
+  return isHigher === isHigherBetter(metric) ? 'better' : 'worse';
+}
+
+/**
+ * The full range could only grow with more rounds, so for every seven rounds, the highest and the
+ * lowest ratio are left out. With seven, the rest contains the true median in seven runs of eight.
+ */
+function ratioOf(pairs: readonly (readonly [number | undefined, number | undefined])[]): Spread | undefined {
+  const ratios = pairs
+    .map(([own, other]) => (isMeasured(own) && isMeasured(other) ? own / other : undefined))
+    .filter(isMeasured)
+    .sort((a, b) => a - b);
+  const omitted = Math.floor(ratios.length / 7);
+  const spread = spreadOf(ratios.slice(omitted, ratios.length - omitted));
+  return spread && { ...spread, count: ratios.length };
 }

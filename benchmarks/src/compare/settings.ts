@@ -1,8 +1,15 @@
 /** The sizes and durations of a run. */
 export interface Settings {
+  /** The rounds that every row gets. */
   readonly rounds: number;
+  /** The rounds that a close row gets at most. */
+  readonly roundsMax: number;
+  /** No additional round of a close row starts later than this. */
+  readonly minutes: number;
   /** The duration of each measurement. */
   readonly seconds: number;
+  /** The duration under light load, where a p99 needs more time to get enough writes. */
+  readonly lightSeconds: number;
   /** Unmeasured load on new servers, because zkl and ZooKeeper are compiled as they run. */
   readonly warmupSeconds: number;
   /**
@@ -30,15 +37,18 @@ export interface Settings {
 
 export const fullSettings: Settings = {
   rounds: 3,
+  roundsMax: 7,
+  minutes: 60,
   seconds: 3,
+  lightSeconds: 12,
   warmupSeconds: 12,
   jitSecondsMax: 300,
   servers: 3,
   valueBytes: 256,
   znodes: 1_000_000,
   entries: 500_000,
-  kills: 4,
-  freezes: 5,
+  kills: 3,
+  freezes: 2,
   sessions: 10_000,
   snapshotSeconds: 40,
   watchers: 10_000,
@@ -49,20 +59,22 @@ export const fullSettings: Settings = {
 export const quickSettings: Settings = {
   ...fullSettings,
   rounds: 1,
+  roundsMax: 1,
   seconds: 1,
+  lightSeconds: 1,
   warmupSeconds: 1,
   jitSecondsMax: 0,
   znodes: 20_000,
   entries: 20_000,
   kills: 2,
-  freezes: 2,
+  freezes: 1,
   sessions: 300,
   snapshotSeconds: 10,
   watchers: 2_000,
   clusterSizes: [3, 5],
 };
 
-/** The warm-up of later rows on the same servers. Each row starts a new load generator. */
+/** The warm-up on warm servers, during which a new load generator is compiled. */
 export function laterWarmupSeconds({ warmupSeconds }: Settings): number {
   return warmupSeconds / 4;
 }

@@ -1,31 +1,32 @@
-import { buildProgram, type ProgramBuild } from '../../../tests/build/build-program.js';
+import { Cleanup } from '../locks/cleanup.js';
 import type { Peers } from './peers/find-peers.js';
 import { etcdServers } from './systems/etcd.js';
-import type { Launch, ServerKind, SystemName } from './systems/system.js';
+import { PEERS, type Launch, type ServerKind, type SystemName } from './systems/system.js';
+import { buildZklPrograms, type ZklPrograms } from './systems/zkl-programs.js';
 import { zklServers } from './systems/zkl.js';
 import { zookeeperServers } from './systems/zookeeper.js';
 
 /** The servers and load generators of a run. zkl's are bundled once, and removed at the end. */
 export class Toolbox implements AsyncDisposable {
   readonly #peers: Peers;
-  readonly #server: ProgramBuild;
-  readonly #sdkLoad: ProgramBuild;
+  readonly #cleanup = new Cleanup();
+  readonly #programs = new Map<SystemName, ZklPrograms>();
 
-  private constructor(peers: Peers, server: ProgramBuild, sdkLoad: ProgramBuild) {
+  private constructor(peers: Peers) {
     this.#peers = peers;
-    this.#server = server;
-    this.#sdkLoad = sdkLoad;
   }
 
-  static async build(peers: Peers): Promise<Toolbox> {
-    const server = await buildProgram('@zkl/server', 'zkl-server');
-    return new Toolbox(peers, server, await buildProgram('@zkl/benchmarks', 'sdk-load'));
+  /** @param beside - The commit of the system `earlier`, if there is one. */
+  static async build(peers: Peers, beside?: string): Promise<Toolbox> {
+    const toolbox = new Toolbox(peers);
+    toolbox.#programs.set('zkl', await buildZklPrograms(toolbox.#cleanup));
+    if (beside !== undefined) toolbox.#programs.set('earlier', await buildZklPrograms(toolbox.#cleanup, beside));
+    return toolbox;
   }
 
   /** The systems that are available. */
   get systems(): readonly SystemName[] {
-    const { etcd, zookeeper } = this.#peers;
-    return ['zkl', ...(etcd ? (['etcd'] as const) : []), ...(zookeeper ? (['zookeeper'] as const) : [])];
+    return [...this.#programs.keys(), ...PEERS.filter((peer) => this.#peers[peer] !== undefined)];
   }
 
   /** Whether the grpc-go generator is available. */
@@ -33,16 +34,17 @@ export class Toolbox implements AsyncDisposable {
     return this.#peers.grpcLoad !== undefined;
   }
 
-  /** The path of zkl's bundled server. */
-  get serverProgram(): string {
-    return this.#server.program;
+  programs(system: SystemName): ZklPrograms {
+    const programs = this.#programs.get(system);
+    if (programs === undefined) throw new Error(`${system} is not available`);
+    return programs;
   }
 
   servers(system: SystemName): ServerKind {
     const { etcd, zookeeper } = this.#peers;
     if (system === 'etcd' && etcd) return etcdServers(etcd.server);
     if (system === 'zookeeper' && zookeeper) return zookeeperServers(zookeeper);
-    return zklServers(this.#server.program);
+    return { ...zklServers(this.programs(system).server), system };
   }
 
   /** The system's own load generator. */
@@ -50,7 +52,7 @@ export class Toolbox implements AsyncDisposable {
     const { grpcLoad, zookeeper } = this.#peers;
     if (system === 'etcd' && grpcLoad) return grpcLoad;
     if (system === 'zookeeper' && zookeeper) return zookeeper.load;
-    return { command: process.execPath, args: [this.#sdkLoad.program] };
+    return { command: process.execPath, args: [this.programs(system).load] };
   }
 
   /** The grpc-go generator. @throws Error if it could not be built. */
@@ -60,6 +62,6 @@ export class Toolbox implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([this.#server.remove(), this.#sdkLoad.remove()]);
+    await this.#cleanup[Symbol.asyncDispose]();
   }
 }

@@ -1,9 +1,9 @@
 import { spreadOfMetric, type Results, type Spread } from '../results.js';
-import { SYSTEM_NAMES, SYSTEM_TITLES, type SystemName } from '../systems/system.js';
+import { PRODUCTS, PRODUCT_TITLES, type Product } from '../systems/system.js';
 import type { PageLine } from './page-lines.js';
 import { formatNumber } from './tables.js';
 
-const COLORS: Readonly<Record<SystemName, string>> = { zkl: '#2563eb', etcd: '#d97706', zookeeper: '#6b7280' };
+const COLORS: Readonly<Record<Product, string>> = { zkl: '#2563eb', etcd: '#d97706', zookeeper: '#6b7280' };
 
 /** In pixels. The margins beside the bars hold the system's name and the figure. */
 const [WIDTH, LEFT, RIGHT, BAR] = [640, 96, 70, 17];
@@ -13,8 +13,8 @@ const [WIDTH, LEFT, RIGHT, BAR] = [640, 96, 70, 17];
  * share a scale. Each label is above its bars, where it has the full width.
  */
 export function barChart(results: Results, title: string, lines: readonly PageLine[]): string {
-  const barsOf = ({ row, metric }: PageLine): [SystemName, Spread][] =>
-    SYSTEM_NAMES.flatMap((system) => {
+  const barsOf = ({ row, metric }: PageLine): [Product, Spread][] =>
+    PRODUCTS.flatMap((system) => {
       const spread = spreadOfMetric(results, row, system, metric);
       return spread === undefined ? [] : [[system, spread]];
     });
@@ -39,10 +39,10 @@ export function barChart(results: Results, title: string, lines: readonly PageLi
   ].join('\n');
 }
 
-function drawBar(system: SystemName, { min, median, max }: Spread, y: number, scale: number): string[] {
+function drawBar(system: Product, { min, median, max }: Spread, y: number, scale: number): string[] {
   const x = (value: number): number => Math.round(LEFT + Math.max(0, value) * scale);
   return [
-    `<text x="${LEFT - 8}" y="${y + 11}" text-anchor="end">${SYSTEM_TITLES[system]}</text>`,
+    `<text x="${LEFT - 8}" y="${y + 11}" text-anchor="end">${PRODUCT_TITLES[system]}</text>`,
     `<rect x="${LEFT}" y="${y}" width="${Math.max(1, x(median) - LEFT)}" height="14" fill="${COLORS[system]}"/>`,
     `<line x1="${x(min)}" x2="${x(max)}" y1="${y + 7}" y2="${y + 7}" stroke="#111827"/>`,
     `<text x="${x(max) + 6}" y="${y + 11}">${formatNumber(median)}</text>`,

@@ -47,6 +47,7 @@ export function pageLines(results: Results): PageLine[] {
     ['tail', 'p99', `A steady ${count(tailRate)} writes/s, p99`, 'ms'],
     ['watches', 'p50', `A change reaches ${count(watchers)} watchers, p50`, 'ms'],
     ['failover-kill', 'median', 'Leader killed, longest pause in writes', 'ms', 'failover'],
+    ['failover-kill', 'slowestWrite', 'Leader killed, slowest write', 'ms', 'failover'],
     ['failover-freeze', 'median', 'Leader frozen, longest pause in writes', 'ms', 'failover'],
     ['restart', 'allMs', `Restart of all servers after ${count(entries)} writes`, 'ms'],
     ['memory', 'residentMb', `Memory of a server with ${count(znodes)} znodes of ${valueBytes} bytes`, 'MB', 'memory'],

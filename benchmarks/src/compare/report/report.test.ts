@@ -2,10 +2,11 @@ import { readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../../../../tests/support/cleanup.js';
+import { planTurns } from '../plan.js';
 import { ratioToPeers, spreadOf, type Results, type Round } from '../results.js';
 import { groupsOfRound } from '../rows/all-groups.js';
 import { fullSettings } from '../settings.js';
-import { pageTable, terminalTable } from './tables.js';
+import { pageTable, summaryTable, terminalTable } from './tables.js';
 import { writeReport } from './write-report.js';
 
 const rounds: readonly Round[] = [
@@ -29,6 +30,7 @@ const results: Results = {
   versions: { etcd: '3.4', zookeeper: '3.8' },
   settings: fullSettings,
   rounds,
+  finished: {},
   failures: ['idle, etcd: no port\n{"level":50}'],
 };
 
@@ -50,13 +52,15 @@ test('a figure that JSON stored as null has no ratio', () => {
 
 test('the page shows medians, and the terminal also shows secondary metrics', () => {
   expect(pageTable(results).split('\n').slice(2)).toEqual([
-    '| **Higher is better** |  |  |  |  |',
-    '| One client, 256 in flight (writes/s) | 600 | 80 | 75 | 6.00 (4.00 to 10.00) |',
-    '| 256 in flight, mutual TLS and 1,000 grants (writes/s) | 400 |  |  | 4.00 (3.00 to 5.00) |',
-    '| **Lower is better** |  |  |  |  |',
-    '| Memory of a server with 1,000,000 znodes of 256 bytes (MB) † | 754 | 1,510 |  | 0.50 |',
+    '| **Higher is better** |  |  |  |  |  |',
+    '| One client, 256 in flight (writes/s) | 600 | 80 | 75 | 6.00 (4.00 to 10.00), better | 3 |',
+    '| 256 in flight, mutual TLS and 1,000 grants (writes/s) | 400 |  |  | 4.00 (3.00 to 5.00), better | 2 |',
+    '| **Lower is better** |  |  |  |  |  |',
+    '| Memory of a server with 1,000,000 znodes of 256 bytes (MB) | 754 | 1,510 |  | 0.50 | 1 |',
   ]);
-  expect(terminalTable(results)).toMatch(/^writes-256 p99 +2.0 \(1.0 to 3.0\) +4.0 .* 5.0 .* 0.50 \(0.50 to 2.00\)$/m);
+  expect(terminalTable(results)).toMatch(
+    /^writes-256 p99 +2.0 \(1.0 to 3.0\) +4.0 .* 5.0 .* 0.50 \(0.50 to 2.00\), tie +3$/m,
+  );
 });
 
 test('a report replaces only the text between the markers, and embeds its plots', async () => {
@@ -73,7 +77,7 @@ test('a report replaces only the text between the markers, and embeds its plots'
   const prose = text.split('\n').filter((line) => !line.startsWith('|'));
   expect(prose.filter((line) => line.length > 100)).toEqual([]);
   expect(prose.join(' ')).toContain('Node.js 20.1.2, etcd 3.4 and ZooKeeper 3.8');
-  expect(prose.join(' ')).toContain('medians of 3 rounds. Lines marked † were measured in the first round only');
+  expect(prose.join(' ')).toContain('A range that includes 1 is a tie');
   expect(text.match(/(?<=\]\(page\/)[^)]+/g)).toEqual(['writes.svg', 'memory.svg']);
   expect((await readdir(join(directory, 'page'))).sort()).toEqual(['memory.svg', 'writes.svg']);
   const plot = await readFile(join(directory, 'page', 'writes.svg'), 'utf8');
@@ -87,8 +91,41 @@ test('a report replaces only the text between the markers, and embeds its plots'
 test('slow groups run once by default, and in every round if they are chosen', () => {
   const names = (chosen: string[] | undefined, round: number): string[] =>
     groupsOfRound(chosen, round).map(({ name }) => name);
-  const everyRound = ['writes', 'tls', 'clients+reads+watches+tail+foreign', 'flood', 'failover'];
-  expect(names(undefined, 0)).toEqual([...everyRound, 'memory', 'restart', 'idle']);
-  expect(names(undefined, 1)).toEqual(everyRound);
-  expect(names(['snapshot', 'idle', 'tail'], 1)).toEqual(['writes', 'tail', 'idle', 'snapshot']);
+  expect(names(undefined, 0)).toEqual(['memory', 'idle', ...names(undefined, 1)]);
+  expect(names(['snapshot', 'idle', 'tail'], 0)).toEqual(['idle', 'writes-1024', 'tail', 'snapshot']);
+  expect(names(['snapshot', 'idle', 'tail'], 1)).toEqual(['idle', 'tail', 'snapshot']);
+});
+
+/** A run that has just begun, with these times of zkl. ZooKeeper takes 10 ms, and etcd 30. */
+function watchesRun(timesMs: readonly number[], earlierMs?: number): Results {
+  const peers = { etcd: { p50: 30 }, zookeeper: { p50: 10 } };
+  return {
+    ...results,
+    endedAt: results.startedAt,
+    versions: { earlier: 'v1' },
+    rounds: timesMs.map((p50) => ({ watches: { zkl: { p50 }, earlier: { p50: earlierMs ?? p50 }, ...peers } })),
+    finished: { watches: timesMs.length },
+  };
+}
+
+test('one outlier makes a tie of six rounds, but not of seven', () => {
+  expect(pageTable(watchesRun([8, 8, 8, 8, 9, 12]))).toContain('| 0.80 (0.80 to 1.20), tie | 6 |');
+  expect(pageTable(watchesRun([7, 8, 8, 8, 8, 9, 12]))).toContain('| 0.80 (0.80 to 0.90), better | 7 |');
+});
+
+test('the summary compares with the earlier commit', () => {
+  expect(summaryTable(watchesRun([5, 6, 7], 4))).toMatch(/zkl ÷ v1 .*\n.* 4.0 +1.50 \(1.25 to 1.75\), worse +3$/m);
+});
+
+test.each([
+  ['an unfinished row', watchesRun([2]), ['zookeeper', 'etcd', 'earlier', 'zkl']],
+  ['a clear row', watchesRun([2, 2, 2]), []],
+  ['a close row', watchesRun([9, 9, 9, 9]), ['zkl', 'zookeeper']],
+  ['a close row that won five rounds', watchesRun([9, 9, 9, 9, 9]), []],
+  ['a tie of five rounds', watchesRun([9, 9, 9, 9, 11]), ['zookeeper', 'zkl']],
+  ['a close row after the time limit', { ...watchesRun([9, 9, 9]), endedAt: results.endedAt }, []],
+  ['a row that became slightly worse', watchesRun([2.1, 2.1, 2.1], 2), ['earlier', 'zkl']],
+])('the next round of %s', (_, run, expected) => {
+  const turns = [...planTurns(['watches'], ['zkl', 'earlier', 'etcd', 'zookeeper'], () => run)];
+  expect(turns.filter(({ round }) => round <= run.rounds.length).map(({ system }) => system)).toEqual(expected);
 });

@@ -1,11 +1,16 @@
-import { isHigherBetter, ratioToPeers, spreadOfMetric, type Results, type Spread } from '../results.js';
-import { SYSTEM_NAMES, SYSTEM_TITLES } from '../systems/system.js';
+import {
+  isHigherBetter,
+  ratioToEarlier,
+  ratioToPeers,
+  spreadOfMetric,
+  verdictOf,
+  type Results,
+  type Spread,
+} from '../results.js';
+import { PRODUCTS, PRODUCT_TITLES } from '../systems/system.js';
 import { pageLines, type PageLine } from './page-lines.js';
 
-const HEADER = ['measurement', ...SYSTEM_NAMES.map((system) => SYSTEM_TITLES[system]), 'zkl ÷ better peer'];
-
-/** Marks a line that has only one round, in a run of several. */
-export const ONE_ROUND_MARK = '†';
+const HEADER = ['measurement', ...PRODUCTS.map((system) => PRODUCT_TITLES[system]), 'zkl ÷ better peer', 'rounds'];
 
 /** At most three significant digits, because runs differ by more than the fourth. */
 export function formatNumber(value: number): string {
@@ -16,12 +21,12 @@ export function formatNumber(value: number): string {
 export function pageTable(results: Results): string {
   const section = (title: string, isHigher: boolean): string[][] => {
     const lines = pageLines(results).filter(({ metric }) => isHigherBetter(metric) === isHigher);
-    const heading = [`**${title}**`, '', '', '', ''];
+    const heading = [`**${title}**`, '', '', '', '', ''];
     return lines.length === 0 ? [] : [heading, ...lines.map((line) => pageCells(results, line))];
   };
   return [
     HEADER,
-    ['---', '---:', '---:', '---:', '---'],
+    ['---', '---:', '---:', '---:', '---', '---:'],
     ...section('Higher is better', true),
     ...section('Lower is better', false),
   ]
@@ -30,12 +35,11 @@ export function pageTable(results: Results): string {
 }
 
 function pageCells(results: Results, { row, metric, label, unit }: PageLine): string[] {
-  const isMarked = results.rounds.length > 1 && results.rounds.slice(1).every((round) => !(row in round));
-  const spreads = SYSTEM_NAMES.map((system) => spreadOfMetric(results, row, system, metric));
+  const spreads = PRODUCTS.map((system) => spreadOfMetric(results, row, system, metric));
   return [
-    `${label} (${unit})${isMarked ? ` ${ONE_ROUND_MARK}` : ''}`,
+    `${label} (${unit})`,
     ...spreads.map((spread) => (spread ? formatNumber(spread.median) : '')),
-    ratioText(results, row, metric),
+    ...ratioCells(ratioToPeers(results, row, metric), metric),
   ];
 }
 
@@ -49,27 +53,50 @@ export function terminalTable(results: Results): string {
   const lines = [...metricsByRow].flatMap(([row, metrics]) =>
     [...metrics].map((metric) => [
       `${row} ${metric}`,
-      ...SYSTEM_NAMES.map((system) => spreadText(spreadOfMetric(results, row, system, metric), formatNumber)),
-      ratioText(results, row, metric),
+      ...PRODUCTS.map((system) => spreadText(spreadOfMetric(results, row, system, metric), formatNumber)),
+      ...ratioCells(ratioToPeers(results, row, metric), metric),
+      ...earlierCells(results, row, metric),
     ]),
   );
-  const table = [HEADER, ...lines];
-  const widths = HEADER.map((_, column) => Math.max(...table.map((cells) => cells[column]?.length ?? 0)));
   return [
     '\nMedian (min to max) of the rounds. Rates are per second, CPU times (Us) are per call, and',
     'durations without a unit in their name are in ms.\n',
-    ...table.map((cells) =>
-      cells
-        .map((cell, column) => cell.padEnd(widths[column] ?? 0))
-        .join('  ')
-        .trimEnd(),
-    ),
-    ...results.failures.map((failure) => `failed: ${failure}`),
+    ...alignedLines(results, lines),
   ].join('\n');
 }
 
-function ratioText(results: Results, row: string, metric: string): string {
-  return spreadText(ratioToPeers(results, row, metric), (ratio) => ratio.toFixed(2));
+/** The lines of the page with the earlier commit beside them, and the failures. */
+export function summaryTable(results: Results): string {
+  const lines = pageLines(results).map((line) => [
+    ...pageCells(results, line),
+    ...earlierCells(results, line.row, line.metric),
+  ]);
+  return ['', ...alignedLines(results, lines), ...results.failures.map((failure) => `failed: ${failure}`)].join('\n');
+}
+
+function alignedLines({ versions: { earlier } }: Results, lines: readonly string[][]): string[] {
+  const header = earlier === undefined ? HEADER : [...HEADER, earlier, `zkl ÷ ${earlier}`, 'rounds'];
+  const table = [header, ...lines];
+  const widths = header.map((_, column) => Math.max(...table.map((cells) => cells[column]?.length ?? 0)));
+  return table.map((cells) =>
+    cells
+      .map((cell, column) => cell.padEnd(widths[column] ?? 0))
+      .join('  ')
+      .trimEnd(),
+  );
+}
+
+function earlierCells(results: Results, row: string, metric: string): string[] {
+  const spread = spreadOfMetric(results, row, 'earlier', metric);
+  return spread ? [formatNumber(spread.median), ...ratioCells(ratioToEarlier(results, row, metric), metric)] : [];
+}
+
+/** The ratio with its range and verdict, and its number of rounds. */
+function ratioCells(ratio: Spread | undefined, metric: string): string[] {
+  if (ratio === undefined) return ['', ''];
+  const text = spreadText(ratio, (value) => value.toFixed(2));
+  const verdict = verdictOf(ratio, metric);
+  return [verdict === undefined ? text : `${text}, ${verdict}`, String(ratio.count)];
 }
 
 function spreadText(spread: Spread | undefined, format: (value: number) => string): string {

@@ -4,7 +4,7 @@ import type { Say } from '../peers/packages.js';
 import type { Results } from '../results.js';
 import { barChart } from './bar-chart.js';
 import { pageLines, PLOTS } from './page-lines.js';
-import { ONE_ROUND_MARK, pageTable } from './tables.js';
+import { pageTable } from './tables.js';
 
 const [BEGIN, END] = ['<!-- begin results -->', '<!-- end results -->'];
 const COLUMNS_MAX = 100;
@@ -18,8 +18,7 @@ export async function writeReport(results: Results, page: string, say: Say): Pro
   const before = await readFile(page, 'utf8').catch(() => `${BEGIN}\n${END}\n`);
   const [from, to] = [before.indexOf(BEGIN), before.indexOf(END)];
   if (from < 0 || to < from) throw new Error(`${page} was not changed: add the lines ${BEGIN} and ${END}`);
-  const table = pageTable(results);
-  const blocks = [table, wrap(describeRun(results, table.includes(ONE_ROUND_MARK)))];
+  const blocks = [pageTable(results), wrap(describeRun(results))];
   // A failure may include a server's log, so only its beginning is shown.
   const failures = results.failures.map((failure) => `- ${failure.split('\n', 1)[0]?.slice(0, FAILURE_LENGTH_MAX)}`);
   if (failures.length > 0) blocks.push('Failed measurements:', failures.join('\n'));
@@ -35,14 +34,13 @@ export async function writeReport(results: Results, page: string, say: Say): Pro
   say(`page: ${page}`);
 }
 
-function describeRun({ command, machine, rounds, settings, versions }: Results, hasMarks: boolean): string {
+function describeRun({ command, machine, rounds, settings, versions }: Results): string {
   return [
     `Measured by \`${command}\` on ${machine.cores} cores (${machine.processor}) with ${machine.memoryGb} GB of memory,`,
     `which the clients and ${settings.servers} servers share, with Node.js ${machine.node.replace(/^v/, '')},`,
     `etcd ${versions['etcd']} and ZooKeeper ${versions['zookeeper']}.`,
-    rounds.length === 1 ? 'The figures are from one round.' : `The figures are medians of ${rounds.length} rounds.`,
-    ...(hasMarks ? [`Lines marked ${ONE_ROUND_MARK} were measured in the first round only.`] : []),
-    'Each round has its own ratio to the better peer; the last column shows the median and the range of these ratios.',
+    'The figures are medians. Each round has its own ratio to the better peer, and the table shows the median and',
+    'the range of these ratios. A range that includes 1 is a tie.',
     ...(rounds.some((round) => 'writes-256-tls' in round)
       ? ["The line with TLS is compared with the peers' clear-text figures for 256 in flight."]
       : []),

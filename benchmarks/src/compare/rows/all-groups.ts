@@ -2,20 +2,28 @@ import { snapshot, transfer } from './background.js';
 import { failover } from './failover.js';
 import { flood } from './flood.js';
 import { idle } from './idle.js';
-import { clusterSizes, loadGroup, sharedRows, single, tls, writes } from './load-rows.js';
+import { clusterSizes, loadRows, single, tls } from './load-rows.js';
 import type { RowGroup } from './row-group.js';
 import { memory, restart } from './storage.js';
 
-/** These take minutes and hardly vary, so the default run measures them in its first round only. */
-const slow = [memory, restart, idle];
-const notOnPage = [single, snapshot, transfer, clusterSizes];
+type GroupsByName = Readonly<Record<string, readonly RowGroup[]>>;
 
-const namesOf = (groups: readonly RowGroup[]): string[] => groups.map(({ name }) => name);
-const everyRound = [...namesOf([writes, tls]), ...Object.keys(sharedRows), ...namesOf([flood, failover])];
+/**
+ * These take minutes and hardly vary, so the default run measures them in its first round only.
+ * They come first, while no other servers occupy memory.
+ */
+const slow: GroupsByName = { memory: [memory], idle: [idle] };
+const everyRound: GroupsByName = { restart: [restart], flood: [flood], failover: [failover], tls: [tls], ...loadRows };
+const notOnPage: GroupsByName = {
+  single: [single],
+  snapshot: [snapshot],
+  transfer: [transfer],
+  servers: [clusterSizes],
+};
 
 /** The values of `--rows` that the page shows, and the others. */
-export const defaultNames: readonly string[] = [...everyRound, ...namesOf(slow)];
-export const otherNames: readonly string[] = namesOf(notOnPage);
+export const defaultNames: readonly string[] = Object.keys({ ...slow, ...everyRound });
+export const otherNames: readonly string[] = Object.keys(notOnPage);
 
 /**
  * The groups of one round, in the order in which they run.
@@ -24,18 +32,10 @@ export const otherNames: readonly string[] = namesOf(notOnPage);
  * @param round - Starts at 0.
  */
 export function groupsOfRound(chosen: readonly string[] | undefined, round: number): RowGroup[] {
-  const names = new Set(chosen ?? (round === 0 ? defaultNames : everyRound));
+  const names = new Set(chosen ?? (round === 0 ? defaultNames : Object.keys(everyRound)));
   // The rate of `tail` is derived from the peers' throughput.
-  if (names.has('tail')) names.add(writes.name);
-  const only = (groups: readonly RowGroup[]): RowGroup[] => groups.filter(({ name }) => names.has(name));
-  const shared = Object.entries(sharedRows).filter(([name]) => names.has(name));
-  const sharedGroup = loadGroup(
-    shared.map(([name]) => name).join('+'),
-    shared.flatMap(([, rows]) => rows),
+  const isNeeded = ({ name }: RowGroup): boolean => name === 'writes-1024' && names.has('tail') && round === 0;
+  return Object.entries({ ...slow, ...everyRound, ...notOnPage }).flatMap(([name, groups]) =>
+    names.has(name) ? groups : groups.filter(isNeeded),
   );
-  return [
-    ...only([writes, tls]),
-    ...(shared.length > 0 ? [sharedGroup] : []),
-    ...only([flood, failover, ...slow, ...notOnPage]),
-  ];
 }

@@ -8,7 +8,6 @@ import { askHttp, metricIn } from '../systems/system.js';
 import { usageOf } from '../systems/usage.js';
 import { epochMs, gapsSince, steady, windowsIn } from './flow.js';
 import type { RowGroup } from './row-group.js';
-import { FILL_RATES } from './storage.js';
 
 const WINDOW_MS = 250;
 const SNAPSHOT_RATE = 20_000;
@@ -19,8 +18,7 @@ const flowArgs = (rate: number) => ({ mode: 'flow', rate, 'gap-ms': 20, 'window-
 /** How much snapshots slow down a steady load of writes. */
 export const snapshot: RowGroup = {
   name: 'snapshot',
-  systems: ['zkl'],
-  seconds: ({ settings }) => 10 + settings.znodes / FILL_RATES.zkl + settings.snapshotSeconds,
+  systems: ['zkl', 'earlier'],
   measure: (bench, system, record) =>
     withServers(bench, system, async (cluster) => {
       await fill(bench, cluster, { op: 'create', count: bench.settings.znodes });
@@ -62,8 +60,7 @@ async function watchSnapshots(bench: Bench, cluster: Cluster, generator: Generat
 /** How much a snapshot transfer to a server with an empty disk slows down a steady load. */
 export const transfer: RowGroup = {
   name: 'transfer',
-  systems: ['zkl'],
-  seconds: ({ settings }) => 30 + settings.znodes / FILL_RATES.zkl,
+  systems: ['zkl', 'earlier'],
   measure: (bench, system, record) =>
     withServers(bench, system, async (cluster) => {
       await fill(bench, cluster, { op: 'create', count: bench.settings.znodes });

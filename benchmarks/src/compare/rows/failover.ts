@@ -3,18 +3,17 @@ import { withGenerator, withServers, type Bench } from '../bench.js';
 import type { Generator } from '../generators/generator.js';
 import { spreadOf, type Metrics } from '../results.js';
 import type { Cluster } from '../systems/cluster.js';
-import type { SystemName } from '../systems/system.js';
-import { epochMs, gapsSince, longestPauseMs, steady } from './flow.js';
-import { STARTING_SECONDS, type RowGroup } from './row-group.js';
+import { productOf, type SystemName } from '../systems/system.js';
+import { epochMs, gapsSince, longestPauseMs, slowestWriteMs, steady } from './flow.js';
+import type { RowGroup } from './row-group.js';
 
 /** Writes per second while leaders fail. */
 const RATE = 2_000;
 const GAP_MS = 10;
 const WINDOW_MS = 250;
 const RECOVERY_TIMEOUT_MS = 30_000;
-
-/** For the time estimate: about how long one failure takes, including the server's return. */
-const FAILURE_SECONDS: Readonly<Record<SystemName, number>> = { zkl: 3.5, etcd: 4.5, zookeeper: 7 };
+/** Pauses and writes that begin within this time of the signal belong to the failover. */
+const AFFECTED_MS = 1_000;
 
 /** The peers' clients know all servers, and each server has some of their connections. */
 const flowArgs = (system: SystemName) => ({
@@ -22,7 +21,7 @@ const flowArgs = (system: SystemName) => ({
   rate: RATE,
   'gap-ms': GAP_MS,
   'window-ms': WINDOW_MS,
-  connections: system === 'zkl' ? 1 : 12,
+  connections: productOf(system) === 'zkl' ? 1 : 12,
   move: 1,
 });
 
@@ -32,35 +31,47 @@ const freezesOf = ({ settings }: Bench, system: SystemName): number => (system =
 /** For how long a steady load gets no acknowledgement after the leader's failure. */
 export const failover: RowGroup = {
   name: 'failover',
-  seconds: (bench, system) =>
-    STARTING_SECONDS + (bench.settings.kills + freezesOf(bench, system)) * FAILURE_SECONDS[system],
+  rows: ['failover-kill', 'failover-freeze'],
   measure: (bench, system, record) =>
     withServers(bench, system, async (cluster) => {
       const measure = async (generator: Generator): Promise<void> => {
-        const repeat = async (signal: 'SIGKILL' | 'SIGSTOP', times: number): Promise<Metrics> => {
-          const gapsMs: number[] = [];
-          while (gapsMs.length < times) gapsMs.push(await loseLeader(cluster, generator, signal));
-          const { median = Number.NaN, min = Number.NaN, max = Number.NaN } = spreadOf(gapsMs) ?? {};
-          return { median, min, max };
+        const repeat = async (signal: 'SIGKILL' | 'SIGSTOP', times: number): Promise<Failure[]> => {
+          const failures: Failure[] = [];
+          while (failures.length < times) failures.push(await loseLeader(cluster, generator, signal));
+          return failures;
         };
         await generator.next('ready');
-        record('failover-kill', await repeat('SIGKILL', bench.settings.kills));
-        record('failover-freeze', await repeat('SIGSTOP', freezesOf(bench, system)));
+        const kills = await repeat('SIGKILL', bench.settings.kills);
+        // A client that reconnects late may still have writes of the last failover.
+        await steady(generator, 1_000);
+        const slowest = kills.map(({ atMs }) => slowestWriteMs(generator.all('window'), atMs, atMs + AFFECTED_MS));
+        record('failover-kill', { slowestWrite: spreadOf(slowest)?.median ?? Number.NaN, ...pausesOf(kills) });
+        record('failover-freeze', pausesOf(await repeat('SIGSTOP', freezesOf(bench, system))));
       };
       await withGenerator(bench, cluster, flowArgs(system), measure, { to: 'all' });
     }),
 };
 
-async function loseLeader(cluster: Cluster, generator: Generator, signal: 'SIGKILL' | 'SIGSTOP'): Promise<number> {
+interface Failure {
+  readonly atMs: number;
+  readonly pauseMs: number;
+}
+
+function pausesOf(failures: readonly Failure[]): Metrics {
+  const spread = spreadOf(failures.map(({ pauseMs }) => pauseMs));
+  return spread === undefined ? {} : { median: spread.median, min: spread.min, max: spread.max };
+}
+
+async function loseLeader(cluster: Cluster, generator: Generator, signal: 'SIGKILL' | 'SIGSTOP'): Promise<Failure> {
   await steady(generator, 1_000);
   const leader = await cluster.leader();
   const atMs = epochMs();
   await cluster.signal(leader, signal);
-  const tookMs = await recovery(generator, atMs);
+  const pauseMs = await recovery(generator, atMs);
   if (signal === 'SIGSTOP') await cluster.signal(leader, 'SIGCONT');
   else await cluster.startServers([leader]);
   await cluster.ready();
-  return tookMs;
+  return { atMs, pauseMs };
 }
 
 /**
@@ -71,7 +82,7 @@ async function recovery(generator: Generator, atMs: number): Promise<number> {
   const deadline = epochMs() + RECOVERY_TIMEOUT_MS;
   while (epochMs() < deadline) {
     await delay(50);
-    const gaps = gapsSince(generator, atMs).filter(({ from }) => from < atMs + 1_000);
+    const gaps = gapsSince(generator, atMs).filter(({ from }) => from < atMs + AFFECTED_MS);
     const quietSince = Math.max(atMs, ...gaps.map(({ to }) => to));
     const flowing = generator
       .all('window')

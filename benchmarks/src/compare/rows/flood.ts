@@ -1,6 +1,6 @@
 import { measureLoad, numberOf, withGenerator, withServers } from '../bench.js';
 import { laterWarmupSeconds } from '../settings.js';
-import { STARTING_SECONDS, type RowGroup } from './row-group.js';
+import type { RowGroup } from './row-group.js';
 
 const BULK = { op: 'set', connections: 32, 'in-flight': 128, keys: 32, 'value-bytes': 1_000_000 };
 /** An open loop, so that a latency longer than the measurement still counts. */
@@ -11,7 +11,7 @@ const SETUP_SECONDS = 4;
 /** The latency of a small write, such as a lock's, beside another process that writes in bulk. */
 export const flood: RowGroup = {
   name: 'flood',
-  seconds: ({ settings }) => STARTING_SECONDS + 2 * SETUP_SECONDS + laterWarmupSeconds(settings) + settings.seconds,
+  rows: ['flood', 'flood-bulk'],
   measure: (bench, system, record) =>
     withServers(bench, system, (cluster) => {
       const ms = bench.settings.seconds * 1_000;

@@ -32,6 +32,16 @@ export function longestPauseMs(gaps: readonly Gap[], failedAtMs: number): number
   return Math.max(0, ...gaps.map(({ from, to }) => to - Math.max(from, failedAtMs)));
 }
 
+/**
+ * The latency of the slowest write that completed after `fromMs` and was due before `toMs`. A
+ * window reports only its slowest write, which counts as completed at the window's end.
+ */
+export function slowestWriteMs(windows: readonly GeneratorEvent[], fromMs: number, toMs: number): number {
+  const slowest = windows.map((event) => ({ atMs: numberOf(event, 'at'), tookMs: numberOf(event, 'max') }));
+  const affected = slowest.filter(({ atMs, tookMs }) => atMs > fromMs && atMs - tookMs < toMs);
+  return Math.max(0, ...affected.map(({ tookMs }) => tookMs));
+}
+
 /** The windows with acknowledged writes that lie entirely within a period. */
 export function windowsIn(generator: Generator, fromMs: number, toMs: number, windowMs: number): GeneratorEvent[] {
   return generator.all('window').filter((event) => {

@@ -3,7 +3,7 @@ import { withGenerator, withServers } from '../bench.js';
 import type { Generator } from '../generators/generator.js';
 import type { Cluster } from '../systems/cluster.js';
 import type { Usage } from '../systems/usage.js';
-import { STARTING_SECONDS, type RowGroup } from './row-group.js';
+import type { RowGroup } from './row-group.js';
 
 const SESSION_TIMEOUT_MS = 10_000;
 const SETTLE_MS = 5_000;
@@ -13,7 +13,6 @@ const OBSERVE_MS = SESSION_TIMEOUT_MS;
 /** What idle sessions cost all servers together. Each session has its own connection. */
 export const idle: RowGroup = {
   name: 'idle',
-  seconds: ({ settings }) => STARTING_SECONDS + (SETTLE_MS + 2 * OBSERVE_MS) / 1_000 + settings.sessions / 600,
   measure: (bench, system, record) =>
     withServers(bench, system, async (cluster) => {
       const { sessions } = bench.settings;

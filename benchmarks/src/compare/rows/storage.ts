@@ -1,17 +1,16 @@
+import { execFile } from 'node:child_process';
 import { setTimeout as delay } from 'node:timers/promises';
-import { fill, numberOf, withServers } from '../bench.js';
-import type { SystemName } from '../systems/system.js';
-import { STARTING_SECONDS, type RowGroup } from './row-group.js';
+import { promisify } from 'node:util';
+import { fill, numberOf, untilAborted, withServers } from '../bench.js';
+import { Cluster } from '../systems/cluster.js';
+import { flushDisk } from '../systems/flush-disk.js';
+import type { RowGroup } from './row-group.js';
 
 const SETTLE_MS = 3_000;
-
-/** Approximate writes per second of {@link fill} on two cores, for the time estimate. */
-export const FILL_RATES: Readonly<Record<SystemName, number>> = { zkl: 26_000, etcd: 10_000, zookeeper: 9_000 };
 
 /** The resident memory of the largest server, with many znodes. */
 export const memory: RowGroup = {
   name: 'memory',
-  seconds: ({ settings }, system) => STARTING_SECONDS + settings.znodes / FILL_RATES[system] + SETTLE_MS / 1_000,
   measure: (bench, system, record) =>
     withServers(bench, system, async (cluster) => {
       const filled = await fill(bench, cluster, { op: 'create', count: bench.settings.znodes });
@@ -21,19 +20,38 @@ export const memory: RowGroup = {
     }),
 };
 
-/** After kill -9 of all servers: the time from starting them until they serve. */
+/**
+ * After kill -9 of all servers: the time from starting them until they serve. Every round starts
+ * from a copy of the same files, because a server may write a snapshot when it starts.
+ */
 export const restart: RowGroup = {
   name: 'restart',
-  seconds: ({ settings }, system) => 2 * STARTING_SECONDS + settings.entries / FILL_RATES[system],
-  measure: (bench, system, record) =>
-    withServers(bench, system, async (cluster) => {
-      await fill(bench, cluster, { op: 'set', count: bench.settings.entries });
-      await Promise.all(cluster.ids.map((id) => cluster.signal(id, 'SIGKILL')));
+  async measure(bench, system, record) {
+    const start = (): Promise<Cluster> => Cluster.start(bench.toolbox.servers(system), bench.settings.servers);
+    await bench.filled.use(system, start, async (cluster, isNew) => {
+      if (isNew) await fill(bench, cluster, { op: 'set', count: bench.settings.entries });
+      await killAll(cluster);
+      for (const id of cluster.ids) {
+        const directory = cluster.folderOf(id);
+        if (isNew) await copy(directory, `${directory}.saved`);
+        await cluster.wipe(id);
+        await copy(`${directory}.saved`, directory);
+      }
+      await flushDisk();
       const startedMs = performance.now();
       await cluster.startServers();
-      await cluster.leader();
-      const leaderMs = performance.now() - startedMs;
-      await cluster.ready();
-      record('restart', { leaderMs, allMs: performance.now() - startedMs });
-    }),
+      await untilAborted(bench.signal, cluster.ready());
+      record('restart', { allMs: performance.now() - startedMs });
+      await killAll(cluster);
+    });
+  },
 };
+
+async function killAll(cluster: Cluster): Promise<void> {
+  await Promise.all(cluster.ids.map((id) => cluster.signal(id, 'SIGKILL')));
+}
+
+/** Unlike `fs.cp`, this copies sockets and keeps preallocated logs sparse. */
+async function copy(from: string, to: string): Promise<void> {
+  await promisify(execFile)('cp', ['--archive', from, to]);
+}

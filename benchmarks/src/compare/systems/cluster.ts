@@ -9,6 +9,7 @@ import type { Place, ServerKind, SystemName } from './system.js';
 import { usageOf, type Usage } from './usage.js';
 
 const READY_TIMEOUT_MS = 180_000;
+const POLL_MS = 50;
 
 /** Servers of one system, as processes of this machine, in a folder that goes with them. */
 export class Cluster implements AsyncDisposable {
@@ -85,7 +86,7 @@ export class Cluster implements AsyncDisposable {
           const words = await lastLines(this.#logOf(place.id));
           throw new Error(`${this.system} server ${place.id} does not serve: ${words}`);
         }
-        await delay(20);
+        await delay(POLL_MS);
       }
     }
   }
@@ -97,7 +98,7 @@ export class Cluster implements AsyncDisposable {
       for (const place of this.#places) {
         if (place.id !== except && (await this.#kind.role(place)) === 'leading') return place.id;
       }
-      await delay(20);
+      await delay(POLL_MS);
     }
     throw new Error(`no server of ${this.system} leads`);
   }

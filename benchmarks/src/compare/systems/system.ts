@@ -1,9 +1,18 @@
 import { joinSignals } from '@zkl/client-sdk/signals';
 
-/** The systems under comparison. */
-export const SYSTEM_NAMES = ['zkl', 'etcd', 'zookeeper'] as const;
-export type SystemName = (typeof SYSTEM_NAMES)[number];
-export const SYSTEM_TITLES: Readonly<Record<SystemName, string>> = { zkl: 'zkl', etcd: 'etcd', zookeeper: 'ZooKeeper' };
+export const PEERS = ['etcd', 'zookeeper'] as const;
+
+/** The products under comparison, which the page shows. */
+export const PRODUCTS = ['zkl', ...PEERS] as const;
+export type Product = (typeof PRODUCTS)[number];
+export const PRODUCT_TITLES: Readonly<Record<Product, string>> = { zkl: 'zkl', etcd: 'etcd', zookeeper: 'ZooKeeper' };
+
+/** The systems that take turns. `earlier` is zkl at the commit of `--beside`. */
+export type SystemName = Product | 'earlier';
+
+export function productOf(system: SystemName): Product {
+  return system === 'earlier' ? 'zkl' : system;
+}
 
 /** The directory and ports of one server. */
 export interface Place {
@@ -39,11 +48,11 @@ export interface ServerKind {
 /** The timeout of a status request. */
 export const ASK_TIMEOUT_MS = 1_000;
 
-/** The body of a GET response; empty if the request fails. */
-export async function askHttp(url: string): Promise<string> {
+/** The body of a response; empty if the request fails. */
+export async function askHttp(url: string, request: RequestInit = {}): Promise<string> {
   try {
     using limit = joinSignals([], ASK_TIMEOUT_MS);
-    const response = await fetch(url, { signal: limit.signal });
+    const response = await fetch(url, { ...request, signal: limit.signal });
     return response.ok ? await response.text() : '';
   } catch {
     return '';

@@ -32,7 +32,7 @@ export function zklServers(program: string, extra: readonly string[] = []): Serv
         args: [YOUNG_GENERATION_FLAG, program, ...flags, ...first, '--log-level', 'warn', ...extra],
       };
     },
-    role: (place) => roleAt(endpoint(place)),
+    role: (place) => roleInStatus(endpoint(place)),
   };
 }
 
@@ -64,11 +64,20 @@ export function secureZklServers(program: string, grants: number): ServerKind {
       ];
       return { command, args: [...args, ...flags], environment };
     },
-    role: (place) => roleAt(adminAddress(place)),
+    role: (place) => roleInMetrics(adminAddress(place)),
   };
 }
 
-async function roleAt(address: string): Promise<Role> {
+/** Polling the metrics instead would take CPU time from a server whose start is being timed. */
+async function roleInStatus(address: string): Promise<Role> {
+  const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
+  const text = await askHttp(`http://${address}/zkl.v1.ClusterService/Status`, request);
+  const status = JSON.parse(text || '{}') as { readonly serving?: boolean; readonly role?: string };
+  if (status.serving !== true) return undefined;
+  return status.role === 'ROLE_LEADING' ? 'leading' : 'following';
+}
+
+async function roleInMetrics(address: string): Promise<Role> {
   const text = await askHttp(`http://${address}/metrics`);
   if (metricIn(text, 'zkl_serving') !== 1) return undefined;
   return metricIn(text, 'zkl_leading') === 1 ? 'leading' : 'following';
