@@ -17,11 +17,11 @@ const of = (leader: number, epoch: number, zxidEpoch: number, counter: number): 
   zxid: { epoch: zxidEpoch, counter },
 });
 
-function contextOfServer2() {
+function contextOfServer2(voters = [1, 2, 3]) {
   const ticks = { heartbeat: 1, election: 8, sync: 32, settle: 2, resendMin: 1, resendMax: 8 };
   const bytes = { windowBytes: 1_000, recentBytes: 1_000, inflightBytes: 1_000, appendBytes: 1_000 };
   return new CoreContext(
-    { id: 2, voters: [1, 2, 3], ticks, ...bytes, random: () => 0, emptyFolderVotes: 'auto' },
+    { id: 2, voters, ticks, ...bytes, random: () => 0, emptyFolderVotes: 'auto' },
     { acceptedEpoch: 0, currentEpoch: 0, lastZxid: ZXID_ZERO, committed: ZXID_ZERO, damaged: false },
   );
 }
@@ -72,4 +72,35 @@ it.each([
   const vote = of(3, 1, 1, 5);
   election.onNotification(4, { kind: 'notification', state: 'looking', round: 1, vote, standing: 'fresh' });
   expect(election.vote.leader).toBe(leader);
+});
+
+it.each([
+  ['withdraws if its follower has fallen silent (liveness seed 80003102)', false, 0],
+  ['stands while its follower responds', true, 2],
+])('a candidate without a quorum %s', (_name, responds, leader) => {
+  const ctx = contextOfServer2([1, 2, 3, 4]);
+  const election = new Election(ctx, 0);
+  const message = { kind: 'notification', round: 1, vote: election.vote, standing: 'fresh' } as const;
+  election.onNotification(1, { ...message, state: 'looking' });
+  election.onNotification(3, { ...message, state: 'following' });
+  while (ctx.now++ < 3 * ctx.ticks.election) {
+    election.onTick();
+    if (responds && ctx.outbox.takeSend().length > 0) election.onNotification(3, { ...message, state: 'following' });
+  }
+  expect(election.vote.leader).toBe(leader);
+});
+
+it('a server stops voting for a candidate that has disconnected twice (liveness seed 80002037)', () => {
+  const ctx = contextOfServer2([1, 2, 3, 4, 5]);
+  for (const id of [1, 3]) ctx.reachable.add(id);
+  const election = new Election(ctx, 0);
+  const message = { kind: 'notification', state: 'looking', vote: of(5, 0, 0, 0), standing: 'fresh' } as const;
+  const supported: number[] = [];
+  for (let start = 0; start < 3; start++) {
+    election.onNotification(5, { ...message, round: election.round });
+    supported.push(election.vote.leader);
+    ctx.lostCandidates.onPeerLost(5);
+    election.onPeerLost(5);
+  }
+  expect(supported).toEqual([5, 5, 2]);
 });

@@ -68,6 +68,30 @@ it('a learner that waits for its disk answers pings only after it has checked th
   expect(ctx.committed).toEqual(of(7, 90));
 });
 
+it.each([
+  ['joins an election if the pings have stopped (liveness seed 79001180)', ['sync', 'ping', 'wait'], true],
+  ['stays while pings arrive', ['sync', 'ping', 'wait', 'ping'], false],
+  ['stays while bytes arrive', ['sync', 'ping', 'wait', 'bytes'], false],
+  ['stays with a leader that has never pinged it', ['sync', 'wait'], false],
+  ['stays while a snapshot may be in transit', ['ping', 'wait'], false],
+] as const)('a synchronizing learner %s', (_title, steps, joins) => {
+  const ctx = deposed();
+  const learner = new Learner(ctx, 1, 8);
+  const { attempt } = learner;
+  learner.onMessage(1, { kind: 'leaderInfo', attempt, epoch: 8 });
+  const actions = {
+    sync: () => learner.onMessage(1, { kind: 'sync', attempt, mode: 'diff', zxid: ctx.last }),
+    ping: () => learner.onMessage(1, { kind: 'ping', attempt, barrier: ctx.now, committed: ctx.last }),
+    bytes: () => learner.onReceiving(1),
+    wait: () => (ctx.now += ctx.ticks.election),
+  };
+  for (const step of steps) actions[step]();
+  const vote = { leader: 3, epoch: 8, zxid: ctx.last };
+  expect(learner.onLooking(3, { kind: 'notification', state: 'looking', round: 1, vote, standing: 'voter' })).toBe(
+    joins,
+  );
+});
+
 describe('while a large message arrives', () => {
   const TICKS_MAX = 1_000;
 

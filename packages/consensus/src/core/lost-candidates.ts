@@ -12,20 +12,24 @@ export interface PeerView {
 }
 
 /**
- * Remembers the elected servers that disconnected before they served. A server that crashes at each
+ * Remembers the candidates that disconnected before they served. A server that crashes at each
  * write forgets that its attempts fail, and would win again after every restart.
  */
 export class LostCandidates {
   readonly #view: PeerView;
-  /** The servers that this one has tried to follow, and until when each is avoided. */
+  /** The watched candidates, and until when each is avoided. */
   readonly #avoidedUntil = new Map<ServerId, number>();
 
   constructor(view: PeerView) {
     this.#view = view;
   }
 
-  onFollowing(leader: ServerId): void {
-    if (!this.#avoidedUntil.has(leader)) this.#avoidedUntil.set(leader, 0);
+  /**
+   * Avoids a candidate after its next disconnection. Call it when this server follows the
+   * candidate, or has lost a vote with it: those that followed it may need that vote for another.
+   */
+  watch(candidate: ServerId): void {
+    if (!this.#avoidedUntil.has(candidate)) this.#avoidedUntil.set(candidate, 0);
   }
 
   /** The period is long enough for a server with a slow disk to stand and win. */

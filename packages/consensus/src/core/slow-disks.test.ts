@@ -199,6 +199,49 @@ describe('a leader steps down if a quorum waits for reads of its disk', () => {
   });
 });
 
+it('a follower leaves a leader that cannot read its log for a looking voter (liveness seed 79006816)', () => {
+  const disks = new Disks(3);
+  disks.play('hold 3 1', 0);
+  for (let block = 0; block < 4; block++) disks.story.cluster.propose(3, 1, MIB);
+  disks.play('', 0.1);
+  disks.set([3], HUNG);
+  disks.story.cluster.server(3).readsHang = true;
+  disks.play('cut 3 2\nunhold 3 1\npropose 3', 3);
+  expect(disks.serving).toEqual([1, 2]);
+});
+
+it('a follower that waits for a read of the log stays with a leader that commits', () => {
+  const disks = new Disks(5);
+  disks.play('hold 5 1', 0);
+  for (let block = 0; block < 4; block++) disks.story.cluster.propose(5, 1, MIB);
+  disks.play('', 0.1);
+  disks.story.cluster.server(5).readsHang = true;
+  disks.play('cut 5 2\nunhold 5 1', 0);
+  for (let write = 0; write < 6; write++) disks.play('propose 5', 0.5);
+  expect(disks.core(1).status).toMatchObject({ role: 'following', serving: true });
+});
+
+it('a follower that lacks blocks because of its own disk stays with its leader', () => {
+  const disks = new Disks(3);
+  disks.set([1], HUNG);
+  for (let block = 0; block < 4; block++) disks.story.cluster.propose(3, 1, MIB);
+  disks.play('', 1);
+  disks.play('cut 3 2', 10);
+  expect(disks.story.play('read 3\nsettle')).toContain('is answered');
+});
+
+it('slow disks do not elect a leader again that keeps losing its quorum (liveness seed 79001711)', () => {
+  const disks = new Disks(3);
+  disks.play('isolate 3\ncut 1 2', 1);
+  disks.play('rejoin 3\nmend 1 2', 1);
+  expect(disks.leader).toBe(3);
+  disks.set([1, 2, 3], SECOND);
+  disks.play('propose 3', 2);
+  disks.play('isolate 3\ncut 1 2\npropose 3', 2);
+  disks.play('rejoin 3\nmend 1 2', 15);
+  expect(disks.leader).toBe(2);
+});
+
 it('a server that crashes at each write does not keep slow disks from electing', () => {
   const disks = new Disks(3);
   disks.set([1, 2, 3], SECOND / 2);
