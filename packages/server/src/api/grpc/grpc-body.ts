@@ -1,6 +1,7 @@
 import type { ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { ByteWriter } from '@zkl/wire';
+import { uploadsOf } from '../port/upload-pings.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { tooLarge } from '../rpc/request-limits.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
@@ -38,7 +39,7 @@ export function readMessage(
     first = more = undefined;
     done(undefined, error);
   };
-  const partialRequest = partialRequests.begin((why) => fail(toConnectError(rejected(why), 0)));
+  const partialRequest = partialRequests.begin((why) => fail(toConnectError(rejected(why), 0)), uploadsOf(stream));
   stream.on('close', () => {
     partialRequest.end();
     onClose();

@@ -1,6 +1,7 @@
 import type { OutgoingHttpHeaders, ServerHttp2Stream } from 'node:http2';
 import { Code, ConnectError } from '@connectrpc/connect';
 import { FrameCutter } from '@zkl/wire';
+import { uploadsOf } from '../port/upload-pings.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js';
 import { rejected } from '../../base/failure.js';
@@ -127,7 +128,10 @@ export class GrpcStream implements RpcStream {
 
   /** Charges an incomplete message to the memory limit and the timeout for partial requests. */
   #await(): void {
-    this.#partialRequest ??= this.#partialRequests.begin((why) => this.end(toConnectError(rejected(why), 0)));
+    this.#partialRequest ??= this.#partialRequests.begin(
+      (why) => this.end(toConnectError(rejected(why), 0)),
+      uploadsOf(this.#stream),
+    );
     this.#partialRequest.hold(this.#cutter.held);
   }
 

@@ -1,6 +1,6 @@
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected } from '../../base/failure.js';
-import type { PartialRequest, PartialRequestRefusal, PartialRequests } from '../rpc/partial-requests.js';
+import type { PartialRequest, PartialRequestRefusal, PartialRequests, Uploads } from '../rpc/partial-requests.js';
 
 /**
  * Size of the prefix of each message in a stream: 1 byte of flags, and the length as a big-endian
@@ -17,6 +17,7 @@ export async function* limitedBody(
   body: AsyncIterable<Uint8Array>,
   partialRequests: PartialRequests,
   isStream: boolean,
+  uploads?: Uploads,
 ): AsyncGenerator<Uint8Array, void> {
   const iterator = body[Symbol.asyncIterator]();
   let refusal: Error | undefined;
@@ -33,7 +34,7 @@ export async function* limitedBody(
     });
   const partial = new PartialMessage();
   // A stream may be idle between messages indefinitely, so it is tracked only within a message.
-  let partialRequest: PartialRequest | undefined = isStream ? undefined : partialRequests.begin(onRefused);
+  let partialRequest: PartialRequest | undefined = isStream ? undefined : partialRequests.begin(onRefused, uploads);
   let bytes = 0;
   try {
     for (;;) {
@@ -41,7 +42,7 @@ export async function* limitedBody(
       if (step.done === true) return;
       const { value } = step;
       bytes = isStream ? partial.after(value) : bytes + value.byteLength;
-      if (bytes > 0) (partialRequest ??= partialRequests.begin(onRefused)).hold(bytes);
+      if (bytes > 0) (partialRequest ??= partialRequests.begin(onRefused, uploads)).hold(bytes);
       else {
         partialRequest?.end();
         partialRequest = undefined;

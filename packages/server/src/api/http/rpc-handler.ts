@@ -24,6 +24,7 @@ import { COMPRESSIONS, Decompressor } from './decompress.js';
 import { withTypedError } from '../rpc/framework-errors.js';
 import { fromGrpcWebText } from './grpc-web-text.js';
 import type { HttpRequest, HttpResponse } from './http-types.js';
+import { uploadsOf } from '../port/upload-pings.js';
 import { limitedBody } from './limited-body.js';
 import type { PartialRequests } from '../rpc/partial-requests.js';
 import { bodyOf } from './request-body.js';
@@ -124,7 +125,8 @@ async function serve(
   const universal = universalRequestFromNodeRequest(request, response, undefined, values);
   dropOversizedTimeout(universal.header);
   const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
-  universal.body = limitedBody(bodyOf(request), partialRequests, streams);
+  const uploads = 'stream' in request ? uploadsOf(request.stream) : undefined;
+  universal.body = limitedBody(bodyOf(request), partialRequests, streams, uploads);
   const toText = fromGrpcWebText(universal);
   if (universal.method === 'GET' && handler.method.methodKind === 'unary' && handler.allowedMethods.includes('GET')) {
     moveQueryToBody(universal);

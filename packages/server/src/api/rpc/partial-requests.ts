@@ -7,6 +7,11 @@ const FREE_BYTES = 16 * 1024;
 /** Why the server gave up on a partially received request: memory limit or timeout. */
 export type PartialRequestRefusal = 'THROTTLED' | 'REQUEST_TIMEOUT';
 
+/** Counts the partially received requests of one connection. */
+export interface Uploads {
+  incomplete: number;
+}
+
 /** Limits on partially received requests. */
 export interface PartialRequestLimits {
   /** Total bytes buffered for all partial requests, not counting the first 16 KiB of each. */
@@ -44,9 +49,11 @@ export class PartialRequests {
   }
 
   /** Starts tracking a request. `onRefused` is called at most once, and never after `end`. */
-  begin(onRefused: (why: PartialRequestRefusal) => void): PartialRequest {
+  begin(onRefused: (why: PartialRequestRefusal) => void, uploads?: Uploads): PartialRequest {
+    if (uploads !== undefined) uploads.incomplete += 1;
     const partialRequest = new PartialRequest(onRefused, (counted, isOver) => {
       this.#bytes += counted;
+      if (isOver && uploads !== undefined) uploads.incomplete -= 1;
       if (isOver) this.#pending.delete(partialRequest);
       else if (this.#bytes > this.#limits.bytesMax) this.#evictOldest();
     });
