@@ -13,8 +13,8 @@ export type ClientMessage =
   | { readonly kind: 'message'; readonly id: number; readonly bytes: Uint8Array }
   /** The client has cancelled a call or a stream. */
   | { readonly kind: 'cancel'; readonly id: number }
-  /** Flow control: the client has consumed this many bytes of the stream. */
-  | { readonly kind: 'taken'; readonly id: number; readonly bytes: number }
+  /** Flow control: the client has consumed one message of the stream. */
+  | { readonly kind: 'taken'; readonly id: number }
   | { readonly kind: 'ping' };
 
 /** What a server sends on a simulated client connection. */
@@ -24,7 +24,7 @@ export type ServerMessage =
   | { readonly kind: 'failure'; readonly id: number; readonly result: Exclude<UnaryResult<never>, { kind: 'answer' }> }
   | { readonly kind: 'message'; readonly id: number; readonly bytes: Uint8Array }
   | { readonly kind: 'end'; readonly id: number; readonly end: StreamEnd }
-  | { readonly kind: 'taken'; readonly id: number; readonly bytes: number }
+  | { readonly kind: 'taken'; readonly id: number }
   /** A part of a message has arrived at either end. */
   | { readonly kind: 'transfer' }
   | { readonly kind: 'pong' };
@@ -33,5 +33,5 @@ export type ServerMessage =
 const HEADER_BYTES = 9;
 
 export function sizeOf(message: ClientMessage | ServerMessage): number {
-  return HEADER_BYTES + ('bytes' in message && typeof message.bytes !== 'number' ? message.bytes.byteLength : 0);
+  return HEADER_BYTES + ('bytes' in message ? message.bytes.byteLength : 0);
 }

@@ -68,7 +68,7 @@ export class ServerConnection {
       case 'message':
         return this.#streams.get(message.id)?.onMessage(message.bytes);
       case 'taken':
-        return this.#streams.get(message.id)?.onTaken(message.bytes);
+        return this.#streams.get(message.id)?.onTaken();
       case 'cancel':
         this.#calls.get(message.id)?.();
         this.#calls.delete(message.id);
@@ -97,7 +97,7 @@ export class ServerConnection {
     if (rpcCalls === undefined) return this.#send({ kind: 'end', id, end: STARTING });
     const stream = new EndpointStream(bufferedBytesMax, {
       send: (bytes) => this.#send({ kind: 'message', id, bytes }),
-      taken: (bytes) => this.#send({ kind: 'taken', id, bytes }),
+      taken: () => this.#send({ kind: 'taken', id }),
       end: (error) => {
         this.#streams.delete(id);
         const end =
@@ -136,7 +136,7 @@ function toMessage(id: number, answer: CallAnswer): ServerMessage {
 /** The operations that a stream performs on its connection. */
 interface EndpointStreamHooks {
   readonly send: (bytes: Uint8Array) => void;
-  readonly taken: (bytes: number) => void;
+  readonly taken: () => void;
   readonly end: (error: ConnectError | undefined) => void;
 }
 
@@ -149,6 +149,8 @@ class EndpointStream implements RpcStream {
   #events: RpcStreamEvents | undefined;
   readonly #waiting: Uint8Array[] = [];
   #isPaused = false;
+  /** The sizes of the messages that the client has yet to read, before hooks shorten them. */
+  readonly #sizes: number[] = [];
   #buffered = 0;
   #wasFull = false;
   #isOver = false;
@@ -172,6 +174,7 @@ class EndpointStream implements RpcStream {
     if (this.#isOver) return;
     // Copy the frame, because the server may share it between streams.
     const bytes = frame.slice(PREFIX_BYTES);
+    this.#sizes.push(bytes.byteLength);
     this.#buffered += bytes.byteLength;
     this.#hooks.send(bytes);
   }
@@ -196,8 +199,8 @@ class EndpointStream implements RpcStream {
     else this.#take(bytes);
   }
 
-  onTaken(bytes: number): void {
-    this.#buffered -= bytes;
+  onTaken(): void {
+    this.#buffered -= this.#sizes.shift()!;
     if (!this.#wasFull || this.#isOver || this.#buffered > 0) return;
     this.#wasFull = false;
     this.#events?.onWritable();
@@ -212,7 +215,7 @@ class EndpointStream implements RpcStream {
 
   #take(bytes: Uint8Array): void {
     if (this.#isOver) return;
-    this.#hooks.taken(bytes.byteLength);
+    this.#hooks.taken();
     this.#events?.onMessage(bytes);
   }
 }

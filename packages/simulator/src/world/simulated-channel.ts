@@ -100,7 +100,7 @@ export class SimulatedChannel implements Channel {
       close: () => {
         if (this.#streams.delete(id)) this.#cancel(id);
       },
-      taken: (bytes) => this.#send({ kind: 'taken', id, bytes }),
+      taken: () => this.#send({ kind: 'taken', id }),
     });
     this.#streams.set(id, stream);
     this.#send({ kind: 'open', id, path: `/${method.parent.typeName}/${method.name}` });
@@ -251,7 +251,7 @@ interface StreamHooks {
   readonly send: (bytes: Uint8Array) => void;
   readonly defer: (callback: () => void) => void;
   readonly close: () => void;
-  readonly taken: (bytes: number) => void;
+  readonly taken: () => void;
 }
 
 /** A streaming RPC on a client's simulated connection. */
@@ -292,7 +292,7 @@ class SimulatedStream implements ChannelStream {
 
   onMessage(bytes: Uint8Array): void {
     if (this.#isOver) return;
-    this.#hooks.taken(bytes.byteLength);
+    this.#hooks.taken();
     this.#listener.onMessage(bytes);
   }
 
