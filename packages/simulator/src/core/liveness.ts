@@ -11,6 +11,9 @@ import type { CoreServer } from './server.js';
 import { MILD_DISK, type Settings } from './settings.js';
 import { isServingLeader, type Workload } from './workload.js';
 
+/** A disk counts as failed only if it is more than this many times slower than the others. */
+const TOLERATED_DISK_RATIO = 6;
+
 type OwnParts = 'electionTimeout' | 'crash' | 'restart' | 'slowDownDisk' | 'breakDisk';
 
 interface CoreLivenessContext extends Omit<PermanentFaultContext<CoreServer>, OwnParts> {
@@ -88,6 +91,17 @@ export class CoreLiveness {
     }).run(scene);
   }
 
+  /**
+   * Among slow disks, a leader whose disk is only a few times slower must stay, because an election
+   * would end the sessions. If its quorum needs that disk, commits are one of its writes apart.
+   */
+  get #commitGapMax(): number {
+    const { servers, liveness } = this.#context;
+    const leader = servers.find(({ core }) => core !== undefined && isServingLeader(core.status));
+    const write = (leader?.diskSettings.flushMin ?? 0) / this.#electionTimeout;
+    return write > TOLERATED_DISK_RATIO * liveness.healthySync ? this.#gapMax : Math.max(this.#gapMax, write + 1);
+  }
+
   #describe(): string {
     return `${this.#faults.describe()}; ${this.#context.describe()}`;
   }
@@ -100,7 +114,7 @@ export class CoreLiveness {
     // With the default timing and fast disks, this is the timeout of a session.
     if (outage > 20 + 40 * liveness.healthySync)
       throw new Violation('majority-commits', `no write commits for ${outage} election timeouts: ${this.#describe()}`);
-    if (outage > this.#gapMax) yield ['majority-commits', 'no write commits'];
+    if (outage > this.#commitGapMax) yield ['majority-commits', 'no write commits'];
     if (now - this.#reads.changedAt > this.#gapMax) yield ['majority-serves', 'no linearizable read is served'];
     const healthy = servers.filter((server) => this.#faults.isHealthy(server));
     this.#epochs.record(now, Math.max(...healthy.map(({ disk }) => disk.current)));
