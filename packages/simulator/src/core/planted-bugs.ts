@@ -64,11 +64,11 @@ const LATE_COPIES: Partial<Settings> = {
 
 /** Settings with slow disks and frequent crashes, often of the leader. */
 const SLOW_PROMISES: Partial<Settings> = {
-  servers: 5,
+  servers: 3,
   disk: { flushMin: 100, flushSpread: 300, stallRate: 0.1, stallFactor: 5 },
   faults: only({ crash: 3, isolate: 3, breakLink: 2 }),
-  faultEvery: 400,
-  faultLasts: 300,
+  faultEvery: 200,
+  faultLasts: 100,
   aimAtLeader: 0.5,
   proposeEvery: 60,
   network: {
@@ -196,7 +196,7 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('commit-without-quorum', 1, 200),
   bug('serve-without-quorum', 1, 200),
   bug('read-without-quorum', 305, 800, 'etcd 3.5'),
-  bug('promise-before-durable', 2650, 100, '', SLOW_PROMISES),
+  bug('promise-before-durable', 7450, 500, '', SLOW_PROMISES),
   bug('empty-folder-votes', 140, 800),
   bug('elect-by-id+skip-history-check', 1, 200),
   bug('guest-counts-at-once', 1, 100, '', LOST_DISKS),

@@ -320,12 +320,18 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     ...QUIET,
     staleWatch: { fault: 'isolated', isNoticed: true, readsLocally: false, idleMs: 0, observedMs: 200 },
   }),
-  bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once', 'liveness'], {
-    ...WITH_OPERATOR_ERRORS,
-    operatorErrors: ['alone'],
-    pinnedShare: 0,
-    safetyMs: 5_000,
-  }),
+  bug(
+    'client-follows-any-address',
+    10,
+    ['answers-are-history', 'exactly-once', 'liveness'],
+    {
+      ...WITH_OPERATOR_ERRORS,
+      operatorErrors: ['alone'],
+      pinnedShare: 0,
+      safetyMs: 5_000,
+    },
+    26,
+  ),
   // A server must join after the one with the highest id was removed, which is otherwise rare.
   memberBug('id-is-reused', ['one-server-per-id'], 1, {
     servers: 3,
