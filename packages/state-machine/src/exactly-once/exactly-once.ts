@@ -260,7 +260,9 @@ export class ExactlyOnce {
 
   #recall(reply: number): Result {
     const { replies } = this;
-    const result = decodeResult(replies.bytes(reply), replies.offset(reply), replies.length(reply));
+    const start = replies.offset(reply);
+    // The data in a result are views of these bytes, and the next write may reuse the stored ones.
+    const result = decodeResult(replies.bytes(reply).slice(start, start + replies.length(reply)));
     assert(result !== undefined, 'a stored reply cannot be decoded');
     return result;
   }
