@@ -1,28 +1,31 @@
 import { assert } from '../assert.js';
 
+/** Maps the offset of some bytes before a ring grew to their offset afterwards. */
+export type Relocation = (offset: number) => number;
+
 /**
  * A ring buffer of bytes. A *mark* is the total number of bytes written so far, modulo 2^32. The
  * data written at a mark stays valid until `size` bytes have been written since that mark.
  */
 export class ByteRing {
-  readonly size: number;
   readonly bytes: Uint8Array;
+  #size = 1;
   #offset = 0;
   #mark = 0;
+  #hasWrapped = false;
 
   /**
-   * @param size - At most 2^30, so that marks can be compared despite wrapping. The operating
+   * @param sizeMax - At most 2^30, so that marks can be compared despite wrapping. The operating
    *   system commits the memory on first use.
    */
-  constructor(size: number) {
-    assert(size >= 1 && size <= 2 ** 30, 'the size of a ring buffer must be from 1 to 2^30 bytes');
-    this.size = size;
-    this.bytes = new Uint8Array(size);
+  constructor(sizeMax: number) {
+    assert(sizeMax >= 1 && sizeMax <= 2 ** 30, 'the size of a ring buffer must be from 1 to 2^30 bytes');
+    this.bytes = new Uint8Array(sizeMax);
   }
 
-  /** The offset for the next allocation, unless it has to wrap around to the start. */
-  get offset(): number {
-    return this.#offset;
+  /** The part of `bytes` that is in use. The rest has never been touched, and takes no memory. */
+  get size(): number {
+    return this.#size;
   }
 
   get mark(): number {
@@ -36,10 +39,11 @@ export class ByteRing {
 
   /** Allocates `length` contiguous bytes, at most `size`, and returns their offset. */
   take(length: number): number {
-    const rest = this.size - this.#offset;
+    const rest = this.#size - this.#offset;
     if (length > rest) {
       this.#mark = (this.#mark + rest) | 0;
       this.#offset = 0;
+      this.#hasWrapped = true;
     }
     const from = this.#offset;
     this.#offset = from + length;
@@ -47,9 +51,23 @@ export class ByteRing {
     return from;
   }
 
-  /** Frees everything allocated in the ring buffer since this position, for a rollback. */
-  rewind(offset: number, mark: number): void {
-    this.#offset = offset;
+  /**
+   * Enlarges the ring. The oldest bytes move, so that all keep their distance from the newest.
+   * Returns the function that corrects an earlier offset, unless nothing has moved.
+   */
+  grow(size: number): Relocation | undefined {
+    const from = this.#offset;
+    const end = this.#size;
+    this.#size = size;
+    if (!this.#hasWrapped) return undefined;
+    this.bytes.copyWithin(from + size - end, from, end);
+    return (offset) => (offset >= from ? offset + size - end : offset);
+  }
+
+  /** Frees everything allocated in the ring buffer since this mark, for a rollback. */
+  rewind(mark: number): void {
+    this.#offset -= this.since(mark);
+    while (this.#offset < 0) this.#offset += this.#size;
     this.#mark = mark;
   }
 }

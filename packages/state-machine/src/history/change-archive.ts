@@ -4,14 +4,6 @@ import { ChangeView } from './change-view.js';
 /** The approximate memory of an archived change, apart from its path, data and caller. */
 const OVERHEAD_BYTES = 700;
 
-/** The fields of a row that give the offset and the length of a range of bytes. */
-const RANGES = [
-  [c.PATH, c.PATH_LENGTH],
-  [c.DATA, c.DATA_LENGTH],
-  [c.PREVIOUS, c.PREVIOUS_LENGTH],
-  [c.CALLER, c.CALLER_LENGTH],
-] as const;
-
 /** A copy of a change's row, whose offsets point into `bytes`. */
 interface ArchivedChange {
   readonly row: Int32Array;
@@ -119,7 +111,7 @@ function copyOf(rows: Int32Array, at: number, ring: Uint8Array): ArchivedChange 
   const row = rows.slice(at, at + c.STRIDE);
   const bytes = new Uint8Array(lengthOf(row, 0));
   let offset = 0;
-  for (const [start, length] of RANGES) {
+  for (const [start, length] of c.RANGES) {
     const range = ring.subarray(row[start], row[start]! + Math.max(0, row[length]!));
     bytes.set(range, offset);
     row[start] = offset;

@@ -5,6 +5,7 @@ import { ChangeHistory } from './change-history.js';
 import { ChangeView } from './change-view.js';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
+import { makeRandom } from '../testing/random.js';
 
 interface ChangeSummary {
   readonly type: string;
@@ -149,6 +150,31 @@ describe('the change history', () => {
       ),
       { numRuns: inject('isShortRun') ? 50 : 300 },
     );
+  });
+
+  it('the change history keeps its changes intact while its ring wraps around and grows', () => {
+    for (let seed = 1; seed <= 40; seed += 3) {
+      const random = makeRandom(seed);
+      const all = new ChangeHistory({ changesMax: 2_000, bytesMax: 1 << 20 });
+      const few = new ChangeHistory({ changesMax: 5 + seed, bytesMax: 1 << 16 });
+      const feeders = [all, few].map((history) => new Feeder({ history }));
+      for (let node = 0; node < 16; node++) for (const feeder of feeders) feeder.create(`/n${node}`, null);
+      for (let step = 1; step < 150; step++) {
+        const kind = (seed % 2 === 0 ? ['rollback', 'remake'][random(10)] : undefined) ?? 'set';
+        const command = commandOf({ kind, node: random(16), size: random(step) });
+        for (const feeder of feeders) feeder.apply(command);
+        expect(JSON.stringify(changesFrom(few, few.first))).toBe(JSON.stringify(changesFrom(all, few.first)));
+      }
+    }
+  });
+
+  it('the change history touches little more of its buffer than its changes need', () => {
+    const history = new ChangeHistory({ changesMax: 100, bytesMax: 1 << 20 });
+    const feeder = new Feeder({ history });
+    for (let i = 0; i < 1_000; i++) feeder.create(`/n${i}`, 'x'.repeat(1_000));
+    const view = new ChangeView();
+    history.read(history.first, view);
+    expect(new Uint8Array(view.pathBytes.buffer).findLastIndex((byte) => byte !== 0)).toBeLessThan(115_000);
   });
 
   it('the change history uses at least three quarters of bytesMax for changes of equal size', () => {

@@ -2,6 +2,7 @@ import { PATH_BYTES_MAX, ZXID_ZERO } from '@zkl/wire';
 import type { ChangeHistory, DataBytes, PathBytes } from './change-history.js';
 import type { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
+import { copyBytes } from '../store/node-table.js';
 import type { Moment } from '../store/znode-store.js';
 
 /**
@@ -24,7 +25,7 @@ export class PathBuilder {
       const length = table.nameLength(at);
       const from = table.nameOffset(at);
       start -= length;
-      bytes.set(table.recordBytes(at).subarray(from, from + length), start);
+      copyBytes(table.recordBytes(at), from, length, bytes, start);
       bytes[--start] = 0x2f;
     }
     if (start === end) bytes[--start] = 0x2f;
@@ -101,6 +102,8 @@ export class ChangeRecorder {
       previous.start = table.valueOffset(node);
     }
     this.#history.append(type, moment.epoch, moment.counter, path, data, previous, known);
+    // A view of one slab would keep its whole region in memory.
+    previous.bytes = NO_DATA.bytes;
   }
 
   /**
