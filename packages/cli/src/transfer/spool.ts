@@ -77,7 +77,7 @@ export class Spool<T extends Item> implements Iterable<T>, Disposable {
     this.#file ??= openTemporaryFile();
     for (let start = 0, end = 0; start < items.length; start = end) {
       for (let bytes = 0; bytes < BLOCK_BYTES && end < items.length; end++) bytes += sizeOf(items[end]!);
-      const block = serialize(items.slice(start, end));
+      const block = encodeBlock(items.slice(start, end));
       writeFileSync(this.#file, block);
       run.blocks.push({ position: this.#fileBytes, length: block.length });
       this.#fileBytes += block.length;
@@ -90,9 +90,32 @@ export class Spool<T extends Item> implements Iterable<T>, Disposable {
     for (const { position, length } of blocks) {
       const block = Buffer.allocUnsafe(length);
       if (readSync(this.#file!, block, 0, length, position) < length) throw new Error('A temporary file was truncated');
-      yield* deserialize(block) as T[];
+      yield* decodeBlock(block) as T[];
     }
   }
+}
+
+/** Joins the items' data, because Node.js serializes each typed array through a slow callback. */
+function encodeBlock(items: readonly Item[]): Uint8Array {
+  const values: Uint8Array[] = [];
+  const withLengths = items.map((item) => {
+    if (!item.data) return item;
+    values.push(item.data);
+    return { ...item, data: item.data.length };
+  });
+  return serialize([withLengths, Buffer.concat(values)]);
+}
+
+function decodeBlock(block: Uint8Array): unknown[] {
+  const [items, { buffer, byteOffset }] = deserialize(block) as [{ data?: unknown }[], Uint8Array];
+  let offset = byteOffset;
+  for (const item of items) {
+    const length = item.data;
+    if (typeof length !== 'number') continue;
+    item.data = new Uint8Array(buffer, offset, length);
+    offset += length;
+  }
+  return items;
 }
 
 function openTemporaryFile(): number {

@@ -13,6 +13,7 @@ import { isZxidLike, parseMoment, pathInBackup, readBackupSubtree } from '../../
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
+import { limitGarbage } from './limit-garbage.js';
 
 /** `export`: a subtree as JSON. */
 export const exportCommand: CommandSpec = {
@@ -68,6 +69,7 @@ async function exportSubtree(context: Context, path: string, options: Options): 
   const file = options.toFile === '-' ? undefined : options.toFile;
   const { output, signal } = context;
   const beganMs = performance.now();
+  using _limit = limitGarbage();
   using source = await readSource(context, path, options);
   if (options.allCounters !== true) source.omittedSequences = new Examples();
   const { zxid: exportedAt } = source.snapshot;
