@@ -127,6 +127,10 @@ export class LocalServer implements ServerBackend {
     return this.#port?.connections ?? 0;
   }
 
+  get dataBytes(): number {
+    return this.#run.parts.replica.state.dataBytes;
+  }
+
   get ready(): Promise<void> {
     return this.#ready.promise;
   }

@@ -20,10 +20,14 @@ import { endOfWrite, type CommittedBlock } from './committed-block.js';
 import { ChangeHistory } from './history/change-history.js';
 import { ChangeView } from './history/change-view.js';
 import { DEFAULT_LIMITS, type StateLimits } from './limits.js';
-import { blockOf, clockAt, Feeder, type Write } from './testing/blocks.js';
+import { blockOf, bytesOf, clockAt, Feeder, type Write } from './testing/blocks.js';
 import { dump, stream } from './testing/dump.js';
+import { makeRandom } from './testing/random.js';
 import { keyOf, Model, type ModelChange } from './testing/model.js';
 import { ZnodeStateMachine } from './znode-state-machine.js';
+
+/** Small enough that a few znodes fill several slabs, and cause compaction. */
+const TINY_SLAB_BYTES = 128;
 
 const names = [
   'a',
@@ -535,7 +539,7 @@ describe('the state machine compared with a reference model', () => {
     await fc.assert(
       fc.asyncProperty(levelArbitrary, blocks, async (level, sequence) => {
         const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
-        const machine = new ZnodeStateMachine({ limits, history });
+        const machine = new ZnodeStateMachine({ limits, history, slabBytes: TINY_SLAB_BYTES });
         const twin = new ZnodeStateMachine({ limits, hashSeed: 0xdead_beef, lookaheadZnodesMin: 1 });
         // This state machine builds no results, and its state's hash is read only at the end, like
         // a follower's.
@@ -580,6 +584,40 @@ describe('the state machine compared with a reference model', () => {
       { numRuns: inject('isShortRun') ? 25 : 100 },
     );
   });
+
+  it('keeps results, changes and a snapshot in progress intact while memory is returned', async () => {
+    const history = new ChangeHistory({ changesMax: 5_000, bytesMax: 1 << 20 });
+    const feeder = new Feeder({ limits, history, slabBytes: TINY_SLAB_BYTES, snapshotSlotsPerStep: 1 });
+    const model = new Model(limits);
+    const results: Result[] = [];
+    const expected: Result[] = [];
+    const apply = (command: Command): void => {
+      results.push(feeder.apply(command));
+      expected.push(...model.apply([{ command }], feeder.epoch, feeder.counter, feeder.timeMs, feeder.leader));
+    };
+    const random = makeRandom(5);
+    const paths = Array.from({ length: 500 }, (_, i) => `/n${i}`);
+    for (const path of paths) apply({ kind: 'create', path, data: bytesOf(path.repeat(4)), mode: 'persistent' });
+    const full = dump(feeder.machine);
+    const snapshot = feeder.machine.snapshot();
+    const chunks: Uint8Array[] = [];
+    while (paths.length > 20) {
+      const path = paths.splice(random(paths.length), 1)[0]!;
+      const get = { kind: 'get', path } as const;
+      const remove = { kind: 'delete', path, expectedVersion: -1 } as const;
+      // The first transaction fails, and is rolled back.
+      apply({ kind: 'transaction', compares: [], then: [remove, get], else: [] });
+      apply({ kind: 'transaction', compares: [], then: [get, remove], else: [] });
+      if (paths.length % 10 === 0) chunks.push((snapshot.next().value as Uint8Array).slice());
+    }
+    for (const chunk of snapshot) chunks.push(chunk.slice());
+    expect(results).toEqual(expected);
+    expectSame(feeder.machine, model);
+    expectSameChanges(history, model);
+    const restored = new ZnodeStateMachine({ limits });
+    await restored.restore(stream(chunks));
+    expect(dump(restored)).toEqual(full);
+  });
 });
 
 const cutLimits = { ...DEFAULT_LIMITS, clientRetentionMs: 40, repliesPerClientMax: 4 };
@@ -598,7 +636,11 @@ describe('a snapshot', () => {
         fc.integer({ min: 1, max: 5 }),
         levelArbitrary,
         async (before, during, slotsPerStep, level) => {
-          const feeder = new Feeder({ limits: cutLimits, snapshotSlotsPerStep: slotsPerStep });
+          const feeder = new Feeder({
+            limits: cutLimits,
+            snapshotSlotsPerStep: slotsPerStep,
+            slabBytes: TINY_SLAB_BYTES,
+          });
           const undisturbed = new Feeder({ limits: cutLimits });
           const planner = new Planner();
           const applied: Write[][] = [];

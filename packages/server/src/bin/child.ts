@@ -7,6 +7,7 @@ import { toPlainError } from '../embedded/plain-error.js';
 import { LocalServer } from '../local-server.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { finishLoading } from './finish-loading.js';
+import { returnMemoryAfterDeletes } from './return-memory.js';
 import { loadTelemetry, type LoadedTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
 
@@ -55,6 +56,7 @@ class ServerHost {
     await finishLoading(options);
     const server = await LocalServer.start(options, this.#logger, { telemetry: this.#telemetry });
     tuneV8();
+    returnMemoryAfterDeletes(server);
     this.#server = server;
     this.#report({ kind: 'started', options: server.options });
     setInterval(() => this.#unsentViews === 0 && this.#sendView(), VIEW_EVERY_MS);

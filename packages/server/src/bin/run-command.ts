@@ -1,11 +1,13 @@
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
 import { createProcessLogger, type ProcessLogger } from '../base/logger.js';
+import { LocalServer } from '../local-server.js';
 import type { LoadedOptions } from '../options/load-options.js';
 import { ZklServer } from '../zkl-server.js';
 import { exitWith } from './exit.js';
 import { finishLoading } from './finish-loading.js';
 import { addOptionFlags, loadProcessOptions } from './option-flags.js';
+import { returnMemoryAfterDeletes } from './return-memory.js';
 import { loadTelemetry } from './telemetry-module.js';
 import { tuneV8 } from './tune-v8.js';
 
@@ -61,11 +63,13 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
     exit(1);
   });
   try {
-    server = await ZklServer.start(options, log.logger, {
+    const local = await LocalServer.start(options, log.logger, {
       waitForAddress: true,
       telemetry,
       onAddressWait: (how) => (stop = how),
     });
+    server = ZklServer.of(local);
+    returnMemoryAfterDeletes(local);
   } catch (error) {
     if (stopping !== undefined) return;
     log.flush();

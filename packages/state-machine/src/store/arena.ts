@@ -1,4 +1,5 @@
 import { assert } from '../assert.js';
+import { makeSlab, type Slab, SlabPool } from './slab-pool.js';
 
 /**
  * The address of an arena record: slab number << 17 | offset in units of 8 bytes, as a uint32
@@ -12,44 +13,36 @@ const SLABS_MAX = 1 << (32 - UNIT_BITS);
 
 const SLAB_BYTES = 1 << 20;
 const FIRST_SLAB_BYTES = 1 << 14;
-/** A record larger than this gets a buffer (slab) of its own, instead of sharing one. */
-const SHARED_RECORD_BYTES_MAX = 1 << 18;
-/** The maximum number of empty slabs to keep for reuse. */
-const SPARE_SLABS_MAX = 8;
+/** A record larger than this fraction of a slab gets a slab of its own, instead of sharing one. */
+const SHARED_RECORD_SHARE_MAX = 1 / 4;
 
 /** Each record starts with its owner and its total length in bytes, including this header. */
 const RECORD_HEADER_BYTES = 8;
 const DEAD = -1;
 
 /**
- * Compaction starts when freed records take this fraction of the used space, and DEAD_BYTES_MIN.
+ * Compaction starts when freed records take this fraction of the used space, and DEAD_SLABS_MIN.
  */
 const DEAD_SHARE_MAX = 0.2;
-const DEAD_BYTES_MIN = 2 * SLAB_BYTES;
+const DEAD_SLABS_MIN = 2;
 /**
  * The bytes to compact for each byte allocated or freed, which is enough to hold DEAD_SHARE_MAX.
  */
 const COMPACTION_PACE = 5;
 const COMPACTION_STEP_BYTES = 1 << 13;
 
-export interface Slab {
-  readonly bytes: Uint8Array;
-  readonly words: Int32Array;
-  /** The bytes at the start of the slab that are occupied by records, live or freed. */
-  used: number;
-  /** How many bytes of this buffer belong to records that have not been freed. */
-  live: number;
-}
-
 /**
  * An allocator for variable-length records outside the JavaScript heap. Records are appended to 1
  * MiB slabs, aligned to 8 bytes. Freed space is reclaimed when its slab is empty or is compacted.
  * Compaction copies live records to the newest slab, a few kilobytes per write, so it never pauses.
+ *
+ * `allocate` and `free` may move any record, so no view of a slab may be kept across them.
  */
 export class Arena {
   readonly #slabs: (Slab | undefined)[] = [];
   readonly #freeNumbers: number[] = [];
-  readonly #spares: Slab[] = [];
+  readonly #slabBytes: number;
+  readonly #pool: SlabPool;
   readonly #onMove: (owner: number, to: ArenaRef) => void;
   #head = -1;
   #usedBytes = 0;
@@ -59,9 +52,16 @@ export class Arena {
   #victimAt = 0;
   #owedBytes = 0;
 
-  /** @param onMove - Called with the new address when compaction moves an owner's record. */
-  constructor(onMove: (owner: number, to: ArenaRef) => void) {
+  /**
+   * @param onMove - Called with the new address when compaction moves an owner's record.
+   * @param slabBytes - A multiple of 8. The default is also the maximum; tests use less.
+   */
+  constructor(onMove: (owner: number, to: ArenaRef) => void, slabBytes = SLAB_BYTES) {
+    const isValid = slabBytes > 0 && slabBytes <= SLAB_BYTES && slabBytes % 8 === 0;
+    assert(isValid, 'the size of a slab must be a multiple of 8 bytes, up to 1 MiB');
     this.#onMove = onMove;
+    this.#slabBytes = slabBytes;
+    this.#pool = new SlabPool(slabBytes, (from, to) => (this.#slabs[this.#slabs.indexOf(from)] = to));
   }
 
   /** The total bytes of all records that have not been freed, including their headers. */
@@ -136,23 +136,16 @@ export class Arena {
    * record.
    */
   #open(bytes: number): number {
-    const large = bytes > SHARED_RECORD_BYTES_MAX;
+    const large = bytes > this.#slabBytes * SHARED_RECORD_SHARE_MAX;
     const number = this.#freeNumbers.pop() ?? this.#slabs.length;
     assert(number < SLABS_MAX, 'the arena is full');
     // Slab sizes grow with the arena, so that a small state uses little memory.
-    const wanted = Math.min(SLAB_BYTES, Math.max(FIRST_SLAB_BYTES, this.#capacityBytes));
-    const size = large ? bytes : Math.max(wanted, bytes);
-    const spare = large ? undefined : this.#takeSpare(bytes);
-    const slab = spare ?? makeSlab(size);
+    const size = large ? bytes : Math.max(FIRST_SLAB_BYTES, this.#capacityBytes, bytes);
+    const slab = large || size < this.#slabBytes ? makeSlab(size) : this.#pool.take();
     this.#slabs[number] = slab;
     this.#capacityBytes += slab.bytes.length;
     if (!large) this.#head = number;
     return number;
-  }
-
-  #takeSpare(bytes: number): Slab | undefined {
-    const spare = this.#spares.pop();
-    return spare !== undefined && spare.bytes.length >= bytes ? spare : undefined;
   }
 
   #emptied(number: number, slab: Slab): void {
@@ -163,12 +156,13 @@ export class Arena {
     this.#slabs[number] = undefined;
     this.#freeNumbers.push(number);
     this.#capacityBytes -= slab.bytes.length;
-    if (slab.bytes.length <= SLAB_BYTES && this.#spares.length < SPARE_SLABS_MAX) this.#spares.push(slab);
+    this.#pool.release(slab);
   }
 
   #accrueCompaction(bytes: number): void {
     const dead = this.#usedBytes - this.#liveBytes;
-    if (this.#victim < 0 && (dead < DEAD_BYTES_MIN || dead < this.#usedBytes * DEAD_SHARE_MAX)) return;
+    if (this.#victim < 0 && (dead < DEAD_SLABS_MIN * this.#slabBytes || dead < this.#usedBytes * DEAD_SHARE_MAX))
+      return;
     this.#owedBytes += bytes * COMPACTION_PACE;
     if (this.#owedBytes < COMPACTION_STEP_BYTES) return;
     const budget = Math.min(this.#owedBytes, 4 * COMPACTION_STEP_BYTES);
@@ -216,9 +210,4 @@ export class Arena {
     }
     this.#victimAt = 0;
   }
-}
-
-function makeSlab(size: number): Slab {
-  const buffer = new ArrayBuffer(size);
-  return { bytes: new Uint8Array(buffer), words: new Int32Array(buffer), used: 0, live: 0 };
 }

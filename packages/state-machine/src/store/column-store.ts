@@ -21,11 +21,11 @@ const NO_BYTES = new Uint8Array(0);
  */
 export class ColumnStore implements ZnodeStore {
   readonly root = f.ROOT_SLOT;
-  readonly table = new NodeTable();
+  readonly table: NodeTable;
   readonly #index = new SlotIndex();
   readonly #order: ChildOrder;
-  readonly extras = new NodeExtras(this.table);
-  readonly quotas = new QuotaTable(this.table);
+  readonly extras: NodeExtras;
+  readonly quotas: QuotaTable;
   readonly acls: AclTable;
   readonly #copies = new CopyPool();
   #undo: Journal | undefined;
@@ -33,15 +33,18 @@ export class ColumnStore implements ZnodeStore {
   /** Called before a row is changed, taken into use or freed, while a snapshot is being taken. */
   #beforeChange: ((slot: number) => void) | undefined;
 
-  constructor(seed = 0) {
+  constructor(seed = 0, slabBytes?: number) {
+    this.table = new NodeTable(slabBytes);
+    this.extras = new NodeExtras(this.table);
+    this.quotas = new QuotaTable(this.table);
     this.#seed = seed | 0;
     this.#order = new ChildOrder(this.table, this.#seed);
     this.acls = new AclTable(this.table, this.#seed);
   }
 
   /** Creates a store that has only the root, whose stat is all zeros. */
-  static withRoot(seed = 0): ColumnStore {
-    const store = new ColumnStore(seed);
+  static withRoot(seed = 0, slabBytes?: number): ColumnStore {
+    const store = new ColumnStore(seed, slabBytes);
     const { table } = store;
     const root = table.rows.allocate();
     table.makeRecord(root, NO_BYTES, 0, 0, 0);

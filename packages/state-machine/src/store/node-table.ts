@@ -41,7 +41,7 @@ export class NodeTable {
   /** Counts the changes that the change history does not record: ACLs, quotas and sequences. */
   unrecordedChanges = 0;
   readonly rows = new Rows(NODE_STRIDE);
-  readonly arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref));
+  readonly arena: Arena;
   /**
    * The two 32-bit halves of the sum of all znodes' hashes. A sum does not depend on the order of
    * changes.
@@ -49,6 +49,10 @@ export class NodeTable {
   digestA = 0;
   digestB = 0;
   readonly #hasher = new WordHasher();
+
+  constructor(slabBytes?: number) {
+    this.arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref), slabBytes);
+  }
 
   isLive(slot: number): boolean {
     return this.rows.get(slot, NAME_MARK) !== 0;

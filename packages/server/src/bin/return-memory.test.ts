@@ -1,0 +1,20 @@
+import vm from 'node:vm';
+import { expect, onTestFinished, test, vi } from 'vitest';
+import { returnMemoryAfterDeletes } from './return-memory.js';
+
+test('a collection is requested each time the data shrinks by 32 MiB, without a warning', () => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  using measure = vi.spyOn(vm, 'measureMemory');
+  using warn = vi.spyOn(process, 'emitWarning');
+  const server = { dataBytes: 0 };
+  returnMemoryAfterDeletes(server);
+  const requests = [100, 80, 60, 60, 200, 190, 10].map((mebibytes) => {
+    server.dataBytes = mebibytes * 2 ** 20;
+    vi.advanceTimersToNextTimer();
+    return measure.mock.calls.length;
+  });
+  expect(requests).toEqual([0, 0, 1, 1, 1, 1, 2]);
+  expect(warn).not.toHaveBeenCalled();
+  expect(process).toHaveProperty('emitWarning', warn);
+});
