@@ -21,7 +21,9 @@ async function packSinglePackage(project: Project): Promise<void> {
 test('the vitest, Jest and workflow examples in docs/testing-your-app.md pass', { timeout: 900_000 }, async () => {
   await using cleanup = new Cleanup();
   const project = await Project.create(cleanup);
-  const { devDependencies } = JSON.parse(await readPage('package.json')) as { devDependencies: { vitest: string } };
+  const { devDependencies } = JSON.parse(await readPage('tests/package.json')) as {
+    devDependencies: { vitest: string };
+  };
   await packSinglePackage(project);
   await project.run('npm init --yes');
   for (const setting of ['npm_config_audit=false', 'NO_COLOR=1']) await project.run(`export ${setting}`);

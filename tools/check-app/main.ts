@@ -16,6 +16,7 @@ import { pathToFileURL } from 'node:url';
 import { libraryEntries, nameInOne, userName } from '../one-package/entries.js';
 import { entriesOf, locationsOf, packAll, packOne, publicPackages, readManifest } from '../packages.js';
 import { publishAll } from '../release/publish.js';
+import { runProgram } from '../run-program.js';
 import { checkSize } from './check-size.js';
 import { ADD_COMMANDS, installTools, Project, type Manager } from './project.js';
 import { startRegistry, type Registry } from './registry.js';
@@ -82,6 +83,11 @@ async function trySingle(manager: Manager, location: string, name: typeof CLIENT
     text.replace(/@zkl\/[^']+/g, (specifier) => userName(nameInOne(specifier), name)),
   );
   if (!(await install(project, name === 'zkl' ? location : `${name}@${location}`, NODE_TYPES))) return;
+  if (manager === 'npm' && location.startsWith('git+')) {
+    await step('it equals a build with all dependencies', () =>
+      compareWithOwnBuild(join(project.directory, 'node_modules', name)),
+    );
+  }
   const entries = libraryEntries(publicPackages())
     .filter(({ peers }) => peers.length === 0)
     .map((entry) => userName(entry.name, name));
@@ -90,6 +96,12 @@ async function trySingle(manager: Manager, location: string, name: typeof CLIENT
   await useCommands(project);
   await compile(project);
   if (manager === 'npm' && name === CLIENT) await checkThoroughly(project, entries);
+}
+
+/** npm builds without some workspaces' dependencies, so a type inferred from one would be `any`. */
+async function compareWithOwnBuild(installed: string): Promise<void> {
+  await runProgram('npm', ['run', 'prepack']);
+  await runProgram('git', ['diff', '--no-index', '--exit-code', 'dist', join(installed, 'dist')]);
 }
 
 async function tryGit(managers: readonly Manager[]): Promise<void> {

@@ -1,6 +1,6 @@
 import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, posix, sep } from 'node:path';
-import { emitDeclarations } from '@zkl/dev-tools/declarations';
+import { emitDeclarations, PROJECT_FILE } from '@zkl/dev-tools/declarations';
 import { build } from 'tsup';
 import { nameInOne, userName, type Entry } from './entries.js';
 
@@ -27,6 +27,8 @@ export async function makeTypes(entries: readonly Entry[], sources: ReadonlyMap<
       banner: '/// <reference lib="esnext.disposable" />',
       compilerOptions: { ignoreDeprecations: '6.0' },
     },
+    // With the root's configuration, TypeScript would first list the files of the whole repository.
+    tsconfig: join(LOOSE, PROJECT_FILE),
     config: false,
     silent: true,
   });
@@ -38,8 +40,11 @@ export async function makeTypes(entries: readonly Entry[], sources: ReadonlyMap<
 /** Emits one declaration file per source file, with imports between packages resolved to paths. */
 function declare(entries: readonly Entry[], sources: ReadonlyMap<string, string>): void {
   const roots = entries.map(({ source }) => source);
-  for (const path of emitDeclarations(roots, LOOSE, sources))
-    writeFileSync(path, withPaths(readFileSync(path, 'utf8'), path.replaceAll(sep, '/'), sources));
+  for (const path of emitDeclarations(roots, LOOSE, sources)) {
+    const emitted = readFileSync(path, 'utf8');
+    const text = withPaths(emitted, path.replaceAll(sep, '/'), sources);
+    if (text !== emitted) writeFileSync(path, text);
+  }
 }
 
 /** @param path - With forward slashes, which TypeScript uses on every system, as imports must. */

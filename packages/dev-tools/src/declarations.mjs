@@ -4,12 +4,15 @@
  * entry point.
  */
 import { execFileSync } from 'node:child_process';
-import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
-import { join, resolve } from 'node:path';
+import { mkdirSync, readdirSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 const PACKAGES = fileURLToPath(new URL('../..', import.meta.url));
 const TSC = fileURLToPath(new URL('bin/tsc', import.meta.resolve('@typescript/native/package.json')));
+
+/** The compiler's configuration, which is written beside the declarations. */
+export const PROJECT_FILE = 'emit.json';
 
 /**
  * Writes one declaration file for each source that `entries` reach, and returns their paths. They
@@ -30,10 +33,11 @@ export function emitDeclarations(entries, directory, bundled = []) {
     stripInternal: true,
     rootDir: PACKAGES,
     outDir: '.',
-    paths: Object.fromEntries([...bundled].map(([name, source]) => [name, [resolve(source)]])),
+    paths: Object.fromEntries([...bundled].map(([name, source]) => [name, [realpathSync(source)]])),
   };
-  const files = entries.map((entry) => resolve(entry));
-  const project = join(directory, 'emit.json');
+  // `PACKAGES` is a real path, but on Windows the working directory may be below a junction.
+  const files = entries.map((entry) => realpathSync(entry));
+  const project = join(directory, PROJECT_FILE);
   rmSync(directory, { recursive: true, force: true });
   mkdirSync(directory, { recursive: true });
   writeFileSync(project, JSON.stringify({ extends: join(PACKAGES, '../tsconfig.base.json'), compilerOptions, files }));

@@ -1,4 +1,4 @@
-import { ConfigurableModuleBuilder } from '@nestjs/common';
+import { ConfigurableModuleBuilder, type ConfigurableModuleHost } from '@nestjs/common';
 import type { Client, NodeClientOptions } from '@zkl/client-sdk';
 
 /**
@@ -7,7 +7,9 @@ import type { Client, NodeClientOptions } from '@zkl/client-sdk';
  */
 export type ZklModuleOptions = NodeClientOptions | { readonly client: Client };
 
-/** Nest's standard `forRoot` and `forRootAsync`, and the injection token of their options. */
-export const configurable = new ConfigurableModuleBuilder<ZklModuleOptions>({ moduleName: 'Zkl' })
-  .setClassMethodName('forRoot')
-  .build();
+/**
+ * Nest's standard `forRoot` and `forRootAsync`, and the injection token of their options. The type
+ * is explicit, because an installation from git emits declarations without Nest.
+ */
+export const configurable: ConfigurableModuleHost<ZklModuleOptions, 'forRoot', 'create'> =
+  new ConfigurableModuleBuilder<ZklModuleOptions>({ moduleName: 'Zkl' }).setClassMethodName('forRoot').build();
