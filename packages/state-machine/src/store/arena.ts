@@ -15,6 +15,8 @@ const SLAB_BYTES = 1 << 20;
 const FIRST_SLAB_BYTES = 1 << 14;
 /** A record larger than this fraction of a slab gets a slab of its own, instead of sharing one. */
 const SHARED_RECORD_SHARE_MAX = 1 / 4;
+/** The maximum number of empty slabs below the pool's size to keep for reuse. */
+const SPARE_SLABS_MAX = 8;
 
 /** Each record starts with its owner and its total length in bytes, including this header. */
 const RECORD_HEADER_BYTES = 8;
@@ -41,6 +43,7 @@ const COMPACTION_STEP_BYTES = 1 << 13;
 export class Arena {
   readonly #slabs: (Slab | undefined)[] = [];
   readonly #freeNumbers: number[] = [];
+  readonly #spares: Slab[] = [];
   readonly #slabBytes: number;
   readonly #pool: SlabPool;
   readonly #onMove: (owner: number, to: ArenaRef) => void;
@@ -141,11 +144,17 @@ export class Arena {
     assert(number < SLABS_MAX, 'the arena is full');
     // Slab sizes grow with the arena, so that a small state uses little memory.
     const size = large ? bytes : Math.max(FIRST_SLAB_BYTES, this.#capacityBytes, bytes);
-    const slab = large || size < this.#slabBytes ? makeSlab(size) : this.#pool.take();
+    const spare = large ? undefined : this.#takeSpare(bytes);
+    const slab = spare ?? (large || size < this.#slabBytes ? makeSlab(size) : this.#pool.take());
     this.#slabs[number] = slab;
     this.#capacityBytes += slab.bytes.length;
     if (!large) this.#head = number;
     return number;
+  }
+
+  #takeSpare(bytes: number): Slab | undefined {
+    const spare = this.#spares.pop();
+    return spare !== undefined && spare.bytes.length >= bytes ? spare : undefined;
   }
 
   #emptied(number: number, slab: Slab): void {
@@ -156,7 +165,8 @@ export class Arena {
     this.#slabs[number] = undefined;
     this.#freeNumbers.push(number);
     this.#capacityBytes -= slab.bytes.length;
-    this.#pool.release(slab);
+    if (slab.bytes.length >= this.#slabBytes) this.#pool.release(slab);
+    else if (this.#spares.length < SPARE_SLABS_MAX) this.#spares.push(slab);
   }
 
   #accrueCompaction(bytes: number): void {
