@@ -7,10 +7,14 @@ class Owners {
   readonly refs = new Map<number, ArenaRef>();
   readonly lengths = new Map<number, number>();
   moves = 0;
-  readonly arena = new Arena((owner, to) => {
-    this.refs.set(owner, to);
-    this.moves++;
-  });
+  readonly arena: Arena;
+
+  constructor(slabBytes?: number) {
+    this.arena = new Arena((owner, to) => {
+      this.refs.set(owner, to);
+      this.moves++;
+    }, slabBytes);
+  }
 
   put(owner: number, length: number): void {
     const ref = this.arena.allocate(owner, length);
@@ -81,5 +85,28 @@ describe('the arena allocator', () => {
     }
     expect(owners.moves).toBeGreaterThan(0);
     expect(most * 258).toBeLessThan(50_000);
+  });
+
+  it('the arena allocator neither keeps nor reuses an empty slab that is too small for a record', () => {
+    const owners = new Owners();
+    owners.put(1, 10);
+    owners.drop(1);
+    owners.put(2, 100_000);
+    expect(owners.arena.capacityBytes).toBe(owners.arena.liveBytes);
+    owners.put(3, 100_000);
+    expect(owners.arena.slab(owners.refs.get(3)!).bytes.length).toBeGreaterThan(100_000);
+  });
+
+  it('the arena allocator preserves its records while the pool moves and reuses their slabs', () => {
+    const owners = new Owners(128);
+    const random = makeRandom(1);
+    const live: number[] = [];
+    let nextOwner = 0;
+    for (const count of [2_000, 900, 1_500, 300, 1_000, 0]) {
+      for (; live.length < count; live.push(nextOwner++)) owners.put(nextOwner, 24);
+      while (live.length > count) owners.drop(live.splice(random(live.length), 1)[0]!);
+      expect(live.filter((owner) => !owners.check(owner))).toEqual([]);
+    }
+    expect(owners.arena.capacityBytes).toBe(128);
   });
 });

@@ -148,8 +148,20 @@ export class Arena {
     const slab = spare ?? (large || size < this.#slabBytes ? makeSlab(size) : this.#pool.take());
     this.#slabs[number] = slab;
     this.#capacityBytes += slab.bytes.length;
-    if (!large) this.#head = number;
+    if (!large) this.#replaceHead(number);
     return number;
+  }
+
+  /**
+   * Only the head may be empty. Any other empty slab would have no share of live bytes to compare,
+   * and compaction could then choose the slab of the large record that is being allocated.
+   */
+  #replaceHead(number: number): void {
+    const previous = this.#head;
+    this.#head = number;
+    const slab = previous < 0 ? undefined : this.#slabs[previous];
+    // An empty slab of the pool is never too small, so this does not make the pool move slabs.
+    if (slab?.live === 0) this.#emptied(previous, slab);
   }
 
   #takeSpare(bytes: number): Slab | undefined {

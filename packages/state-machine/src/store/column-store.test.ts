@@ -75,4 +75,22 @@ describe('the column store', () => {
     await later.restore(stream(feeder.machine.snapshot()));
     expect(later.digest).toBe(feeder.machine.digest);
   });
+
+  it('the znode store accepts a large value during compaction, after an empty slab was too small', () => {
+    const feeder = new Feeder();
+    const create = (path: string, bytes: number): void =>
+      void feeder.apply({ kind: 'create', path, data: new Uint8Array(bytes).fill(7), mode: 'persistent' });
+    for (let i = 0; i < 57; i++) create(`/n${i}`, 100_000);
+    feeder.delete('/n0');
+    create('/l1', 1_000_000);
+    // The small slab of /n0 is reused for /t. It is then empty, and too small for /m.
+    create('/t', 100_000);
+    feeder.delete('/t');
+    create('/m', 200_000);
+    create('/l2', 1_000_000);
+    for (let i = 7; i < 57; i += 2) feeder.delete(`/n${i}`);
+    create('/l3', 1_000_000);
+    const node = feeder.machine.get('/l3');
+    expect(node.kind !== 'error' && node.data?.lastIndexOf(7)).toBe(999_999);
+  });
 });
