@@ -56,7 +56,7 @@ class ServerHost {
     await finishLoading(options);
     const server = await LocalServer.start(options, this.#logger, { telemetry: this.#telemetry });
     tuneV8();
-    returnMemoryAfterDeletes(server);
+    returnMemoryAfterDeletes(server, this.#logger);
     this.#server = server;
     this.#report({ kind: 'started', options: server.options });
     setInterval(() => this.#unsentViews === 0 && this.#sendView(), VIEW_EVERY_MS);

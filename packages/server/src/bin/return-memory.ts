@@ -1,4 +1,5 @@
 import vm from 'node:vm';
+import type { Logger } from '../base/logger.js';
 
 /** How far the data must shrink to be worth a collection: the unit in which memory is returned. */
 const SHRINK_BYTES_MIN = 32 * 1024 * 1024;
@@ -9,15 +10,19 @@ const CHECK_INTERVAL_MS = 1_000;
  * buffers which held the data, and a quiet server may never run one. It affects the whole process,
  * so a server inside an application never calls this.
  */
-export function returnMemoryAfterDeletes(server: { readonly dataBytes: number }): void {
+export function returnMemoryAfterDeletes(server: { readonly dataBytes: number }, logger: Logger): void {
   let peakBytes = 0;
   setInterval(() => {
     const { dataBytes } = server;
     peakBytes = Math.max(peakBytes, dataBytes);
     if (peakBytes - dataBytes < SHRINK_BYTES_MIN) return;
     peakBytes = dataBytes;
-    // If Node.js drops the experimental function, the memory waits for V8's own next collection.
-    requestCollection().catch(() => undefined);
+    requestCollection().catch((error: unknown) =>
+      logger.warn(
+        { event: 'memory_return_failed', error },
+        'cannot request a garbage collection: the memory of deleted data stays in use until Node.js runs one',
+      ),
+    );
   }, CHECK_INTERVAL_MS).unref();
 }
 

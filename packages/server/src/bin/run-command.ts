@@ -69,7 +69,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
       onAddressWait: (how) => (stop = how),
     });
     server = ZklServer.of(local);
-    returnMemoryAfterDeletes(local);
+    returnMemoryAfterDeletes(local, log.logger);
   } catch (error) {
     if (stopping !== undefined) return;
     log.flush();
