@@ -159,6 +159,18 @@ describe('the cutter of frames', () => {
     expect([cutter.next(), cutter.payload[0], cutter.payload[10_000]]).toEqual([true, 0, 9]);
   });
 
+  it('reads a header that a large chunk completes, after a larger frame', () => {
+    const cutter = new FrameCutter(100_000);
+    const bytes = Buffer.concat([50_000, 10_000].flatMap((length) => [headOf(length), new Uint8Array(length)]));
+    const cut = FRAME_HEAD_BYTES + 50_000 + 2;
+    const lengths: number[] = [];
+    for (const chunk of [bytes.subarray(0, cut), bytes.subarray(cut)]) {
+      cutter.push(new Uint8Array(chunk));
+      while (cutter.next()) lengths.push(cutter.payload.length);
+    }
+    expect(lengths).toEqual([50_000, 10_000]);
+  });
+
   it('says how much waits for the rest of its frame', () => {
     const cutter = new FrameCutter(1_000);
     cutter.push(new Uint8Array([0, 0, 0, 0, 9, 1, 2]));

@@ -38,4 +38,13 @@ describe('the slab pool', () => {
     }
     expect(queue.every((slab) => buffers.has(slab.bytes.buffer))).toBe(true);
   });
+
+  it('moves slabs out of the emptiest region although all earlier regions are full', () => {
+    const targets: Slab[] = [];
+    const pool = new SlabPool(SLAB_BYTES, (_, to) => targets.push(to));
+    const slabs = Array.from({ length: 96 }, (_, id) => takeFilled(pool, id).slab);
+    for (const slab of slabs.slice(34, 74)) pool.release(slab);
+    expect(targets.map((slab) => slab.bytes.buffer === slabs[95]!.bytes.buffer)).toEqual([true, true]);
+    expect(pool.take().used).toBe(0);
+  });
 });
