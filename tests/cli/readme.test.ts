@@ -42,9 +42,9 @@ const TOUR_EVENTS = [
 ];
 
 test('the five-minute selection of the tour runs without an error', async () => {
-  const tour = await page('docs/tour.md');
-  const numbers: string[] = /five minutes, type only the commands of sections ([^.]+)/.exec(tour)![1]!.match(/\d+/g)!;
-  const sections = tour.split(/^## /m).filter((section) => numbers.includes(section.split('.')[0]!));
+  // The selection consists of the numbered sections that the introduction links to.
+  const [introduction = '', ...all] = (await page('docs/tour.md')).split(/^## /m);
+  const sections = all.filter((section) => introduction.includes(`](#${parseInt(section, 10)}-`));
   const lines = typed(sections.join(''));
   expect(lines.length).toBeGreaterThan(12);
   const done = await shell(lines);

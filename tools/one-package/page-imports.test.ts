@@ -1,9 +1,9 @@
-import { execFileSync } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { publicPackages } from '../packages.js';
+import { findFiles } from '../test-tiers.js';
 import { libraryEntries, nameInOne, sourcesOf, userName } from './entries.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
@@ -24,7 +24,7 @@ function unexplainedImports(page: string): string[] {
 }
 
 test("every import on a page works with the README's installation, or says what to write", () => {
-  const pages = execFileSync('git', ['ls-files', '*.md'], { cwd: root, encoding: 'utf8' }).trim().split('\n');
+  const pages = findFiles(/\.md$/);
   expect(pages).toContain('docs/operating/embedded.md');
   const problems = pages.flatMap((page) =>
     unexplainedImports(readFileSync(join(root, page), 'utf8')).map((problem) => `${page}: ${problem}`),

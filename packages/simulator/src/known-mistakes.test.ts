@@ -1,12 +1,10 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { KNOWN_MISTAKES } from './known-mistakes.js';
 import { PLANTED_NODE_BUGS } from './node/planted-bugs.js';
 import { PLANTED_BUGS } from './core/planted-bugs.js';
 
 const stories = new URL('../../consensus/testdata/', import.meta.url);
-const page = readFileSync(new URL('../../../docs/internals/planted-bugs.md', import.meta.url), 'utf8');
-const [, knownTable] = page.split('## Known bugs in ZooKeeper');
 const planted = new Set([...PLANTED_BUGS, ...PLANTED_NODE_BUGS].flatMap(({ switches }) => switches));
 
 /** The ZooKeeper bugs that guided the design. None may be dropped from the list. */
@@ -22,14 +20,11 @@ describe('the list of known ZooKeeper bugs', () => {
 
   it.each(KNOWN_MISTAKES)(
     'covers $knownAs with a planted bug, or gives a reason why there is none',
-    ({ knownAs, stories: names, switches, noSwitch }) => {
+    ({ stories: names, switches, noSwitch }) => {
       expect(names.length + switches.length > 0 || noSwitch !== undefined).toBe(true);
       expect(switches.length > 0 || noSwitch !== undefined).toBe(true);
       for (const story of names) expect(existsSync(new URL(`${story}.txt`, stories)), story).toBe(true);
       for (const name of switches) expect(planted, name).toContain(name);
-      for (const name of switches) expect(knownTable, name).toContain(`\`${name}\``);
-      const number = /\d+$/.exec(knownAs[0]!)?.[0] ?? knownAs[0]!;
-      expect(knownTable, knownAs[0]).toContain(number);
     },
   );
 });

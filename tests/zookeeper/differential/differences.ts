@@ -22,7 +22,7 @@ interface TestedElsewhere {
 const CLOSED = 'no response; closed';
 const session = (which: string, timeoutMs: number): string => `${which} session, ${timeoutMs} ms, 16 + 1 bytes`;
 
-/** The known differences, keyed by the first column of the table in docs/from-zookeeper.md. */
+/** The known differences. Each has a row in the table of docs/from-zookeeper.md. */
 export const DIFFERENCES: Readonly<Record<string, Shown | TestedElsewhere>> = {
   'the leader fails': {
     test: [

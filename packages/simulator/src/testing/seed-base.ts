@@ -8,7 +8,7 @@ export function seedBase(): number {
   const given = process.env['ZKL_SIM_SEED'];
   if (given !== undefined) return Number(given);
   try {
-    return parseInt(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8' }).slice(0, 8), 16);
+    return parseInt(execFileSync('git', ['rev-parse', 'HEAD'], { encoding: 'utf8', stdio: 'pipe' }).slice(0, 8), 16);
   } catch {
     return 1;
   }

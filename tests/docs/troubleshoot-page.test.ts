@@ -3,10 +3,10 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { posix } from 'node:path';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
-import { EXIT_CODES } from '../base/server-error.js';
+import { EXIT_CODES } from '../../packages/server/src/base/server-error.js';
 
 const LEVELS = ['warn', 'error', 'fatal'];
-const sources = new URL('../', import.meta.url);
+const sources = new URL('../../packages/server/src/', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, sources), 'utf8');
 const sorted = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
 

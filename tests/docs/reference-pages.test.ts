@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { expect, it } from 'vitest';
-import { metricsPage } from './metrics-page.js';
-import { errorsPage, optionsPage } from './reference-pages.js';
+import { metricsPage } from '../../packages/server/src/reference/metrics-page.js';
+import { errorsPage, optionsPage } from '../../packages/server/src/reference/reference-pages.js';
 
-const docs = (name: string): string => fileURLToPath(new URL(`../../../../docs/reference/${name}`, import.meta.url));
+const docs = (name: string): string => fileURLToPath(new URL(`../../docs/reference/${name}`, import.meta.url));
 
 it('keeps the reference of options as the schema has it', async () => {
   await expect(optionsPage()).toMatchFileSnapshot(docs('options.md'));

@@ -1,11 +1,11 @@
 import { readdir, readFile } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 
-const source = dirname(fileURLToPath(import.meta.url));
-const root = join(source, '../../..');
+const root = fileURLToPath(new URL('../..', import.meta.url));
+const source = join(root, 'packages/client-sdk/src');
 
 const JOB_PAGES = [
   'quick-start',

@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
-import { FENCING_TOKEN_VARIABLE } from './locks/held-command.js';
-import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from '../completion/candidate.js';
-import { wrap } from '../output/wrap.js';
-import { ACCESS_FILES } from '../framework/access.js';
-import { usageOf } from '../framework/help-command.js';
-import type { CommandSpec } from '../framework/command.js';
-import { commandTable } from './table.js';
+import { FENCING_TOKEN_VARIABLE } from '../../packages/cli/src/commands/locks/held-command.js';
+import { COMPLETION_TIMEOUT_MS, NAMES_MAX } from '../../packages/cli/src/completion/candidate.js';
+import { wrap } from '../../packages/cli/src/output/wrap.js';
+import { ACCESS_FILES } from '../../packages/cli/src/framework/access.js';
+import { usageOf } from '../../packages/cli/src/framework/help-command.js';
+import type { CommandSpec } from '../../packages/cli/src/framework/command.js';
+import { commandTable } from '../../packages/cli/src/commands/table.js';
 
 /** Text of pages wraps there. */
 const COLUMNS = 100;
@@ -232,5 +232,5 @@ ${commandTable.map(section).join('\n')}`;
 }
 
 test('the reference of the command line tells what the table of commands holds', async () => {
-  await expect(page()).toMatchFileSnapshot('../../../../docs/reference/command-line.md');
+  await expect(page()).toMatchFileSnapshot('../../docs/reference/command-line.md');
 });
