@@ -94,3 +94,26 @@ describe('a pong of a learner that has not stored the epoch', () => {
     expect(ctx.outbox.reads).toHaveLength(reads);
   });
 });
+
+it.each([
+  ['counts a follower that disconnects before its promise as a lost quorum (seed 82009687)', true, 1],
+  ['does not count a slow promise as a lost quorum', false, 0],
+])('a leader %s', (_title, disconnects, lostQuorums) => {
+  const ctx = createContext();
+  const leader = new Leader(ctx);
+  leader.onMessage(1, { kind: 'followerInfo', attempt: 7, acceptedEpoch: 4, standing: 'voter' });
+  leader.onPersisted(ctx.outbox.batch);
+  if (disconnects) leader.onPeerLost(1);
+  while (ctx.transition === undefined && ctx.now++ < 1_000) leader.onTick();
+  expect(ctx.transition).toMatchObject({ why: 'no quorum followed in time' });
+  expect(ctx.lostQuorums).toBe(lostQuorums);
+});
+
+it('a leader refuses the attempt that a delayed FollowerInfo replaces (seed 82206166)', () => {
+  const ctx = createContext();
+  const leader = new Leader(ctx);
+  for (const attempt of [7, 7, 6]) {
+    leader.onMessage(1, { kind: 'followerInfo', attempt, acceptedEpoch: 4, standing: 'voter' });
+  }
+  expect(ctx.outbox.takeSend()).toEqual([{ to: 1, message: { kind: 'refuse', attempt: 7 } }]);
+});

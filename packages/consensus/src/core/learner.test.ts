@@ -154,3 +154,17 @@ describe('while a large message arrives', () => {
     expect(learner.isLagging).toBe(false);
   });
 });
+
+it.each([true, false])('a learner ends an attempt that its leader starts again (serving: %s)', (serving) => {
+  const ctx = deposed();
+  const learner = new Learner(ctx, 1);
+  const { attempt } = learner;
+  learner.onMessage(1, { kind: 'leaderInfo', attempt, epoch: 8 });
+  learner.onMessage(1, { kind: 'sync', attempt, mode: 'diff', zxid: ctx.last });
+  learner.onMessage(1, { kind: 'newLeader', attempt, epoch: 8, zxid: ctx.last });
+  if (serving) learner.onMessage(1, { kind: 'upToDate', attempt, committed: ctx.last });
+  expect(learner.serving).toBe(serving);
+  expect(ctx.transition).toBeUndefined();
+  learner.onMessage(1, { kind: 'leaderInfo', attempt, epoch: 8 });
+  expect(ctx.transition).toMatchObject({ to: 'looking' });
+});
