@@ -1,7 +1,7 @@
 import { setFlagsFromString } from 'node:v8';
 
 /** V8 flags and their values. */
-type Flags = Readonly<Record<string, number>>;
+type Flags = Readonly<Record<string, number | true>>;
 
 /**
  * Lets the old generation, and the buffers that V8 counts with it, grow further between major
@@ -30,6 +30,8 @@ const MAGLEV_SOONER: Flags = { '--invocation-count-for-maglev': 30, '--minimum-i
  * flag does not change the size of the young generation.
  */
 const FREE_BUFFERS_YOUNG: Flags = { '--scavenger-max-new-space-capacity-mb': 4 };
+/** Node.js 26 lacks that flag. This one replaces the fixed 64 MiB with the heap's growing limit. */
+const COUNT_BUFFERS_WITH_HEAP: Flags = { '--external-memory-accounted-in-global-limit': true };
 
 /**
  * Flags by V8 major version, for Node.js 20, 22, 24 and 26. Other versions get no flags, because V8
@@ -39,7 +41,7 @@ const FLAGS: Readonly<Record<string, Flags>> = {
   11: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_BYTECODE },
   12: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS },
   13: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER, ...FREE_BUFFERS_YOUNG },
-  14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER },
+  14: { ...COLLECT_LATER, ...COMPILE_SOONER_BY_CALLS, ...MAGLEV_SOONER, ...COUNT_BUFFERS_WITH_HEAP },
 };
 
 /** Returns the flags to set for the V8 version `v8`. */
@@ -55,8 +57,16 @@ export function flagsFor(v8: string): Flags {
  * precompiled code of Node.js itself.
  */
 export function tuneV8(given: readonly string[] = process.execArgv): void {
-  const names = new Set(given.map((argument) => argument.replaceAll('_', '-').split('=')[0]));
+  const names = new Set(
+    given.map(
+      (argument) =>
+        argument
+          .replaceAll('_', '-')
+          .replace(/^--no-/, '--')
+          .split('=')[0],
+    ),
+  );
   for (const [flag, value] of Object.entries(flagsFor(process.versions.v8))) {
-    if (!names.has(flag)) setFlagsFromString(`${flag}=${value}`);
+    if (!names.has(flag)) setFlagsFromString(value === true ? flag : `${flag}=${value}`);
   }
 }
