@@ -12,7 +12,6 @@ import { breachOf, type Breach } from '../run/run.js';
 import { FIXED_MEMBERS, storms, type Objection, type Stage } from './trial.js';
 
 const RULE = 'durable-on-quorum';
-const SEEDS = [1, 2, 3, 4, 5];
 const FALSE_ALARM = `.
 That is a false alarm: these servers are correct. A bare majority of the servers is enough. Dead servers
 count, and so does a server that had the block on a disk that was later destroyed (world.formerDisks)`;
@@ -24,10 +23,12 @@ export const WITNESSES: Readonly<Record<string, number>> = {
   'ack-before-durable': 3,
   'leader-counts-undurable': 3,
   'driver-releases-before-flush': 3,
-  'ack-new-leader-before-durable': 5,
+  'ack-new-leader-before-durable': 28,
   'ack-counts-as-new-leader-ack': 5,
   'serve-without-quorum': 5,
 };
+
+const SEEDS = Array.from({ length: Math.max(...Object.values(WITNESSES)) }, (_, index) => index + 1);
 
 const ONLY_THIS_RULE = ALL_CHECKERS.map((create): CheckerFactory => (world) => {
   const checker = create(world);
