@@ -1,8 +1,9 @@
 /** Prepares the pages, runs TypeDoc and VitePress on them, and checks the result. */
 import type { SpawnSyncOptions } from 'node:child_process';
-import { cpSync, existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, sep } from 'node:path';
 import { sync as spawnSync } from 'cross-spawn';
+import { installOnDemand } from '../install-on-demand.js';
 import { buildPage } from '../lab/build-page.js';
 import { ROOT } from '../lab/bundle.js';
 import { findDeadLinks } from './dead-links.js';
@@ -25,7 +26,7 @@ export interface SiteOptions {
 /** @returns The directory that contains the site. */
 export async function buildSite({ sourcesUrl, siteUrl }: SiteOptions): Promise<string> {
   const pages = collectPages(ROOT, sourcesUrl);
-  installGenerator();
+  installOnDemand('VitePress and TypeDoc', PROJECT);
   rmSync(join(PROJECT, 'dist'), { recursive: true, force: true });
   pages.set('public/lab/index.html', await buildPage({ docsUrl: '../docs/index.html' }));
   for (const [path, content] of pages) {
@@ -43,18 +44,6 @@ export async function buildSite({ sourcesUrl, siteUrl }: SiteOptions): Promise<s
   const deadLinks = findDeadLinks(files, (path) => readFileSync(join(BUILT, path), 'utf8'));
   if (deadLinks.length > 0) throw new Error(['it has dead links', ...deadLinks].join('\n  '));
   return BUILT;
-}
-
-/** Runs `npm ci`, unless the installed packages come from the current lock file. */
-function installGenerator(): void {
-  const lock = join(PROJECT, 'package-lock.json');
-  const installedLock = join(PROJECT, 'node_modules/.installed-lock.json');
-  if (existsSync(installedLock) && readFileSync(installedLock).equals(readFileSync(lock))) return;
-  console.error('Installing VitePress and TypeDoc into tools/site/vitepress (needed once).');
-  // `npm run` passes the repository's root as the prefix to child processes, so override it.
-  const args = ['ci', '--prefix=.', '--include=dev', '--ignore-scripts', '--loglevel=error'];
-  run('npm ci', 'npm', args);
-  cpSync(lock, installedLock);
 }
 
 function run(name: string, command: string, args: readonly string[], options: SpawnSyncOptions = {}): void {
