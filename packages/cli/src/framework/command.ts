@@ -1,4 +1,5 @@
 import type { Context } from './context.js';
+import type { OptionValues } from './option-values.js';
 
 /** What an argument or the value of an option is. It decides how the word is completed. */
 export type ValueType =
@@ -37,14 +38,14 @@ export interface OptionSpec {
    *
    * @throws UsageError
    */
-  readonly parse?: (text: string, previous: unknown) => unknown;
+  parse?(this: void, text: string, previous: unknown): unknown;
 }
 
 /**
  * Defines one command. The shell, one-shot use, help and completion are all generated from the
  * table of these definitions.
  */
-export interface CommandSpec {
+export interface CommandSpec<Options extends readonly OptionSpec[] = readonly OptionSpec[]> {
   /** One word, or two: `cluster kill-leader`. */
   readonly name: string;
   /** The heading under which the help lists it. The command table sets it. */
@@ -57,7 +58,7 @@ export interface CommandSpec {
   readonly teaches?: string;
   /** Complete command lines, as typed in the shell. */
   readonly examples?: readonly string[];
-  readonly options?: readonly OptionSpec[];
+  readonly options?: Options;
   /** Restricts the command to the shell. Default: available everywhere. */
   readonly only?: 'shell';
   /** The type of each argument in `args`; a variadic one has a single entry. Default: text. */
@@ -72,9 +73,10 @@ export interface CommandSpec {
   /** Treat unknown options as arguments, for a command with its own grammar. Default: false. */
   readonly takesAnyWord?: boolean;
   /** Resolves with the exit code, or with nothing for 0. */
-  readonly run: (
-    context: Context,
-    args: readonly string[],
-    options: Readonly<Record<string, unknown>>,
-  ) => Promise<number | void>;
+  readonly run: (context: Context, args: readonly string[], options: OptionValues<Options>) => Promise<number | void>;
+}
+
+/** Defines a command with options. Its `run` can read exactly those that it declares. */
+export function defineCommand<const Options extends readonly OptionSpec[]>(spec: CommandSpec<Options>): CommandSpec {
+  return spec;
 }

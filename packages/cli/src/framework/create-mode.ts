@@ -1,13 +1,26 @@
 import type { CreateOptions } from '@zkl/client-sdk';
 import { UsageError } from '../output/explain-error.js';
+import type { OptionSpec } from './command.js';
+import { duration } from './option-parsers.js';
+import type { OptionValues } from './option-values.js';
+
+/** The options of `create` that select the kind of znode. */
+export const modeOptions = [
+  {
+    flags: '-e, --ephemeral',
+    summary: 'delete it when the session closes: on exit from the shell, or on Ctrl-C outside a shell',
+  },
+  { flags: '-s, --sequential', summary: 'append a unique ten-digit sequence number to the name' },
+  { flags: '-c, --container', summary: 'delete it soon after its last child is deleted' },
+  {
+    flags: '--ttl <duration>',
+    summary: 'delete it when it has no children and has not been modified for this long',
+    parse: duration('--ttl', 2 ** 40 - 1),
+  },
+] as const satisfies readonly OptionSpec[];
 
 /** The parsed flags of `create`. `ttl` is in milliseconds. */
-export interface CreateFlags {
-  readonly ephemeral?: unknown;
-  readonly sequential?: unknown;
-  readonly container?: unknown;
-  readonly ttl?: unknown;
-}
+export type CreateFlags = OptionValues<typeof modeOptions>;
 
 /** Converts the flags to the client's create options. @throws UsageError if they conflict. */
 export function createMode(flags: CreateFlags): Pick<CreateOptions, 'mode' | 'sequential' | 'ttlMs'> {

@@ -3,23 +3,27 @@ import { isZklError, type Session } from '@zkl/client-sdk';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import { hexZxid } from '../base/zxid.js';
 import type { OptionSpec } from './command.js';
+import type { OptionValues } from './option-values.js';
 import { type Context, isOver } from './context.js';
 import { sessionTimeout } from './option-parsers.js';
 
 /** The `--session-timeout` option of commands that may open a session. */
-export const sessionTimeoutOption: OptionSpec = {
+export const sessionTimeoutOption = {
   flags: '--session-timeout <duration>',
   summary: 'session timeout, if a new session is opened (default: 10s)',
   parse: sessionTimeout,
-};
+} as const satisfies OptionSpec;
 
 /**
  * Returns the process's session, opening one if necessary. An interactive shell reports a new one.
  */
-export async function useSession(context: Context, options: Readonly<Record<string, unknown>>): Promise<Session> {
+export async function useSession(
+  context: Context,
+  options: OptionValues<[typeof sessionTimeoutOption]>,
+): Promise<Session> {
   const { connection, output, shell, signal } = context;
   const before = connection.lastSession;
-  const opening = connection.session(options.sessionTimeout as number | undefined);
+  const opening = connection.session(options.sessionTimeout);
   // Without a quorum, opening blocks until the timeout, so let Ctrl-C interrupt the wait. If the
   // session opens later anyway, it is closed with the connection.
   const settled = new AbortController();
@@ -43,7 +47,7 @@ const RETRY_MS = 250;
  */
 export async function acrossSessions<T>(
   context: Context,
-  options: Readonly<Record<string, unknown>>,
+  options: OptionValues<[typeof sessionTimeoutOption]>,
   wait: (session: Session) => Promise<T>,
   onRetry: (reason: string) => void,
 ): Promise<T> {

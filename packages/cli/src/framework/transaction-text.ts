@@ -70,7 +70,12 @@ const grammars: Readonly<Record<string, Grammar>> = {
     understand: ({ args: [path = '', data], options }) => {
       const { ephemeral, sequential, container, ttl } = options;
       const ttlMs = typeof ttl === 'string' ? duration('--ttl', TTL_MS_MAX)(ttl) : undefined;
-      const mode = createMode({ ephemeral, sequential, container, ttl: ttlMs });
+      const mode = createMode({
+        ephemeral: ephemeral === true,
+        sequential: sequential === true,
+        container: container === true,
+        ...(ttlMs !== undefined && { ttl: ttlMs }),
+      });
       return (sink) => sink.create(path, data ?? null, { ...mode, ifAbsent: options['if-absent'] === true });
     },
   },

@@ -3,13 +3,14 @@ import { invalidInput, refused } from './errors.js';
 import type { Step } from './plan.js';
 import { Examples } from './report.js';
 import type { Totals } from './run-plan.js';
+import type { TransferOptions } from './transfer-options.js';
 
 const PROBLEMS_SHOWN_MAX = 10;
 
 /** Finds signs that the input of `apply` or `import` is broken, or is meant for another path. */
 export class InputCheck {
   readonly #root: string;
-  readonly #options: Readonly<Record<string, unknown>>;
+  readonly #options: TransferOptions;
   readonly #checkSyntax: SyntaxCheck;
   readonly #problems: string[] = [];
   #problemCount = 0;
@@ -17,7 +18,7 @@ export class InputCheck {
   readonly #lost = new Examples();
   #hasCommonValue = false;
 
-  constructor(root: string, options: Readonly<Record<string, unknown>>, checkSyntax: SyntaxCheck) {
+  constructor(root: string, options: TransferOptions, checkSyntax: SyntaxCheck) {
     this.#root = root;
     this.#options = options;
     this.#checkSyntax = checkSyntax;
@@ -49,13 +50,13 @@ export class InputCheck {
   #checkPruning(): string[] {
     const { force, dryRun, check, maxDelete = Infinity } = this.#options;
     const [root, lost] = [this.#root, this.#lost];
-    const isTooMany = lost.count > (maxDelete as number);
+    const isTooMany = lost.count > maxDelete;
     if (!isTooMany && (lost.count === 0 || force === true || (root !== '/' && this.#hasCommonValue))) return [];
     const suspicion = this.#hasCommonValue
       ? '/ holds the data of all applications'
       : `the input has no value in common with ${root}`;
     const [reason, remedy] = isTooMany
-      ? [`--max-delete is ${maxDelete as number}`, `--max-delete ${lost.count}`]
+      ? [`--max-delete is ${maxDelete}`, `--max-delete ${lost.count}`]
       : [suspicion, '--force'];
     if (dryRun === true || check === true) return [`Pruning will require ${remedy}, because ${reason}.`];
     const what = `--prune would delete ${lost.describe('znode')}, and ${reason}`;

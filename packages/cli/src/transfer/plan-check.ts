@@ -5,6 +5,7 @@ import { refused } from './errors.js';
 import type { Step } from './plan.js';
 import { Examples } from './report.js';
 import { SEQUENCE_MAX } from './sequences.js';
+import type { TransferOptions } from './transfer-options.js';
 
 /** The feature level from which counters can be advanced, and paths can be longer. */
 const LEVEL_NEEDED = 5;
@@ -18,7 +19,7 @@ const RAISE_LEVEL = `Upgrade all servers to release 0.4, then raise the feature 
 export class PlanCheck {
   /** False once `finish` has found that the cluster cannot take `advance` steps. */
   canAdvance = true;
-  readonly #options: Readonly<Record<string, unknown>>;
+  readonly #options: TransferOptions;
   readonly #acls = new Examples();
   readonly #otherKinds = new Examples();
   readonly #ttls = new Examples();
@@ -30,7 +31,7 @@ export class PlanCheck {
   /** The paths beyond ASCII that only one side has, by their composed form. True for the source. */
   readonly #unmatched = new Map<string, boolean>();
 
-  constructor(options: Readonly<Record<string, unknown>>) {
+  constructor(options: TransferOptions) {
     this.#options = options;
   }
 

@@ -10,6 +10,7 @@ import { Examples, printAll, progress, showNotes } from './report.js';
 import { diffLines, writtenLines } from './show-changes.js';
 import type { Snapshot } from './snapshot.js';
 import { Batcher, writeChanges } from './write-changes.js';
+import type { TransferOptions } from './transfer-options.js';
 
 /** The exit code of `--check` if there are differences. */
 const EXIT_DIFFERENT = 4;
@@ -40,7 +41,7 @@ export interface Job {
   readonly resumeHint: string;
   /** What to do if another client has changed a znode meanwhile. */
   readonly changedHint: (isPartial: boolean) => string;
-  readonly options: Readonly<Record<string, unknown>>;
+  readonly options: TransferOptions;
   readonly beganMs: number;
 }
 

@@ -4,7 +4,8 @@ import { showLines } from '../../output/bytes.js';
 import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { duration, integerIn } from '../../framework/option-parsers.js';
 
@@ -13,9 +14,36 @@ const YEAR_MS = 365 * 86_400_000;
 const LOG_MESSAGE_BYTES_MAX = 128 << 20;
 const parseKeep = integerIn('--keep', 1, 1_000_000);
 
+const saveOptions = [
+  { flags: '--fresh', summary: 'have the server take a snapshot first, so that the file needs no log' },
+  {
+    flags: '--keep <n>',
+    summary: 'when saving into a directory: number of backups of this cluster to keep',
+    parse: parseKeep,
+  },
+] as const satisfies readonly OptionSpec[];
+
+const followOptions = [
+  {
+    flags: '--keep <n>',
+    summary: 'number of backups to keep, with the log after them (default: all)',
+    parse: parseKeep,
+  },
+  {
+    flags: '--every <time>',
+    summary: 'interval between full backups (default: 1d)',
+    parse: duration('--every', YEAR_MS),
+  },
+  {
+    flags: '--every-bytes <n>',
+    summary: 'also save a full backup after this many bytes of log (default: 268435456)',
+    parse: integerIn('--every-bytes', 65_536, 2 ** 40),
+  },
+] as const satisfies readonly OptionSpec[];
+
 /** The backup commands. Their implementation is imported lazily, when one of them runs. */
 export const backupCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'backup save',
     args: '<target>',
     argTypes: ['file'],
@@ -25,16 +53,9 @@ export const backupCommands: readonly CommandSpec[] = [
       'latest snapshot and the log after it. The file gets its final name only once it is ' +
       'complete and synced to disk. Use `zkl-server restore` to create a cluster from it.',
     examples: ['backup save orders.zklb', 'backup save backups/ --keep 7'],
-    options: [
-      { flags: '--fresh', summary: 'have the server take a snapshot first, so that the file needs no log' },
-      {
-        flags: '--keep <n>',
-        summary: 'when saving into a directory: number of backups of this cluster to keep',
-        parse: parseKeep,
-      },
-    ],
+    options: saveOptions,
     run: (context, [target = ''], options) => save(context, target, options).catch(explainDisk(target)),
-  },
+  }),
   {
     name: 'backup verify',
     args: '<source>',
@@ -56,7 +77,7 @@ export const backupCommands: readonly CommandSpec[] = [
       for (const range of await verifyBackup(path)) showRange(output, range);
     },
   },
-  {
+  defineCommand({
     name: 'backup follow',
     args: '<target>',
     argTypes: ['file'],
@@ -66,28 +87,12 @@ export const backupCommands: readonly CommandSpec[] = [
       'After a restart it resumes where it stopped. `zkl-server restore --until` can restore ' +
       'the state as of any write in the directory.',
     examples: ['backup follow followed --keep 7'],
-    options: [
-      {
-        flags: '--keep <n>',
-        summary: 'number of backups to keep, with the log after them (default: all)',
-        parse: parseKeep,
-      },
-      {
-        flags: '--every <time>',
-        summary: 'interval between full backups (default: 1d)',
-        parse: duration('--every', YEAR_MS),
-      },
-      {
-        flags: '--every-bytes <n>',
-        summary: 'also save a full backup after this many bytes of log (default: 268435456)',
-        parse: integerIn('--every-bytes', 65_536, 2 ** 40),
-      },
-    ],
+    options: followOptions,
     run: (context, [target = ''], options) => follow(context, target, options).catch(explainDisk(target)),
-  },
+  }),
 ];
 
-async function save(context: Context, target: string, given: { fresh?: boolean; keep?: number }): Promise<void> {
+async function save(context: Context, target: string, given: OptionValues<typeof saveOptions>): Promise<void> {
   const { output, connection, shell } = context;
   if (target === '-' && (output.isTerminal || output.json || shell !== undefined)) {
     const hint = 'Specify a file, or pipe the output to another command (without --json, and outside the zkl shell).';
@@ -156,7 +161,7 @@ function momentOf({ zxid, timeMs }: Pick<VerifiedRange, 'zxid' | 'timeMs'>): { z
 async function follow(
   { connection, output, signal }: Context,
   folder: string,
-  { keep, every, everyBytes }: { keep?: number; every?: number; everyBytes?: number },
+  { keep, every, everyBytes }: OptionValues<typeof followOptions>,
 ): Promise<void> {
   if (folder === '' || folder === '-')
     throw new UsageError('`backup follow` requires a directory', 'Specify the path of a new directory.');

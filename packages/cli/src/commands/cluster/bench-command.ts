@@ -3,23 +3,57 @@ import { runLoad, type LoadKind, type LoadResult, type Operations } from '../../
 import { CommandError, EXIT_INTERRUPTED, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { formatTable } from '../../output/table.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 import { consistency, integerIn } from '../../framework/option-parsers.js';
 
-interface BenchOptions {
-  readonly clients?: number;
-  readonly inFlight?: number;
-  readonly seconds?: number;
-  readonly warmupSeconds?: number;
-  readonly valueBytes?: number;
-  readonly znodes?: number;
-  readonly readsPercent?: number;
-  readonly consistency?: 'linearizable' | 'local';
-}
+const benchOptions = [
+  {
+    flags: '--in-flight <n>',
+    summary: 'concurrent requests, across all clients (default: 64)',
+    parse: integerIn('--in-flight', 1, 16_384),
+  },
+  {
+    flags: '--clients <n>',
+    summary: 'number of clients, each with its own connection (default: 1)',
+    parse: integerIn('--clients', 1, 1_000),
+  },
+  {
+    flags: '--seconds <n>',
+    summary: 'duration of the measurement (default: 10)',
+    parse: integerIn('--seconds', 1, 86_400),
+  },
+  {
+    flags: '--warmup-seconds <n>',
+    summary: 'duration of the warm-up, which is not measured (default: 2)',
+    parse: integerIn('--warmup-seconds', 0, 3_600),
+  },
+  {
+    flags: '--value-bytes <n>',
+    summary: 'size of each value (default: 256)',
+    parse: integerIn('--value-bytes', 0, 16_777_216),
+  },
+  {
+    flags: '--znodes <n>',
+    summary: 'number of znodes to cycle through (default: 1000)',
+    parse: integerIn('--znodes', 1, 100_000),
+  },
+  {
+    flags: '--reads-percent <n>',
+    summary: 'percentage of reads in a mixed load (default: 90)',
+    parse: integerIn('--reads-percent', 1, 99),
+  },
+  {
+    flags: '--consistency <level>',
+    type: { oneOf: ['linearizable', 'local'] },
+    summary: 'read consistency: linearizable (default) or local',
+    parse: consistency,
+  },
+] as const satisfies readonly OptionSpec[];
 
 /** `bench`: measures throughput and latency. */
-export const benchCommand: CommandSpec = {
+export const benchCommand: CommandSpec = defineCommand({
   name: 'bench',
   args: '[kind]',
   argTypes: [{ oneOf: ['writes', 'reads', 'mixed'] }],
@@ -38,52 +72,10 @@ export const benchCommand: CommandSpec = {
     'bench writes --value-bytes 4096 --seconds 30',
   ],
   isWrite: true,
-  options: [
-    {
-      flags: '--in-flight <n>',
-      summary: 'concurrent requests, across all clients (default: 64)',
-      parse: integerIn('--in-flight', 1, 16_384),
-    },
-    {
-      flags: '--clients <n>',
-      summary: 'number of clients, each with its own connection (default: 1)',
-      parse: integerIn('--clients', 1, 1_000),
-    },
-    {
-      flags: '--seconds <n>',
-      summary: 'duration of the measurement (default: 10)',
-      parse: integerIn('--seconds', 1, 86_400),
-    },
-    {
-      flags: '--warmup-seconds <n>',
-      summary: 'duration of the warm-up, which is not measured (default: 2)',
-      parse: integerIn('--warmup-seconds', 0, 3_600),
-    },
-    {
-      flags: '--value-bytes <n>',
-      summary: 'size of each value (default: 256)',
-      parse: integerIn('--value-bytes', 0, 16_777_216),
-    },
-    {
-      flags: '--znodes <n>',
-      summary: 'number of znodes to cycle through (default: 1000)',
-      parse: integerIn('--znodes', 1, 100_000),
-    },
-    {
-      flags: '--reads-percent <n>',
-      summary: 'percentage of reads in a mixed load (default: 90)',
-      parse: integerIn('--reads-percent', 1, 99),
-    },
-    {
-      flags: '--consistency <level>',
-      type: { oneOf: ['linearizable', 'local'] },
-      summary: 'read consistency: linearizable (default) or local',
-      parse: consistency,
-    },
-  ],
+  options: benchOptions,
   run: async (context, [kindText = 'writes'], options) => {
     const kind = kindOf(kindText);
-    const { clients: count = 1 } = options as BenchOptions;
+    const { clients: count = 1 } = options;
     const clients: Client[] = [];
     try {
       for (let index = 0; index < count; index += 1) clients.push(await context.connection.another());
@@ -92,7 +84,7 @@ export const benchCommand: CommandSpec = {
       await Promise.all(clients.map((client) => client.close()));
     }
   },
-};
+});
 
 /** @throws UsageError */
 function kindOf(text: string): LoadKind {
@@ -104,7 +96,7 @@ async function bench(
   context: Context,
   kind: LoadKind,
   clients: readonly Client[],
-  options: BenchOptions,
+  options: OptionValues<typeof benchOptions>,
 ): Promise<number | void> {
   const { output, signal } = context;
   const { inFlight = 64, seconds = 10, warmupSeconds = 2, valueBytes = 256, znodes = 1_000 } = options;

@@ -6,7 +6,8 @@ import { followLog, readLogTail } from '../../cluster/server-log.js';
 import { startProcessCluster } from '../../cluster/start-process-cluster.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { ServerRow } from '../../output/server-row.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { consoleHint } from './console-command.js';
 import type { Context } from '../../framework/context.js';
 import { showMembers, unpinFrom } from './member-commands.js';
@@ -19,9 +20,30 @@ export function rowOf({ id, address, pid, status, memberList, process, error }: 
   return { id, address, pid: status ? pid : undefined, status, memberList, absence: status ? undefined : absence };
 }
 
+const startOptions = [
+  {
+    flags: '--size <n>',
+    summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
+    parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
+  },
+  {
+    flags: '--port-base <port>',
+    summary: 'port of server 1; the others use the next ports (default: any free ports)',
+    parse: integerIn('--port-base', 1, 65_535),
+  },
+  { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
+  { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
+  { flags: '--zookeeper', summary: 'also serve ZooKeeper clients, on the same ports' },
+] as const satisfies readonly OptionSpec[];
+
+const logsOptions = [
+  { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
+  { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
+] as const satisfies readonly OptionSpec[];
+
 /** The commands that run a cluster's processes on this machine. */
 export const clusterCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'cluster start',
     summary: 'start a local cluster, with one process per server',
     teaches:
@@ -30,23 +52,9 @@ export const clusterCommands: readonly CommandSpec[] = [
       'terminal. A stopped cluster restarts with its existing data. The cluster directory gets a ' +
       '.gitignore, unless it is one that you also use for other files.',
     examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
-    options: [
-      {
-        flags: '--size <n>',
-        summary: `number of servers: 1 to ${CLUSTER_SIZE_MAX} (default: 3)`,
-        parse: integerIn('--size', 1, CLUSTER_SIZE_MAX),
-      },
-      {
-        flags: '--port-base <port>',
-        summary: 'port of server 1; the others use the next ports (default: any free ports)',
-        parse: integerIn('--port-base', 1, 65_535),
-      },
-      { flags: '--config <file>', type: 'file', summary: 'zkl-server configuration file for all servers' },
-      { flags: '--tls', summary: 'require TLS: creates certificates and a policy; later commands authenticate as ops' },
-      { flags: '--zookeeper', summary: 'also serve ZooKeeper clients, on the same ports' },
-    ],
+    options: startOptions,
     run: start,
-  },
+  }),
   {
     name: 'cluster status',
     summary: 'show every server and its process, including servers that are down',
@@ -79,7 +87,7 @@ export const clusterCommands: readonly CommandSpec[] = [
     unknownHint: 'Run `cluster resize` again, with any size.',
     run: resize,
   },
-  {
+  defineCommand({
     name: 'cluster stop',
     summary: 'stop all servers gracefully, and keep their data',
     examples: ['cluster stop', 'cluster stop --force'],
@@ -94,7 +102,7 @@ export const clusterCommands: readonly CommandSpec[] = [
       );
       noteOrigin(context, cluster);
     },
-  },
+  }),
   {
     name: 'cluster destroy',
     summary: 'stop all servers and remove their data',
@@ -109,18 +117,15 @@ export const clusterCommands: readonly CommandSpec[] = [
       );
     },
   },
-  {
+  defineCommand({
     name: 'cluster logs',
     args: '<server>',
     summary: "show a server's log",
     examples: ['cluster logs 2', 'cluster logs 2 --lines 200', 'cluster logs 2 --follow'],
     argTypes: ['server'],
-    options: [
-      { flags: '--lines <n>', summary: 'number of lines (default: 40)', parse: integerIn('--lines', 1, 100_000) },
-      { flags: '--follow', summary: 'keep printing new lines until Ctrl-C' },
-    ],
+    options: logsOptions,
     run: logs,
-  },
+  }),
 ];
 
 /** If the directory is a copy, tells the user which cluster owns the running servers. */
@@ -134,16 +139,16 @@ function noteOrigin({ output }: Context, { origin }: ProcessCluster): void {
 async function start(
   context: Context,
   _: readonly string[],
-  options: Readonly<Record<string, unknown>>,
+  options: OptionValues<typeof startOptions>,
 ): Promise<void> {
   const { connection, output, signal } = context;
   output.note(output.style.quiet('starting the servers and waiting until all of them are serving ...'));
   const began = performance.now();
   const cluster = await startProcessCluster({
     folder: connection.settings.folder ?? (await connection.folder()),
-    size: options.size as number | undefined,
-    portBase: options.portBase as number | undefined,
-    configFile: options.config as string | undefined,
+    size: options.size,
+    portBase: options.portBase,
+    configFile: options.config,
     tls: options.tls === true,
     policy: options.tls === true,
     zookeeper: options.zookeeper === true,
@@ -182,14 +187,13 @@ async function resize(context: Context, [wanted = '']: readonly string[]): Promi
 async function logs(
   context: Context,
   [wanted = '']: readonly string[],
-  options: Readonly<Record<string, unknown>>,
+  options: OptionValues<typeof logsOptions>,
 ): Promise<void> {
   const { connection, output, signal } = context;
   await using cluster = await connection.cluster();
   const { logFile } = cluster.member(serverId(wanted));
   const end = await sizeOf(logFile);
   // Log lines are already JSON, so they are printed unchanged, with or without --json.
-  for (const { text } of await readLogTail(logFile, (options.lines as number | undefined) ?? 40))
-    output.raw(`${text}\n`);
+  for (const { text } of await readLogTail(logFile, options.lines ?? 40)) output.raw(`${text}\n`);
   if (options.follow === true) for await (const bytes of followLog(logFile, end, signal)) output.raw(bytes);
 }

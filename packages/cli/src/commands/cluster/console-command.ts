@@ -2,12 +2,12 @@ import { once } from 'node:events';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
 import { startConsoleProxy } from '../../console/console-proxy.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
 
 /** `console`: serves the web console with the credentials of the command line. */
-export const consoleCommand: CommandSpec = {
+export const consoleCommand: CommandSpec = defineCommand({
   name: 'console',
   summary: 'serve the web console on this machine, until Ctrl-C',
   teaches:
@@ -19,8 +19,8 @@ export const consoleCommand: CommandSpec = {
   options: [
     { flags: '--port <port>', summary: 'local port (default: any free port)', parse: integerIn('--port', 1, 65_535) },
   ],
-  run: (context, _, options) => serve(context, (options.port as number | undefined) ?? 0),
-};
+  run: (context, _, options) => serve(context, options.port ?? 0),
+});
 
 /**
  * Says how to open the console of a local cluster. With TLS, browsers lack its CA and certificate.

@@ -2,7 +2,7 @@ import { apiOfPod, readOrdinals, type Ordinals } from '../../kubernetes/kubernet
 import { formatPodAddress, parsePodAddress, type PodAddress } from '../../kubernetes/pod-address.js';
 import { AFTER_FAILURE, removeSurplusPods } from '../../kubernetes/scale-down.js';
 import { UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { Connection, type Context } from '../../framework/context.js';
 import { duration } from '../../framework/option-parsers.js';
 
@@ -11,7 +11,7 @@ const WAIT_MS = 60_000;
 const FIRST_PODS = 3;
 
 /** The preStop hook of the servers' pods. */
-export const kubernetesCommand: CommandSpec = {
+export const kubernetesCommand: CommandSpec = defineCommand({
   name: 'kubernetes pre-stop',
   summary: "as a pod's preStop hook: remove the servers that a scale-down deletes",
   teaches:
@@ -29,8 +29,8 @@ export const kubernetesCommand: CommandSpec = {
   examples: ['kubernetes pre-stop --wait 270s'],
   isWrite: true,
   unknownHint: AFTER_FAILURE,
-  run: (context, _, { wait }) => preStop(context, (wait as number | undefined) ?? WAIT_MS),
-};
+  run: (context, _, { wait }) => preStop(context, wait ?? WAIT_MS),
+});
 
 async function preStop({ connection, output, signal }: Context, waitMs: number): Promise<void> {
   const api = await apiOfPod(process.env);

@@ -3,18 +3,37 @@ import {
   type CallOptions,
   type Client,
   type ClusterLevel,
-  type ClusterLimits,
   type LevelMember,
   type LevelPlan,
 } from '@zkl/client-sdk';
 import { CommandError, UsageError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
 
+const levelOptions = [
+  { flags: '--now', summary: 'raise the feature level as soon as all servers support it' },
+  { flags: '--hold', summary: 'keep the current feature level' },
+  { flags: '--release-hold', summary: 'return to the default: raise the feature level automatically' },
+] as const satisfies readonly OptionSpec[];
+
+const limitsOptions = [
+  {
+    flags: '--value-bytes-max <bytes>',
+    summary: "maximum size of a znode's data: 1 to 16,777,216",
+    parse: integerIn('--value-bytes-max', 1, 16_777_216),
+  },
+  {
+    flags: '--sessions-max <n>',
+    summary: 'maximum number of open sessions: 1 to 1,000,000',
+    parse: integerIn('--sessions-max', 1, 1_000_000),
+  },
+] as const satisfies readonly OptionSpec[];
+
 /** The commands for cluster-wide settings: the feature level and the limits. */
 export const levelCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'level',
     summary: "show the cluster's feature level, and when it will be raised",
     teaches:
@@ -25,14 +44,10 @@ export const levelCommands: readonly CommandSpec[] = [
       'keeps the current level until `--release-hold`.',
     examples: ['level', 'level --hold', 'level --now'],
     isWrite: true,
-    options: [
-      { flags: '--now', summary: 'raise the feature level as soon as all servers support it' },
-      { flags: '--hold', summary: 'keep the current feature level' },
-      { flags: '--release-hold', summary: 'return to the default: raise the feature level automatically' },
-    ],
+    options: levelOptions,
     run: level,
-  },
-  {
+  }),
+  defineCommand({
     name: 'limits',
     summary: 'show or change the cluster-wide limits',
     teaches:
@@ -41,32 +56,21 @@ export const levelCommands: readonly CommandSpec[] = [
       'only when a new cluster is bootstrapped.',
     examples: ['limits', 'limits --value-bytes-max 2097152'],
     isWrite: true,
-    options: [
-      {
-        flags: '--value-bytes-max <bytes>',
-        summary: "maximum size of a znode's data: 1 to 16,777,216",
-        parse: integerIn('--value-bytes-max', 1, 16_777_216),
-      },
-      {
-        flags: '--sessions-max <n>',
-        summary: 'maximum number of open sessions: 1 to 1,000,000',
-        parse: integerIn('--sessions-max', 1, 1_000_000),
-      },
-    ],
+    options: limitsOptions,
     run: limits,
-  },
+  }),
 ];
 
-const PLAN_OPTIONS: readonly (readonly [name: string, plan: LevelPlan])[] = [
+const PLAN_OPTIONS = [
   ['now', 'now'],
   ['hold', 'hold'],
   ['releaseHold', 'wait'],
-];
+] as const satisfies readonly (readonly [name: string, plan: LevelPlan])[];
 
 async function level(
   context: Context,
   _: readonly string[],
-  options: Readonly<Record<string, unknown>>,
+  options: OptionValues<typeof levelOptions>,
 ): Promise<void> {
   const plans = PLAN_OPTIONS.filter(([name]) => options[name] === true).map(([, plan]) => plan);
   const [plan] = plans;
@@ -161,9 +165,9 @@ function timeOf(ms: number): string {
 async function limits(
   context: Context,
   _: readonly string[],
-  options: Readonly<Record<string, unknown>>,
+  options: OptionValues<typeof limitsOptions>,
 ): Promise<void> {
-  const { valueBytesMax, sessionsMax } = options as Partial<ClusterLimits>;
+  const { valueBytesMax, sessionsMax } = options;
   const { cluster } = await context.connection.client();
   const call = callOptions(context);
   const isChange = valueBytesMax !== undefined || sessionsMax !== undefined;

@@ -2,14 +2,14 @@ import { hostname } from 'node:os';
 import type { Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { CommandError } from '../../output/explain-error.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { timed } from '../../framework/context.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld } from './held-command.js';
 import { showHolding } from './lock-command.js';
 import { acrossSessions, sessionTimeoutOption } from '../../framework/own-session.js';
 
 /** `elect`: run a command on one of many machines at a time. */
-export const electCommand: CommandSpec = {
+export const electCommand: CommandSpec = defineCommand({
   name: 'elect',
   args: '<path> <command...>',
   summary: 'join a leader election, and run a command while elected',
@@ -42,4 +42,4 @@ export const electCommand: CommandSpec = {
       }
     }
   },
-};
+});

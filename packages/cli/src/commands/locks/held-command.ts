@@ -2,6 +2,7 @@ import type { Holding } from '@zkl/client-sdk/recipes/lock';
 import { CommandError } from '../../output/explain-error.js';
 import { showError } from '../../output/show-error.js';
 import type { OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 import type { CommandEnd, GuardedCommand } from '../../child-process/guarded-command.js';
 import { runUserCommand, type UserCommandOptions } from '../../child-process/user-command.js';
@@ -10,13 +11,13 @@ import { runUserCommand, type UserCommandOptions } from '../../child-process/use
 export const FENCING_TOKEN_VARIABLE = 'ZKL_FENCING_TOKEN';
 
 /** The `--quiet` option of `lock`, `elect` and `schedule`. */
-export const quietOption: OptionSpec = {
+export const quietOption = {
   flags: '-q, --quiet',
   summary: "omit zkl's informational lines; errors and --json are not affected",
-};
+} as const satisfies OptionSpec;
 
 /** Returns the context with a quiet output if `--quiet` was given. */
-export function applyQuiet(context: Context, options: Readonly<Record<string, unknown>>): Context {
+export function applyQuiet(context: Context, options: OptionValues<[typeof quietOption]>): Context {
   return options.quiet === true ? { ...context, output: context.output.quiet() } : context;
 }
 

@@ -5,27 +5,46 @@ import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
 import { hexZxid } from '../../base/zxid.js';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { integerIn, zxid } from '../../framework/option-parsers.js';
 import { answerReport } from './answer-report.js';
-import { clientsCommand, endSessionsOf, ipAddress, type ClientFilter } from './client-commands.js';
-
-type Options = Readonly<Record<string, unknown>>;
+import { clientsCommand, endSessionsOf, ipAddress } from './client-commands.js';
 
 const FREE_LOCK_HINT =
   "to free a lock, run `zkl sessions end ID` with its holder's session; that does not stop the process";
 
 const LIMIT_DEFAULT = 1_000;
-const limitOption = (what: string): OptionSpec => ({
-  flags: '--limit <n>',
-  summary: `list at most this many ${what} (default ${LIMIT_DEFAULT})`,
-  parse: integerIn('--limit', 1, 1_000_000),
-});
+const limitOption = (what: string) =>
+  ({
+    flags: '--limit <n>',
+    summary: `list at most this many ${what} (default ${LIMIT_DEFAULT})`,
+    parse: integerIn('--limit', 1, 1_000_000),
+  }) as const satisfies OptionSpec;
+
+const locksOptions = [
+  { flags: '--contended', summary: 'only locks that have waiters' },
+  {
+    flags: '--entries <n>',
+    summary: 'list this many holders and waiters of each lock (default 10)',
+    parse: integerIn('--entries', 1, 250),
+  },
+  limitOption('locks'),
+] as const satisfies readonly OptionSpec[];
+
+const endOptions = [
+  { flags: '--caller <name>', summary: 'instead of an id: all current sessions of this caller' },
+  {
+    flags: '--address <ip>',
+    summary: 'all current sessions from this address, of any caller unless --caller is given',
+    parse: ipAddress,
+  },
+] as const satisfies readonly OptionSpec[];
 
 /** The commands that show the sessions and locks of all clients. */
 export const inspectCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'locks',
     args: '[path]',
     summary: 'show the holders and waiters of the locks at or below a path',
@@ -37,19 +56,11 @@ export const inspectCommands: readonly CommandSpec[] = [
       "end its holder's session with `zkl sessions end ID`: deleting the holder's znode lets the next " +
       'waiter start while the holder may still be running. This command needs no quorum.',
     examples: ['locks', 'locks /locks --contended'],
-    options: [
-      { flags: '--contended', summary: 'only locks that have waiters' },
-      {
-        flags: '--entries <n>',
-        summary: 'list this many holders and waiters of each lock (default 10)',
-        parse: integerIn('--entries', 1, 250),
-      },
-      limitOption('locks'),
-    ],
+    options: locksOptions,
     argTypes: ['znode'],
     run: locks,
-  },
-  {
+  }),
+  defineCommand({
     name: 'sessions',
     args: '[id]',
     summary: 'show the sessions of all clients, or one with its ephemeral znodes',
@@ -61,8 +72,8 @@ export const inspectCommands: readonly CommandSpec[] = [
     options: [limitOption('sessions')],
     run: (context, [id], options) =>
       id === undefined ? sessions(context, options) : oneSession(context, sessionId(id)),
-  },
-  {
+  }),
+  defineCommand({
     name: 'sessions end',
     args: '[id]',
     summary: "end another client's session, or all of a caller, which releases their locks",
@@ -73,25 +84,22 @@ export const inspectCommands: readonly CommandSpec[] = [
       "lock's signal before the next waiter gets the lock. Ending a session does not stop the " +
       'process: a holder that ignores its signal keeps working. Stop the process, or check fencing ' +
       'tokens wherever it writes. A running client can open a new session and queue again.',
-    options: [
-      { flags: '--caller <name>', summary: 'instead of an id: all current sessions of this caller' },
-      {
-        flags: '--address <ip>',
-        summary: 'all current sessions from this address, of any caller unless --caller is given',
-        parse: ipAddress,
-      },
-    ],
+    options: endOptions,
     isWrite: true,
     unknownHint: 'The session may live on. Run the command again, and let it finish.',
     run: endSession,
-  },
+  }),
   clientsCommand,
 ];
 
-async function locks(context: Context, [path = '/']: readonly string[], options: Options): Promise<void> {
+async function locks(
+  context: Context,
+  [path = '/']: readonly string[],
+  options: OptionValues<typeof locksOptions>,
+): Promise<void> {
   const { output } = context;
   const inspector = await inspectorOf(context);
-  const filter = { contended: options['contended'] === true, entriesMax: options['entries'] as number | undefined };
+  const filter = { contended: options.contended === true, entriesMax: options.entries };
   const { items, more } = await collect<LockInfo>(options, 200, async (page) => {
     const { locks: found, next } = await inspector.listLocks(path, { ...callOptions(context), ...filter, ...page });
     return [found, next];
@@ -117,7 +125,7 @@ async function locks(context: Context, [path = '/']: readonly string[], options:
   });
 }
 
-async function sessions(context: Context, options: Options): Promise<void> {
+async function sessions(context: Context, options: OptionValues<[ReturnType<typeof limitOption>]>): Promise<void> {
   const { output } = context;
   const inspector = await inspectorOf(context);
   let total = 0;
@@ -155,9 +163,13 @@ async function oneSession(context: Context, id: bigint): Promise<void> {
   });
 }
 
-async function endSession(context: Context, [text]: readonly string[], options: Options): Promise<void> {
+async function endSession(
+  context: Context,
+  [text]: readonly string[],
+  options: OptionValues<typeof endOptions>,
+): Promise<void> {
   const { output } = context;
-  const { caller, address } = options as ClientFilter;
+  const { caller, address } = options;
   if ((text === undefined) === ((caller ?? address) === undefined) || caller === '') {
     const hint = 'Give an id that `sessions` prints, or a caller or address that `clients` prints.';
     throw new UsageError('`sessions end` needs either a session id, or --caller NAME or --address IP', hint);
@@ -182,11 +194,11 @@ async function endSession(context: Context, [text]: readonly string[], options: 
 
 /** Fetches pages until there are no more, or `--limit` is reached. */
 async function collect<T>(
-  options: Options,
+  options: OptionValues<[ReturnType<typeof limitOption>]>,
   pageSizeMax: number,
   fetch: (page: { cursor: string | undefined; pageSize: number }) => Promise<[readonly T[], string | undefined]>,
 ): Promise<{ items: T[]; more: boolean }> {
-  const limit = (options['limit'] as number | undefined) ?? LIMIT_DEFAULT;
+  const limit = options.limit ?? LIMIT_DEFAULT;
   const items: T[] = [];
   let cursor: string | undefined;
   do {

@@ -7,16 +7,33 @@ import { CommandError, EXIT_OK, UsageError } from '../../output/explain-error.js
 import type { Output } from '../../output/output.js';
 import { JOBS_MAX } from '../../framework/jobs.js';
 import { showError } from '../../output/show-error.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { type Context, timed } from '../../framework/context.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runHeld, withCause } from './held-command.js';
 import { duration, integerIn } from '../../framework/option-parsers.js';
 import { aborted, acrossSessions, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 
-type Options = Readonly<Record<string, unknown>>;
+const lockOptions = [
+  { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
+  {
+    flags: '--wait <duration>',
+    summary: 'give up if the lock is still taken after this time; 0: do not wait (default: wait forever)',
+    parse: duration('--wait', 2 ** 31 - 1, 0),
+  },
+  {
+    flags: '-E, --conflict-exit-code <code>',
+    summary: 'exit with this code if --wait gives up because the lock is taken (default: 1)',
+    parse: integerIn('--conflict-exit-code', 0, 255),
+  },
+  quietOption,
+  sessionTimeoutOption,
+] as const satisfies readonly OptionSpec[];
+
+type Options = OptionValues<typeof lockOptions>;
 
 /** `lock`: holds a lock while a command runs, or until the user releases it. */
-export const lockCommand: CommandSpec = {
+export const lockCommand: CommandSpec = defineCommand({
   name: 'lock',
   args: '<path> [command...]',
   summary: 'hold a lock while a command runs, or until stopped if no command is given',
@@ -36,21 +53,7 @@ export const lockCommand: CommandSpec = {
     'lock /locks/report',
   ],
   argTypes: ['znode', 'program'],
-  options: [
-    { flags: '--shared', summary: 'take a shared (read) lock, which excludes only exclusive holders' },
-    {
-      flags: '--wait <duration>',
-      summary: 'give up if the lock is still taken after this time; 0: do not wait (default: wait forever)',
-      parse: duration('--wait', 2 ** 31 - 1, 0),
-    },
-    {
-      flags: '-E, --conflict-exit-code <code>',
-      summary: 'exit with this code if --wait gives up because the lock is taken (default: 1)',
-      parse: integerIn('--conflict-exit-code', 0, 255),
-    },
-    quietOption,
-    sessionTimeoutOption,
-  ],
+  options: lockOptions,
   run: async (given, [path = '', ...command], options) => {
     const context = applyQuiet(given, options);
     if (options.conflictExitCode !== undefined && options.wait === undefined)
@@ -64,7 +67,7 @@ export const lockCommand: CommandSpec = {
     showHolding(context.output, 'lock', path, holding, elapsedMs, command.length > 0);
     return command.length > 0 ? runHeld(context, command, holding) : hold(context, path, holding);
   },
-};
+});
 
 /** Resolves with undefined if the lock is still taken after `--wait`. */
 async function acquire(context: Context, path: string, options: Options): Promise<Holding | undefined> {
@@ -72,7 +75,7 @@ async function acquire(context: Context, path: string, options: Options): Promis
   const isShared = options.shared === true;
   // A cluster that is unreachable from the start is an error, as for every other command.
   await useSession(context, options);
-  using limit = joinSignals([context.signal], options.wait as number | undefined);
+  using limit = joinSignals([context.signal], options.wait);
   const { signal } = limit;
   let isTaken = false;
   try {
@@ -111,7 +114,7 @@ function reportTaken(output: Output, path: string, options: Options): number {
     options.wait === 0 ? `the lock ${path} is taken` : `timed out waiting for the lock ${path}`,
     `List the holder and the waiters: locks ${path}`,
   );
-  const code = options.conflictExitCode as number | undefined;
+  const code = options.conflictExitCode;
   if (code === undefined) throw error;
   // A caller that has chosen an exit code expects this outcome, so the message is informational.
   if (options.quiet !== true || output.json) showError(output, error, { command: 'lock', isWrite: false });

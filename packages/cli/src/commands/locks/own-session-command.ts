@@ -1,12 +1,12 @@
 import type { Session } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
 import { hexZxid } from '../../base/zxid.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 
 /** `session`: shows, opens or closes the shell's session. */
-export const ownSessionCommand: CommandSpec = {
+export const ownSessionCommand: CommandSpec = defineCommand({
   name: 'session',
   args: '[action]',
   argTypes: [{ oneOf: ['open', 'close'] }],
@@ -27,7 +27,7 @@ export const ownSessionCommand: CommandSpec = {
     if (action !== undefined) throw new UsageError(`unknown action "${action}"`, 'Usage: session [open|close]');
     show(context, context.connection.lastSession);
   },
-};
+});
 
 function show({ output }: Context, session: Session | undefined): void {
   if (!session) {

@@ -2,7 +2,8 @@ import type { ClientLogger } from '@zkl/client-sdk';
 import { schedule, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk/recipes/schedule';
 import { onAbort } from '@zkl/client-sdk/signals';
 import { requireProgram } from '../../child-process/user-command.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 import { duration, integerIn } from '../../framework/option-parsers.js';
 import { aborted, sessionTimeoutOption } from '../../framework/own-session.js';
@@ -11,8 +12,6 @@ import { UsageError } from '../../output/explain-error.js';
 import type { Output } from '../../output/output.js';
 import { applyQuiet, FENCING_TOKEN_VARIABLE, quietOption, runFenced } from '../locks/held-command.js';
 import { pathOption } from './schedules-commands.js';
-
-type Options = Readonly<Record<string, unknown>>;
 
 const HOUR_MS = 3_600_000;
 const DAY_MS = 24 * HOUR_MS;
@@ -23,8 +22,39 @@ const DAY_MS = 24 * HOUR_MS;
  */
 const DRAIN_TIMEOUT_MS = HOUR_MS;
 
+const scheduleOptions = [
+  {
+    flags: '--cron <expression>',
+    summary: 'minute, hour, day, month and weekday; seconds may come first (required)',
+  },
+  { flags: '--time-zone <zone>', summary: 'the IANA time zone of the expression (default: UTC)' },
+  {
+    flags: '--catch-up <duration>',
+    summary: 'start no run or retry later than this after its time (default: no limit)',
+    parse: duration('--catch-up', Number.MAX_SAFE_INTEGER, 1_000),
+  },
+  {
+    flags: '--attempts <n>',
+    summary: 'how often a run is tried before it has failed (default: 3)',
+    parse: integerIn('--attempts', 1, 1_000),
+  },
+  {
+    flags: '--retry-delay <duration>',
+    summary: 'the delay before the first retry, which doubles up to 1h (default: 5s)',
+    parse: duration('--retry-delay', HOUR_MS, 0),
+  },
+  {
+    flags: '--run-timeout <duration>',
+    summary: 'kill the command after this time, as a failed attempt (default: never)',
+    parse: duration('--run-timeout', 24 * DAY_MS),
+  },
+  pathOption,
+  quietOption,
+  sessionTimeoutOption,
+] as const satisfies readonly OptionSpec[];
+
 /** `schedule`: makes this process an instance of a job that runs a command. */
-export const scheduleCommand: CommandSpec = {
+export const scheduleCommand: CommandSpec = defineCommand({
   name: 'schedule',
   args: '<name> <command...>',
   summary: 'run a command at the times of a cron expression, on one of several machines',
@@ -39,36 +69,7 @@ export const scheduleCommand: CommandSpec = {
     'schedule report --cron @daily --time-zone Europe/Berlin -- ./report.sh',
   ],
   argTypes: ['text', 'program'],
-  options: [
-    {
-      flags: '--cron <expression>',
-      summary: 'minute, hour, day, month and weekday; seconds may come first (required)',
-    },
-    { flags: '--time-zone <zone>', summary: 'the IANA time zone of the expression (default: UTC)' },
-    {
-      flags: '--catch-up <duration>',
-      summary: 'start no run or retry later than this after its time (default: no limit)',
-      parse: duration('--catch-up', Number.MAX_SAFE_INTEGER, 1_000),
-    },
-    {
-      flags: '--attempts <n>',
-      summary: 'how often a run is tried before it has failed (default: 3)',
-      parse: integerIn('--attempts', 1, 1_000),
-    },
-    {
-      flags: '--retry-delay <duration>',
-      summary: 'the delay before the first retry, which doubles up to 1h (default: 5s)',
-      parse: duration('--retry-delay', HOUR_MS, 0),
-    },
-    {
-      flags: '--run-timeout <duration>',
-      summary: 'kill the command after this time, as a failed attempt (default: never)',
-      parse: duration('--run-timeout', 24 * DAY_MS),
-    },
-    pathOption,
-    quietOption,
-    sessionTimeoutOption,
-  ],
+  options: scheduleOptions,
   run: async (given, [name = '', ...words], options) => {
     const context = applyQuiet(given, options);
     const { connection, output, signal } = context;
@@ -89,9 +90,9 @@ export const scheduleCommand: CommandSpec = {
     );
     await aborted(signal);
   },
-};
+});
 
-function toScheduleOptions(options: Options): ScheduleOptions {
+function toScheduleOptions(options: OptionValues<typeof scheduleOptions>): ScheduleOptions {
   if (options.cron === undefined)
     throw new UsageError(
       '`schedule` needs --cron',
@@ -106,7 +107,7 @@ function toScheduleOptions(options: Options): ScheduleOptions {
     timeoutMs: options.runTimeout,
     sessionTimeoutMs: options.sessionTimeout,
     path: options.path,
-  } as ScheduleOptions;
+  };
 }
 
 /** Failed attempts and outages reach only the client's logger, and --quiet must not hide them. */

@@ -1,5 +1,6 @@
 import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { showName } from '../../output/bytes.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
@@ -7,17 +8,20 @@ import { formatJob, formatJobs, formatProblems, jsonJob } from '../../output/job
 import type { Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 
-type Options = Readonly<Record<string, unknown>>;
-
-export const pathOption: OptionSpec = {
+export const pathOption = {
   flags: '--path <path>',
   summary: 'the parent znode of the jobs (default: /schedules)',
   type: 'znode',
-};
+} as const satisfies OptionSpec;
+
+const showOptions = [
+  { flags: '--check', summary: 'print only problems; exit with 1 if there is one, or if no job is found' },
+  pathOption,
+] as const satisfies readonly OptionSpec[];
 
 /** The commands that show and control the scheduled jobs of all clients. */
 export const schedulesCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'schedules',
     args: '[name]',
     summary: 'show the scheduled jobs, or one with its instances and recent runs',
@@ -26,12 +30,9 @@ export const schedulesCommands: readonly CommandSpec[] = [
       'problem if it has failed, is overdue, has no instance or has a damaged record. With --json, ' +
       "each job is one line with the fields of the SDK's JobStatus, and a list ends with a summary.",
     examples: ['schedules', 'schedules backup', 'schedules --check'],
-    options: [
-      { flags: '--check', summary: 'print only problems; exit with 1 if there is one, or if no job is found' },
-      pathOption,
-    ],
+    options: showOptions,
     run: show,
-  },
+  }),
   action('run', 'runNow', (name) => `requested a run of ${name}: it starts as soon as an instance can run it`, {
     summary: 'run a job now, even if it is paused',
     teaches:
@@ -55,7 +56,7 @@ function action(
   help: Pick<CommandSpec, 'summary' | 'teaches'>,
 ): CommandSpec {
   const command = `schedules ${word}`;
-  return {
+  return defineCommand({
     ...help,
     name: command,
     args: '<name>',
@@ -64,20 +65,23 @@ function action(
     unknownHint: 'Look at the job with `schedules NAME` before you repeat the command.',
     run: async (context, [name = ''], options) => {
       // The parent command accepts --check, which a user of `apply` may take for a dry run.
-      if (options.check === true)
-        throw new UsageError(`\`${command}\` has no --check`, 'Use `schedules NAME --check`.');
+      if ('check' in options) throw new UsageError(`\`${command}\` has no --check`, 'Use `schedules NAME --check`.');
       const schedules = await schedulesOf(context, options);
       await schedules[method](name, callOptions(context));
       context.output.answer({ command, name }, () => describe(showName(name)));
     },
-  };
+  });
 }
 
-async function schedulesOf({ connection }: Context, options: Options): Promise<Schedules> {
-  return new Schedules(await connection.client(), options.path as string | undefined);
+async function schedulesOf({ connection }: Context, options: OptionValues<[typeof pathOption]>): Promise<Schedules> {
+  return new Schedules(await connection.client(), options.path);
 }
 
-async function show(context: Context, [name]: readonly string[], options: Options): Promise<number> {
+async function show(
+  context: Context,
+  [name]: readonly string[],
+  options: OptionValues<typeof showOptions>,
+): Promise<number> {
   const { output } = context;
   const isCheck = options.check === true;
   // A closed standard output ends the process with this code. The result of `main` replaces it.

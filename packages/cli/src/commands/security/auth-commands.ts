@@ -4,8 +4,17 @@ import { showLines } from '../../output/bytes.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { newToken } from '../../secrets/new-token.js';
 import { noteRepository } from '../../secrets/note-repository.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
+
+const tokenOptions = [
+  {
+    flags: '--out <file>',
+    type: 'file',
+    summary: 'write the token to a new file that only you can read (default: print it)',
+  },
+] as const satisfies readonly OptionSpec[];
 
 /** The authentication commands. */
 export const authCommands: readonly CommandSpec[] = [
@@ -20,7 +29,7 @@ export const authCommands: readonly CommandSpec[] = [
     examples: ['whoami'],
     run: whoami,
   },
-  {
+  defineCommand({
     name: 'auth token',
     args: '<caller>',
     summary: 'generate a bearer token, and print its entry for the policy',
@@ -28,16 +37,10 @@ export const authCommands: readonly CommandSpec[] = [
       'This command does not contact a server. The token has 256 random bits. The policy stores ' +
       'only its SHA-256 hash, so the policy file is not a secret. The token is valid from when ' +
       'the servers load its entry until you remove the entry.',
-    options: [
-      {
-        flags: '--out <file>',
-        type: 'file',
-        summary: 'write the token to a new file that only you can read (default: print it)',
-      },
-    ],
+    options: tokenOptions,
     examples: ['auth token deploy --out deploy.token'],
     run: makeToken,
-  },
+  }),
 ];
 
 async function whoami(context: Context): Promise<void> {
@@ -76,14 +79,14 @@ function rightsOf({ caller, grants, clusterRights, policyDigest, policyEnforced 
 async function makeToken(
   { output }: Context,
   [caller = '']: readonly string[],
-  options: Readonly<Record<string, unknown>>,
+  options: OptionValues<typeof tokenOptions>,
 ): Promise<void> {
   if (!/^[A-Za-z0-9][\w.-]{0,63}$/.test(caller) || caller === 'anyone') {
     const hint =
       'Use up to 64 characters from A-Z a-z 0-9 . _ -, starting with a letter or digit. "anyone" is reserved.';
     throw new UsageError(`"${caller}" is not a valid caller name`, hint);
   }
-  const file = options['out'] as string | undefined;
+  const file = options.out;
   const { token, hash } = newToken();
   // Quote names that YAML would parse as a number, boolean or null.
   const key = /^(?:\d.*|true|false|null)$/i.test(caller) ? `"${caller}"` : caller;

@@ -14,38 +14,54 @@ import { showName } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
 import { renewClusterCertificate, writeClusterSecrets } from '../../secrets/cluster-secrets.js';
 import { noteRepository } from '../../secrets/note-repository.js';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
 
-type Options = Readonly<Record<string, unknown>>;
-
 const CALLER_NAME = /^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/;
 
-const daysFlag = (days: number): OptionSpec => ({
-  flags: '--days <n>',
-  summary: `validity period in days (default: ${days})`,
-  parse: integerIn('--days', 1, 36_500),
-});
+const daysFlag = (days: number) =>
+  ({
+    flags: '--days <n>',
+    summary: `validity period in days (default: ${days})`,
+    parse: integerIn('--days', 1, 36_500),
+  }) as const satisfies OptionSpec;
 
-const writeFlags = (days: number): OptionSpec[] => [
-  { flags: '--out <directory>', type: 'directory', summary: 'output directory (default: the current directory)' },
-  daysFlag(days),
-  { flags: '--force', summary: 'overwrite existing files' },
-];
+const writeFlags = (days: number) =>
+  [
+    { flags: '--out <directory>', type: 'directory', summary: 'output directory (default: the current directory)' },
+    daysFlag(days),
+    { flags: '--force', summary: 'overwrite existing files' },
+  ] as const satisfies readonly OptionSpec[];
 
-const signedFlags: readonly OptionSpec[] = [
+const signedFlags = [
   {
     flags: '--authority <directory>',
     type: 'directory',
     summary: "directory of ca.pem and ca.key (default: --out, the current directory, or the local cluster's)",
   },
   ...writeFlags(365),
-];
+] as const satisfies readonly OptionSpec[];
+
+const clusterFlags = [
+  {
+    flags: '--out <directory>',
+    type: 'directory',
+    summary: "output directory for the servers' files (default: secrets)",
+  },
+  {
+    flags: '--authority <directory>',
+    type: 'directory',
+    summary: 'directory of ca.key (default: authority, next to --out)',
+  },
+  daysFlag(365),
+  { flags: '--renew', summary: 'replace only the certificate and its key; keeps the old names if none are given' },
+] as const satisfies readonly OptionSpec[];
 
 /** The commands that make and show certificates. They need no server. */
 export const certCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'cert ca',
     summary: 'create a CA: the certificate ca.pem and the signing key ca.key',
     examples: ['cert ca', 'cert ca --out certs'],
@@ -56,8 +72,8 @@ export const certCommands: readonly CommandSpec[] = [
       output.note('keep ca.key secret: it can sign a certificate for any identity, and servers do not need it');
       noteRepository(output, files.keyFile);
     }),
-  },
-  {
+  }),
+  defineCommand({
     name: 'cert server',
     args: '<names...>',
     summary: 'create a server certificate for the given host names and IP addresses',
@@ -72,16 +88,16 @@ export const certCommands: readonly CommandSpec[] = [
       );
       noteRepository(context.output, files.keyFile);
     }),
-  },
-  {
+  }),
+  defineCommand({
     name: 'cert client',
     args: '<caller>',
     summary: 'create a client certificate, and print its entry for the policy',
     examples: ['cert client billing'],
     options: signedFlags,
     run: explained(client),
-  },
-  {
+  }),
+  defineCommand({
     name: 'cert cluster',
     args: '[names...]',
     summary: 'create everything that servers need: certificate, peer secret, policy and tokens',
@@ -91,22 +107,9 @@ export const certCommands: readonly CommandSpec[] = [
       'key is written to a separate directory, which servers do not need. If that directory ' +
       'already has a CA, it is reused.',
     examples: ['cert cluster db1.example db2.example db3.example localhost', 'cert cluster --renew'],
-    options: [
-      {
-        flags: '--out <directory>',
-        type: 'directory',
-        summary: "output directory for the servers' files (default: secrets)",
-      },
-      {
-        flags: '--authority <directory>',
-        type: 'directory',
-        summary: 'directory of ca.key (default: authority, next to --out)',
-      },
-      daysFlag(365),
-      { flags: '--renew', summary: 'replace only the certificate and its key; keeps the old names if none are given' },
-    ],
+    options: clusterFlags,
     run: explained(cluster),
-  },
+  }),
   {
     name: 'cert show',
     args: '<file>',
@@ -117,7 +120,11 @@ export const certCommands: readonly CommandSpec[] = [
   },
 ];
 
-async function client(context: Context, [caller = '']: readonly string[], options: Options): Promise<void> {
+async function client(
+  context: Context,
+  [caller = '']: readonly string[],
+  options: OptionValues<typeof signedFlags>,
+): Promise<void> {
   if (!CALLER_NAME.test(caller) || caller === 'anyone') {
     const hint = 'Use up to 64 letters, digits, dots, dashes and underscores. "anyone" is reserved.';
     throw new UsageError(`${JSON.stringify(caller)} is not a valid caller name`, hint);
@@ -134,16 +141,12 @@ async function client(context: Context, [caller = '']: readonly string[], option
   noteRepository(context.output, files.keyFile);
 }
 
-async function cluster({ output }: Context, names: readonly string[], options: Options): Promise<void> {
-  const {
-    out: folder = 'secrets',
-    authority = join(folder, '..', 'authority'),
-    days,
-  } = options as {
-    out?: string;
-    authority?: string;
-    days?: number;
-  };
+async function cluster(
+  { output }: Context,
+  names: readonly string[],
+  options: OptionValues<typeof clusterFlags>,
+): Promise<void> {
+  const { out: folder = 'secrets', authority = join(folder, '..', 'authority'), days } = options;
   const write = options.renew === true ? renewClusterCertificate : writeClusterSecrets;
   const files = await write({ folder, authorityFolder: authority, names, days });
   const [certificate] = await describeCertificates(join(folder, 'server.pem'));
@@ -178,11 +181,14 @@ async function show({ output }: Context, [file = '']: readonly string[]): Promis
   }
 }
 
-function writeOptionsOf({ out = '.', days, force }: Options): WriteOptions {
-  return { folder: out as string, days: days as number | undefined, force: force === true };
+function writeOptionsOf({ out = '.', days, force }: OptionValues<ReturnType<typeof writeFlags>>): WriteOptions {
+  return { folder: out, days: days, force: force === true };
 }
 
-async function findAuthority({ connection }: Context, options: Options): Promise<CertificateFiles> {
+async function findAuthority(
+  { connection }: Context,
+  options: OptionValues<typeof signedFlags>,
+): Promise<CertificateFiles> {
   if (typeof options.authority === 'string') return authorityFilesIn(options.authority);
   const folders = [writeOptionsOf(options).folder, '.', join(await connection.folder(), TLS_FOLDER)];
   const found = folders.map(authorityFilesIn).find(({ keyFile }) => existsSync(keyFile));
@@ -197,7 +203,7 @@ function wrote({ certFile, keyFile }: CertificateFiles, authority?: CertificateF
   return `wrote ${certFile} and ${keyFile}${authority ? `\nsigned by ${authority.certFile}` : ''}`;
 }
 
-function explained(run: CommandSpec['run']): CommandSpec['run'] {
+function explained<Call extends unknown[]>(run: (...call: Call) => Promise<void>): (...call: Call) => Promise<void> {
   return (...call) =>
     run(...call).catch((error: unknown) => {
       throw error instanceof CertificateError ? new UsageError(error.message, error.hint) : error;

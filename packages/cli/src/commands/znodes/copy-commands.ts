@@ -1,5 +1,6 @@
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { resolvePath } from '../../framework/znode-paths.js';
 import { showName } from '../../output/bytes.js';
@@ -7,23 +8,22 @@ import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, nameOf, toAbsolute } from '../../transfer/entry.js';
 import { refused } from '../../transfer/errors.js';
-import { dropAcls } from './import-commands.js';
 import { plan, type Step } from '../../transfer/plan.js';
 import { readSubtree, requirePath, Source } from '../../transfer/read-source.js';
 import { withSequences } from '../../transfer/sequences.js';
 import { RESUME_HINT, runPlan, type Totals } from '../../transfer/run-plan.js';
+import { copyOptions } from '../../transfer/transfer-options.js';
 
-type Options = Readonly<Record<string, unknown>>;
+const moveOptions = [
+  ...copyOptions,
+  { flags: '--drop-quotas', summary: 'move znodes that have a quota, which is lost' },
+] as const satisfies readonly OptionSpec[];
 
-const sharedOptions: readonly OptionSpec[] = [
-  { flags: '--overwrite', summary: 'merge into an existing subtree, and replace the values that differ' },
-  { flags: '--dry-run', summary: 'list the changes, and change nothing' },
-  dropAcls,
-];
+type Options = OptionValues<typeof moveOptions>;
 
 /** `cp` and `mv`. */
 export const copyCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'cp',
     args: '<from> <to>',
     argTypes: ['znode', 'znode'],
@@ -35,10 +35,10 @@ export const copyCommands: readonly CommandSpec[] = [
       'repeated if it stops.',
     examples: ['cp /app /staging/app', 'cp /staging/app /app --overwrite'],
     isWrite: true,
-    options: sharedOptions,
+    options: copyOptions,
     run: (context, [from = '', to = ''], options) => copy(context, 'cp', from, to, options),
-  },
-  {
+  }),
+  defineCommand({
     name: 'mv',
     args: '<from> <to>',
     argTypes: ['unresolvedZnode', 'znode'],
@@ -50,10 +50,10 @@ export const copyCommands: readonly CommandSpec[] = [
       'deletions. A subtree with ephemeral znodes cannot be moved.',
     examples: ['mv /app/old /app/new'],
     isWrite: true,
-    options: [...sharedOptions, { flags: '--drop-quotas', summary: 'move znodes that have a quota, which is lost' }],
+    options: moveOptions,
     run: (context, [from = '', to = ''], options) =>
       copy(context, 'mv', resolvePath(context, from, { isWrite: true, isDelete: true }), to, options),
-  },
+  }),
 ];
 
 async function copy(

@@ -4,14 +4,15 @@ import { UsageError } from '../../output/explain-error.js';
 import { hasSyntax, loadSyntaxCheck } from '../../transfer/check-syntax.js';
 import { showNotes } from '../../transfer/report.js';
 import type { OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import type { Context } from '../../framework/context.js';
 
 /** The `--from-file` option of commands that store data. */
-export const fromFile: OptionSpec = {
+export const fromFile = {
   flags: '--from-file <file>',
   type: 'file',
   summary: 'read the data from a file, byte for byte; - is standard input',
-};
+} as const satisfies OptionSpec;
 
 /** Larger than any cluster's value limit. Reading stops here, to limit memory use. */
 const DATA_BYTES_MAX = 64 * 1024 * 1024;
@@ -26,7 +27,7 @@ export async function readData(
   context: Context,
   path: string,
   word: string | undefined,
-  { fromFile: file }: Readonly<Record<string, unknown>>,
+  { fromFile: file }: OptionValues<[typeof fromFile]>,
 ): Promise<Uint8Array | string | undefined> {
   if (typeof file === 'string' && word !== undefined)
     throw new UsageError('the data is given twice', 'Pass it either as an argument or with --from-file.');

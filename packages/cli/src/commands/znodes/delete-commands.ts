@@ -2,18 +2,25 @@ import { type Client, type ConditionalWriteOptions, isZklError } from '@zkl/clie
 import { showName } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
 import { countOf } from '../../output/stat.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { ephemeralWarnings } from './ephemeral-warnings.js';
 import { attribution } from './register-commands.js';
 import { conditionOptions, toCondition } from './tree-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
 
-type Options = Readonly<Record<string, unknown>>;
+const rmOptions = [
+  { flags: '-r, --recursive', summary: 'also delete all descendants' },
+  { flags: '-R', summary: 'the same as -r' },
+  { flags: '-f, --force', summary: 'ignore paths that do not exist' },
+] as const satisfies readonly OptionSpec[];
+
+type Options = OptionValues<typeof rmOptions> & OptionValues<typeof conditionOptions>;
 
 /** `delete`, and `rm` with the options of the Unix command. */
 export const deleteCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'delete',
     args: '<path>',
     summary: 'delete a znode, or a whole subtree',
@@ -26,8 +33,8 @@ export const deleteCommands: readonly CommandSpec[] = [
     isWrite: true,
     options: [{ flags: '-R, --recursive', summary: 'also delete all descendants' }, ...conditionOptions],
     run: (context, args, options) => remove(context, 'delete', args, options),
-  },
-  {
+  }),
+  defineCommand({
     name: 'rm',
     args: '<paths...>',
     summary: 'delete znodes or subtrees: all of them, or none',
@@ -37,13 +44,9 @@ export const deleteCommands: readonly CommandSpec[] = [
     examples: ['rm /app/config', 'rm -r /app', 'rm -rf /cache /queue'],
     argTypes: ['unresolvedZnode'],
     isWrite: true,
-    options: [
-      { flags: '-r, --recursive', summary: 'also delete all descendants' },
-      { flags: '-R', summary: 'the same as -r' },
-      { flags: '-f, --force', summary: 'ignore paths that do not exist' },
-    ],
+    options: rmOptions,
     run: (context, args, options) => remove(context, 'rm', args, options),
-  },
+  }),
 ];
 
 async function remove(context: Context, command: string, typed: readonly string[], options: Options): Promise<void> {

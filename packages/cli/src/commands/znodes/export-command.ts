@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
 import { renameFile } from '@zkl/client-sdk/backup';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { answer, type Context } from '../../framework/context.js';
 import { zxid } from '../../framework/option-parsers.js';
 import { showName } from '../../output/bytes.js';
@@ -15,8 +16,25 @@ import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.j
 import { exportText } from '../../transfer/write-export.js';
 import { limitGarbage } from './limit-garbage.js';
 
+const exportOptions = [
+  { flags: '--at <zxid>', summary: 'export the state at this zxid or, with --from, at this time' },
+  {
+    flags: '--from <backup>',
+    type: 'file',
+    summary: 'read a backup file or a directory of `backup follow` instead of the cluster',
+  },
+  { flags: '--all-counters', summary: 'also keep the sequence counters of znodes that have no sequential child now' },
+  {
+    flags: '--to-file <file>',
+    type: 'file',
+    summary: 'write to this file, which is replaced only if the export succeeds; default: standard output',
+  },
+] as const satisfies readonly OptionSpec[];
+
+type Options = OptionValues<typeof exportOptions>;
+
 /** `export`: a subtree as JSON. */
-export const exportCommand: CommandSpec = {
+export const exportCommand: CommandSpec = defineCommand({
   name: 'export',
   args: '<path>',
   argTypes: ['znode'],
@@ -31,29 +49,9 @@ export const exportCommand: CommandSpec = {
     'export /app --at 1:42 --all-counters --to-file app.json',
     'export /app --from followed --at 2026-03-14T09:30Z --all-counters',
   ],
-  options: [
-    { flags: '--at <zxid>', summary: 'export the state at this zxid or, with --from, at this time' },
-    {
-      flags: '--from <backup>',
-      type: 'file',
-      summary: 'read a backup file or a directory of `backup follow` instead of the cluster',
-    },
-    { flags: '--all-counters', summary: 'also keep the sequence counters of znodes that have no sequential child now' },
-    {
-      flags: '--to-file <file>',
-      type: 'file',
-      summary: 'write to this file, which is replaced only if the export succeeds; default: standard output',
-    },
-  ],
+  options: exportOptions,
   run: (context, [path = ''], options) => exportSubtree(context, path, options),
-};
-
-interface Options {
-  readonly at?: string;
-  readonly from?: string;
-  readonly toFile?: string;
-  readonly allCounters?: boolean;
-}
+});
 
 async function readSource(context: Context, path: string, { at, from }: Options): Promise<Source> {
   if (from !== undefined) {

@@ -4,17 +4,33 @@ import { UsageError } from '../../output/explain-error.js';
 import { jsonStat } from '../../output/stat.js';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
 import { historyPath, loadHistory } from '../../shell/history-file.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
 import { showBackupHistory } from './backup-history.js';
 import { readOptions, toReadOptions } from './register-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
 
-type Options = Readonly<Record<string, unknown>>;
+const historyOptions = [
+  {
+    flags: '--limit <n>',
+    summary: 'maximum number of versions (default: 100)',
+    parse: integerIn('--limit', 1, 10_000),
+  },
+  {
+    flags: '--from <directory>',
+    type: 'directory',
+    summary: 'read a directory of `backup follow` instead of the cluster',
+  },
+  { flags: '--since <zxid|time>', summary: 'with --from: start at the versions that were current then' },
+  { flags: '-R, --recursive', summary: 'with --from: also show the changes below the path' },
+  { flags: '--hide-values', summary: 'leave out the values, as for secrets' },
+  ...readOptions,
+] as const satisfies readonly OptionSpec[];
 
 /** `history`: earlier values of a znode, or recent shell commands. */
-export const historyCommand: CommandSpec = {
+export const historyCommand: CommandSpec = defineCommand({
   name: 'history',
   args: '[path]',
   summary:
@@ -29,31 +45,20 @@ export const historyCommand: CommandSpec = {
     'version in full, `set --from-zxid` restores it, and `export --at` a whole subtree.',
   examples: ['history /app/config', 'history /app -R --from followed --since 2026-03-14T09:30Z', 'history 10'],
   argTypes: ['unresolvedZnode'],
-  options: [
-    {
-      flags: '--limit <n>',
-      summary: 'maximum number of versions (default: 100)',
-      parse: integerIn('--limit', 1, 10_000),
-    },
-    {
-      flags: '--from <directory>',
-      type: 'directory',
-      summary: 'read a directory of `backup follow` instead of the cluster',
-    },
-    { flags: '--since <zxid|time>', summary: 'with --from: start at the versions that were current then' },
-    { flags: '-R, --recursive', summary: 'with --from: also show the changes below the path' },
-    { flags: '--hide-values', summary: 'leave out the values, as for secrets' },
-    ...readOptions,
-  ],
+  options: historyOptions,
   run: async (context, [what = '20'], options) =>
     what.startsWith('/') || (context.shell && !/^-?\d+$/.test(what))
       ? showVersions(context, resolvePath(context, what), options)
       : showLines(context, what),
-};
+});
 
-async function showVersions(context: Context, path: string, options: Options): Promise<void> {
+async function showVersions(
+  context: Context,
+  path: string,
+  options: OptionValues<typeof historyOptions>,
+): Promise<void> {
   const { connection, output } = context;
-  const { from, since, recursive } = options as { from?: string; since?: string; recursive?: boolean };
+  const { from, since, recursive } = options;
   const hideValues = options.hideValues === true;
   if (from !== undefined && options.limit !== undefined)
     throw new UsageError('--limit does not work with --from', 'Use --since, or pipe the output to tail.');
@@ -61,7 +66,7 @@ async function showVersions(context: Context, path: string, options: Options): P
   if (since !== undefined || recursive === true)
     throw new UsageError('--since and --recursive require --from', 'Name a directory of `backup follow` with --from.');
   const client = await connection.client();
-  const limit = options.limit as number | undefined;
+  const limit = options.limit;
   const found = await client.history(path, { ...toReadOptions(options), limit, ...callOptions(context) });
   const { versions, more, rememberedAfter } = found;
   for (const version of versions)

@@ -1,8 +1,9 @@
 import { createReadStream } from 'node:fs';
 import { addAbortSignal, type Readable } from 'node:stream';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
-import { glob, integerIn, zxid } from '../../framework/option-parsers.js';
+import { glob } from '../../framework/option-parsers.js';
 import { showName } from '../../output/bytes.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
@@ -19,43 +20,28 @@ import { RESUME_HINT, runPlan } from '../../transfer/run-plan.js';
 import { withSequences } from '../../transfer/sequences.js';
 import type { Snapshot } from '../../transfer/snapshot.js';
 import { changed } from '../../transfer/write-changes.js';
+import { dropAcls, synchronizeOptions, type TransferOptions } from '../../transfer/transfer-options.js';
 
-type Options = Readonly<Record<string, unknown>>;
+const importOptions = [
+  { flags: '--from-file <file>', type: 'file', summary: 'read the export from this file' },
+  ...synchronizeOptions,
+  dropAcls,
+] as const satisfies readonly OptionSpec[];
 
-export const dropAcls: OptionSpec = {
-  flags: '--drop-acls',
-  summary: 'copy znodes that have a ZooKeeper ACL, although the copies will have none',
-};
-
-const sharedOptions: readonly OptionSpec[] = [
-  { flags: '--dry-run', summary: 'print the differences, and change nothing' },
-  { flags: '--check', summary: 'like --dry-run, but exit with 4 if there are differences' },
-  { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },
+const applyOptions = [
+  ...synchronizeOptions,
+  { flags: '--text', summary: 'store text files as UTF-8 with LF, without a byte-order mark or a final newline' },
+  { flags: '--all', summary: 'include hidden files and editor backups, but not .git' },
   {
-    flags: '--strict',
-    summary: 'fail on a syntax error in *.json, *.yaml or *.yml, and on a file that git ignores; default: a note',
+    flags: '--exclude <pattern>',
+    summary: 'leave out files of this name, or with a slash this path, and never prune their znodes; repeatable',
+    parse: (text: string, previous: readonly RegExp[] = []) => [...previous, ...excludePatterns(text)],
   },
-  { flags: '--prune', summary: 'also delete the znodes that the input does not have, except ephemeral ones' },
-  {
-    flags: '--max-delete <n>',
-    summary: 'change nothing if --prune would delete or clear more znodes than this',
-    parse: integerIn('--max-delete', 0, 2 ** 31),
-  },
-  {
-    flags: '--force',
-    summary: 'prune even at /, or with no value in common with the subtree; accept names that look the same',
-  },
-  {
-    flags: '--base <zxid>',
-    summary:
-      'apply the differences that a dry run showed at this zxid, and fail if their znodes have changed; with --prune, if any has',
-    parse: zxid,
-  },
-];
+] as const satisfies readonly OptionSpec[];
 
 /** `import` and `apply`, which make a subtree match an export or a directory. */
 export const importCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'import',
     args: '<path>',
     argTypes: ['znode'],
@@ -66,14 +52,10 @@ export const importCommands: readonly CommandSpec[] = [
       'says that it is not atomic, and can be repeated if it stops.',
     examples: ['import /app --from-file app.json', 'import /app --from-file app.json --prune --dry-run'],
     isWrite: true,
-    options: [
-      { flags: '--from-file <file>', type: 'file', summary: 'read the export from this file' },
-      ...sharedOptions,
-      dropAcls,
-    ],
+    options: importOptions,
     run: (context, [path = ''], options) => importExport(context, path, options),
-  },
-  {
+  }),
+  defineCommand({
     name: 'apply',
     args: '<directory> <path>',
     argTypes: ['directory', 'znode'],
@@ -85,23 +67,18 @@ export const importCommands: readonly CommandSpec[] = [
       'comparison. Up to 512 changes and 4 MiB are one transaction.',
     examples: ['apply config /app --dry-run', 'apply config /app --prune --text'],
     isWrite: true,
-    options: [
-      ...sharedOptions,
-      { flags: '--text', summary: 'store text files as UTF-8 with LF, without a byte-order mark or a final newline' },
-      { flags: '--all', summary: 'include hidden files and editor backups, but not .git' },
-      {
-        flags: '--exclude <pattern>',
-        summary: 'leave out files of this name, or with a slash this path, and never prune their znodes; repeatable',
-        parse: (text, previous = []) => [...(previous as RegExp[]), ...excludePatterns(text)],
-      },
-    ],
+    options: applyOptions,
     run: (context, [directory = '', path = ''], options) => applyDirectory(context, directory, path, options),
-  },
+  }),
 ];
 
-async function importExport(context: Context, root: string, options: Options): Promise<number> {
+async function importExport(
+  context: Context,
+  root: string,
+  options: OptionValues<typeof importOptions>,
+): Promise<number> {
   const beganMs = performance.now();
-  const file = options.fromFile === '-' ? undefined : (options.fromFile as string | undefined);
+  const file = options.fromFile === '-' ? undefined : options.fromFile;
   if (file === undefined && (context.shell || (process.stdin.isTTY && options.fromFile === undefined))) {
     const outside = context.shell ? '' : ', or redirect it: zkl import /app < app.json';
     throw new UsageError('there is no export to read', `Name its file with --from-file${outside}.`);
@@ -125,9 +102,14 @@ async function* chunksOf(input: Readable, name: string): AsyncGenerator<Uint8Arr
   }
 }
 
-async function applyDirectory(context: Context, directory: string, root: string, options: Options): Promise<number> {
+async function applyDirectory(
+  context: Context,
+  directory: string,
+  root: string,
+  options: OptionValues<typeof applyOptions>,
+): Promise<number> {
   const beganMs = performance.now();
-  const filter = { all: options.all === true, exclude: (options.exclude ?? []) as readonly RegExp[] };
+  const filter = { all: options.all === true, exclude: options.exclude ?? [] };
   const remarks: Partial<Record<Remark, Examples>> = {};
   using source = await readDirectory(directory, {
     ...{ root, ...filter, text: options.text === true, signal: context.signal },
@@ -179,7 +161,7 @@ interface Request {
   readonly source: Tree;
   readonly root: string;
   readonly result: JsonObject;
-  readonly options: Options;
+  readonly options: TransferOptions;
   readonly beganMs: number;
   readonly notes: readonly string[];
   readonly isProtected?: (path: string) => boolean;
@@ -187,7 +169,7 @@ interface Request {
 
 async function synchronize(context: Context, request: Request): Promise<number> {
   const { source, root, result, options, beganMs, isProtected } = request;
-  const at = options.base as bigint | undefined;
+  const at = options.base;
   const isImport = result.command === 'import';
   using destination = await readSubtree(context, root, { at, withAttributes: isImport });
   const compare = (snapshot: Snapshot): Iterable<Step> =>

@@ -3,12 +3,21 @@ import { showName } from '../../output/bytes.js';
 import type { Facts } from '../../output/facts.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf, jsonStat, listStat } from '../../output/stat.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
+const listOptions = [
+  { flags: '-R, --recursive', summary: 'list the paths of all descendants, parents first' },
+  { flags: '--stat', summary: "also show each znode's version, data length and number of children" },
+  ...readOptions,
+] as const satisfies readonly OptionSpec[];
+
+type Options = OptionValues<typeof listOptions>;
+
 /** `ls`: the children of a znode, or everything below it. */
-export const listCommand: CommandSpec = {
+export const listCommand: CommandSpec = defineCommand({
   name: 'ls',
   args: '[path]',
   summary: 'list the children of a znode, or all its descendants',
@@ -18,15 +27,9 @@ export const listCommand: CommandSpec = {
     'an atomic snapshot. For that, use a transaction or a watch from a zxid.',
   examples: ['ls /', 'ls /app --stat', 'ls -R /app'],
   argTypes: ['znode'],
-  options: [
-    { flags: '-R, --recursive', summary: 'list the paths of all descendants, parents first' },
-    { flags: '--stat', summary: "also show each znode's version, data length and number of children" },
-    ...readOptions,
-  ],
+  options: listOptions,
   run: (context, args, options) => (options.recursive ? listSubtree : listChildren)(context, args[0] ?? '/', options),
-};
-
-type Options = Readonly<Record<string, unknown>>;
+});
 
 /** Prints each page as it arrives, so that a million children need not fit in memory. */
 async function listChildren(context: Context, path: string, options: Options): Promise<void> {

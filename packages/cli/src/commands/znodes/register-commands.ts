@@ -2,12 +2,13 @@ import type { ReadOptions } from '@zkl/client-sdk';
 import { jsonValue, showValue } from '../../output/bytes.js';
 import { UsageError } from '../../output/explain-error.js';
 import { hexZxid, formatZxid } from '../../base/zxid.js';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import * as parsers from '../../framework/option-parsers.js';
 
 /** The options of every command that reads. */
-export const readOptions: readonly OptionSpec[] = [
+export const readOptions = [
   {
     flags: '--consistency <kind>',
     type: { oneOf: ['linearizable', 'local'] },
@@ -16,12 +17,12 @@ export const readOptions: readonly OptionSpec[] = [
     parse: parsers.consistency,
   },
   { flags: '--at-least <zxid>', summary: 'wait until the server has applied this zxid', parse: parsers.zxid },
-];
+] as const satisfies readonly OptionSpec[];
 
-export function toReadOptions(options: Readonly<Record<string, unknown>>): Required<ReadOptions> {
+export function toReadOptions(options: OptionValues<typeof readOptions>): Required<ReadOptions> {
   return {
-    consistency: (options.consistency as ReadOptions['consistency']) ?? 'linearizable',
-    atLeast: options.atLeast as bigint | undefined,
+    consistency: options.consistency ?? 'linearizable',
+    atLeast: options.atLeast,
   };
 }
 
@@ -74,7 +75,7 @@ export const registerCommands: readonly CommandSpec[] = [
       });
     },
   },
-  {
+  defineCommand({
     name: 'read',
     summary: 'show the value of the register',
     teaches:
@@ -104,7 +105,7 @@ export const registerCommands: readonly CommandSpec[] = [
         `${version === 0 ? '' : `written at zxid ${formatZxid(mzxid)} · `}guesses ${guesses}, hits ${hits}`,
       ]);
     },
-  },
+  }),
 ];
 
 /** Extracts the zxid, the responding server and the leader from a result. */

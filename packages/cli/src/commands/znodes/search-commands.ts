@@ -1,5 +1,6 @@
 import type { Stat } from '@zkl/client-sdk';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, type Context } from '../../framework/context.js';
 import { byteSize, duration, integerIn, glob } from '../../framework/option-parsers.js';
 import { readOptions, toReadOptions } from './register-commands.js';
@@ -12,15 +13,45 @@ import { printAll, progress } from '../../transfer/report.js';
 import { Spool } from '../../transfer/spool.js';
 import { walk, type WalkOptions } from '../../transfer/walk.js';
 
-type Options = Readonly<Record<string, unknown>>;
-
 /** What the servers count for each znode against `limits.dataBytesMax`, besides name and data. */
 const ZNODE_BYTES = 150;
 const TOP_DEFAULT = 20;
 
+const usageOptions = [
+  {
+    flags: '--depth <n>',
+    summary: 'show subtrees down to this many levels; default 1',
+    parse: integerIn('--depth', 0, 2_048),
+  },
+  {
+    flags: '--top <n>',
+    summary: `show this many of the largest; default ${TOP_DEFAULT}`,
+    parse: integerIn('--top', 1, 100_000),
+  },
+  ...readOptions,
+] as const satisfies readonly OptionSpec[];
+
+const findOptions = [
+  { flags: '--name <pattern>', summary: 'the name matches this pattern, with *, ? and [a-z]', parse: globToRegExp },
+  { flags: '--value <text>', summary: 'the data contains this text' },
+  {
+    flags: '--larger-than <size>',
+    summary: 'the data is larger than this: 500, 100k, 1M',
+    parse: byteSize('--larger-than'),
+  },
+  {
+    flags: '--older-than <duration>',
+    summary: 'the data was last written longer ago than this: 10m, 7d',
+    parse: duration('--older-than', Number.MAX_SAFE_INTEGER, 0),
+  },
+  { flags: '--ephemeral', summary: 'the znode is ephemeral' },
+  { flags: '--stat', summary: "also show each znode's version, data length and number of children" },
+  ...readOptions,
+] as const satisfies readonly OptionSpec[];
+
 /** `du` and `find`. */
 export const searchCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'du',
     args: '[path]',
     argTypes: ['znode'],
@@ -29,22 +60,10 @@ export const searchCommands: readonly CommandSpec[] = [
       `Memory is estimated as the servers do for MEMORY_FULL: names, data, and ${ZNODE_BYTES} bytes per ` +
       'znode. Each line includes all descendants. It lists every znode, but transfers no data.',
     examples: ['du', 'du /app --depth 2 --top 50'],
-    options: [
-      {
-        flags: '--depth <n>',
-        summary: 'show subtrees down to this many levels; default 1',
-        parse: integerIn('--depth', 0, 2_048),
-      },
-      {
-        flags: '--top <n>',
-        summary: `show this many of the largest; default ${TOP_DEFAULT}`,
-        parse: integerIn('--top', 1, 100_000),
-      },
-      ...readOptions,
-    ],
+    options: usageOptions,
     run: (context, [path = '/'], options) => showUsage(context, path, options),
-  },
-  {
+  }),
+  defineCommand({
     name: 'find',
     args: '[path]',
     argTypes: ['znode'],
@@ -53,32 +72,16 @@ export const searchCommands: readonly CommandSpec[] = [
       'A znode is listed if it meets all conditions. The paths are sorted, one per line. The ' +
       'result is not a snapshot: znodes that are created or deleted meanwhile may be missed.',
     examples: ['find /app --name "*.json"', 'find / --larger-than 100k --stat', 'find /jobs --older-than 30d'],
-    options: [
-      { flags: '--name <pattern>', summary: 'the name matches this pattern, with *, ? and [a-z]', parse: globToRegExp },
-      { flags: '--value <text>', summary: 'the data contains this text' },
-      {
-        flags: '--larger-than <size>',
-        summary: 'the data is larger than this: 500, 100k, 1M',
-        parse: byteSize('--larger-than'),
-      },
-      {
-        flags: '--older-than <duration>',
-        summary: 'the data was last written longer ago than this: 10m, 7d',
-        parse: duration('--older-than', Number.MAX_SAFE_INTEGER, 0),
-      },
-      { flags: '--ephemeral', summary: 'the znode is ephemeral' },
-      { flags: '--stat', summary: "also show each znode's version, data length and number of children" },
-      ...readOptions,
-    ],
+    options: findOptions,
     run: (context, [path = '/'], options) => find(context, path, options),
-  },
+  }),
 ];
 
 /** Visits a znode and its descendants. */
 async function visitAll(
   context: Context,
   root: string,
-  options: Options,
+  options: OptionValues<typeof readOptions>,
   { withData, onZnode }: Pick<WalkOptions, 'withData' | 'onZnode'>,
 ): Promise<Facts> {
   const beganMs = performance.now();
@@ -112,8 +115,8 @@ function addUsage(sum: Usage, { znodes, dataBytes, memoryBytes }: Usage): void {
   sum.memoryBytes += memoryBytes;
 }
 
-async function showUsage(context: Context, root: string, options: Options): Promise<void> {
-  const { depth = 1, top = TOP_DEFAULT } = options as { depth?: number; top?: number };
+async function showUsage(context: Context, root: string, options: OptionValues<typeof usageOptions>): Promise<void> {
+  const { depth = 1, top = TOP_DEFAULT } = options;
   using parts = new Spool<Usage>();
   let part: Usage | undefined;
   const onZnode = (path: string, { dataLength }: Stat): void => {
@@ -169,14 +172,9 @@ function formatBytes(bytes: number): string {
   return power === 0 ? `${bytes} B` : `${(bytes / 1024 ** power).toFixed(1)} ${'KMG'[power - 1]}iB`;
 }
 
-async function find(context: Context, root: string, options: Options): Promise<void> {
+async function find(context: Context, root: string, options: OptionValues<typeof findOptions>): Promise<void> {
   const { output } = context;
-  const { name, value, largerThan, olderThan } = options as {
-    name?: RegExp;
-    value?: string;
-    largerThan?: number;
-    olderThan?: number;
-  };
+  const { name, value, largerThan, olderThan } = options;
   const beforeMs = olderThan === undefined ? Infinity : Date.now() - olderThan;
   using found = new Spool<{ readonly path: string; readonly stat: Stat | undefined }>();
   let count = 0;

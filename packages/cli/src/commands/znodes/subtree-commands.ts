@@ -2,31 +2,39 @@ import type { Quota } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
 import { showName } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
 
-const bounds = [
-  ['countSoft', '--count-soft', "soft limit on znodes, including the subtree's root: servers log a warning above it"],
-  [
-    'countHard',
-    '--count-hard',
-    "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
-  ],
-  ['bytesSoft', '--bytes-soft', 'soft limit on bytes of data: servers log a warning above it'],
-  ['bytesHard', '--bytes-hard', 'hard limit on bytes of data: writes that exceed it are rejected'],
-] as const;
+const quotaOptions = [
+  {
+    flags: '--count-soft <n>',
+    summary: "soft limit on znodes, including the subtree's root: servers log a warning above it",
+    parse: integerIn('--count-soft', 0, Number.MAX_SAFE_INTEGER),
+  },
+  {
+    flags: '--count-hard <n>',
+    summary: "hard limit on znodes, including the subtree's root: writes that exceed it are rejected",
+    parse: integerIn('--count-hard', 0, Number.MAX_SAFE_INTEGER),
+  },
+  {
+    flags: '--bytes-soft <n>',
+    summary: 'soft limit on bytes of data: servers log a warning above it',
+    parse: integerIn('--bytes-soft', 0, Number.MAX_SAFE_INTEGER),
+  },
+  {
+    flags: '--bytes-hard <n>',
+    summary: 'hard limit on bytes of data: writes that exceed it are rejected',
+    parse: integerIn('--bytes-hard', 0, Number.MAX_SAFE_INTEGER),
+  },
+] as const satisfies readonly OptionSpec[];
 
-const quotaOptions: readonly OptionSpec[] = bounds.map(([, flag, summary]) => ({
-  flags: `${flag} <n>`,
-  summary,
-  parse: integerIn(flag, 0, Number.MAX_SAFE_INTEGER),
-}));
+const BOUNDS = ['countSoft', 'countHard', 'bytesSoft', 'bytesHard'] as const satisfies readonly (keyof Quota)[];
 
 /** The commands about whole subtrees. */
 export const subtreeCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'count',
     args: '<path>',
     summary: 'count the descendants of a znode',
@@ -43,8 +51,8 @@ export const subtreeCommands: readonly CommandSpec[] = [
         `${context.output.style.value(String(result.count))} ${result.count === 1 ? 'znode' : 'znodes'} below ${showName(path)}`,
       ]);
     },
-  },
-  {
+  }),
+  defineCommand({
     name: 'quota',
     args: '<path>',
     summary: 'show the quota and usage of a subtree',
@@ -66,8 +74,8 @@ export const subtreeCommands: readonly CommandSpec[] = [
       const object = { command: 'quota', path, quota: quota ? { ...quota } : null, count, bytes };
       await answer(context, facts, object, () => (quota ? showQuota(quota, count, bytes) : ['no quota']));
     },
-  },
-  {
+  }),
+  defineCommand({
     name: 'quota set',
     args: '<path>',
     summary: 'set the quota of a subtree; limits that you omit are removed',
@@ -78,8 +86,8 @@ export const subtreeCommands: readonly CommandSpec[] = [
     run: async (context, [path = ''], options) => {
       const client = await context.connection.client();
       const quota: Quota = Object.fromEntries(
-        bounds.map(([name]) => [name, options[name]]).filter(([, bound]) => bound !== undefined),
-      ) as Quota;
+        BOUNDS.flatMap((name) => (options[name] === undefined ? [] : [[name, options[name]]])),
+      );
       if (Object.keys(quota).length === 0)
         throw new UsageError(
           'no limit was given',
@@ -91,7 +99,7 @@ export const subtreeCommands: readonly CommandSpec[] = [
         `${context.output.style.good('set')} the quota of ${showName(path)}`,
       ]);
     },
-  },
+  }),
   {
     name: 'quota remove',
     args: '<path>',

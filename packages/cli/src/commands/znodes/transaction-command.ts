@@ -9,7 +9,7 @@ import type { Style } from '../../output/style.js';
 import { formatZxid } from '../../base/zxid.js';
 import { quotingNotes } from '../../input/split-words.js';
 import { showNotes } from '../../transfer/report.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, type Context, timed } from '../../framework/context.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
 import { attribution } from './register-commands.js';
@@ -26,7 +26,7 @@ import {
 const LINES_MAX = 10_000;
 
 /** `txn`: applies several writes atomically. */
-export const transactionCommand: CommandSpec = {
+export const transactionCommand: CommandSpec = defineCommand({
   name: 'txn',
   args: '[statement...]',
   summary: 'apply several writes atomically, at one zxid',
@@ -57,7 +57,7 @@ export const transactionCommand: CommandSpec = {
     if (code === undefined && session) await keepUntilInterrupted(context, session, 'keeping its ephemeral znodes');
     return code;
   },
-};
+});
 
 async function send(
   where: Calls | Context['connection'],

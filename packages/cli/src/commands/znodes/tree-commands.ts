@@ -2,9 +2,10 @@ import type { ConditionalWriteOptions } from '@zkl/client-sdk';
 import { UsageError } from '../../output/explain-error.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { briefStat, fullStat, jsonStat } from '../../output/stat.js';
-import type { CommandSpec, OptionSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import type { OptionValues } from '../../framework/option-values.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
-import { createMode } from '../../framework/create-mode.js';
+import { createMode, modeOptions } from '../../framework/create-mode.js';
 import { fromFile, readData } from './data-input.js';
 import * as parsers from '../../framework/option-parsers.js';
 import { keepUntilInterrupted, sessionTimeoutOption, useSession } from '../../framework/own-session.js';
@@ -12,7 +13,7 @@ import { attribution, readOptions, toReadOptions } from './register-commands.js'
 import { showChanges } from './watch-commands.js';
 
 /** The options of conditional writes. */
-export const conditionOptions: readonly OptionSpec[] = [
+export const conditionOptions = [
   {
     flags: '--if-mzxid <zxid>',
     summary: 'fail with BAD_VERSION unless the znode was last written at this zxid',
@@ -23,11 +24,11 @@ export const conditionOptions: readonly OptionSpec[] = [
     summary: 'fail with BAD_VERSION unless the znode has this version',
     parse: parsers.integerIn('--if-version', -1, 2 ** 31 - 1),
   },
-];
+] as const satisfies readonly OptionSpec[];
 
 /** Converts the values of {@link conditionOptions} to options of the SDK. */
-export function toCondition(options: Readonly<Record<string, unknown>>): ConditionalWriteOptions {
-  return { mzxid: options.ifMzxid as bigint | undefined, version: options.ifVersion as number | undefined };
+export function toCondition(options: OptionValues<typeof conditionOptions>): ConditionalWriteOptions {
+  return { mzxid: options.ifMzxid, version: options.ifVersion };
 }
 
 function missingData(): UsageError {
@@ -36,7 +37,7 @@ function missingData(): UsageError {
 
 /** The commands of the tree of znodes. */
 export const treeCommands: readonly CommandSpec[] = [
-  {
+  defineCommand({
     name: 'get',
     args: '<path>',
     summary: "show a znode's data and stat",
@@ -54,7 +55,7 @@ export const treeCommands: readonly CommandSpec[] = [
       { flags: '--at <zxid>', summary: 'show the znode as of this zxid', parse: parsers.zxid },
     ],
     run: async (context, [path = ''], options) => {
-      const at = options.at as bigint | undefined;
+      const at = options.at;
       if (at !== undefined && options.watch === true)
         throw new UsageError(
           '--at and --watch cannot be combined',
@@ -72,8 +73,8 @@ export const treeCommands: readonly CommandSpec[] = [
       const changes = { path, scope: 'node', from: result.zxid, data: true, count: undefined } as const;
       await showChanges(context, `get ${path} -w`, changes);
     },
-  },
-  {
+  }),
+  defineCommand({
     name: 'stat',
     args: '<path>',
     summary: 'show all metadata of a znode',
@@ -95,8 +96,8 @@ export const treeCommands: readonly CommandSpec[] = [
       const object = { command: 'stat', path, stat: jsonStat(result.stat) };
       await answer(context, facts, object, () => fullStat(result.stat));
     },
-  },
-  {
+  }),
+  defineCommand({
     name: 'create',
     args: '<path> [data]',
     summary: 'create a znode',
@@ -116,17 +117,7 @@ export const treeCommands: readonly CommandSpec[] = [
     argTypes: ['znode'],
     isWrite: true,
     options: [
-      {
-        flags: '-e, --ephemeral',
-        summary: 'delete it when the session closes: on exit from the shell, or on Ctrl-C outside a shell',
-      },
-      { flags: '-s, --sequential', summary: 'append a unique ten-digit sequence number to the name' },
-      { flags: '-c, --container', summary: 'delete it soon after its last child is deleted' },
-      {
-        flags: '--ttl <duration>',
-        summary: 'delete it when it has no children and has not been modified for this long',
-        parse: parsers.duration('--ttl', 2 ** 40 - 1),
-      },
+      ...modeOptions,
       { flags: '-p, --parents', summary: 'also create the missing parents, as persistent znodes without data' },
       { flags: '--if-absent', summary: 'succeed if the znode already exists, and leave it unchanged' },
       fromFile,
@@ -148,8 +139,8 @@ export const treeCommands: readonly CommandSpec[] = [
       ]);
       if (session) await keepUntilInterrupted(context, session, 'keeping the ephemeral znode');
     },
-  },
-  {
+  }),
+  defineCommand({
     name: 'put',
     args: '<path> [data]',
     summary: "set a znode's data, or create it with its missing parents",
@@ -172,8 +163,8 @@ export const treeCommands: readonly CommandSpec[] = [
         `${context.output.style.good(created ? 'created' : 'set')} ${showName(path)}`,
       ]);
     },
-  },
-  {
+  }),
+  defineCommand({
     name: 'set',
     args: '<path> [data]',
     summary: "replace a znode's data",
@@ -197,7 +188,7 @@ export const treeCommands: readonly CommandSpec[] = [
     ],
     run: async (context, [path = '', word], options) => {
       const given = await readData(context, path, word, options);
-      const at = options.fromZxid as bigint | undefined;
+      const at = options.fromZxid;
       if (given === undefined && at === undefined) throw missingData();
       if (given !== undefined && at !== undefined)
         throw new UsageError('the data is given twice', 'Pass either the data or --from-zxid.');
@@ -209,5 +200,5 @@ export const treeCommands: readonly CommandSpec[] = [
       const object = { command: 'set', path, stat: jsonStat(result.stat) };
       await answer(context, facts, object, () => [`${context.output.style.good('set')} ${showName(path)}`]);
     },
-  },
+  }),
 ];

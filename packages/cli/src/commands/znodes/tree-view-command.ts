@@ -2,7 +2,7 @@ import { type Child, type ChildrenOptions, type Client, isZklError } from '@zkl/
 import { showName } from '../../output/bytes.js';
 import type { Output } from '../../output/output.js';
 import { countOf, jsonStat } from '../../output/stat.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import { answer, callOptions, timed } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
 import { attribution, readOptions, toReadOptions } from './register-commands.js';
@@ -11,7 +11,7 @@ const LIMIT_DEFAULT = 1_000;
 const PAGE_SIZE_MAX = 1_000;
 
 /** `tree`: draws a subtree. */
-export const treeViewCommand: CommandSpec = {
+export const treeViewCommand: CommandSpec = defineCommand({
   name: 'tree',
   args: '[path]',
   summary: 'draw a znode and its descendants as a tree',
@@ -41,8 +41,8 @@ export const treeViewCommand: CommandSpec = {
       client: await context.connection.client(),
       output,
       call: { ...read, ...callOptions(context), withStat: true },
-      depthMax: (options.depth as number | undefined) ?? Infinity,
-      limit: (options.limit as number | undefined) ?? LIMIT_DEFAULT,
+      depthMax: options.depth ?? Infinity,
+      limit: options.limit ?? LIMIT_DEFAULT,
       shown: 0,
       isTruncated: false,
       unreadable: [],
@@ -56,7 +56,7 @@ export const treeViewCommand: CommandSpec = {
       output.style.quiet(count),
     ]);
   },
-};
+});
 
 interface Walk {
   readonly client: Client;

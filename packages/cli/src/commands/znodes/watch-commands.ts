@@ -5,14 +5,14 @@ import type { JsonObject, Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import type { Style } from '../../output/style.js';
 import { counterOf, epochOf, formatZxid, hexZxid } from '../../base/zxid.js';
-import type { CommandSpec } from '../../framework/command.js';
+import { type CommandSpec, defineCommand } from '../../framework/command.js';
 import type { Context } from '../../framework/context.js';
 import { integerIn, zxid } from '../../framework/option-parsers.js';
 import { untilStanding, type WatchRequest, workWithWatch } from './standing-watch.js';
 import { runOnChanges } from './watch-runs.js';
 
 /** `watch`: the changes of a part of the tree. */
-export const watchCommand: CommandSpec = {
+export const watchCommand: CommandSpec = defineCommand({
   name: 'watch',
   args: '<path> [command...]',
   summary: 'print changes to a znode, its children or its subtree, or run a command on each change',
@@ -59,10 +59,10 @@ export const watchCommand: CommandSpec = {
   run: async (context, [path = '', ...words], options) => {
     const request: WatchRequest = {
       path,
-      scope: (options.scope as WatchRequest['scope'] | undefined) ?? 'node',
-      from: options.from as bigint | undefined,
+      scope: options.scope ?? 'node',
+      from: options.from,
       data: options.data === true,
-      count: options.count as number | undefined,
+      count: options.count,
     };
     const restart = options.restart === true;
     if (words.length === 0 && !restart) return showChanges(context, `watch ${path}`, request);
@@ -77,7 +77,7 @@ export const watchCommand: CommandSpec = {
       runOnChanges(context, { ...request, words, restart }, ...watching),
     );
   },
-};
+});
 
 /**
  * Prints changes until `count` is reached or the watch is stopped, by `stop` in the shell or by
