@@ -3,7 +3,7 @@ import { posix } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
-import { plant } from './plant.mjs';
+import { plant, staleBugs } from './plant.mjs';
 import { PLANTED_BUGS } from './planted-bugs.mjs';
 
 const root = fileURLToPath(new URL('../../', import.meta.url));
@@ -38,11 +38,21 @@ it('planting moves no line, so that stack traces name the lines of the source', 
   }
 });
 
-it('planting a bug fails, and quotes its text, unless the source has that text exactly once', () => {
-  const [file] = files;
-  const source = readFileSync(file!, 'utf8');
-  const { text } = PLANTED_BUGS[0]!;
-  expect(() => plant(file!, source.replace(text, ''))).toThrow(text);
-  expect(() => plant(file!, source + text)).toThrow('has this 2 times');
+it('the text of each planted bug occurs exactly once in its file', () => {
+  const stale = files.flatMap((file) => staleBugs(posix.normalize(file), readFileSync(file, 'utf8')));
+  expect(stale, 'update these entries of planted-bugs.mjs').toEqual([]);
+});
+
+it.each([0, 2])('a bug whose text occurs %i times is left out, and the others are planted', (count) => {
+  const file = files[0]!;
+  const [stale, other] = PLANTED_BUGS.filter((bug) => file.endsWith(bug.file));
+  const source = stale!.text.repeat(count) + other!.text;
+  expect(staleBugs(file, source)).toContain(stale);
+  expect(staleBugs(file, source)).not.toContain(other);
+  expect(plant(file, source)).toContain("planted('");
+  expect(plant(file, source)).not.toContain(stale!.planted);
+});
+
+it('a file without planted bugs is left alone', () => {
   expect(plant(`${root}packages/consensus/src/core/zxid.ts`, '')).toBeUndefined();
 });

@@ -1,6 +1,8 @@
 import { posix } from 'node:path';
 import { PLANTED_BUGS } from './planted-bugs.mjs';
 
+/** @import { PlantedBug } from './planted-bugs.mjs' */
+
 const SOURCES = 'packages/consensus/src/';
 
 /**
@@ -14,25 +16,48 @@ function planted(bug: string): boolean {
 `;
 
 /**
- * Returns a source file's text with its planted bugs injected, or undefined if it has none.
+ * Returns a source file's text with its planted bugs injected, or undefined if it has none. A bug
+ * whose text does not occur exactly once is left out, so that all other tests can still load the
+ * file. plant.ci.test.ts names such a bug.
  *
  * @param {string} path - With forward slashes, as in a URL.
  * @param {string} source
  * @returns {string | undefined}
- * @throws {Error} If a text to replace does not occur exactly once. Update planted-bugs.mjs then.
  */
 export function plant(path, source) {
-  const bugs = PLANTED_BUGS.filter(({ file }) => path.endsWith(posix.join(SOURCES, file)));
-  if (bugs.length === 0) return undefined;
-  let result = source;
-  for (const { file, text, planted } of bugs) {
-    const parts = result.split(text);
-    if (parts.length !== 2) {
-      throw new Error(`${file} has this ${parts.length - 1} times, and planted-bugs.mjs wants it once: ${text}`);
-    }
-    result = parts.join(fitLines(planted, text.split('\n').length));
+  const bugs = bugsOf(path);
+  return bugs.length === 0 ? undefined : inject(bugs, source).code + PLANTED;
+}
+
+/**
+ * Returns the bugs that {@link plant} leaves out of this file.
+ *
+ * @param {string} path
+ * @param {string} source
+ * @returns {PlantedBug[]}
+ */
+export function staleBugs(path, source) {
+  return inject(bugsOf(path), source).stale;
+}
+
+/** @param {string} path */
+function bugsOf(path) {
+  return PLANTED_BUGS.filter(({ file }) => path.endsWith(posix.join(SOURCES, file)));
+}
+
+/**
+ * @param {readonly PlantedBug[]} bugs
+ * @param {string} source
+ */
+function inject(bugs, source) {
+  let code = source;
+  const stale = [];
+  for (const bug of bugs) {
+    const parts = code.split(bug.text);
+    if (parts.length === 2) code = parts.join(fitLines(bug.planted, bug.text.split('\n').length));
+    else stale.push(bug);
   }
-  return result + PLANTED;
+  return { code, stale };
 }
 
 /**
