@@ -310,11 +310,6 @@ export function textOf(data: Uint8Array | null): string | null {
   return data === null ? null : Buffer.from(data).toString('utf8');
 }
 
-/** Converts a zxid of the SDK to a number. */
-export function zxidOf(zxid: bigint): number {
-  return Number(zxid);
-}
-
 /** Compares results by their encoded bytes, which is what clients receive. */
 export function sameResults(a: readonly Result[], b: readonly Result[]): boolean {
   return (
