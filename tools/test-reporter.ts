@@ -1,6 +1,7 @@
 import { relative } from 'node:path';
+import type { RunnerTask } from 'vitest';
 import { DefaultReporter, type Reporter, type TestCase, type TestModule } from 'vitest/node';
-import { PLATFORM_TAGS } from './test-tiers.js';
+import { CI_TAGS, PLATFORM_TAGS } from './test-tiers.js';
 
 const SLOWEST_FILES = 10;
 
@@ -20,6 +21,34 @@ export class QuietReporter extends DefaultReporter {
   }
 }
 
+const hasCiTag = ({ tags = [] }: { readonly tags?: readonly string[] }): boolean =>
+  tags.some((tag) => CI_TAGS.includes(tag));
+
+function withoutCiTests(tasks: readonly RunnerTask[]): RunnerTask[] {
+  for (const task of tasks) if (task.type === 'suite') task.tasks = withoutCiTests(task.tasks);
+  return tasks.filter((task) => !hasCiTag(task));
+}
+
+/**
+ * The reporter of `npm test`. Vitest can leave out a single test only by skipping it. This removes
+ * the ci tier's tests from the results, also for the reporters after it, so that "skipped" always
+ * means that the machine lacks something.
+ */
+export class ShortRunReporter extends QuietReporter {
+  override onTestModuleCollected(module: TestModule): void {
+    for (const file of this.ctx.state.getFiles([module.moduleId])) file.tasks = withoutCiTests(file.tasks);
+    super.onTestModuleCollected(module);
+  }
+
+  override onTestCaseReady(test: TestCase): void {
+    if (!hasCiTag(test)) super.onTestCaseReady(test);
+  }
+
+  override onTestCaseResult(test: TestCase): void {
+    if (!hasCiTag(test)) super.onTestCaseResult(test);
+  }
+}
+
 /**
  * Ends a test run with its slowest files. With `FAIL_ON_SKIP=1` it also fails the run if any test
  * was skipped: CI installs all that the tests need, so a skip there means lost coverage. Only
@@ -28,7 +57,6 @@ export class QuietReporter extends DefaultReporter {
 export class SummaryReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[]): void {
     if (modules.length > SLOWEST_FILES) printSlowest(modules);
-    countVariants(modules);
     countPlatformSkips(modules);
     if (process.env['FAIL_ON_SKIP'] === '1') failOnSkips(modules);
   }
@@ -45,12 +73,6 @@ function printSlowest(modules: readonly TestModule[]): void {
   for (const { path, seconds } of files.sort((a, b) => b.seconds - a.seconds).slice(0, SLOWEST_FILES)) {
     console.log(`${seconds.toFixed(1).padStart(7)} s  ${path}`);
   }
-}
-
-function countVariants(modules: readonly TestModule[]): void {
-  const { length } = skippedIn(modules).filter(({ tags }) => tags.includes('variant'));
-  if (length > 0)
-    console.log(`${length} skipped tests are variants of others. ALL_VARIANTS=1 and .ci/run include them.`);
 }
 
 function countPlatformSkips(modules: readonly TestModule[]): void {

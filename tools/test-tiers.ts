@@ -13,6 +13,12 @@ export const TIERS = ['quick', 'ci', 'nightly'] as const;
 export type Tier = (typeof TIERS)[number];
 export type Project = 'unit' | 'integration' | 'isolated' | 'sources' | 'planted';
 
+/**
+ * Tags that move single tests of a quick file to the ci tier. A `variant` repeats another test with
+ * other settings, and a `slow` one takes too long for `npm test`.
+ */
+export const CI_TAGS = ['variant', 'slow'];
+
 const isWindows = process.platform === 'win32';
 
 /** Tags of tests that some systems skip. A run prints the description as the reason. */

@@ -60,7 +60,7 @@ describe('claim()', () => {
 });
 
 describe('onlyOne()', () => {
-  it('an onlyOne() job runs once per scheduled time across three different schedulers', async () => {
+  it('an onlyOne() job runs once per scheduled time across three different schedulers', { tags: 'slow' }, async () => {
     const ran: string[] = [];
     const settled: unknown[] = [];
     const jobs = ['croner', 'cron', 'node-schedule'].map((name, index) => {

@@ -78,7 +78,7 @@ describe('a client of three real servers', () => {
     }
   });
 
-  it('the client lists 5,000 children in pages, in order, each once', { tags: 'variant' }, async () => {
+  it('the client lists 5,000 children in pages, in order, each once', { tags: 'slow' }, async () => {
     await client.create('/many');
     const names = Array.from({ length: 5_000 }, (_, i) => `child-${String(i).padStart(5, '0')}`);
     // Creating this many znodes needs a long timeout on slow machines.

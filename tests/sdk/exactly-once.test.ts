@@ -48,7 +48,7 @@ it(
   },
 );
 
-it("compare-and-set increments keep an exact count through the leader's death", { tags: 'variant' }, async () => {
+it("compare-and-set increments keep an exact count through the leader's death", { tags: 'slow' }, async () => {
   await using cluster = await Cluster.start(3);
   await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });
   await client.create('/count', '0');

@@ -106,7 +106,7 @@ describe('a lock that another process holds', () => {
   );
 });
 
-it('a lock serves 50 contenders one at a time when the leader is killed', { tags: 'variant' }, async () => {
+it('a lock serves 50 contenders one at a time when the leader is killed', { tags: 'slow' }, async () => {
   await using own = await Cluster.start(3);
   await using clients = new Clients(own, 50);
   const sessions = await Promise.all(clients.all.map((each) => each.session({ timeoutMs: PATIENCE_MS })));

@@ -142,7 +142,7 @@ it('a lock keeps its order when another kind of client adds a queue entry betwee
 
 it(
   'a lock has one holder at a time among waiters that use turns and waiters that use watches',
-  { tags: 'variant' },
+  { tags: 'slow' },
   async () => {
     let holders = 0;
     const tokens: bigint[] = [];

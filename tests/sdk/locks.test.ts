@@ -137,7 +137,7 @@ describe("manual deletion of a recipe's znodes", () => {
 describe('a lock queue that is longer than one page of children', () => {
   it(
     'a long lock queue grants the lock once to each remaining waiter when waiters in the middle give up',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       const path = '/long';
       const gate = await new Lock(a, path).acquire();
@@ -171,7 +171,7 @@ describe('a lock queue that is longer than one page of children', () => {
 
   it(
     'a read-write lock admits 150 queued readers together, and then the writer behind them',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       const path = '/long-rw';
       const gate = await new Lock(a, path).acquire();
@@ -198,56 +198,52 @@ describe('a lock queue that is longer than one page of children', () => {
   );
 });
 
-it(
-  'a long queue of mixed lock types has one holder at a time while leaders are killed',
-  { tags: 'variant' },
-  async () => {
-    await using own = await Cluster.start(3);
-    const clients = Array.from({ length: 3 }, () => createClient({ endpoints: own.endpoints }));
-    const sessions = await Promise.all(clients.map((each) => each.session({ timeoutMs: 60_000 })));
-    const path = '/killed';
-    let holders = 0;
-    let most = 0;
-    const tokens: bigint[] = [];
-    const work = async ({ signal, token }: Pick<Holding, 'signal' | 'token'>): Promise<void> => {
-      most = Math.max(most, (holders += 1));
-      tokens.push(token);
-      await clients[0]!.exists(path);
-      if (signal.aborted) throw new Error('It was lost');
-      holders -= 1;
-    };
-    const hold = async (holding: Holding): Promise<void> => {
-      await work(holding);
-      await holding.release();
-    };
-    try {
-      const gate = await new Lock(sessions[0]!, path).acquire();
-      const waiting = Array.from({ length: 120 }, (_, i) => {
-        const session = sessions[i % 3]!;
-        if (i % 4 === 0) return withLock(clients[i % 3]!, path, work);
-        return (i % 4 === 1 ? new ReadWriteLock(session, path).acquireWrite() : new Lock(session, path).acquire()).then(
-          hold,
-        );
-      });
-      const all = Promise.all(waiting);
-      await until(async () => (await clients[0]!.exists(path))!.numChildren === 121);
-      await gate.release();
-      for (const served of [30, 80]) {
-        await until(() => tokens.length >= served);
-        const leader = await own.untilLeader();
-        await own.kill([leader]);
-        await (
-          await own.start(leader)
-        ).ready;
-      }
-      await all;
-    } finally {
-      await Promise.all(clients.map((each) => each.close()));
+it('a long queue of mixed lock types has one holder at a time while leaders are killed', { tags: 'slow' }, async () => {
+  await using own = await Cluster.start(3);
+  const clients = Array.from({ length: 3 }, () => createClient({ endpoints: own.endpoints }));
+  const sessions = await Promise.all(clients.map((each) => each.session({ timeoutMs: 60_000 })));
+  const path = '/killed';
+  let holders = 0;
+  let most = 0;
+  const tokens: bigint[] = [];
+  const work = async ({ signal, token }: Pick<Holding, 'signal' | 'token'>): Promise<void> => {
+    most = Math.max(most, (holders += 1));
+    tokens.push(token);
+    await clients[0]!.exists(path);
+    if (signal.aborted) throw new Error('It was lost');
+    holders -= 1;
+  };
+  const hold = async (holding: Holding): Promise<void> => {
+    await work(holding);
+    await holding.release();
+  };
+  try {
+    const gate = await new Lock(sessions[0]!, path).acquire();
+    const waiting = Array.from({ length: 120 }, (_, i) => {
+      const session = sessions[i % 3]!;
+      if (i % 4 === 0) return withLock(clients[i % 3]!, path, work);
+      return (i % 4 === 1 ? new ReadWriteLock(session, path).acquireWrite() : new Lock(session, path).acquire()).then(
+        hold,
+      );
+    });
+    const all = Promise.all(waiting);
+    await until(async () => (await clients[0]!.exists(path))!.numChildren === 121);
+    await gate.release();
+    for (const served of [30, 80]) {
+      await until(() => tokens.length >= served);
+      const leader = await own.untilLeader();
+      await own.kill([leader]);
+      await (
+        await own.start(leader)
+      ).ready;
     }
-    expect([most, tokens.length]).toEqual([1, 120]);
-    expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
-  },
-);
+    await all;
+  } finally {
+    await Promise.all(clients.map((each) => each.close()));
+  }
+  expect([most, tokens.length]).toEqual([1, 120]);
+  expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
+});
 
 it('many locks that share a signal and a session leak no listeners and cause no warning', async () => {
   const warnings: Error[] = [];

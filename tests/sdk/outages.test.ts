@@ -25,7 +25,7 @@ async function outlastCalls(client: Client): Promise<void> {
 describe.concurrent('a cluster outage that is longer than every timeout', () => {
   it(
     'recipes that outlive their sessions resume when the cluster returns from a long outage',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       // The maximum also caps the sessions that recipes open with the default timeout.
       await using cluster = await Cluster.start(3, { timing: { maxSessionTimeoutMs: SESSION_MS } });
@@ -106,7 +106,7 @@ describe.concurrent('a cluster outage that is longer than every timeout', () => 
 
   it(
     'leaderTerms ends without an error if it is aborted or its client is closed during an outage',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       const options = { endpoints: [`127.0.0.1:${await freePort()}`], timeoutMs: CALL_MS };
       await using client = createClient(options);

@@ -133,7 +133,7 @@ it('removes only a job, and only without instances', async () => {
   expect(await jobs.list()).toEqual([]);
 });
 
-it('leaves a damaged record alone, reports it, and continues after a reset', { tags: 'variant' }, async () => {
+it('leaves a damaged record alone, reports it, and continues after a reset', { tags: 'slow' }, async () => {
   const { client } = await start('a', vi.fn());
   await client.set('/schedules/job', '{"format":1,');
   await jobs.runNow('job');
@@ -143,7 +143,7 @@ it('leaves a damaged record alone, reports it, and continues after a reset', { t
   await untilOutcome('succeeded');
 });
 
-it('creates a job again whose znodes were deleted', { tags: 'variant' }, async () => {
+it('creates a job again whose znodes were deleted', { tags: 'slow' }, async () => {
   const { client } = await start('a', vi.fn());
   await client.deleteRecursive('/schedules');
   await until(async () => (await jobs.list())[0]?.nextAt);

@@ -167,7 +167,7 @@ describe('a watch', () => {
 
   it(
     "a watch delivers a burst that exceeds the server's per-client buffer, and the events after it",
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await client.create('/burst');
       const watch = client.watch('/burst', { scope: 'subtree', data: true });
@@ -245,7 +245,7 @@ describe('a watch', () => {
 });
 
 describe('a mirror', () => {
-  it('a mirror loads a subtree whose snapshot arrives in many chunks', { tags: 'variant' }, async () => {
+  it('a mirror loads a subtree whose snapshot arrives in many chunks', { tags: 'slow' }, async () => {
     await client.create('/large');
     await Promise.all(Array.from({ length: 3_000 }, (_, i) => client.create(`/large/${i}`, 'x'.repeat(500))));
     await using mirror = await client.mirror('/large');

@@ -79,7 +79,7 @@ describe('three servers in one process', () => {
     expect(common.length).toBeGreaterThan(0);
   });
 
-  it("the leader's status lists its peers and the progress of each", { tags: 'variant' }, async () => {
+  it("the leader's status lists its peers and the progress of each", { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const leader = await cluster.leader();
@@ -142,7 +142,7 @@ describe('three servers in one process', () => {
   });
 });
 
-it('a follower that is stopped gracefully answers the requests in flight', { tags: 'variant' }, async () => {
+it('a follower that is stopped gracefully answers the requests in flight', { tags: 'slow' }, async () => {
   await using cleanup = new Cleanup();
   const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
   const id = ((await cluster.untilLeader()) % 3) + 1;

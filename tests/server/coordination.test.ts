@@ -54,7 +54,7 @@ describe.concurrent('znodes that are deleted automatically', () => {
 
   it(
     'a container is deleted after it has been empty for emptyContainerMs, unless it is used again',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const emptyContainerMs = 3_000;
@@ -83,7 +83,7 @@ describe.concurrent('znodes that are deleted automatically', () => {
 
   it(
     'a childless TTL znode is deleted if it is not set within its TTL, even across a leader change',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
@@ -132,7 +132,7 @@ describe.concurrent('the wall clocks of servers', () => {
 
   it(
     'no TTL expires early when leadership moves to a server whose wall clock is a month ahead',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await planCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });

@@ -11,7 +11,7 @@ import { until } from '../support/until.js';
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 
 describe('zkl-server run', () => {
-  it('zkl-server refuses Bun before it calls a function that Bun lacks', { tags: 'variant' }, async () => {
+  it('zkl-server refuses Bun before it calls a function that Bun lacks', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const bun = join(await temporaryDirectory(cleanup), 'bun.cjs');
     await writeFile(
@@ -26,7 +26,7 @@ describe('zkl-server run', () => {
     });
   });
 
-  it('zkl-server logs the address of its console, if it serves one', { tags: 'variant' }, async () => {
+  it('zkl-server logs the address of its console, if it serves one', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const start = async (...args: string[]) =>
       zklServer(cleanup, '--port', '0', '--data-dir', await temporaryDirectory(cleanup), ...args).event('listening');
@@ -59,7 +59,7 @@ describe('zkl-server run', () => {
     },
   );
 
-  it('zkl-server exits immediately on a second signal', { tags: ['variant', 'signals'] }, async () => {
+  it('zkl-server exits immediately on a second signal', { tags: ['slow', 'signals'] }, async () => {
     await using cleanup = new Cleanup();
     const folder = await temporaryDirectory(cleanup);
     const server = zklServer(cleanup, '--port', '0', '--data-folder', folder, '--timing-shutdown-grace-ms', '600000');
@@ -82,7 +82,7 @@ describe('zkl-server run', () => {
 
   it(
     'zkl-server exits with 2 if its configuration cannot work, and prints the reason to stderr',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const { server, baseUrl } = await startServer(cleanup);
@@ -113,7 +113,7 @@ describe('zkl-server run', () => {
 
   it(
     'zkl-server waits for a listen address that the machine does not have yet, logs it, and stops on SIGTERM',
-    { tags: ['variant', 'signals'] },
+    { tags: ['slow', 'signals'] },
     async () => {
       await using cleanup = new Cleanup();
       const folder = await temporaryDirectory(cleanup);
@@ -130,7 +130,7 @@ describe('zkl-server run', () => {
 
   it(
     'zkl-server exits with 4 if possibly acknowledged writes are unreadable, and `inspect` locates the damage',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const folder = join(await temporaryDirectory(cleanup), 'data');
@@ -236,7 +236,7 @@ describe('zkl-server config', () => {
     });
   });
 
-  it('`config check` prints the warnings that a start would log', { tags: 'variant' }, async () => {
+  it('`config check` prints the warnings that a start would log', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const file = join(await temporaryDirectory(cleanup), 'zkl.yaml');
     await writeFile(file, '# nothing\n');
@@ -250,7 +250,7 @@ describe('zkl-server config', () => {
     }
   });
 
-  it('`config check` exits with 0 for valid options and with 2 for invalid ones', { tags: 'variant' }, async () => {
+  it('`config check` exits with 0 for valid options and with 2 for invalid ones', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     expect((await endOf(zklServer(cleanup, 'config', 'check'))).code).toBe(0);
     expect(await endOf(zklServer(cleanup, 'config', 'check', '--log-level', 'loud'))).toMatchObject({

@@ -153,7 +153,7 @@ describe.concurrent('sessions on one server', () => {
 
   it(
     'unary KeepAlive calls keep a session alive, and it expires soon after the last one',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const { server, baseUrl } = await startServer(cleanup);
@@ -225,7 +225,7 @@ describe.concurrent('sessions of a cluster', () => {
 
   it(
     'a session with very many ephemeral znodes ends in steps, newest znode first, even across a leader change',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3, { limits: { ephemeralsTogetherMax: 5 }, timing: WAIT_FOR_LEADER });
@@ -253,7 +253,7 @@ describe.concurrent('sessions of a cluster', () => {
 
   it(
     'after a leader change, a session keeps its ephemeral znodes and gets a full timeout again',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
@@ -326,7 +326,7 @@ describe.concurrent('sessions of a cluster', () => {
     expect(await isThere(there.znodes, '/moves')).toBe(true);
   });
 
-  it('a follower that has lost its leader confirms no session heartbeat', { tags: 'variant' }, async () => {
+  it('a follower that has lost its leader confirms no session heartbeat', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: { leaderGraceMs: 60_000 } });
     const keptId = (await followers(cluster))[0]!;
@@ -362,7 +362,7 @@ describe.concurrent('sessions of a cluster', () => {
 
   it(
     "a lagging server attaches a session once it reaches the client's last seen zxid, or fails with NOT_SYNCED",
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });

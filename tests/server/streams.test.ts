@@ -100,7 +100,7 @@ describe('a session stream', () => {
 
   it(
     'a session stream keeps the order of thousands of pipelined operations, on the leader and on a follower',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3);
@@ -168,7 +168,7 @@ describe('a session stream', () => {
 
   it(
     "a session stream's writes are applied once and in order, and none is lost, when leaders are killed",
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });

@@ -174,7 +174,7 @@ describe('watches on one server', () => {
 
   it(
     'watches that are not read use bounded memory, do not delay other watches, and get a reset',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const { server, baseUrl } = await startServer(cleanup, {
@@ -227,7 +227,7 @@ describe('watches on one server', () => {
 describe('watches in a cluster', () => {
   it(
     'a watch that resumes on other servers during elections delivers each change exactly once, in order',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
@@ -309,7 +309,7 @@ describe('watches in a cluster', () => {
 
   it(
     'a watch is reset if it resumes on a server that has caught up from a snapshot of the leader',
-    { tags: 'variant' },
+    { tags: 'slow' },
     async () => {
       await using cleanup = new Cleanup();
       const limits = { snapshotEveryBytes: 64 * 1024, logSegmentBytes: 64 * 1024, logRetainedBytes: 0 };

@@ -329,7 +329,7 @@ describe('callbacks', () => {
   });
 });
 
-describe('a process that waits for itself is reported', { tags: 'variant' }, () => {
+describe('a process that waits for itself is reported', { tags: 'slow' }, () => {
   it.each(Object.entries({ locked, leading }))('%s', async (_, run) => {
     await startBlocked(fixture, run, fixture.client());
     void outcomeOf(run(fixture.client({ timeoutMs: 50 }), nothing));
@@ -379,7 +379,7 @@ describe('the session of withLock', () => {
     expect(fixture.lines[0]!.message).toMatch(/120000 ms instead of 600000 ms.*timing.maxSessionTimeoutMs/);
   });
 
-  it('keeps a lock whose watch is refused, and still notices its deletion', { tags: 'variant' }, async () => {
+  it('keeps a lock whose watch is refused, and still notices its deletion', { tags: 'slow' }, async () => {
     const own = fixture.use(await Cluster.start(1, { limits: { watchesPerStreamMax: 1 } }));
     const client = fixture.client({ endpoints: own.endpoints, chroot: '/' });
     const open = vi.spyOn(client, 'session');
@@ -394,7 +394,7 @@ describe('the session of withLock', () => {
     await until(() => signal!.aborted);
   });
 
-  it('outlasts an outage while it is idle, and reports nothing', { tags: 'variant' }, async () => {
+  it('outlasts an outage while it is idle, and reports nothing', { tags: 'slow' }, async () => {
     const own = fixture.use(await Cluster.start(1));
     const client = fixture.client({ endpoints: own.endpoints, chroot: '/' });
     const open = vi.spyOn(client, 'session');

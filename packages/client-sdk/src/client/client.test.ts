@@ -220,7 +220,7 @@ describe('routing', () => {
     expect(error.attempts).toBeLessThan(60);
   });
 
-  it('sends everything to the server it is pinned to', { tags: 'variant' }, async () => {
+  it('sends everything to the server it is pinned to', { tags: 'slow' }, async () => {
     cluster.leaderId = 1;
     const client = open({ endpoints: [cluster.server(1).address], server: 3 });
     await client.create('/a');
@@ -434,7 +434,7 @@ describe('deadlines and interruptions', () => {
     expect(errors[2]?.outcome).toBe('rejected');
   });
 
-  it('sends few requests to a cluster that serves nobody, however many calls wait', { tags: 'variant' }, async () => {
+  it('sends few requests to a cluster that serves nobody, however many calls wait', { tags: 'slow' }, async () => {
     for (const server of cluster.servers) {
       server.faults.before = () => {
         throw refusal('NO_LEADER', { retryable: true });

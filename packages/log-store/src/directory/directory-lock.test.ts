@@ -46,7 +46,7 @@ async function lockSockets(): Promise<string[]> {
 // The lock socket is the only part of the lock that works across containers, which share neither
 // abstract sockets nor process ids.
 describe('the lock socket in a data directory', { tags: 'posix' }, () => {
-  it('is acquired by exactly one of many concurrent contenders', async () => {
+  it('is acquired by exactly one of many concurrent contenders', { tags: 'slow' }, async () => {
     for (let round = 0; round < 4; round++) {
       const acquired = (await Promise.all(Array.from({ length: 8 }, () => acquireLockSocket(directory)))).filter(
         (socket) => socket !== undefined,

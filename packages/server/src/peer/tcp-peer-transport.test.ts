@@ -73,7 +73,7 @@ it('drops a commit that an append of the same attempt follows, and keeps the oth
 });
 
 describe('a loss', () => {
-  it('is noticed at once when a process is killed', async () => {
+  it('is noticed at once when a process is killed', { tags: 'slow' }, async () => {
     const cluster = await open([1]);
     const script = fileURLToPath(new URL('../testing/peer-process.ts', import.meta.url));
     const own = `1:${cluster.get(1).port.address.port}`;
@@ -94,7 +94,7 @@ describe('a loss', () => {
     expect(cluster.get(1).transport.isConnected(2)).toBe(false);
   });
 
-  it('is noticed when a host falls silent without ending its connections', { tags: 'variant' }, async () => {
+  it('is noticed when a host falls silent without ending its connections', { tags: 'slow' }, async () => {
     const cluster = await open([1, 2], { pingIntervalMs: 20, silentIntervalsMax: 3 });
     const proxies = await withProxies(cluster);
     const events = await cluster.start();
@@ -106,7 +106,7 @@ describe('a loss', () => {
     expect(events.get(1)?.log.slice(0, 3)).toEqual(['up 2', 'lost 2', 'up 2']);
   });
 
-  it('is told when a peer does not keep up, before memory runs out', { tags: 'variant' }, async () => {
+  it('is told when a peer does not keep up, before memory runs out', { tags: 'slow' }, async () => {
     const cluster = await open([1, 2], { bufferedBytesMax: 1024 * 1024, pingIntervalMs: 60_000 });
     const events = await cluster.start();
     for (const socket of cluster.get(2).sockets.keys()) socket.pause();

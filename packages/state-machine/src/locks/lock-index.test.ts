@@ -147,7 +147,7 @@ describe('a lock index with paths of 4,000 characters', () => {
     expect(catchUp()).toBe('tooLarge');
   });
 
-  it('the lock index searches fewer locks for one page', { tags: 'variant' }, () => {
+  it('the lock index searches fewer locks for one page', { tags: 'slow' }, () => {
     const { add, list } = setUp();
     for (let number = 0; number < 1_300; number++) add(numbered(`${parent}/${number}/lock-`, 0));
     const { locks, next } = list({ contains: '/999/' });

@@ -148,7 +148,7 @@ describe('a guarded transaction', () => {
     expect([machine.aclOf('/old'), machine.aclCount, machine.dataBytes]).toEqual([ONLY_ANN, 1, dataBytes]);
   });
 
-  it("a ZooKeeper client's transaction may have 65,536 steps", { tags: 'variant' }, () => {
+  it("a ZooKeeper client's transaction may have 65,536 steps", { tags: 'slow' }, () => {
     const { machine, write } = setUp();
     const steps = Array.from({ length: GUARDED_OPERATIONS_MAX + 1 }, (_, i) => create(`/${i}`, ONLY_ANN));
     expect([write(multi(steps)), write(multi(steps.slice(1)))]).toEqual(['BAD_ARGUMENTS', 'transaction']);

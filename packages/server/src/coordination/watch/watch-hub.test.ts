@@ -204,7 +204,7 @@ describe('the watch hub', () => {
     expect(tree.hub.counts.resets).toBe(1);
   });
 
-  it('at the very edge of the history gives every change or a reset, never a gap', { tags: 'variant' }, async () => {
+  it('at the very edge of the history gives every change or a reset, never a gap', { tags: 'slow' }, async () => {
     for (let from = 0; from <= 30; from += 1) {
       const tree = new TestTree({ changesMax: 10 });
       for (let i = 1; i <= 30; i += 1) tree.create(`/n${i}`);
@@ -368,7 +368,7 @@ describe('the watch hub', () => {
     expect(reads).toBeLessThan(100_000);
   });
 
-  it('serves many who lost the history in step with their number', { tags: 'variant' }, async () => {
+  it('serves many who lost the history in step with their number', { tags: 'slow' }, async () => {
     const tree = new TestTree({ changesMax: 10 });
     for (let i = 0; i < 100; i += 1) tree.create(`/n${i}`);
     const all = Array.from({ length: 20_000 }, (_, i) => start(tree, 'node', `/m${i}`, { from: zxid(1) }));

@@ -5,7 +5,7 @@ import { until } from '../support/until.js';
 
 const TIMEOUT_MS = 3_000;
 
-it('a dead session expires and a live one survives while the leader keeps changing', { tags: 'variant' }, async () => {
+it('a dead session expires and a live one survives while the leader keeps changing', async () => {
   await using cleanup = new Cleanup();
   const cluster = await startCluster(cleanup, 3);
   await cluster.untilUp(cluster.ids, 5);
