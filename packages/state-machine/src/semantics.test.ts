@@ -4,8 +4,6 @@ import { DEFAULT_LIMITS } from './limits.js';
 import { Feeder } from './testing/blocks.js';
 import { namesOf } from './testing/dump.js';
 
-/** docs/reference/semantics.md refers to the tests in this file by their titles. */
-
 function statOf(feeder: Feeder, path: string): Stat {
   const answer = feeder.machine.get(path);
   if (answer.kind === 'error') throw new Error(`${answer.code} ${path}`);

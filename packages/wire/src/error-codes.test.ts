@@ -1,7 +1,6 @@
 import { expect, it } from 'vitest';
 import { errorCodeIn, ERROR_CODES, ERROR_CODES_EDITION, ERROR_CODE_NAMES } from './error-codes.js';
 
-/** The lines of semantics.md. */
 const numbers = {
   NO_NODE: -101,
   NODE_EXISTS: -110,

@@ -3,8 +3,6 @@ import type { Result } from '@zkl/wire';
 import { clockAt, Feeder } from '../testing/blocks.js';
 import { statOf, codesOf, isThere, create, remove, NOBODY } from '../testing/shorthands.js';
 
-/** docs/reference/semantics.md refers to these tests by their titles. */
-
 describe('Create', () => {
   it('checks in order: session, flags and TTL, path, parent, suffix, NODE_EXISTS, NO_CHILDREN_FOR_EPHEMERALS, quota', () => {
     const feeder = new Feeder();

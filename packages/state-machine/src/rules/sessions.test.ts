@@ -5,8 +5,6 @@ import { stream } from '../testing/dump.js';
 import { statOf, codeOf, digestAfter, create, set, remove, removeAll, NOBODY } from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 
-/** docs/reference/semantics.md refers to tests by their titles. */
-
 describe('Sessions', () => {
   it('expiring or closing a session deletes all its ephemeral znodes in one zxid', () => {
     for (const close of [true, false]) {

@@ -16,8 +16,6 @@ import {
 } from '../testing/shorthands.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 
-/** docs/reference/semantics.md refers to these tests by their titles. */
-
 describe('zxid', () => {
   it('a transaction uses one zxid for all its operations, even if it fails', () => {
     const feeder = new Feeder();
