@@ -4,7 +4,8 @@
  * - A code block whose first line is a comment with a file name is saved under that name.
  * - Each line of an `sh` block is run, and must exit with 0. A comment at its end may say more:
  *   `# prints: text`, `# fails: text` (exit code 1), `# exits with 4: text`, or
- *   `# runs, and prints: text` for a command that runs until Ctrl-C.
+ *   `# runs, and prints: text` for a command that runs until Ctrl-C. After a long command, the
+ *   comment is on the next line.
  * - A local cluster starts on free ports, which then replace the ports 7001 to 7003.
  */
 import { spawn } from 'node:child_process';
@@ -26,6 +27,15 @@ export function blocksOf(page: string): { readonly language: string; readonly te
   return [...page.matchAll(/^```(\w+)\n(.*?)^```/gms)].map(([, language = '', text = '']) => ({ language, text }));
 }
 
+/** The commands of an `sh` block, each on one line with the comment that gives its result. */
+export function commandsOf(block: string): string[] {
+  return block
+    .replaceAll('\\\n', '')
+    .replaceAll(/\n(?=# (?:prints|fails|exits with \d|runs, and prints): )/g, ' ')
+    .trim()
+    .split(/\n+/);
+}
+
 /** Replaces the placeholders in a policy by the lines that `zkl auth token` has printed. */
 export function pasteTokens(text: string, printed: string): string {
   return text.replaceAll(
@@ -36,7 +46,7 @@ export function pasteTokens(text: string, printed: string): string {
 
 /** Shell scripts that run the programs under test in place of installed ones. */
 const PROGRAMS = {
-  npx: 'PATH="${0%/*}:$PWD/node_modules/.bin:$PATH" exec "$@"',
+  npx: '[ "$1" != --no-install ] || shift; PATH="${0%/*}:$PWD/node_modules/.bin:$PATH" exec "$@"',
   zkl: 'exec "$NODE" "$CLI_PROGRAM_UNDER_TEST" "$@"',
   'zkl-server': 'exec "$NODE" "$ZKL_SERVER_PROGRAM" "$@"',
 };
@@ -165,7 +175,7 @@ export class Project {
       const name = /^(?:#|\/\/) ([\w./-]+\.\w+)\n/.exec(block)?.[1];
       if (name !== undefined) await this.save(name, block);
       else if (language === 'sh') {
-        for (const line of block.replaceAll('\\\n', '').trim().split(/\n+/)) {
+        for (const line of commandsOf(block)) {
           const replacement = replaceLine?.(this.#withPorts(line));
           if (replacement === undefined) printed += await this.run(this.#withPorts(line));
           else await replacement;

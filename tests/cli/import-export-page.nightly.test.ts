@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
-import { blocksOf, Project, readPage } from './follow-page.js';
+import { blocksOf, commandsOf, Project, readPage } from './follow-page.js';
 
 test('every command in docs/import-export.md does what the page says', async () => {
   await using cleanup = new Cleanup();
@@ -18,7 +18,7 @@ test('every command in docs/import-export.md does what the page says', async () 
     else if (language === 'yaml' || language === 'console') continue;
     // Any other block shows the output of the command before it.
     else if (language !== 'sh') expect(printed).toContain(text);
-    else for (const line of text.trim().split('\n')) printed = await project.run(line);
+    else for (const line of commandsOf(text)) printed = await project.run(line);
   }
   const follower = project.start('node follow.mjs');
   await follower.printed('host: ');

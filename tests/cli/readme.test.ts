@@ -106,7 +106,7 @@ test.each([
 });
 
 test("the tour's curl request gets a response", async () => {
-  const line = (await page('docs/tour.md')).split('\n').find((text) => text.startsWith('curl '))!;
+  const line = blocks(await page('docs/tour.md'), 'sh').find((text) => text.startsWith('curl '))!;
   const path = /127\.0\.0\.1:7001(\S+)/.exec(line)![1]!;
   const body = /-d '([^']+)'/.exec(line)![1]!;
   const headers = { 'content-type': 'application/json' };

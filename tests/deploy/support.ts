@@ -55,13 +55,13 @@ export async function outputOf({ child, stdout, log, ended }: Started): Promise<
 export const run = (words: readonly string[], options?: SpawnOptions): Promise<string> =>
   outputOf(start(words, options));
 
-/** Returns the code blocks under one heading of a page in docs/operating. */
+/** Returns the code blocks under a heading of docs/operating, with continued lines joined. */
 export function blocksOf(page: string, heading: string, language = 'sh'): string[] {
   const sections = readSource(`docs/operating/${page}.md`).split(/^##+ /m);
   const section = sections.find((text) => text.startsWith(`${heading}\n`)) ?? '';
   const blocks = [...section.matchAll(/^```(\w+)\n(.*?)\n```/gms)].filter((block) => block[1] === language);
   if (blocks.length === 0) throw new Error(`${page}.md has no ${language} below "${heading}"`);
-  return blocks.map((block) => block[2]!);
+  return blocks.map((block) => block[2]!.replaceAll(/\\\n */g, ''));
 }
 
 /** Returns the environment, entry point and user that the Dockerfile declares. */

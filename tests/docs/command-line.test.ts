@@ -224,7 +224,8 @@ last line. \`sessions ID\` prints only the session. If the server has no leader,
 \`select\` to skip the summary:
 
 \`\`\`sh
-zkl locks --json | jq -r 'select(.path) | .holders[] | [.path, .session, .token] | @tsv'
+zkl locks --json |
+  jq -r 'select(.path) | .holders[] | [.path, .session, .token] | @tsv'
 zkl sessions --json | jq -r 'select(.session) | [.session, .client.name] | @tsv'
 \`\`\`
 

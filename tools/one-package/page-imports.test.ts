@@ -14,12 +14,13 @@ const installed = new Set(libraryEntries(packages).map(({ name }) => userName(na
 /** The imports that fail with the single package, and have no comment that says what to do. */
 function unexplainedImports(page: string): string[] {
   const imports = page.matchAll(/\b(?:from|import|require)[ (]['"](@zkl\/[^'"]+)['"](?=(.*))/g);
-  return [...imports].flatMap(([, name = '', rest = '']) => {
+  return [...imports].flatMap(({ 1: name = '', 2: rest = '', index }) => {
     if (installed.has(name)) return [];
     if (!published.has(name)) return `${name} does not exist`;
     const other = userName(nameInOne(name));
     const comment = installed.has(other) ? `// installed from git: ${other}` : '// needs the separate packages';
-    return rest.endsWith(comment) ? [] : `${name} lacks ${comment}`;
+    const lineBefore = page.slice(0, index).split('\n').at(-2);
+    return rest.endsWith(comment) || lineBefore === comment ? [] : `${name} lacks ${comment}`;
   });
 }
 
