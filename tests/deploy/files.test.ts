@@ -12,6 +12,7 @@ import { blocksOf, imageSettings, readSource, ROOT, run } from './support.js';
 
 const MANIFESTS = ['cluster/servers', 'cluster/backup', 'restore/job'].map((name) => `deploy/kubernetes/${name}.yaml`);
 const objects = MANIFESTS.map(readSource).flatMap(parseManifests);
+const embedded = blocksOf('embedded', 'On Kubernetes', 'yaml').flatMap(parseManifests);
 
 /** Type-checks the manifests as literals, because the models' validators accept unknown keys. */
 function mistakesIn(manifests: readonly Manifest[]): string[] {
@@ -30,7 +31,7 @@ function mistakesIn(manifests: readonly Manifest[]): string[] {
 
 it('the manifests fit the schema of Kubernetes, and a misspelt key does not', () => {
   const misspelt = parseManifests(readSource(MANIFESTS[0]!).replace('periodSeconds', 'periodSecond'));
-  expect(mistakesIn([...objects, ...misspelt])).toEqual([expect.stringContaining('"periodSecond"')]);
+  expect(mistakesIn([...objects, ...embedded, ...misspelt])).toEqual([expect.stringContaining('"periodSecond"')]);
 });
 
 it('the Service, the disruption budget, the members and the image match the StatefulSet', () => {
@@ -47,6 +48,16 @@ it('the Service, the disruption budget, the members and the image match the Stat
   const members = containers[0]!.env!.find(({ name }) => name === 'ZKL_MEMBERS')!.value!;
   expect(members.split(',')).toHaveLength(replicas!);
   expect(`${securityContext?.runAsUser}:${securityContext?.fsGroup}`).toBe(imageSettings().user);
+});
+
+it('the pods of the embedding page start together, and find each other before they are ready', () => {
+  const { metadata, spec } = find(embedded, 'StatefulSet')!;
+  const { serviceName, replicas, template, podManagementPolicy } = spec!;
+  expect(podManagementPolicy).toBe('Parallel');
+  const headless = { clusterIP: 'None', publishNotReadyAddresses: true, selector: template.metadata!.labels };
+  expect(find(embedded, 'Service', serviceName)?.spec).toMatchObject(headless);
+  const hosts = Array.from({ length: replicas! }, (_, index) => `${metadata!.name}-${index}.${serviceName}.shop.svc`);
+  expect(blocksOf('embedded', 'On Kubernetes', 'js')[0]!.match(/[\w.-]+(?=:7001)/g)).toEqual(hosts);
 });
 
 it('the preStop hook times out early enough for the server to stop, and may only read its StatefulSet', () => {
