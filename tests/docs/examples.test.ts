@@ -15,6 +15,7 @@ const JOB_PAGES = [
   'live-configuration',
   'service-discovery',
   'partitions',
+  'deploys-and-outages',
 ];
 /** The part of the package `pg` that an example uses. */
 const PG = `declare module 'pg' {
