@@ -17,6 +17,11 @@ try {
   const { filename } = await packOne(directory);
   for (const [name, outcome] of await publishAll(join(directory, filename), process.argv.slice(2), 'inherit')) {
     if (outcome === 'exists') console.log(`${name} was skipped: the registry has this version.`);
+    if (outcome === 'hidden')
+      console.warn(
+        `${WARNING}${name} was skipped: the registry has this version, but does not show it yet. ` +
+          `Check \`npm view ${name} versions\` before you announce the release.`,
+      );
     if (outcome === 'failed')
       console.warn(`${WARNING}Publishing ${name} failed: see npm's error above. The @zkl packages work without it.`);
   }

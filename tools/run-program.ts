@@ -6,12 +6,18 @@ import type { SpawnOptions, SpawnSyncOptions } from 'node:child_process';
 import { once } from 'node:events';
 import { spawn, sync } from 'cross-spawn';
 
+interface RunOptions extends SpawnOptions {
+  /** Receives the standard error as it arrives, if that is a pipe. */
+  readonly onStderr?: (text: string) => void;
+}
+
 /** Resolves with the standard output. Rejects with all output unless the exit code is 0. */
-export async function runProgram(name: string, args: readonly string[], options: SpawnOptions = {}): Promise<string> {
+export async function runProgram(name: string, args: readonly string[], options: RunOptions = {}): Promise<string> {
   const child = spawn(name, args, { stdio: ['ignore', 'pipe', 'pipe'], ...options });
   let [stdout, stderr] = ['', ''];
   child.stdout?.setEncoding('utf8').on('data', (text: string) => (stdout += text));
   child.stderr?.setEncoding('utf8').on('data', (text: string) => (stderr += text));
+  if (options.onStderr) child.stderr?.on('data', options.onStderr);
   const [code, signal] = (await once(child, 'close')) as [number | null, string | null];
   if (code !== 0) throw failure([name, ...args], code ?? signal, stdout + stderr);
   return stdout;

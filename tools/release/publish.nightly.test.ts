@@ -8,12 +8,18 @@ import { text } from 'node:stream/consumers';
 import { expect, it, onTestFinished } from 'vitest';
 import { publishMissing } from './publish.js';
 
+interface Refusal {
+  readonly status: number;
+  readonly error: string;
+}
+
 /** A registry on loopback that stores the last upload of each package. */
-async function startRegistry(documents: Map<string, string>, refused: ReadonlySet<string>): Promise<string> {
+async function startRegistry(documents: Map<string, string>, refused: ReadonlyMap<string, Refusal>): Promise<string> {
   const server = createServer((request, response) => {
     const name = decodeURIComponent(request.url!.slice(1));
     void text(request).then((body) => {
-      if (request.method === 'PUT' && refused.has(name)) return response.writeHead(403).end('{}');
+      const refusal = request.method === 'PUT' && refused.get(name);
+      if (refusal) return response.writeHead(refusal.status).end(JSON.stringify({ error: refusal.error }));
       if (request.method === 'PUT') documents.set(name, body);
       return response.writeHead(documents.has(name) ? 200 : 404).end(documents.get(name) ?? '{}');
     });
@@ -23,7 +29,7 @@ async function startRegistry(documents: Map<string, string>, refused: ReadonlySe
   return `//127.0.0.1:${(server.address() as AddressInfo).port}/`;
 }
 
-it('publishes dependencies first, resumes after a failure, and does without an unscoped name', async () => {
+async function setUp() {
   const root = mkdtempSync(join(tmpdir(), 'zkl-publish-'));
   onTestFinished(() => rmSync(root, { recursive: true }));
   const create = (name: string, fields: object = {}): string => {
@@ -31,7 +37,7 @@ it('publishes dependencies first, resumes after a failure, and does without an u
     writeFileSync(join(directory, 'package.json'), JSON.stringify({ name, version: '1.0.0', ...fields }));
     return directory;
   };
-  const [documents, refused] = [new Map<string, string>(), new Set(['@zkl/server', 'zkl-server'])];
+  const [documents, refused] = [new Map<string, string>(), new Map<string, Refusal>()];
   const address = await startRegistry(documents, refused);
   const options = [
     `--registry=http:${address}`,
@@ -41,6 +47,12 @@ it('publishes dependencies first, resumes after a failure, and does without an u
     `--cache=${root}/cache`,
   ];
   const publish = async (...directories: string[]) => [...(await publishMissing(directories, options, 'pipe'))];
+  return { create, documents, refused, options, publish };
+}
+
+it('publishes dependencies first, resumes after a failure, and does without an unscoped name', async () => {
+  const { create, documents, refused, options, publish } = await setUp();
+  for (const name of ['@zkl/server', 'zkl-server']) refused.set(name, { status: 403, error: 'Forbidden' });
   const release = [
     create('@zkl/cli', { peerDependencies: { '@zkl/server': '1.0.0' } }),
     create('@zkl/server', { dependencies: { '@zkl/wire': '1.0.0' } }),
@@ -70,3 +82,29 @@ it('publishes dependencies first, resumes after a failure, and does without an u
   await publish(prerelease);
   expect(await publish(prerelease)).toEqual([['@zkl/testing', 'exists']]);
 }, 180_000);
+
+it('continues after versions that the registry has accepted, but does not show', async () => {
+  const { create, documents, refused, options } = await setUp();
+  refused.set('@zkl/wire', { status: 409, error: 'Cannot publish over previously staged version "1.0.0".' });
+  refused.set('@zkl/server', {
+    status: 403,
+    error: 'You cannot publish over the previously published versions: 1.0.0.',
+  });
+  const release = [create('@zkl/wire'), create('@zkl/server'), create('@zkl/cli')];
+
+  // As in a real release, npm's output is shown.
+  const outcomes = await publishMissing(release, [...options, '--loglevel=error'], 'inherit');
+
+  expect([...outcomes.values()]).toEqual(['hidden', 'hidden', 'published']);
+  expect([...documents.keys()]).toEqual(['@zkl/cli']);
+}, 180_000);
+
+it.for([
+  { status: 400, error: 'Cannot publish over previously published version "1.0.0".' },
+  { status: 409, error: 'Failed to save packument.' },
+])('stops at a version that will not appear: $error', { timeout: 180_000 }, async (refusal) => {
+  const { create, refused, publish } = await setUp();
+  refused.set('@zkl/wire', refusal);
+
+  await expect(publish(create('@zkl/wire'))).rejects.toThrow('stopped at @zkl/wire@1.0.0');
+});

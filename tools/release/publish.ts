@@ -1,11 +1,19 @@
-import type { StdioOptions } from 'node:child_process';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { publicPackages, readManifest, unpack, type Manifest } from '../packages.js';
 import { runProgram } from '../run-program.js';
 
-type Outcome = 'published' | 'exists' | 'failed';
+/** `hidden`: the registry has accepted the version earlier, but does not show it yet. */
+type Outcome = 'published' | 'exists' | 'hidden' | 'failed';
+type Stdio = 'inherit' | 'pipe';
+
+/**
+ * How npm refuses a version that it is still scanning, or that its caches lack. Only the text tells
+ * these from other refusals. "Cannot publish over previously published version", without "the", is
+ * not one of them: that version was unpublished, and will never appear.
+ */
+const ALREADY_ACCEPTED = /cannot publish over (?:previously staged version|the previously published versions)/i;
 
 /** What happened to each package, by name. */
 export type Outcomes = ReadonlyMap<string, Outcome>;
@@ -17,7 +25,7 @@ export type Outcomes = ReadonlyMap<string, Outcome>;
  * @param single - The tarball of the single package `zkl`.
  * @param options - Options for each `npm publish`.
  */
-export async function publishAll(single: string, options: readonly string[], stdio: StdioOptions): Promise<Outcomes> {
+export async function publishAll(single: string, options: readonly string[], stdio: Stdio): Promise<Outcomes> {
   const unpacked = mkdtempSync(join(tmpdir(), 'zkl-publish-'));
   try {
     unpack(single, unpacked);
@@ -41,15 +49,14 @@ export async function publishAll(single: string, options: readonly string[], std
 export async function publishMissing(
   directories: readonly string[],
   options: readonly string[],
-  stdio: StdioOptions,
+  stdio: Stdio,
 ): Promise<Outcomes> {
   const packages = directories.map((directory) => ({ ...readManifest(directory), directory: resolve(directory) }));
   const outcomes = new Map<string, Outcome>();
   for (const { name, version, directory } of dependenciesFirst(packages)) {
     try {
       const exists = await isPublished(name, version, options);
-      if (!exists) await runProgram('npm', ['publish', directory, ...options], { stdio });
-      outcomes.set(name, exists ? 'exists' : 'published');
+      outcomes.set(name, exists ? 'exists' : await publish(directory, options, stdio));
     } catch (cause) {
       if (name.startsWith('@'))
         throw new Error(
@@ -60,6 +67,22 @@ export async function publishMissing(
     }
   }
   return outcomes;
+}
+
+async function publish(directory: string, options: readonly string[], stdio: Stdio): Promise<Outcome> {
+  try {
+    await runProgram('npm', ['publish', directory, ...options], {
+      // npm asks for the second factor only if its input and output are a terminal.
+      stdio: [stdio, stdio, 'pipe'],
+      onStderr: (text) => {
+        if (stdio === 'inherit') process.stderr.write(text);
+      },
+    });
+    return 'published';
+  } catch (error) {
+    if (ALREADY_ACCEPTED.test(String(error))) return 'hidden';
+    throw error;
+  }
 }
 
 function dependenciesFirst<T extends Manifest>(packages: readonly T[]): T[] {
