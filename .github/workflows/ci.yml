@@ -1,3 +1,4 @@
+# The other versions of Node.js, and the installation from git, are tested by nightly.yml.
 name: ci
 
 on:
@@ -44,37 +45,43 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        node: ['20', '22', '24', '26']
-        command:
-          - .ci/install-programs && npm test
-          - .ci/install-programs && npm run test:ci
-          - npm run check:app -- --git npm
+        include:
+          - { node: '20', script: test }
+          - { node: '24', script: 'test:ci' }
     uses: ./.github/workflows/debian.yml
     with:
       node: ${{ matrix.node }}
-      command: ${{ matrix.command }}
+      command: .ci/install-programs && npm run ${{ matrix.script }}
 
   other-systems:
     strategy:
       fail-fast: false
       matrix:
         os: [windows-latest, macos-latest]
-        node: [20, 22, 24, 26]
     runs-on: ${{ matrix.os }}
     timeout-minutes: 45
-    defaults:
-      run:
-        # PowerShell would remove the `--` from the arguments of npm.
-        shell: bash
     steps:
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0
       - uses: actions/setup-node@v6
         with:
-          node-version: ${{ matrix.node }}
+          node-version: 24
           cache: npm
       - run: npm ci
       - run: npm test
-      - run: npm run check:app -- --git npm
-        if: ${{ !cancelled() }}
+
+  action:
+    runs-on: ubuntu-latest
+    timeout-minutes: 10
+    steps:
+      - uses: actions/checkout@v6
+      - uses: ./
+        with:
+          size: 3
+          zookeeper: true
+      - run: zkl put /greeting hello
+      - run: zkl cluster kill leader
+      - run: zkl get /greeting | grep hello
+      - run: zkl cluster restart
+      - run: zkl cluster logs 1

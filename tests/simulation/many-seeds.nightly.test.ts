@@ -33,7 +33,7 @@ test(
     const [service, suite] = ['// invoices.mjs', '// invoices.test.mjs'].map((name) =>
       blockOf('docs/testing-your-app.md', name),
     );
-    const broken = suite!.replace(/.*delete this line.*/, '').replace(/^test\(.*/m, 'export { scenario };');
+    const broken = suite!.replace(/.*delete this line.*/, '').replace(/^test\([^]*/m, 'export { scenario };');
     const file = save({ 'suite.ts': broken, 'invoices.mjs': service! });
     const { scenario } = (await import(file)) as { scenario: Scenario };
     await expect(simulate(scenario, { seeds: 100 })).rejects.toThrow(/: invoice \d+ was issued twice\n[^]*ZKL_SEED=/);

@@ -1,0 +1,121 @@
+// The jobs share RUNNER_TEMP, so that only the first of them installs and builds zkl.
+import { once } from 'node:events';
+import { appendFileSync, chmodSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { createServer, type AddressInfo } from 'node:net';
+import { join } from 'node:path';
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest';
+import { parse } from 'yaml';
+import { blocksOf, readPage } from '../cli/follow-page.js';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { installRunner, Job } from './job.js';
+
+interface Workflow {
+  readonly jobs: Record<string, { steps: { uses?: string; with?: Record<string, string>; run?: string }[] }>;
+}
+
+const OPTIONS = { tags: 'linux', timeout: 600_000 };
+const cleanup = new Cleanup();
+let root: string;
+
+beforeAll(async () => {
+  const directory = await temporaryDirectory(cleanup);
+  chmodSync(directory, 0o755);
+  root = join(directory, "the runner's $HOME");
+  installRunner(root);
+}, OPTIONS.timeout);
+afterAll(() => cleanup[Symbol.asyncDispose](), OPTIONS.timeout);
+
+/** Runs the steps of a workflow's job, except GitHub's own actions. */
+async function follow(job: Job, workflow: string, name: string): Promise<void> {
+  for (const step of (parse(workflow) as Workflow).jobs[name]!.steps) {
+    if (step.run !== undefined) await job.run(step.run);
+    else if (!step.uses!.startsWith('actions/')) {
+      const { code, log } = await job.use(step.with);
+      expect(code, log).toBe(0);
+    }
+  }
+}
+
+describe('a job', OPTIONS, () => {
+  test("runs the manual's workflow without root or Node.js, and its repository stays empty", async () => {
+    await using job = new Job(root, { NODE_ENV: 'production', ZKL_ENDPOINTS: 'not://valid' });
+    const blocks = blocksOf(await readPage('docs/testing-your-app.md'));
+    const workflow = blocks.find(({ text }) => text.startsWith('# .github/workflows/integration.yml'))!.text;
+    const get = `curl -fsS --json '{"path":"/config/greeting"}' "\${ZKL_ENDPOINTS%%,*}/zkl.v1.ZnodeService/Get"`;
+
+    await follow(job, workflow.replace('make test', get), 'test');
+
+    expect(await job.run('id -u')).not.toBe('0');
+    expect(await job.run('echo "$ZKL_ENDPOINTS"')).toMatch(/^(?:127\.0\.0\.1:\d+,?){3}$/);
+    expect(await job.run('zkl get /config/greeting')).toContain('hello');
+    expect(await job.run('command -v node npm || echo none')).toBe('none');
+    expect(readdirSync(join(root, 'workspace'))).toEqual(['.git']);
+  });
+
+  test("runs this repository's workflow, and keeps its own old Node.js", async () => {
+    await using job = new Job(root, { PATH: `${root}/old:${root}/bin` });
+    mkdirSync(join(root, 'old'));
+    writeFileSync(join(root, 'old/node'), '#!/bin/sh\necho v12.0.0\n', { mode: 0o755 });
+
+    await follow(job, await readPage('.github/workflows/ci.yml'), 'action');
+
+    expect(await job.run('node --version')).toBe('v12.0.0');
+    expect(await job.run('zkl lock /lock -- node --version')).toContain('v12.0.0');
+  });
+
+  test('gets two separate clusters from one build, and may destroy one', async () => {
+    await using job = new Job(root);
+    const first = await job.use({ size: 1, zookeeper: 'TRUE' });
+    await job.run('zkl put /only-first yes');
+    const second = await job.use({ size: 1 });
+
+    expect(second.log).not.toContain('Building');
+    expect(await job.run('echo "$ZKL_ENDPOINTS"')).toBe(second.outputs.endpoints);
+    expect(await job.run('zkl ls /')).not.toContain('only-first');
+    const ruok = 'exec 3<>"/dev/tcp/${endpoints/://}"; echo ruok >&3; cat <&3 || true';
+    expect(await job.run(ruok, first.outputs)).toContain('imok');
+    expect(await job.run(ruok, second.outputs)).not.toContain('imok');
+
+    await job.run('zkl --data-dir "$directory" cluster destroy', first.outputs);
+    expect(await job.run('zkl cluster status')).toContain(second.outputs.endpoints);
+    expect(await job.finish()).toMatchObject([{ code: 0 }, { code: 0, log: '' }]);
+  });
+
+  test('ends by printing the logs as text, and stopping the servers', async () => {
+    await using job = new Job(root);
+    const { outputs } = await job.use({ size: 1 });
+    appendFileSync(join(outputs.directory!, 'server-1.log'), '::error::from a client\n');
+
+    const [post] = await job.finish();
+
+    expect(post!.log).toMatch(/^::group::server-1.log\n::stop-commands::(.+)\n\{[^]*from a client[^]*\n::\1::\n/);
+    await expect(job.run('zkl cluster status')).rejects.toThrow('no server of the cluster');
+  });
+});
+
+describe('the step fails with one annotation', OPTIONS, () => {
+  test.for(['size', 'port-base', 'zookeeper'])('for an invalid %s, which stays text', async (name) => {
+    await using job = new Job(root);
+
+    const { code, log } = await job.use({ [name]: '1 --tls $(id >"$GITHUB_WORKSPACE/ran") %0A\n::warning::x' });
+
+    expect(code).toBe(1);
+    expect(log.match(/^\s*::.*/gm)).toEqual([expect.stringMatching(`^::error::.*${name} .*%250A`)]);
+    expect(readdirSync(join(root, 'workspace'))).toEqual(['.git']);
+    expect(await job.run('echo "${ZKL_ENDPOINTS-unset}"')).toBe('unset');
+    expect(await job.finish()).toMatchObject([{ code: 0, log: '' }]);
+  });
+
+  test('for a port that is in use', async () => {
+    await using job = new Job(root);
+    const server = createServer().listen(0, '127.0.0.1');
+    onTestFinished(() => void server.close());
+    await once(server, 'listening');
+    const { port } = server.address() as AddressInfo;
+
+    const { code, log } = await job.use({ size: 1, 'port-base': port });
+
+    expect(code).toBe(1);
+    expect(log).toMatch(new RegExp(`^::error::.*port ${port} on 127.0.0.1 is in use`, 'm'));
+  });
+});
