@@ -120,6 +120,8 @@ export class SessionHolding implements Holding {
 
   /** Creates the task of the function that runs under this holding. */
   createTask(description: Omit<Task, 'stop'>): Task {
+    // The first use of the signal fixes which task its abort interrupts.
+    if (this.#use !== undefined) throw new Error('The signal was taken before its task was created');
     const stop = { signal: this.untrackedSignal, withinMs: this.#session.timeoutMs };
     return (this.#task = { ...description, stop });
   }
