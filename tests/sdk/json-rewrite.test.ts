@@ -103,6 +103,19 @@ describe('an update of JSON', () => {
       [{ n: 1, x: 1 }],
       [{ n: 2 }],
     ],
+    ['a converted number whose output is no valid input', z.number().max(100).pipe(seconds).optional(), undefined, 7],
+    [
+      'the removal of a field that lives on beside unread data',
+      z.object({ db: z.object({ port: z.int() }).optional() }).transform(({ db }) => ({ port: db?.port })),
+      { db: { port: 1, x: 1 } },
+      {},
+    ],
+    [
+      'an ignored field beside a random default',
+      z.object({ id: z.number().default(Math.random) }).transform(({ id }) => ({ id, n: 1 })),
+      {},
+      { n: 2 },
+    ],
     ['NaN', z.unknown(), 1, NaN],
     ['a filtered list', z.array(z.int()).transform((all) => all.filter((n) => n > 0)), [1, -1, 2], [1, 2, 3]],
     [
@@ -158,6 +171,14 @@ describe('an update of JSON', () => {
     });
     await fc.assert(property, { seed: 1, examples: [['{"a":1,"b":2}', '{"b":2,"a":1}']] });
   });
+});
+
+it("a set refuses to convert what is left of a default's list", async () => {
+  const codec = jsonCodec(z.array(z.object({ delay: seconds })));
+  const seen = [{ delay: 1_000 }];
+  const set = (value: typeof seen) => encodeEdit('/a', codec, { data: undefined, seen, value, changes: 'input' });
+  await expect(set([{ delay: 2 }, ...seen])).rejects.toMatchObject({ code: 'INVALID_VALUE' });
+  expect(await set([{ delay: 2 }, { delay: 3 }])).toBe('[{"delay":2},{"delay":3}]');
 });
 
 it('JSON is read with any byte-order mark', async () => {

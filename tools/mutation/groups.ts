@@ -9,6 +9,41 @@ export interface Group {
 }
 
 export const GROUPS: Readonly<Record<string, Group>> = {
+  'client-session': {
+    directory: 'packages/client-sdk/src/client/session',
+    sources: ['expiry-clock.ts', 'zkl-session.ts'],
+    tests: ['expiry-clock.test.ts', 'session-expiry.test.ts'],
+  },
+  'client-lock-queue': {
+    directory: 'packages/client-sdk/src/recipes/internal',
+    sources: ['contender.ts', 'places.ts', 'removal.ts', 'holding.ts'],
+    tests: ['contender.test.ts', 'places.test.ts', 'removal.test.ts', 'holding.test.ts'],
+  },
+  'client-lease': {
+    directory: 'packages/client-sdk/src/recipes',
+    sources: ['lease.ts'],
+    tests: ['lease.test.ts'],
+  },
+  'client-drain': {
+    directory: 'packages/client-sdk/src/engine/shared',
+    sources: ['drain.ts', 'signal-use.ts'],
+    tests: ['drain.test.ts', 'signal-use.test.ts'],
+  },
+  'live-writer': {
+    directory: 'packages/client-sdk/src',
+    sources: ['recipes/internal/live-writer.ts', 'client/typed-znode/update-znode.ts'],
+    tests: ['recipes/internal/live-writer.test.ts'],
+  },
+  schedule: {
+    directory: 'packages/client-sdk/src/recipes/schedule',
+    sources: ['plan.ts', 'attempt.ts'],
+    tests: ['plan.test.ts', 'attempt.test.ts'],
+  },
+  'read-back': {
+    directory: '.',
+    sources: ['packages/client-sdk/src/client/typed-znode/read-back.ts'],
+    tests: ['tests/sdk/json-rewrite.test.ts'],
+  },
   'write-window': {
     directory: 'packages/server/src/coordination/request',
     sources: ['write-window.ts'],

@@ -142,6 +142,82 @@ describe('a wrong clock', () => {
   });
 });
 
+describe('the next step', () => {
+  const HOUR_MS = 3_600_000;
+  const dueMs = at('2027-01-01T03:00');
+  const nowMs = dueMs + HOUR_MS;
+  const run = { scheduledAt: dueMs, startedAt: dueMs, attempts: 1 };
+
+  /** Plans a daily job, an hour after its time. */
+  function next(fields: Partial<JobRecord>, more: Partial<Situation> = {}, catchUpMs = Infinity) {
+    const record = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), plannedAt: dueMs, ...fields };
+    const situation = { instances: [], pauses: [], nowMs, localMs: nowMs, ...more } as Situation;
+    return plan(record, situation, { attempts: 3, retryDelayMs: 1_000, catchUpMs });
+  }
+
+  it('counts the attempt of a lost instance, unless that was shutting down', () => {
+    const current = { ...run, attempts: 3, token: '1' };
+    expect(next({ current }).record.runs).toMatchObject([{ outcome: 'failed' }]);
+    expect(next({ current: { ...current, isStopping: true } }).record.current).toMatchObject({ attempts: 2 });
+  });
+
+  it('retries during a pause only a run that has started in it', () => {
+    expect(next({ current: run }, { pausedAt: dueMs })).toMatchObject({ record: { current: run }, wakeAt: Infinity });
+    expect(next({ current: run }, { pausedAt: dueMs - 1 }).wakeAt).toBeUndefined();
+  });
+
+  it('does not retry after catchUpMs', () => {
+    expect(next({ current: run }, {}, HOUR_MS - 1).record.runs).toMatchObject([{ outcome: 'failed' }]);
+  });
+
+  it('waits for a retry for at most an hour, and not after a request', () => {
+    const current = { ...run, retryAt: nowMs + HOUR_MS };
+    expect(next({ current }).wakeAt).toBe(current.retryAt);
+    expect(next({ current }, { nowMs: nowMs - 1 }).wakeAt).toBeUndefined();
+    expect(next({ current }, { requestedAt: nowMs }).wakeAt).toBeUndefined();
+  });
+
+  it('serves a request with the due time, or else with a manual run, even in a pause', () => {
+    const request = { requestedAt: nowMs, pausedAt: nowMs };
+    expect(next({ dueAt: dueMs }, request).record.current).toEqual({ scheduledAt: dueMs, attempts: 0 });
+    expect(next({}, request).record.current).toEqual({ scheduledAt: nowMs, attempts: 0, isManual: true });
+  });
+
+  it('records a past pause although a run is open, because the write deletes its znode', () => {
+    const until = dueMs + 25 * HOUR_MS;
+    const { record } = next({ current: run }, { nowMs: until, pauses: [{ name: '', from: nowMs, until }] });
+    expect(record.runs).toMatchObject([{ scheduledAt: dueMs + 24 * HOUR_MS, reason: 'paused' }]);
+  });
+
+  it('drops only the future times of a plan that a wrong clock has made', () => {
+    const plannedAt = at('2028-01-01T03:00');
+    expect(next({ plannedAt, current: run }).record.current).toEqual(run);
+    expect(next({ plannedAt, dueAt: dueMs }).record.current?.scheduledAt).toBe(dueMs);
+    expect(next({ plannedAt, dueAt: plannedAt }).record.current).toBeUndefined();
+  });
+
+  it('runs the time of an unknown zone neither early nor never', () => {
+    const instances = [instance('0 3 * * *', '2027-01-01T03:30')];
+    expect(next({ timeZone: 'Europe/New', nextAt: nowMs + 1 }, { instances }).record.current).toBeUndefined();
+    expect(next({ timeZone: 'Europe/New', nextAt: nowMs }, { instances }).record.current).toBeDefined();
+  });
+
+  it.each([{ cron: '0 4 * * *' }, { timeZone: 'Etc/GMT+1' }])('follows %o from its deploy or rollback on', (change) => {
+    const old = instance('0 3 * * *', '2027-01-01T01:00');
+    const deployed = { ...instance('0 3 * * *', '2027-01-01T03:30'), ...change };
+    expect(next({}, { instances: [old, deployed] }).record.current?.scheduledAt).toBe(nowMs);
+    expect(next({}, { instances: [{ ...old, ...change }] }).wakeAt).toBe(nowMs + 24 * HOUR_MS);
+  });
+});
+
+it('the last success before a run is no failure, and outlasts the list of runs', () => {
+  const record = newRecord({ cron: '* * * * *', timeZone: 'UTC' });
+  const outcomes = ['succeeded', 'failed', 'succeeded'] as const;
+  const runs = outcomes.map((outcome, scheduledAt) => ({ outcome, scheduledAt, attempts: 1 }));
+  expect(lastSuccessBefore({ ...record, lastSuccessAt: 2, runs }, 2)).toBe(0);
+  expect(lastSuccessBefore({ ...record, lastSuccessAt: 2 }, 3)).toBe(2);
+});
+
 it('a job that shuts its instances down fails in the end', () => {
   const job = new Job('0 3 * * *', '2027-01-01T00:00');
   job.policy.retryDelayMs = 0;

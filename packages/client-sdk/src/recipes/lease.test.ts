@@ -1,0 +1,86 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { makeError } from '../base/api/zkl-error.js';
+import type { Client } from '../client/api/client.js';
+import { acquireLease, renewLease } from './lease.js';
+
+const ROUND_TRIP_MS = 300;
+const HELD = { acquired: true, lease: 'secret', token: 7n, validMs: 500 };
+const QUEUED = { lease: 'secret', holder: { token: 6n, data: new TextEncoder().encode('other') } };
+
+interface Call {
+  readonly method: { readonly name: string };
+  request(): object;
+  result(reply: unknown): unknown;
+}
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+/** A client whose calls get these replies in order, each after a round trip. */
+function clientWith(...replies: object[]) {
+  const sent: object[] = [];
+  const read = async (call: Call): Promise<unknown> => {
+    sent.push({ method: call.method.name, ...call.request() });
+    const reply = replies.shift();
+    await new Promise((resolve) => setTimeout(resolve, ROUND_TRIP_MS));
+    if (reply instanceof Error) throw reply;
+    return call.result(reply);
+  };
+  const clusterAccess = { read, options: { timeoutMs: 10_000, attemptTimeoutMs: 2_000 } };
+  const caller = { clusterAccess, root: '', rooted: (path: string) => path };
+  return { client: { caller } as unknown as Client, sent };
+}
+
+/** The result or the error of a call. */
+async function outcomeOf(call: Promise<unknown>): Promise<unknown> {
+  const outcome = call.catch((error: unknown) => error);
+  await vi.runAllTimersAsync();
+  return outcome;
+}
+
+it('the validity of a lease counts from when the successful request was sent', async () => {
+  const { client } = clientWith(QUEUED, HELD);
+  const sentAtMs = performance.now() + ROUND_TRIP_MS;
+  const held = await outcomeOf(acquireLease(client, '/a', { ttlMs: 500, waitMs: Infinity }));
+  expect(held).toEqual({ acquired: true, lease: 'secret', token: 7n, validUntilMs: sentAtMs + 500 });
+});
+
+it('the validity of a renewal counts from when it was sent', async () => {
+  vi.advanceTimersByTime(1_000);
+  const sentAtMs = performance.now();
+  expect(await outcomeOf(renewLease(clientWith(HELD).client, 'secret'))).toMatchObject({
+    validUntilMs: sentAtMs + 500,
+  });
+});
+
+it.each([
+  ['SESSION_EXPIRED', 'LOCK_LOST'],
+  ['AUTH_FAILED', 'LOCK_LOST'],
+  ['TIMEOUT', 'TIMEOUT'],
+])('a renewal that fails with %s reports %s', async (code, reported) => {
+  const { client } = clientWith(makeError({ code, message: 'Failed', outcome: 'rejected' }));
+  expect(await outcomeOf(renewLease(client, 'secret'))).toMatchObject({ code: reported });
+});
+
+it('a waiter holds nothing at the end of its wait, and leaves the queue', async () => {
+  const { client, sent } = clientWith(QUEUED, QUEUED);
+  const refused = await outcomeOf(acquireLease(client, '/a', { ttlMs: 500, waitMs: 2 * ROUND_TRIP_MS }));
+  expect(refused).toEqual({ acquired: false, holder: { token: 6n, data: 'other' } });
+  expect(sent).toMatchObject([{ waitMs: 0 }, { waitMs: ROUND_TRIP_MS }, { method: 'Release', lease: 'secret' }]);
+});
+
+it('a lease that is granted after an abort is released', async () => {
+  const { client, sent } = clientWith(HELD);
+  const abort = new AbortController();
+  const acquiring = acquireLease(client, '/a', { ttlMs: 500, signal: abort.signal });
+  abort.abort();
+  expect(await outcomeOf(acquiring)).toBe(abort.signal.reason);
+  expect(sent).toMatchObject([{ method: 'Acquire' }, { method: 'Release', lease: 'secret' }]);
+});
+
+it('two acquisitions have different ids, or the server would grant both the same lease', async () => {
+  const { client, sent } = clientWith(HELD, HELD);
+  await outcomeOf(acquireLease(client, '/a', { ttlMs: 500 }));
+  await outcomeOf(acquireLease(client, '/a', { ttlMs: 500 }));
+  expect(sent[0]).not.toEqual(sent[1]);
+});

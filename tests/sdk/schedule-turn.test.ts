@@ -1,0 +1,41 @@
+import { startTestCluster } from '@zkl/testing';
+import { afterAll, expect, it } from 'vitest';
+import { untilFirst } from '../../packages/client-sdk/src/recipes/internal/contender.js';
+import { newRecord } from '../../packages/client-sdk/src/recipes/schedule/job-record.js';
+import { PAUSED, RUNNERS } from '../../packages/client-sdk/src/recipes/schedule/job-znodes.js';
+import { Turn } from '../../packages/client-sdk/src/recipes/schedule/turn.js';
+import { PATIENCE_MS } from '../support/until.js';
+
+const RECORD = newRecord({ cron: '* * * * *', timeZone: 'UTC' });
+
+const cluster = await startTestCluster({ servers: 1 });
+const session = await cluster.client({ timeoutMs: PATIENCE_MS }).session({ timeoutMs: PATIENCE_MS });
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+/** The first runner of a new job, which has read the job. */
+async function start() {
+  const { path } = await session.create('/job-', '', { sequential: true });
+  const entry = await untilFirst(session, { folder: `${path}/${RUNNERS}`, prefix: 'lock-' }, {});
+  const turn = new Turn(session, entry, path, 'instance');
+  return { path, turn, reading: await turn.read(session.signal) };
+}
+
+it.each<[string, (path: string) => Promise<unknown>]>([
+  ['its record was written', (path) => session.set(path, '')],
+  ['it was paused', (path) => session.create(`${path}/${PAUSED}`)],
+])('a runner must read a job again after %s', async (_, change) => {
+  const { path, turn, reading } = await start();
+  await change(path);
+  expect(await turn.commit(reading, RECORD)).toBe(false);
+  expect(await turn.commit(await turn.read(session.signal), RECORD)).toBe(true);
+});
+
+it('a runner whose queue entry was replaced writes nothing', async () => {
+  const { path, turn, reading } = await start();
+  await session.transaction().delete(turn.entry.path).create(turn.entry.path, 'other').commit();
+  turn.note(RECORD);
+  expect(await turn.commit(reading, RECORD)).toBe(false);
+  await expect(turn.save(RECORD)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+  await expect(turn.read(session.signal)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+  expect((await session.get(path)).text()).toBe('');
+});
