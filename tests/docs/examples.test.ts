@@ -70,6 +70,24 @@ it('examples compile as strict TypeScript', () => {
   expect(problems).toEqual([]);
 });
 
+/** Pages that still have wider programs. */
+const WIDE_PAGES = /(benchmarks|install|other-languages|releases|testing|testing-your-app|upgrade)\.md$/;
+
+it("the manual's programs fit the 80 columns that the site shows", async () => {
+  const files = await readdir(join(root, 'docs'), { recursive: true });
+  const pages = files.filter((file) => file.endsWith('.md')).map((file) => join('docs', file));
+  for (const page of ['README.md', ...pages]) {
+    if (WIDE_PAGES.test(page)) continue;
+    const text = await readFile(join(root, page), 'utf8');
+    // Output and diagrams cannot be wrapped.
+    const blocks = [...text.matchAll(/^( *)```(?!text|console|mermaid)\w+\n(.*?)^\1```/gms)];
+    const wide = blocks.flatMap(([, indent = '', code = '']) =>
+      code.split('\n').filter((line) => line.length > indent.length + 80),
+    );
+    expect.soft(wide, page).toEqual([]);
+  }
+});
+
 it('the root exports every type that its signatures name', () => {
   const checker = program.getTypeChecker();
   const resolve = (symbol: ts.Symbol) =>
