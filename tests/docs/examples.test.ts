@@ -71,7 +71,7 @@ it('examples compile as strict TypeScript', () => {
 });
 
 /** Pages that still have wider programs. */
-const WIDE_PAGES = /(benchmarks|install|other-languages|releases|testing|testing-your-app|upgrade)\.md$/;
+const WIDE_PAGES = /(benchmarks|other-languages|testing|upgrade)\.md$/;
 
 it("the manual's programs fit the 80 columns that the site shows", async () => {
   const files = await readdir(join(root, 'docs'), { recursive: true });
