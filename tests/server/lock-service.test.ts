@@ -255,6 +255,14 @@ describe("the SDK's lease", () => {
     await expect(acquireLease(client, '/long', { ttlMs: 600_000 })).rejects.toThrow('timing.maxSessionTimeoutMs');
   });
 
+  it('is never valid for longer than its TTL after a wait', async () => {
+    const holder = await acquireLease(client, '/waited', { ttlMs: 1_500 });
+    assert(holder.acquired);
+    const next = await acquireLease(client, '/waited', { ttlMs: 500, waitMs: Infinity });
+    assert(next.acquired);
+    expect(next.validUntilMs - performance.now()).toBeLessThanOrEqual(500);
+  });
+
   it('leaves the queue when its wait is aborted', async () => {
     await acquireLease(client, '/abort', { ttlMs });
     const abort = new AbortController();

@@ -54,4 +54,34 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     sources: ['change-archive.ts'],
     tests: ['past-versions.test.ts'],
   },
+  'session-expiry': {
+    directory: 'packages/server/src/coordination/session',
+    sources: ['session-expirer.ts', 'session-tracker.ts', 'session-checkpoints.ts'],
+    tests: ['session-expirer.test.ts', 'session-tracker.test.ts', 'session-checkpoints.test.ts'],
+  },
+  'lock-queue': {
+    directory: 'packages/server/src/coordination/queue',
+    sources: ['lock-queues.ts', 'entry-queue.ts', '../../../../wire/src/lock-entries.ts'],
+    tests: ['lock-queues.test.ts'],
+  },
+  authorization: {
+    directory: 'packages/server/src/security/auth',
+    sources: ['permit.ts', 'identify.ts', 'missing-rights.ts', 'session-mark.ts'],
+    tests: ['permit.test.ts', 'missing-rights.test.ts', 'access-control.test.ts'],
+  },
+  audit: {
+    directory: 'packages/server/src/security',
+    sources: ['audit-log.ts', 'auth/audit-write.ts', '../coordination/request/write-completion.ts'],
+    tests: [
+      'audit-log.test.ts',
+      'auth/audit-write.test.ts',
+      'auth/access-control.test.ts',
+      '../coordination/request/write-completion.test.ts',
+    ],
+  },
+  leases: {
+    directory: 'packages/server/src/coordination/lock',
+    sources: ['acquisition.ts', 'use-lease.ts', 'lease.ts', 'repeat.ts'],
+    tests: ['acquisition.test.ts', 'use-lease.test.ts'],
+  },
 };

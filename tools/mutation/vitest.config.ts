@@ -10,13 +10,15 @@ import { defineConfig, type Plugin } from 'vitest/config';
 
 const ROOT = join(import.meta.dirname, '../..');
 const SANDBOX = process.cwd();
+/** Our packages, and the ES modules with many files. Node.js loads the others. */
+const BUNDLED_PACKAGES = /^(?:@zkl|@bufbuild|@connectrpc|zod)(?:\/|$)/;
 
 /** Resolves imports in the repository, and reads a file from the sandbox if it has a copy there. */
 const mutatedSources: EsbuildPlugin = {
   name: 'mutated-sources',
   setup(building) {
     building.onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
-      if (kind === 'entry-point' || /^@(?:zkl|bufbuild|connectrpc)\//.test(path)) return undefined;
+      if (kind === 'entry-point' || BUNDLED_PACKAGES.test(path)) return undefined;
       return { path, external: true, sideEffects: path === 'reflect-metadata' };
     });
     building.onLoad({ filter: /\.ts$/ }, ({ path }) => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { compareZxids, type Command, type Zxid } from '@zkl/wire';
+import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { ChangeHistory, type ChangeHistoryOptions } from './change-history.js';
 import { pastVersions, type PastVersion, type PastVersionsOptions } from './past-versions.js';
@@ -149,6 +149,36 @@ describe('changes of persistent znodes that the history has evicted', () => {
       churn(tree, 20);
     }
     expect(tree.versions('/a').versions.filter(({ zxid }) => zxid.counter > 0)).toHaveLength(kept);
+  });
+
+  it('are dropped when a later change of their path is not kept, which would leave a gap', () => {
+    const tree = new Tree({ changesMax: 40 });
+    for (const command of [create('/a', 'old'), remove('/a'), container('/a', 'new'), remove('/a')])
+      tree.apply(command);
+    churn(tree, 200);
+    expect(tree.versions('/a').versions).toEqual([]);
+  });
+
+  it('are not taken for those of a similar path', () => {
+    const tree = new Tree({ changesMax: 40 });
+    for (const path of ['/ab', '/b']) tree.apply(create(path, 'secret'));
+    churn(tree, 40);
+    expect(tree.versions('/a').versions).toEqual([]);
+  });
+
+  it('are not kept while the persistent changes in the history exceed the limits', () => {
+    const tree = new Tree({ changesMax: 40 });
+    for (let i = 0; i <= 40; i++) tree.apply(create(`/${i}`, ''));
+    expect([...tree.history.archivedOf(bytesOf('/0'))]).toEqual([]);
+  });
+
+  it('keep their caller', () => {
+    const tree = new Tree({ changesMax: 40 });
+    tree.raiseLevel(LEVEL_OF_CALLERS);
+    const writeId = { clientId: 'id', requestId: 1, answeredThrough: 0 };
+    tree.applyBytes([asCaller(bytesOf('ann'), encodeCommand(create('/a', 'x'), { writeId }))]);
+    churn(tree, 40);
+    expect(tree.versions('/a').versions).toMatchObject([{ caller: 'ann' }]);
   });
 
   it('have no gap and no wrong value, although paths change their kind and transactions fail', () => {

@@ -1,7 +1,7 @@
 import { encodeCommand, finishRead } from '@zkl/state-machine';
 import { assert, expect, onTestFinished, test, vi } from 'vitest';
 import { TestTree } from '../../testing/test-tree.js';
-import { LockQueues } from './lock-queues.js';
+import { isQueued, LockQueues } from './lock-queues.js';
 
 function setUp({ otherChildren = 0, changesMax = 10_000, bytesMax = 1 << 20 } = {}) {
   const tree = new TestTree({ changesMax });
@@ -17,7 +17,7 @@ function setUp({ otherChildren = 0, changesMax = 10_000, bytesMax = 1 << 20 } = 
     const { path, zxid: czxid } = created;
     const turns: boolean[] = [];
     const wait = () => queues.add({ lock: '/l', name: path.slice(3), czxid, onTurn: (isFirst) => turns.push(isFirst) });
-    return { path, turns, wait, read: () => finishRead(stepsFor(secretHash)) };
+    return { path, czxid, turns, wait, read: () => finishRead(stepsFor(secretHash)) };
   };
   const leave = (...entries: { path: string }[]): void => {
     for (const { path } of entries) tree.delete(path);
@@ -100,4 +100,98 @@ test.each([
   clock.mockReturnValue(2 * idleMs);
   waiter.read();
   expect(listings).toHaveBeenCalledTimes(count);
+});
+
+test('a caller waits for the first entry, unless that is its own', () => {
+  const { queues, join, leave, stepsFor } = setUp();
+  const stranger = new Uint8Array(32);
+  leave(join());
+  const holder = join();
+  expect(holder.read()).toMatchObject({ own: { path: holder.path }, holder: undefined });
+  expect(finishRead(stepsFor(stranger))).toMatchObject({ holder: { path: holder.path }, nextNumber: 2 });
+  expect(finishRead(queues.read('/missing', stranger, () => true))).toEqual({ nextNumber: 0 });
+});
+
+test("a caller's own entry is its oldest one that is left", () => {
+  const { join, leave } = setUp();
+  const secretHash = new Uint8Array(32);
+  const [older, newer] = [join('b-', secretHash), join('a-', secretHash), join()];
+  expect(newer.read().own?.path).toBe(older.path);
+  leave(older);
+  expect(newer.read().own?.path).toBe(newer.path);
+});
+
+test("a change of the holder's data does not pass the lock on", () => {
+  const { tree, join, leave } = setUp();
+  const [holder, waiter] = [join(), join()];
+  waiter.wait();
+  tree.set(holder.path, 'progress');
+  leave();
+  expect(waiter.turns).toEqual([]);
+});
+
+test('a persistent child, or an ephemeral znode that is no entry, does not affect the queue', () => {
+  const { tree, join, leave } = setUp();
+  tree.create('/l/invoice-0000000000');
+  const [holder, waiter] = [join(), join()];
+  waiter.wait();
+  const { session } = holder.read().own!;
+  for (const path of ['/l/note', '/other']) {
+    tree.applyBytes(1_000, encodeCommand({ kind: 'create', path, data: null, mode: 'ephemeral' }, { session }));
+    leave({ path });
+  }
+  leave(holder);
+  expect(waiter.turns).toEqual([true]);
+});
+
+test('an entry that both the history and the listing report is queued once', () => {
+  const { join, leave, stepsFor } = setUp({ otherChildren: 300 });
+  stepsFor(new Uint8Array(32)).next();
+  const [holder, waiter] = [join(), join()];
+  waiter.wait();
+  leave(holder);
+  expect(waiter.turns).toEqual([true]);
+});
+
+test.each([0, 1])('of two entries with the same number, the other holds the lock when entry %i leaves', (index) => {
+  const { tree, join, leave } = setUp();
+  const [writer, waiter] = [join('write-'), join()];
+  const { session } = writer.read().own!;
+  const path = '/l/read-0000000000';
+  tree.applyBytes(1_000, encodeCommand({ kind: 'create', path, data: null, mode: 'ephemeral' }, { session }));
+  const paths = [writer.path, path];
+  leave({ path: paths[index]! });
+  expect(waiter.read().holder?.path).toBe(paths[1 - index]);
+});
+
+test('a waiter keeps its turn when another waiter of its entry is removed, even twice', () => {
+  const { queues, join, leave } = setUp();
+  const [holder, waiter] = [join(), join()];
+  const repeat = { lock: '/l', name: 'lock-0000000001', czxid: waiter.czxid, onTurn: () => expect.unreachable() };
+  expect([waiter.wait(), queues.add(repeat)]).toEqual([true, true]);
+  queues.remove(repeat);
+  queues.remove(repeat);
+  leave(holder);
+  expect(waiter.turns).toEqual([true]);
+});
+
+test('a deleted entry is not queued, even if its name is used again', () => {
+  const { tree, join, leave } = setUp();
+  const entry = join();
+  expect(isQueued(tree.state, entry)).toBe(true);
+  leave(entry, { path: '/l' });
+  expect([isQueued(tree.state, entry), entry.wait()]).toEqual([false, false]);
+  tree.create('/l');
+  expect([join().path, isQueued(tree.state, entry)]).toEqual([entry.path, false]);
+});
+
+test('no change is applied twice when the history wraps around', () => {
+  const { tree, join, leave } = setUp({ changesMax: 8 });
+  const [first, holder, waiter] = [join(), join(), join()];
+  waiter.wait();
+  leave(first);
+  for (let n = 0; n < 16; n++) {
+    tree.set('/l', '');
+    expect(waiter.read().holder?.path).toBe(holder.path);
+  }
 });

@@ -112,3 +112,26 @@ it('counts the writes of a sender that has ended until their response, and drops
   await vi.advanceTimersByTimeAsync(0);
   expect(sent).toEqual(['first', 'second']);
 });
+
+it('a small write waits behind the backlog of its own sender', () => {
+  const window = new WriteWindow();
+  const flood = new WriteSender(window, () => undefined);
+  while (window.isOpen) flood.submit({ operation: MB });
+  const send = vi.fn();
+  const sender = new WriteSender(window, send);
+
+  sender.submit({ operation: MB });
+  sender.submit({ operation: SMALL });
+
+  expect(send).not.toHaveBeenCalled();
+});
+
+it('checks its preconditions', () => {
+  const sender = new WriteSender(new WriteWindow(), () => undefined);
+  const write = { operation: SMALL };
+  sender.submit(write);
+  sender.onResponse(write, true);
+  expect(() => sender.onResponse(write, true)).toThrow('not in flight');
+  expect(() => sender.sendNext()).toThrow('without a backlog');
+  expect(() => new WriteWindow({ queueBytes: 0, freeBytes: 0, rounds: 0 })).toThrow(RangeError);
+});

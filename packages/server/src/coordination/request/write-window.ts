@@ -58,6 +58,7 @@ export class WriteWindow {
   #isScheduled = false;
 
   constructor(limits: WriteWindowLimits = LIMITS) {
+    if (limits.queueBytes <= 0) throw new RangeError('A write window without space would never open.');
     this.limits = limits;
     this.#size = new WindowSize(limits);
   }
@@ -180,6 +181,7 @@ export class WriteSender<W extends Write> implements Sender {
    * Call it once for each write that was sent. A cancelled write is still in the leader's queue.
    */
   onResponse(write: W, isCommitted: boolean): void {
+    if (this.#bytes < costOf(write)) throw new Error('A write that is not in flight got a response.');
     this.#window.release(this, write, this.#setBytes(this.#bytes - costOf(write)), isCommitted);
   }
 
@@ -190,7 +192,8 @@ export class WriteSender<W extends Write> implements Sender {
   }
 
   sendNext(): number {
-    const write = this.#backlog.shift()!;
+    const write = this.#backlog.shift();
+    if (write === undefined) throw new Error('A sender without a backlog got a turn.');
     const cost = costOf(write);
     if (this.#backlog.length === 0) this.#window.dequeue(this);
     this.#begin(write);

@@ -154,3 +154,20 @@ it('grants a full timeout after an outage of that length', () => {
   vi.advanceTimersByTime(TIMEOUT_MS);
   expect(log.isOpen).toBe(true);
 });
+
+it('confirms no heartbeat of a session that was applied after the election with a checkpoint', () => {
+  const { log, elect, touch } = setUp();
+  log.isOpen = false;
+  elect();
+  log.isOpen = true;
+  log.idleMs = 6_000;
+  expect(touch()).toBe('retry');
+});
+
+it('writes nothing for a session that has been closed', () => {
+  const { log, elect } = setUp();
+  elect();
+  log.isOpen = false;
+  vi.advanceTimersByTime(2 * TIMEOUT_MS);
+  expect(log.writes).toEqual([]);
+});

@@ -144,6 +144,77 @@ describe('the tracker of sessions', () => {
     expect(pass(50)).toEqual([1]);
   });
 
+  it('leaves no earlier deadline behind when a session is added twice', () => {
+    const { tracker, pass } = running();
+    tracker.add(id(1), 500);
+    tracker.add(id(1), 500);
+    pass(400);
+    tracker.touch({ session: id(1), attachment: 1 }, 1, nobody);
+    expect(pass(400)).toEqual([]);
+  });
+
+  it('ignores the checkpoint of a session that has sent a heartbeat, is new, or is ending', () => {
+    const { tracker, pass } = running();
+    for (const counter of [1, 2, 3, 4]) tracker.add(id(counter), 1_000, counter === 2);
+    tracker.touch({ session: id(1), attachment: 1 }, 1, nobody);
+    tracker.expire(id(3));
+    for (const counter of [1, 2, 3, 4]) tracker.inherit(id(counter), 600);
+    expect(pass(400)).toEqual([]);
+    expect(pass(100)).toEqual([4]);
+  });
+
+  it('counts as idle neither the time before a heartbeat nor a pause of its own process', () => {
+    const { tracker, pass } = running();
+    tracker.add(id(1), 100_000);
+    pass(1_000);
+    tracker.touch({ session: id(1), attachment: 1 }, 1, nobody);
+    pass(4 * TRACKER_TICK_MS);
+    // The heartbeat may have arrived at the end of the first tick.
+    expect(tracker.idleOf(id(1))?.ticks).toBe(3);
+    tracker.advance(60_000);
+    expect(tracker.idleOf(id(1))?.ticks).toBe(4 + 2);
+  });
+
+  it('does not let running time get ahead of real time', () => {
+    const { tracker, pass } = running();
+    for (let step = 0; step < 100; step++) pass(10);
+    expect(tracker.runningTick).toBe(1_000 / TRACKER_TICK_MS);
+  });
+
+  it('takes only a stream of a live session for the newest, whatever unary heartbeats arrive', () => {
+    const { tracker } = running();
+    const unary = { session: id(1), attachment: 0 };
+    const stream = { session: id(1), attachment: 1 };
+    tracker.add(id(1), 500, true);
+    expect(tracker.isNewest(unary)).toBe(false);
+    for (const touch of [stream, stream, unary]) tracker.touch(touch, 1, () => expect.unreachable());
+    expect(tracker.isNewest(stream)).toBe(true);
+    tracker.expire(id(1));
+    expect(tracker.isNewest(stream)).toBe(false);
+  });
+
+  it('waits for unread heartbeats after a pause, and gives each a full timeout', () => {
+    const tracker = new SessionTracker();
+    tracker.add(id(1), 1_000);
+    tracker.add(id(2), 1_000);
+    tracker.advance(0);
+    const expired = [];
+    for (let nowMs = 60_000; nowMs <= 61_200; nowMs += TRACKER_TICK_MS) {
+      expired.push(...tracker.advance(nowMs));
+      if (nowMs === 60_200) expect(tracker.touch({ session: id(1), attachment: 1 }, 1, nobody)).toBe('alive');
+    }
+    expect(expired).toEqual([id(2)]);
+  });
+
+  it('gives a full timeout from a heartbeat that follows a checkpoint', () => {
+    const { tracker, pass } = running();
+    tracker.add(id(1), 1_000);
+    tracker.inherit(id(1), 600);
+    pass(300);
+    tracker.touch({ session: id(1), attachment: 1 }, 1, nobody);
+    expect(pass(1_000)).toEqual([]);
+  });
+
   it('keeps ten thousand sessions for the price of their touches', () => {
     const { tracker, pass } = running();
     for (let counter = 1; counter <= 10_000; counter += 1) tracker.add(id(counter), 10_000);
