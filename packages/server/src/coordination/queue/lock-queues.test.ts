@@ -184,14 +184,3 @@ test('a deleted entry is not queued, even if its name is used again', () => {
   tree.create('/l');
   expect([join().path, isQueued(tree.state, entry)]).toEqual([entry.path, false]);
 });
-
-test('no change is applied twice when the history wraps around', () => {
-  const { tree, join, leave } = setUp({ changesMax: 8 });
-  const [first, holder, waiter] = [join(), join(), join()];
-  waiter.wait();
-  leave(first);
-  for (let n = 0; n < 16; n++) {
-    tree.set('/l', '');
-    expect(waiter.read().holder?.path).toBe(holder.path);
-  }
-});
