@@ -8,10 +8,10 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
 import { run } from './run-zkl.js';
 
-/** Runs every example, and compares its output line by line with what its README shows. */
+/** Runs every short example, and compares its output line by line with what its README shows. */
 const folder = new URL('../../examples/', import.meta.url);
 const examples = (await readdir(folder, { withFileTypes: true })).filter((entry) =>
-  existsSync(new URL(`${entry.name}/package.json`, folder)),
+  existsSync(new URL(`${entry.name}/main.ts`, folder)),
 );
 
 /** The examples start up to seven processes from source, which is slow on a busy machine. */

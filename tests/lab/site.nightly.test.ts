@@ -131,9 +131,9 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
   it("the site's links lead to an example, and to its highlighted source", async () => {
     const page = await open('', DESKTOP);
     await page.getByRole('main').getByRole('link', { name: 'examples', exact: true }).click();
-    await page.getByRole('main').getByRole('link', { name: 'distributed-lock' }).click();
+    await page.getByRole('main').getByRole('link', { name: 'leader-election' }).click();
     await page.getByRole('main').getByRole('link', { name: 'main.ts' }).first().click();
-    await page.getByRole('heading', { name: 'examples/distributed-lock/main.ts' }).waitFor();
+    await page.getByRole('heading', { name: 'examples/leader-election/main.ts' }).waitFor();
     const colors = await page.evaluate<number>(
       'new Set([...document.querySelectorAll("pre span")].map((span) => getComputedStyle(span).color)).size',
     );

@@ -153,11 +153,6 @@ export const PROGRAMS: Scenarios = {
     assert.ok(sent.size >= queued - unsure.length, 'a mail was lost');
   }),
 
-  ...example('distributed-lock/worker.ts', async (sim, start) => {
-    const lines = start(sim);
-    await survive(sim, () => lines.length);
-    assertOrdered(lines, /"token":"(\d+)","isLost":false/);
-  }),
   ...example('leader-election/worker.ts', async (sim, start) => {
     await sim.cluster.client().put('/example/done', '0');
     const lines = start(sim);
@@ -176,19 +171,6 @@ export const PROGRAMS: Scenarios = {
 
 /** These examples make so many calls that one seed takes seconds. */
 export const BUSY_PROGRAMS: Scenarios = {
-  ...example('scheduled-job/main.ts', async (sim, start) => {
-    const lines = start(sim);
-    await survive(sim, () => matches(lines, /reports: (\d+)/).length, 30_000);
-    assert.ok(
-      matches(lines, /reports: (\d+)/).every((count) => Number(count) >= 1),
-      'a report is missing',
-    );
-  }),
-  ...example('live-configuration/main.ts', async (sim, start) => {
-    const lines = start(sim);
-    await survive(sim, () => matches(lines, /same time: (\d+)/).length);
-    assert.deepEqual(new Set(matches(lines, /same time: (\d+)/)), new Set(['16']));
-  }),
   ...example('partitions/worker.ts', async (sim, start) => {
     const client = sim.cluster.client();
     const paths = Array.from({ length: 6 }, (_, partition) => `/example/offset-${partition}`);

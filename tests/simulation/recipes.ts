@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { isZklError, runOnce, ServiceDirectory, withLock, type Session } from '@zkl/client-sdk';
+import { isZklError, jsonCodec, runOnce, ServiceDirectory, withLock, type Session } from '@zkl/client-sdk';
 import { Barrier } from '@zkl/client-sdk/recipes/barrier';
 import { claim } from '@zkl/client-sdk/recipes/claim';
 import { Counter } from '@zkl/client-sdk/recipes/counter';
@@ -78,6 +78,34 @@ export const RECIPES: Scenarios = {
       return repeat(p, () => withLock(client, '/lock', ({ token }) => increment(p, counter, token), options));
     });
     await survive(sim, () => counter.value);
+  },
+
+  async 'the fencing tokens of Lock'(sim) {
+    const counter = new FencedCounter();
+    inSessions(sim, async (session, p) => {
+      await using held = await new Lock(session, '/lock').acquire();
+      await increment(p, counter, held.token);
+    });
+    await survive(sim, () => counter.value);
+  },
+
+  async 'update of a typed znode'(sim) {
+    const count = sim.cluster.client().node('/count', jsonCodec<number>());
+    await count.create(0);
+    let acknowledged = 0;
+    startAll(sim, (p) => {
+      const node = p.client().node('/count', jsonCodec<number>());
+      return repeat(p, async () => {
+        await node.update((value) => value + 1);
+        acknowledged += 1;
+        await sleep(1_000);
+      });
+    });
+    await survive(sim, () => acknowledged);
+    const least = acknowledged;
+    const { value, stat } = await count.get();
+    assert.ok(value >= least, 'an acknowledged update was lost');
+    assert.equal(value, stat.version, 'an update overwrote another');
   },
 
   async Counter(sim) {

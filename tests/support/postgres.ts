@@ -14,7 +14,7 @@ export const postgresBin = (existsSync(VERSIONS) ? readdirSync(VERSIONS) : [])
 /** The part of a `Pool` of `pg` that tests use. */
 export interface Database {
   readonly totalCount: number;
-  readonly options: { max: number; connectionTimeoutMillis?: number | undefined };
+  readonly options: { host: string; max: number; connectionTimeoutMillis?: number | undefined };
   connect(): Promise<Pick<Database, 'query'> & { release(): void }>;
   end(): Promise<void>;
   query(text: string, values?: readonly unknown[]): Promise<{ rowCount: number; rows: { balance: string }[] }>;

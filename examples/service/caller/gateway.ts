@@ -1,0 +1,31 @@
+import type { ServiceView } from '@zkl/client-sdk';
+import { fastify, type FastifyInstance } from 'fastify';
+import type { Address } from '../src/directory.js';
+import { callService } from './call-service.js';
+
+/** One address for callers that do not use zkl, such as curl. */
+export function createGateway(service: ServiceView<Address>): FastifyInstance {
+  const app = fastify({
+    logger: { level: 'warn' },
+    forceCloseConnections: true,
+  });
+  app.route<{ Headers: { 'idempotency-key'?: string } }>({
+    method: ['GET', 'PUT', 'POST', 'PATCH'],
+    url: '/*',
+    exposeHeadRoute: false,
+    async handler(request, reply) {
+      try {
+        const { status, body } = await callService(service, {
+          method: request.method,
+          path: request.url.replace(/\?.*/, ''),
+          body: request.body,
+          key: request.headers['idempotency-key'],
+        });
+        return reply.code(status).send(body);
+      } catch (error) {
+        return reply.code(503).send(error);
+      }
+    },
+  });
+  return app;
+}

@@ -1,0 +1,26 @@
+// Runs three instances and a gateway on this machine, until Ctrl-C.
+import { createClient } from '@zkl/client-sdk';
+import { createGateway } from '../caller/gateway.js';
+import { directory } from '../src/directory.js';
+import { providePostgres, provideZkl } from './backends.js';
+import { supervise } from './supervise.js';
+
+await using _zkl = await provideZkl();
+await using _postgres = await providePostgres();
+console.log(`zkl is at ${process.env.ZKL_ENDPOINTS}`);
+
+await using client = createClient();
+const service = await directory(client).follow('accounts');
+service.onChange((all) => console.log(`instances listed: ${all.length}`));
+
+await using gateway = createGateway(service);
+const port = Number(process.env.PORT ?? 3000);
+const url = await gateway.listen({ host: '127.0.0.1', port });
+console.log(`the gateway is at ${url}`);
+
+const stopping = new AbortController();
+process.on('SIGINT', () => stopping.abort());
+process.on('SIGTERM', () => stopping.abort());
+await Promise.all(
+  ['a', 'b', 'c'].map((name) => supervise(name, stopping.signal)),
+);

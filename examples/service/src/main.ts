@@ -1,0 +1,43 @@
+// One instance of the service. All instances run this same file.
+import { randomUUID } from 'node:crypto';
+import { createClient, schedule } from '@zkl/client-sdk';
+import { config } from './config.js';
+import { pool } from './database.js';
+import { directory } from './directory.js';
+import { chargeFees } from './fees.js';
+import { followFlags } from './flags.js';
+import { createHttpServer } from './http-server.js';
+import { addRoutes } from './routes.js';
+import { createTables } from './tables.js';
+
+const app = createHttpServer();
+const client = createClient({ logger: app.log }); // reads ZKL_ENDPOINTS
+// Without a listener, the loss of an idle connection would end the process.
+pool.on('error', (error) => app.log.warn(error.message));
+
+await createTables(client);
+const flags = await followFlags(client);
+addRoutes(app, client, flags);
+
+const url = await app.listen({ host: config.HOST, port: config.PORT });
+const listing = directory(client).announce('accounts', randomUUID(), { url });
+const fees = schedule(
+  client,
+  'account-fees',
+  { cron: config.FEE_CRON },
+  (run) => chargeFees(client, flags.value.fee, run),
+);
+
+await new Promise((resolve) => {
+  process.on('SIGTERM', resolve);
+  process.on('SIGINT', resolve);
+});
+
+// 1. Get no new work: callers and the schedule turn to the other instances.
+await Promise.all([listing.close(), fees.close()]);
+// 2. Finish the running requests, which may still be waiting for a lock.
+await app.close();
+// 3. Close zkl's client. It waits for any function that still holds a lock.
+await client.close();
+// 4. Close the pool last, because such a function uses it.
+await pool.end();
