@@ -44,6 +44,21 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     sources: ['packages/client-sdk/src/client/typed-znode/read-back.ts'],
     tests: ['tests/sdk/json-rewrite.test.ts'],
   },
+  commit: {
+    directory: 'packages/consensus/src/core',
+    sources: ['leader.ts', 'learner.ts', 'quorum.ts', 'read-barrier.ts', 'recovering-members.ts'],
+    tests: ['leader.test.ts', 'learner.test.ts', 'quorum.test.ts', 'read-barrier.test.ts', '../testing/story.test.ts'],
+  },
+  election: {
+    directory: 'packages/consensus/src/core',
+    sources: ['election.ts'],
+    tests: ['election.test.ts', '../testing/story.test.ts'],
+  },
+  'slow-servers': {
+    directory: 'packages/consensus/src/core',
+    sources: ['disk-health.ts', 'lag-detector.ts', 'leader-yield.ts'],
+    tests: ['slow-disks.test.ts', 'learner.test.ts'],
+  },
   'write-window': {
     directory: 'packages/server/src/coordination/request',
     sources: ['write-window.ts'],

@@ -61,6 +61,8 @@ export default defineConfig({
     server: { deps: { external: [/\.bundle\.mjs$/] } },
     setupFiles: [join(ROOT, 'tools/test-clock.ts')],
     strictTags: false,
+    // Planted bugs replace source text, which Stryker has rewritten.
+    tags: [{ name: 'planted-bug', skip: true }],
     provide: { isShortRun: true },
     reporters: [{}],
     testTimeout: 10_000,

@@ -2,6 +2,8 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { describe, expect, it } from 'vitest';
 import { runStory } from './story.js';
 
+const DISABLED_RULES = /^(cluster \d+) without .*$/m;
+
 const folder = new URL('../../testdata/', import.meta.url);
 const files = readdirSync(folder).filter((name) => name.endsWith('.txt'));
 
@@ -16,17 +18,20 @@ describe('the scripted protocol scenarios', () => {
     expect(files.length).toBeGreaterThan(10);
   });
 
-  it.each(files)('the scenario script %s produces its recorded output', (name) => {
+  for (const name of files) {
     const url = new URL(name, folder);
     const text = readFileSync(url, 'utf8');
-    const played = runStory(text);
-    if (isRewriting) writeFileSync(url, played);
-    else expect(played).toBe(text);
-  });
+    const tags = DISABLED_RULES.test(text) ? ['planted-bug'] : [];
+    it(`the scenario script ${name} produces its recorded output`, { tags }, () => {
+      const played = runStory(text);
+      if (isRewriting) writeFileSync(url, played);
+      else expect(played).toBe(text);
+    });
+  }
 
   it('that disable a protocol rule have a different outcome with the rule enabled', () => {
     const texts = files.map((name) => readFileSync(new URL(name, folder), 'utf8'));
-    const withRules = texts.map((text) => text.replace(/^(cluster \d+) without .*$/m, '$1'));
+    const withRules = texts.map((text) => text.replace(DISABLED_RULES, '$1'));
     const changed = withRules.filter((text, index) => text !== texts[index]);
     expect(changed.length).toBeGreaterThan(0);
     expect(changed.filter((text) => runStory(text) === text)).toEqual([]);
