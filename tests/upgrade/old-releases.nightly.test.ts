@@ -9,6 +9,7 @@ import {
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
+  RELEASE_0_4,
   type Release,
 } from './release-source.js';
 
@@ -19,7 +20,7 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, PREVIOUS_RELEASE])(
+  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, PREVIOUS_RELEASE])(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
     async (release) => {
       const built = await build(release);
@@ -27,7 +28,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     },
   );
 
-  it.each([RELEASE_0_1, RELEASE_0_3])(
+  it.each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4])(
     'no call of a current client fails during a rolling upgrade from release $name and a rollback',
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );

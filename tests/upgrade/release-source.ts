@@ -21,7 +21,7 @@ const RELEASE_0_4: Release = { name: '0.4', commit: 'b5b04ad5' };
 export const RELEASE_0_5: Release = { name: '0.5', commit: 'eb124dd5' };
 
 /** The release from which operators upgrade. The rolling upgrade that gates a merge starts here. */
-export const PREVIOUS_RELEASE = RELEASE_0_4;
+export const PREVIOUS_RELEASE = RELEASE_0_5;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {
