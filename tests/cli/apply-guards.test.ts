@@ -91,6 +91,9 @@ test('`apply` warns about a file with a syntax error, and with --strict changes 
   expect(await site.client.exists(root)).toBeUndefined();
   expect(await site.run(['apply', directory, root])).toMatchObject(failure(0, 'b.yml is not valid YAML'));
   expect(await site.run(['put', `${root}/a.json`, '{'])).toMatchObject(failure(0, 'is not valid JSON'));
+  expect(await site.run(['put', `${root}/flags`, '--from-file', `${directory}/a.json`])).toMatchObject(
+    failure(0, 'a.json is not valid JSON, in line 2'),
+  );
 });
 
 test.each([[[]], [['--json']]])('`apply --hide-values` prints paths and no value, with %j', async (options) => {

@@ -3,7 +3,7 @@ import { decodeText } from '../base/decode-text.js';
 /** Describes the syntax error of a value, if it has one. */
 export type SyntaxCheck = (path: string, data: Uint8Array | string, isQuiet?: boolean) => string | undefined;
 
-/** Whether the name of a znode says that its value is JSON or YAML. */
+/** Whether the name of a znode or a file says that its value is JSON or YAML. */
 export function hasSyntax(path: string): boolean {
   return /\.(?:json|ya?ml)$/i.test(path);
 }

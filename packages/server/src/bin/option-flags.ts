@@ -54,7 +54,7 @@ export function loadProcessOptions(command: Command): LoadedOptions {
   const flags = new Map<string, string | boolean>();
   for (const option of describeOptions()) {
     const value = given[attributeName(option)];
-    if (value !== undefined) flags.set(option.key, flagValue(option, value));
+    if (value !== undefined) flags.set(option.key, value);
   }
   const { config } = given;
   return loadOptions({ flags, environment: process.env, file: typeof config === 'string' ? config : undefined });
@@ -76,14 +76,6 @@ export function loadOptionsAndWarn(command: Command): LoadedOptions {
 /** Prints a warning to standard error. */
 export function printWarning(message = ''): void {
   console.error(`warning: ${message}`);
-}
-
-/**
- * Commander gives `true` for a bare `--metrics`, but a string for `--metrics false`. Lowercase that
- * string, which `loadOptions` converts to a boolean.
- */
-function flagValue(option: OptionDescription, value: string | boolean): string | boolean {
-  return option.kind === 'boolean' && typeof value === 'string' ? value.toLowerCase() : value;
 }
 
 function attributeName(option: OptionDescription): string {

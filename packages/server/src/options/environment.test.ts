@@ -82,3 +82,31 @@ it('takes nothing from the variables of a client, or from the flags of a restore
   const names = ['CA_FILE', 'CERT_FILE', 'KEY_FILE', 'TOKEN_FILE', 'UNTIL', 'COPY', 'NO_WAIT'];
   expect(load(Object.fromEntries(names.map((name) => [`ZKL_${name}`, 'true']))).origins.size).toBe(0);
 });
+
+it.each(['ZKL_DATA_DIR', 'ZKL_DATA_FOLDER'])('refuses a comment in %s, unless that directory has data', (name) => {
+  const path = 'orders  # checked';
+  for (const text of [path, 'orders\t#checked', ' # no value'])
+    expect(() => load({ [name]: text })).toThrow('ends in a comment');
+  expect(load({ [name]: 'orders#1' }).options.dataFolder).toBe('orders#1');
+  expect(load({ [name]: path }, {}, { dataDir: path }).options.dataFolder).toBe(path);
+  mkdirSync(path);
+  expect(() => load({ [name]: path })).toThrow('ends in a comment');
+  writeFileSync(join(path, 'meta'), '');
+  expect(load({ [name]: path }).options.dataFolder).toBe(path);
+});
+
+it('refuses a comment after the name of a file, unless the file has that name', () => {
+  const environment = { ZKL_POLICY_FILE: 'policy #2' };
+  expect(() => load(environment)).toThrow('ends in a comment');
+  writeFileSync('policy #2', '');
+  expect(load(environment).options.auth.policyFile).toBe('policy #2');
+});
+
+it.each([
+  ['FALSE', false],
+  ['False\r', false],
+  ['TRUE', true],
+])('reads the boolean %j in a variable and in a flag', (text, value) => {
+  expect(load({ ZKL_METRICS: text }, { metrics: !value }).options.metrics).toBe(value);
+  expect(load({}, { metrics: !value }, { metrics: text }).options.metrics).toBe(value);
+});

@@ -1,4 +1,5 @@
 import { describeOptions, variableOf, type OptionDescription } from './describe-options.js';
+import { hasFiles } from './existing-path.js';
 import { OptionError } from './option-error.js';
 
 /** Environment variables, as in `process.env`. */
@@ -45,13 +46,21 @@ export function optionVariable(option: OptionDescription, environment: Environme
 /**
  * Returns the path in a variable, without the quotes and white space that some readers of env files
  * keep, such as `docker run --env-file`. Other values stay as they are: a secret may have quotes.
- * Throws an OptionError for the option `key` if the quotes do not enclose the whole value.
+ * Throws an OptionError for the option `key` if the value holds more than a path.
  */
 export function pathVariable(key: string, name: string, environment: Environment): string | undefined {
   const path = environment[name]?.trim().replace(/^(["'])(.*)\1$/s, '$2') ?? '';
-  if (!/^["']/.test(path)) return path || undefined;
-  const problem = 'the path starts with a quote: write only the path, without quotes or a comment';
+  const problem = pathProblem(path);
+  if (problem === undefined) return path || undefined;
   throw new OptionError([{ key, value: JSON.stringify(environment[name]), problem, allowed: undefined, origin: name }]);
+}
+
+function pathProblem(path: string): string | undefined {
+  if (/^["']/.test(path)) return 'the path starts with a quote: write only the path, without quotes or a comment';
+  // Earlier releases take the comment for a part of the path, and may have stored their data there.
+  if (/(?:^|\s)#/.test(path) && !hasFiles(path))
+    return 'the path ends in a comment: move the comment to its own line. To use this very path, pass it as a flag';
+  return undefined;
 }
 
 /**

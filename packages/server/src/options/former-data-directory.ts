@@ -3,10 +3,10 @@
  * settings can therefore name another directory after an upgrade, on which the server would start
  * without its data.
  */
-import { readdirSync, statSync } from 'node:fs';
 import { resolve } from 'node:path';
 import { DEFAULT_DATA_DIR } from './define-options.js';
 import type { Environment } from './environment.js';
+import { hasFiles, identityOf } from './existing-path.js';
 import { OptionError } from './option-error.js';
 
 /**
@@ -29,24 +29,4 @@ export function checkFormerDataDirectory(
   throw new OptionError([
     { key: 'dataDir', value: JSON.stringify(chosen.path), problem, allowed: undefined, origin: chosen.origin },
   ]);
-}
-
-/** Subdirectories do not count: an unused volume has lost+found. */
-function hasFiles(directory: string): boolean {
-  try {
-    return readdirSync(directory, { withFileTypes: true }).some((entry) => !entry.isDirectory());
-  } catch {
-    // A directory that exists but cannot be listed may have data.
-    return identityOf(directory) !== undefined;
-  }
-}
-
-/** The same for all paths of a directory, also through symbolic links and bind mounts. */
-function identityOf(directory: string): string | undefined {
-  try {
-    const { dev, ino } = statSync(directory, { bigint: true });
-    return `${dev}:${ino}`;
-  } catch {
-    return undefined;
-  }
 }

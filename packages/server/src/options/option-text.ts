@@ -11,7 +11,8 @@ export function fromText(option: OptionDescription, value: string | boolean): un
     case 'integer':
       return /^-?\d[\d_]*$/.test(trimmed) ? Number(trimmed.replaceAll('_', '')) : trimmed;
     case 'boolean':
-      return trimmed === 'true' || trimmed === '1' ? true : trimmed === 'false' || trimmed === '0' ? false : value;
+      if (/^(?:true|1)$/i.test(trimmed)) return true;
+      return /^(?:false|0)$/i.test(trimmed) ? false : value;
     case 'list':
       return value
         .split(',')

@@ -33,6 +33,10 @@ export function optionsPage(): string {
     '`ZKL_DATA_DIR` overrides `ZKL_DATA_FOLDER`. `ZKL_POLICY_FILE` is short for `ZKL_AUTH_POLICY_FILE`,',
     'and is an error if that variable or the file names another policy.',
     '',
+    'Booleans are read in any letter case. A path in a variable that ends in ` # comment` is refused,',
+    'because `docker run --env-file` passes such a comment on. It is accepted if a file, or a directory',
+    'with data, already has that name.',
+    '',
     ...markdownTable(['key', 'environment', 'default', 'allowed', 'what it does'], rows),
     '',
   ].join('\n');

@@ -33,7 +33,8 @@ export async function readData(
     throw new UsageError('the data is given twice', 'Pass it either as an argument or with --from-file.');
   if (word === '-' && !context.shell) checkDash(context);
   const data = typeof file === 'string' ? await readFile(context, file) : word;
-  const problem = data !== undefined && hasSyntax(path) ? (await loadSyntaxCheck())(path, data) : undefined;
+  const name = [path, file].filter((each) => typeof each === 'string').find(hasSyntax);
+  const problem = data !== undefined && name !== undefined ? (await loadSyntaxCheck())(name, data) : undefined;
   if (problem !== undefined) showNotes(context.output, [`${problem}.`]);
   return data;
 }

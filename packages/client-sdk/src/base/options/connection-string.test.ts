@@ -56,6 +56,7 @@ describe('a connection string', () => {
 
   it('may name a root within the tree', () => {
     expect(resolve('zkl://h:1/app/one?stream=false')).toMatchObject({ chroot: '/app/one', stream: false });
+    expect(resolve('zkl://h:1?stream=FALSE&discover=True')).toMatchObject({ stream: false, discover: true });
     expect(resolve('zkl://h:1/').chroot).toBe('');
   });
 

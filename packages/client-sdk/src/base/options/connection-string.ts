@@ -100,7 +100,7 @@ function parseQuery(query: string): Record<string, number | boolean> {
 /** Parses the value of a query parameter. @throws {@link BadArgumentsError} */
 export function parseValue(name: string, kind: Kind, value: string): number | boolean {
   if (kind === 'number' && /^\d{1,15}$/.test(value)) return Number(value);
-  if (kind === 'boolean' && (value === 'true' || value === 'false')) return value === 'true';
+  if (kind === 'boolean' && /^(?:true|false)$/i.test(value)) return value.toLowerCase() === 'true';
   const expected = kind === 'number' ? 'an integer' : 'true or false';
   throw badArguments(`The connection string sets ${name} to ${show(value)}`, `Use ${expected}`);
 }

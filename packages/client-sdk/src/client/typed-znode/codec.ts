@@ -75,7 +75,7 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
       if (schema !== undefined) await read(text);
       return text;
     },
-    decode: (data) => read(jsonText(data)),
+    decode: async (data) => read(jsonText(data)),
   };
   // Not enumerable, so that `{ ...jsonCodec(), encode }` always uses its own `encode`.
   return Object.defineProperty(codec, REWRITE, {

@@ -159,5 +159,5 @@ async function baseOf(read: Read, { data, seen, changes }: Edit): Promise<Pick<P
     // A caller that names the mzxid of invalid data has read them without the schema.
     return { before: undefined, stored: undefined };
   }
-  return { before, stored: parseExactly(jsonText(data, true)) };
+  return { before, stored: parseExactly(jsonText(data)) };
 }

@@ -17,11 +17,11 @@ const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /**
  * Decodes JSON as editors save it: UTF-8 with or without a byte-order mark, or UTF-16 with one.
  *
- * @param fatal - Throw on invalid bytes, instead of replacing them.
+ * @throws TypeError for invalid bytes. Replacing them would change a string without notice.
  */
-export function jsonText(data: Uint8Array | null, fatal = false): string {
+export function jsonText(data: Uint8Array | null): string {
   const encoding = data?.[0] === 0xff ? 'utf-16le' : data?.[0] === 0xfe ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding, { fatal }).decode(data ?? undefined);
+  return new TextDecoder(encoding, { fatal: true }).decode(data ?? undefined);
 }
 
 /** Parses valid JSON without rounding a number. Node.js 20 does not give revivers the source. */
