@@ -126,6 +126,8 @@ export class OperatorErrors {
       case 'oldCopy':
         return this.#putCopyBack(victim);
       case 'otherDirectory':
+        // Servers that have stored nothing have no data to compare, and none to lose.
+        if (this.#present.some(({ status }) => status?.applied.epoch === 0)) return false;
         victim.losePower();
         victim.damagedInRun = victim.runNumber;
         victim.disk.replace(this.#otherDirectory!);
@@ -252,6 +254,8 @@ export class OperatorErrors {
       const { status } = victim;
       if (status?.serving !== true || victim.operatorError !== operatorError || operatorError.servesOthers === true)
         return false;
+      // A member list in the log replaces the option, so a wrong one has no effect.
+      if (operatorError.members !== undefined && status.appliedMembers !== undefined) return false;
       this.#context.violate(
         'operator-errors-are-detected',
         `server ${victim.id} serves with an operator error: ${operatorError.what}`,
