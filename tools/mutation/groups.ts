@@ -47,17 +47,25 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   commit: {
     directory: 'packages/consensus/src/core',
     sources: ['leader.ts', 'learner.ts', 'quorum.ts', 'read-barrier.ts', 'recovering-members.ts'],
-    tests: ['leader.test.ts', 'learner.test.ts', 'quorum.test.ts', 'read-barrier.test.ts', '../testing/story.test.ts'],
+    tests: [
+      'leader.test.ts',
+      'leader-safety.test.ts',
+      'learner.test.ts',
+      'learner-safety.test.ts',
+      'quorum.test.ts',
+      'read-barrier.test.ts',
+      '../testing/story.test.ts',
+    ],
   },
   election: {
     directory: 'packages/consensus/src/core',
     sources: ['election.ts'],
-    tests: ['election.test.ts', '../testing/story.test.ts'],
+    tests: ['election.test.ts', 'election-safety.test.ts', '../testing/story.test.ts'],
   },
   'slow-servers': {
     directory: 'packages/consensus/src/core',
     sources: ['disk-health.ts', 'lag-detector.ts', 'leader-yield.ts'],
-    tests: ['slow-disks.test.ts', 'learner.test.ts'],
+    tests: ['lag-detector.test.ts', 'leader-yield.test.ts', 'slow-disks.test.ts', 'learner.test.ts'],
   },
   'write-window': {
     directory: 'packages/server/src/coordination/request',
