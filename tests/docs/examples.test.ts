@@ -70,14 +70,10 @@ it('examples compile as strict TypeScript', () => {
   expect(problems).toEqual([]);
 });
 
-/** Pages that still have wider programs. */
-const WIDE_PAGES = /(benchmarks|other-languages|testing|upgrade)\.md$/;
-
 it("the manual's programs fit the 80 columns that the site shows", async () => {
   const files = await readdir(join(root, 'docs'), { recursive: true });
   const pages = files.filter((file) => file.endsWith('.md')).map((file) => join('docs', file));
   for (const page of ['README.md', ...pages]) {
-    if (WIDE_PAGES.test(page)) continue;
     const text = await readFile(join(root, page), 'utf8');
     // Output and diagrams cannot be wrapped.
     const blocks = [...text.matchAll(/^( *)```(?!text|console|mermaid)\w+\n(.*?)^\1```/gms)];
