@@ -33,6 +33,7 @@ jobs:
       - run: npm run lint:workflows
       - run: npm run format:check
       - run: npm run typecheck
+      - run: npm run typecheck --prefix examples/service
       - run: npm run tidy
       - run: npx nx check-proto protocol
       - run: npm run build -- --skip-nx-cache

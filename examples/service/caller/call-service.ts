@@ -41,6 +41,7 @@ export async function callService(
       method,
       headers,
       body: JSON.stringify(body),
+      // eslint-disable-next-line no-restricted-properties -- fetch retains it.
       signal: AbortSignal.timeout(ATTEMPT_TIMEOUT_MS),
     });
     const result = { status: response.status, body: await response.json() };

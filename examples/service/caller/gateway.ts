@@ -21,7 +21,7 @@ export function createGateway(service: ServiceView<Address>): FastifyInstance {
           body: request.body,
           key: request.headers['idempotency-key'],
         });
-        return reply.code(status).send(body);
+        return await reply.code(status).send(body);
       } catch (error) {
         return reply.code(503).send(error);
       }
