@@ -57,7 +57,7 @@ export class LearnerSender {
   pump(learner: LearnerProgress): void {
     while (learner.stage === 'sending' && learner.inflightBytes < this.#ctx.options.inflightBytes) {
       this.#sendNewLeader(learner);
-      if (sameZxid(learner.sent, this.#ctx.last)) return learner.link.onNoBacklog();
+      if (sameZxid(learner.sent, this.#ctx.last)) return learner.link.onAllSent();
       // The learner cannot serve before it has the initial history, so that delays nothing.
       const maxBytes = Math.min(
         this.#ctx.options.appendBytes,

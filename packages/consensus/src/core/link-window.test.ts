@@ -37,3 +37,16 @@ it.each([
   expect(usedShare).toBeGreaterThan(0.85 - roundTripMs / 1_000);
   expect(queueTicksMax).toBeLessThan(1.2 * SECOND);
 });
+
+it('grows on a fast link although heartbeats are rare', () => {
+  const clock = { now: 0, ticks: { ...DEFAULT_TICKS, heartbeat: 20, election: 40 } };
+  const window = new LinkWindow(clock);
+  const bytes = window.freeBytes;
+  window.onSent({ epoch: 1, counter: 1 }, bytes);
+  for (const number of [1, 2]) {
+    clock.now += clock.ticks.heartbeat;
+    window.onPing(number);
+    window.onPong(number);
+  }
+  expect(window.freeBytes).toBeGreaterThan(1.5 * bytes);
+});

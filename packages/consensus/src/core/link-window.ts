@@ -29,13 +29,16 @@ export class LinkWindow {
   #window = { bytes: 0, at: 0 };
   #newestPing = 0;
   #newestPong = 0;
-  /** The current period in which blocks wait for this window, and the bytes delivered in it. */
-  #backlog: { readonly since: number; bytes: number } | undefined;
+  /** The current period in which blocks wait for this window, with its receipts so far. */
+  #backlog: { readonly since: number; bytes: number; ticks: number } | undefined;
+  #backlogAt = -Infinity;
   #capacityBytes = Infinity;
 
   constructor(clock: TickClock) {
     this.#clock = clock;
-    this.#targetTicks = Math.max(clock.ticks.election, clock.ticks.sync / 2);
+    const { election, sync, heartbeat } = clock.ticks;
+    // A receipt by pong takes up to two heartbeats, and the window must still be able to grow.
+    this.#targetTicks = Math.max(election, sync / 2, 4 * heartbeat);
   }
 
   /** If this is positive, at least one more block may be sent, whatever its size. */
@@ -53,10 +56,23 @@ export class LinkWindow {
   /** Called whenever blocks have to wait for this window. */
   onBacklog(): void {
     const { now, ticks } = this.#clock;
-    this.#backlog ??= { since: now, bytes: 0 };
-    if (now - this.#backlog.since < roundTripTicksMaxOf(ticks)) return;
-    this.#capacityBytes = this.#backlog.bytes;
+    this.#backlogAt = now;
+    const backlog = (this.#backlog ??= { since: now, bytes: 0, ticks: 0 });
+    const period = roundTripTicksMaxOf(ticks);
+    if (now - backlog.since < period) return;
+    // A block may be partly delivered, so the rate up to the last receipt counts.
+    this.#capacityBytes = (backlog.bytes * period) / Math.max(backlog.ticks, period / 2);
     this.#backlog = undefined;
+  }
+
+  /**
+   * Called when the whole log is sent. Writes can also wait before the log, until the previous ones
+   * are committed. A link that is full again right after each receipt has such a backlog.
+   */
+  onAllSent(): void {
+    const { now, ticks } = this.#clock;
+    if (this.#queuedBytes >= WINDOW_BYTES_MIN && this.freeBytes <= 0) this.onBacklog();
+    else if (now - this.#backlogAt > ticks.election) this.onNoBacklog();
   }
 
   /** Called when no block waits for this window. */
@@ -91,7 +107,10 @@ export class LinkWindow {
     const { now } = this.#clock;
     const transit = this.#transits.shift()!;
     this.#queuedBytes -= transit.bytes;
-    if (this.#backlog !== undefined) this.#backlog.bytes += transit.bytes;
+    if (this.#backlog !== undefined) {
+      this.#backlog.bytes += transit.bytes;
+      this.#backlog.ticks = now - this.#backlog.since;
+    }
     const bytes = (transit.queuedBytes * this.#targetTicks) / (now - transit.at + 1);
     // A short queue underestimates the bandwidth, so the best recent sample counts.
     if (bytes >= this.#window.bytes || !this.#isRecent(this.#window.at)) this.#window = { bytes, at: now };
