@@ -17,10 +17,14 @@ export interface Release {
 export const RELEASE_0_1: Release = { name: '0.1', commit: '1beb875a0e754db9c9321ce2b1a4f1597ecba5cc' };
 export const RELEASE_0_2: Release = { name: '0.2', commit: '04a1b83' };
 export const RELEASE_0_3: Release = { name: '0.3', commit: 'aa637197' };
-const RELEASE_0_4: Release = { name: '0.4', commit: 'b5b04ad5' };
+export const RELEASE_0_4: Release = { name: '0.4', commit: 'b5b04ad5' };
 export const RELEASE_0_5: Release = { name: '0.5', commit: 'eb124dd5' };
 
-/** The release from which operators upgrade. The rolling upgrade that gates a merge starts here. */
+/**
+ * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
+ *
+ * @alias
+ */
 export const PREVIOUS_RELEASE = RELEASE_0_5;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
