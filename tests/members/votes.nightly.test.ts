@@ -86,7 +86,8 @@ it('a new server that takes the vote of a stopped server stays unready while ano
   await changing.cluster.server(1).stop();
   await changing.cluster.kill([1]);
   await changing.untilMembers([2, 3, 4], [1]);
-  expect(await readiness(changing, 4)).toContain('waits for voter 3');
+  // The leader's new reason may be in transit. A server that was ready once would never show it.
+  await untilReadiness(changing, 4, 'waits for voter 3');
   await changing.run(3);
   await untilReadiness(changing, 4);
 });

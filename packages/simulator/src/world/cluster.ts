@@ -246,7 +246,11 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     }
     yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up');
     yield* this.until(() => this.#sessionsAreOver(), 'a session lives on without its client');
-    yield* this.until(() => this.#hasCaughtUp(), 'a watch has not caught up with the end of sessions');
+    // A client may give up one more session during this wait (seed 84200429).
+    yield* this.until(
+      () => this.#sessionsAreOver() && this.#hasCaughtUp(),
+      'a watch has not caught up with the end of sessions',
+    );
     this.each((checker) => checker.onHealed?.(this.#watches));
     this.rethrow();
     if (settings.liveness !== undefined) return yield* this.#runLiveness(settings.liveness);
