@@ -54,10 +54,12 @@ describe.skipIf(!hasChromium)("the console's changes page", () => {
         ),
       )
       .toContain('/shop');
-    await row(page, 'while-paused').getByRole('link').focus();
+    // Each new change moves the rows, so wait for the last one before choosing a link.
+    await client.create('/shop/last');
+    await row(page, '/shop/last').getByRole('link').focus();
     await page.getByRole('heading', { name: 'Paused.' }).waitFor();
     await page.keyboard.press('Enter');
-    await page.getByRole('heading', { name: '/shop/while-paused', exact: true }).waitFor();
+    await page.getByRole('heading', { name: '/shop/last', exact: true }).waitFor();
   });
 
   it('the changes page shows where changes were missed, and reports an invalid path', async () => {
