@@ -243,7 +243,7 @@ const data: FuzzTarget = {
     try {
       const value = await jsonCodec().decode(input);
       const codec = jsonCodec({ '~standard': { version: 1, vendor: 'fuzz', validate: (json) => ({ value: json }) } });
-      // A value may be refused, for invalid UTF-8 or for its depth, but never altered.
+      // A value may be refused for its depth, but never altered.
       const text = await encodeEdit('/a', codec, { data: input, value, changes: 'output' }).catch(() => undefined);
       if (typeof text !== 'string') return 'refused';
       must(JSON.stringify(JSON.parse(text)) === JSON.stringify(value), 'an update without a change altered the value');

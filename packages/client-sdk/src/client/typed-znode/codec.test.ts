@@ -83,5 +83,7 @@ it.each([
   ['Latin-1', Buffer.from('"Z\xfcrich"', 'latin1')],
   ['UTF-16 with half of a surrogate pair', Buffer.from('\ufeff"\ud83d"', 'utf16le')],
 ])('the JSON codec refuses %s', async (_name, data) => {
-  await expect(jsonCodec().decode(data)).rejects.toThrow(/not valid for encoding/);
+  const decoding = jsonCodec().decode(data);
+  await expect(decoding).rejects.toThrow(SyntaxError);
+  await expect(decoding).rejects.toThrow('not valid UTF');
 });

@@ -17,11 +17,16 @@ const STRING_OR_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 /**
  * Decodes JSON as editors save it: UTF-8 with or without a byte-order mark, or UTF-16 with one.
  *
- * @throws TypeError for invalid bytes. Replacing them would change a string without notice.
+ * @throws SyntaxError for invalid bytes. Replacing them would change a string without notice.
  */
 export function jsonText(data: Uint8Array | null): string {
   const encoding = data?.[0] === 0xff ? 'utf-16le' : data?.[0] === 0xfe ? 'utf-16be' : 'utf-8';
-  return new TextDecoder(encoding, { fatal: true }).decode(data ?? undefined);
+  const decoder = new TextDecoder(encoding, { fatal: true });
+  try {
+    return decoder.decode(data ?? undefined);
+  } catch {
+    throw new SyntaxError(`The JSON is not valid ${encoding.toUpperCase()}. Store it again as UTF-8`);
+  }
 }
 
 /** Parses valid JSON without rounding a number. Node.js 20 does not give revivers the source. */
