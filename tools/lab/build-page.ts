@@ -17,14 +17,17 @@ const COMPACT_JSX: BuildOptions = {
   inject: ['preact'],
 };
 
-/** The page never prints the simulator's trace, so the minifier may drop the code for its text. */
-const withoutTraceText: Plugin = {
-  name: 'without-trace-text',
+/**
+ * The page never prints the simulator's trace or runs its liveness mode. Constant conditions let
+ * the minifier drop the code of both.
+ */
+const withoutUnusedModes: Plugin = {
+  name: 'without-unused-modes',
   setup(bundler) {
     bundler.onLoad({ filter: /simulator.src.*\.ts$/ }, ({ path }) => ({
       contents: readFileSync(path, 'utf8')
-        .replace(/[\w.#]*\btrace\.isPrinted\b/g, 'false')
-        .replace(/[\w.#]*\btrace\.line\(/g, 'false && $&'),
+        .replace(/[\w.#]*\btrace\.isPrinted\b|\boptions\.liveness === true/g, 'false')
+        .replace(/[\w.#]*\btrace\.line\(|\bnew CoreLiveness\(/g, 'false && $&'),
       loader: 'ts',
     }));
   },
@@ -34,7 +37,7 @@ const withoutTraceText: Plugin = {
 export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Promise<string> {
   const define = { BUILT_IN: JSON.stringify({ stories: readStories(), docsUrl }) };
   const [script, style] = await Promise.all([
-    bundle('packages/lab/src/page/main.tsx', { ...COMPACT_JSX, define, plugins: [...plugins, withoutTraceText] }),
+    bundle('packages/lab/src/page/main.tsx', { ...COMPACT_JSX, define, plugins: [...plugins, withoutUnusedModes] }),
     bundle('packages/lab/src/page/styles/page.css'),
   ]);
   return `<!doctype html>
