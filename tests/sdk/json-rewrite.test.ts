@@ -95,6 +95,15 @@ describe('an update of JSON', () => {
     ['a value that the schema replaces by its fallback', z.enum(['a', 'b']).catch('a'), 'b', 'c'],
     ['a migration that would drop an unknown field', flattened, { db: { hosts: ['a'], x: 1 } }, { hosts: ['b'] }],
     ['a migration that would drop a filtered element', flattened, { db: { hosts: ['a', '#c'] } }, { hosts: ['b'] }],
+    [
+      'a migration that would reset an untouched field to its default',
+      z.union([
+        z.object({ s: seconds, name: z.string() }).transform(({ s, name }) => ({ timeout: s, label: name })),
+        z.object({ timeout: seconds.prefault(30), label: z.string() }),
+      ]),
+      { s: 5, name: 'a' },
+      { timeout: 5_000, label: 'b' },
+    ],
     ['a converted number with a limit', seconds.transform((ms) => Math.min(ms, 30_000)), 5, 6_000],
     ['an element that may be renamed or new', hosts, [{ id: 1, on: true, x: 1 }], [{ id: 2, on: true }]],
     [

@@ -48,6 +48,25 @@ describe('a learner', () => {
     expect(ctx.transition).toMatchObject({ to: 'looking' });
   });
 
+  it('appends no block before its log was matched', () => {
+    const block = {
+      epoch: 4,
+      leader: 1,
+      firstCounter: 12,
+      count: 1,
+      prevEpoch: 4,
+      prevCounter: 11,
+      committedEpoch: 4,
+      committedCounter: 11,
+      timeMs: 0,
+      payload: new Uint8Array(1),
+      record: undefined,
+    };
+    const append: Step = { kind: 'append', blocks: [block], committed: last };
+    expect(after([INFO, append]).ctx.last).toEqual(last);
+    expect(after([INFO, SYNC, append]).ctx.last).toEqual(zxidOf(4, 12));
+  });
+
   it('starts again if the snapshot of an earlier attempt has replaced its log', () => {
     const { ctx, learner } = after([INFO]);
     learner.onSnapshotInstalled(learner.attempt - 1);
