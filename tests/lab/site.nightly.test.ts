@@ -117,7 +117,12 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     const page = await open('docs/operating/run.html', DESKTOP);
     for (const [query, result, address] of [
       ['kill the leader', /guided tour.*Kill the leader/, /docs\/tour\.html#6-kill-the-leader$/],
-      ['withLock functions', /recipes\/with-lock > Functions > withLock\(\)\W*$/, /api\/.*with-lock\.html#withlock$/],
+      // The manual ranks first, and mentions this function often enough to fill the list.
+      [
+        'client-sdk recipes withLock functions',
+        /recipes\/with-lock > Functions > withLock\(\)\W*$/,
+        /api\/.*with-lock\.html#withlock$/,
+      ],
     ] as const) {
       await page.getByRole('button', { name: 'Search', exact: true }).click();
       await page.getByRole('searchbox').fill(query);
@@ -132,8 +137,8 @@ describe.skipIf(chromiumPath === undefined)('the site in Chromium', () => {
     const page = await open('', DESKTOP);
     await page.getByRole('main').getByRole('link', { name: 'examples', exact: true }).click();
     await page.getByRole('main').getByRole('link', { name: 'leader-election' }).click();
-    await page.getByRole('main').getByRole('link', { name: 'main.ts' }).first().click();
-    await page.getByRole('heading', { name: 'examples/leader-election/main.ts' }).waitFor();
+    await page.getByRole('main').getByRole('link', { name: 'worker.ts' }).first().click();
+    await page.getByRole('heading', { name: 'examples/leader-election/worker.ts' }).waitFor();
     const colors = await page.evaluate<number>(
       'new Set([...document.querySelectorAll("pre span")].map((span) => getComputedStyle(span).color)).size',
     );

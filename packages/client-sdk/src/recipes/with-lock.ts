@@ -88,6 +88,7 @@ export function withLock<T>(
   fn: (held: Held) => T | Promise<T>,
   options?: WithLockOptions,
 ): Promise<T>;
+/** Runs a function while holding a lock. */
 export async function withLock<T>(
   client: Pick<Client, 'session'>,
   path: string,
