@@ -30,7 +30,7 @@ export function postEntry(
     const balance = accepted ? before + amount : before;
     const entry = { amount, accepted, balance };
     // A refusal is stored too. Otherwise a delayed copy of the request could
-    // succeed after the caller was told that it had failed.
+    // succeed after the caller received an error for it.
     await writeEntry(account, token, key, entry);
     return entry;
   }

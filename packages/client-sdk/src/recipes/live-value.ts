@@ -204,7 +204,7 @@ async function readIfOverdue<T>(
 function errorHandlerOf(client: Client, path: string, onError?: (error: ZklError) => void): (error: ZklError) => void {
   const diagnostics = diagnosticsOf(client);
   if (onError !== undefined) return diagnostics.guard('onError', onError, path);
-  const what = `The live value ${path} keeps its previous value`;
+  const what = `The live value ${path} keeps its previous value or its default`;
   return (err) => diagnostics.report({ event: 'live_value_failed', path, err }, what);
 }
 

@@ -106,7 +106,7 @@ describe('a loss', () => {
     expect(events.get(1)?.log.slice(0, 3)).toEqual(['up 2', 'lost 2', 'up 2']);
   });
 
-  it('is told when a peer does not keep up, before memory runs out', { tags: 'slow' }, async () => {
+  it('reports a peer that does not keep up, before memory runs out', { tags: 'slow' }, async () => {
     const cluster = await open([1, 2], { bufferedBytesMax: 1024 * 1024, pingIntervalMs: 60_000 });
     const events = await cluster.start();
     for (const socket of cluster.get(2).sockets.keys()) socket.pause();
