@@ -92,6 +92,11 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     sources: ['permit.ts', 'identify.ts', 'missing-rights.ts', 'session-mark.ts'],
     tests: ['permit.test.ts', 'missing-rights.test.ts', 'access-control.test.ts'],
   },
+  credentials: {
+    directory: 'packages/server/src/security/auth',
+    sources: ['grant-tree.ts', 'signed-tokens.ts', '../../coordination/session/session-access.ts'],
+    tests: ['policy.test.ts', 'signed-tokens.test.ts', '../../coordination/session/session-access.test.ts'],
+  },
   audit: {
     directory: 'packages/server/src/security',
     sources: ['audit-log.ts', 'auth/audit-write.ts', '../coordination/request/write-completion.ts'],
