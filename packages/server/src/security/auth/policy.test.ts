@@ -105,6 +105,11 @@ describe('grants', () => {
     fc.assert(property, { numRuns: 2_000 });
   });
 
+  it('do not cover a longer name that has the same prefix and the same hash', () => {
+    const caller = parse(grant('to: anyone, path: /app, allow: read')).caller('anyone');
+    expect(caller.mayAt(READ, '/apppdcdshh')).toBe(false);
+  });
+
   it('tell names apart that have the same hash', () => {
     const first = grant('to: anyone, path: /pvweap, allow: read');
     expect(parse(first).caller('anyone').mayAt(READ, '/dawcpf')).toBe(false);
