@@ -37,12 +37,15 @@ test.for(['direct', 'HTTP/2', 'fetch'])(
     await client.create('/large');
     const session = await client.session({ timeoutMs: SESSION_TIMEOUT_MS });
     const mirror = await client.mirror('/large');
+    // The handshake of this session's stream can end up behind the upload.
+    const newSession = await client.session({ timeoutMs: SESSION_TIMEOUT_MS });
 
     await client.set('/large', VALUE);
     expect((await client.get('/large')).data).toHaveLength(VALUE.length);
     await until(() => mirror.get('/large')?.data?.length === VALUE.length);
 
     expect(session.state).toBe('connected');
+    expect(newSession.state).toBe('connected');
     expect(uploadedBytes).toBeLessThan(1.1 * VALUE.length);
   },
 );

@@ -19,8 +19,11 @@ class ManualServer {
   /** Responds to the latest `KeepAlive` call. */
   respond: (() => void) | undefined;
 
+  transferAtMs = 0;
+
   readonly open = (): Channel => ({
     aliveAtMs: 0,
+    transferAtMs: this.transferAtMs,
     unary: (method, _request, _timeoutMs, onResult) => {
       this.respond = () => onResult({ kind: 'answer', message: create(method.output, { header: HEADER } as never) });
       if (method.name !== 'KeepAlive') queueMicrotask(this.respond);
@@ -48,9 +51,10 @@ class ManualServer {
 }
 
 /** A session that has just sent its hello. `sleep` advances its clock, but no timer. */
-async function start({ endsWithConnection = false } = {}) {
+async function start({ endsWithConnection = false, isTransferring = false } = {}) {
   vi.useFakeTimers({ now: 0 });
   const server = new ManualServer();
+  if (isTransferring) server.transferAtMs = Infinity;
   const options = resolveOptions({ endpoints: ['127.0.0.1:1'], logger: false }, { discover: false });
   const clusterAccess = new ClusterAccess(options, server.open, attach);
   let sleptMs = 0;
@@ -197,4 +201,26 @@ describe('with endsWithConnection, a lost connection', () => {
     await refreshing;
     expect(session.remainingMs).toBe(200);
   });
+});
+
+it.each([
+  ['is extended from the time of a heartbeat during a transfer', { isTransferring: true }, 200],
+  ['is not extended without a transfer', {}, 2_800],
+  ['is not extended if it ends with its connection', { isTransferring: true, endsWithConnection: true }, 2_800],
+])('a session whose handshake is waiting %s', async (_, options, usedMs) => {
+  const { server, session } = await start(options);
+  await vi.advanceTimersByTimeAsync(TIMEOUT_MS / 4 + 200);
+  server.respond?.();
+  expect(session.remainingMs).toBe(TRUSTED_MS - usedMs);
+});
+
+it('a session whose handshake never completes is extended for one minute', async () => {
+  const { server, session } = await start({ isTransferring: true });
+  let seconds = 0;
+  for (; session.state === 'suspended' && seconds < 100; seconds += 1) {
+    await vi.advanceTimersByTimeAsync(1_000);
+    server.respond?.();
+  }
+  // The last heartbeat is sent after 57.5 s.
+  expect([session.state, seconds]).toEqual(['expired', (57_500 + TRUSTED_MS) / 1_000]);
 });

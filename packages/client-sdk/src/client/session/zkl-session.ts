@@ -38,6 +38,9 @@ const LOOK_MS = 1_000;
 /** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
 const ENDS_WITH_CONNECTION_MS = 2_000;
 
+/** A session without a stream cannot release its locks, so its heartbeats stop after this long. */
+const WITHOUT_STREAM_MS_MAX = 60_000;
+
 /** The part of its timeout that a session must have left when a function starts under a lock. */
 const FRESH_SHARE = 0.9;
 /** How long the start of that function can be delayed for a heartbeat, in milliseconds. */
@@ -78,6 +81,8 @@ export class ZklSession extends ZklCalls implements Session {
   #blocked: { readonly forMs: number; readonly untilMs: number } | undefined;
   #attachment = 0n;
   #attachingSinceMs = 0;
+  /** When the session was opened, or last sent a heartbeat on a stream. */
+  #usableAtMs: number;
   /** How long the session is trusted after losing its stream; 0 means until its timeout. */
   #endsWithConnectionMs = 0;
   #pingTimer: ReturnType<typeof setTimeout> | undefined;
@@ -93,6 +98,7 @@ export class ZklSession extends ZklCalls implements Session {
     this.requestedTimeoutMs = init.requestedTimeoutMs ?? init.timeoutMs;
     this.#onEnd = init.onEnd;
     this.#clock = init.clock;
+    this.#usableAtMs = init.sentAtMs;
     this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
     this.caller = new Caller(clusterAccess, this.#pipelineSession(init));
     this.#armExpiry();
@@ -273,8 +279,16 @@ export class ZklSession extends ZklCalls implements Session {
     const { pipeline } = this.caller;
     if (this.#isOver) return;
     this.#armPing();
-    if (pipeline.isOpen) pipeline.ping(this.#expiry.sent(this.#clock.nowMs()));
-    else pipeline.want();
+    const sentAtMs = this.#clock.nowMs();
+    if (pipeline.isOpen) {
+      this.#usableAtMs = sentAtMs;
+      pipeline.ping(this.#expiry.sent(sentAtMs));
+      return;
+    }
+    // With `endsWithConnection`, the server may yet notice a lost stream, and end the session.
+    if (this.#endsWithConnectionMs === 0 && sentAtMs - this.#usableAtMs < WITHOUT_STREAM_MS_MAX)
+      pipeline.pingWhileOpening(() => this.#expiry.attached(sentAtMs));
+    pipeline.want();
   };
 
   #close(options: CallOptions): Promise<void> {

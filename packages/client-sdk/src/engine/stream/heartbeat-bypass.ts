@@ -6,6 +6,8 @@ import type { StreamConnectionEvents } from './pipeline-dependencies.js';
 
 /** A heartbeat that is unconfirmed for this long during a transfer is repeated, in milliseconds. */
 const DELAY_MS_MAX = 250;
+/** Twice the interval of the pings with which a server reports the progress of an upload. */
+const TRANSFER_GAP_MS_MAX = 500;
 
 type Events = Pick<StreamConnectionEvents, 'hello' | 'onPong'>;
 
@@ -17,6 +19,7 @@ type Events = Pick<StreamConnectionEvents, 'hello' | 'onPong'>;
 export class HeartbeatBypass {
   readonly #endpoint: Endpoint;
   readonly #events: Events;
+  readonly #handshakeDueAtMs = performance.now() + DELAY_MS_MAX;
   /** The newest heartbeat, until the stream itself has confirmed it. */
   #pending: { readonly number: number; readonly dueAtMs: number; isRepeated: boolean } | undefined;
   #channel: Channel | undefined;
@@ -37,13 +40,25 @@ export class HeartbeatBypass {
     const pending = this.#pending;
     if (pending === undefined || pending.isRepeated || !this.#endpoint.transferredSince(pending.dueAtMs)) return;
     pending.isRepeated = true;
+    this.#send(() => {
+      if (this.#pending !== undefined) this.#events.onPong(pending.number);
+    });
+  }
+
+  /** For a stream that is not open yet: its handshake can wait behind large values too. */
+  sendIfTransferring(onConfirmed: () => void): void {
+    const sinceMs = Math.max(this.#handshakeDueAtMs, performance.now() - TRANSFER_GAP_MS_MAX);
+    if (this.#endpoint.isProven && this.#endpoint.transferredSince(sinceMs)) this.#send(onConfirmed);
+  }
+
+  #send(onConfirmed: () => void): void {
     // The attachment number is unused. Passing one keeps the session from taking a new one.
     const request = keepAliveOf(this.#events.hello(0n));
     if (request === undefined) return;
     this.#channel ??= this.#endpoint.borrowSideChannel();
     this.#channel.unary(SessionService.method.keepAlive, request, undefined, ({ kind }) => {
-      // Failures are left to the stream, which carries the same heartbeat.
-      if (kind === 'answer' && this.#pending !== undefined) this.#events.onPong(pending.number);
+      // Failures are left to the stream, which carries a heartbeat too.
+      if (kind === 'answer') onConfirmed();
     });
   }
 

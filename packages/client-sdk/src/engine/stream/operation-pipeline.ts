@@ -205,6 +205,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     return this.isOpen;
   }
 
+  pingWhileOpening(onConfirmed: () => void): void {
+    this.#connection.pingWhileOpening(onConfirmed);
+  }
+
   /**
    * Runs the callback after pending input is processed, which matters if the process was paused.
    */

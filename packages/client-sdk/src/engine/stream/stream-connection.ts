@@ -146,6 +146,11 @@ export class StreamConnection {
     this.armSilence();
   }
 
+  /** Sends a session heartbeat without the stream, if its handshake waits behind a transfer. */
+  pingWhileOpening(onConfirmed: () => void): void {
+    if (this.#state === 'opening') this.#bypass?.sendIfTransferring(onConfirmed);
+  }
+
   /** Starts checking whether the server is alive, for as long as a response is awaited. */
   armSilence(): void {
     const endpoint = this.#endpoint;
@@ -233,6 +238,7 @@ export class StreamConnection {
     this.#state = 'opening';
     this.#changes = this.#dependencies.histories.changes;
     this.#endpoint = endpoint;
+    this.#bypass = new HeartbeatBypass(endpoint, this.#events);
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
     const { attach } = this.#dependencies;
@@ -305,7 +311,6 @@ export class StreamConnection {
       const { tokens } = this.#dependencies.options;
       this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
-    this.#bypass = new HeartbeatBypass(endpoint, this.#events);
     this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);
     if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
