@@ -21,7 +21,7 @@ function setUp() {
   };
   const shown = (): string =>
     stripVTControlCharacters(String((screen.read(screen.readableLength) as Buffer | null) ?? ''));
-  return { lines, type, shown, interrupts: () => interrupts };
+  return { lines, input, type, shown, interrupts: () => interrupts };
 }
 
 test('what is typed while a command runs is not shown among its answers, and begins the next line', async () => {
@@ -80,4 +80,16 @@ test('earlier lines come back, and Ctrl-D ends the lines, also when it was typed
     undefined,
     undefined,
   ]);
+});
+
+test.each(['end', 'read error', 'signal'])('a closed terminal ends the lines: %s first', async (first) => {
+  const { lines, input } = setUp();
+  Object.assign(input, { setRawMode: () => input.emit('error', new Error('setRawMode EIO')) });
+  const line = lines.next('> ');
+  if (first === 'end') input.emit('end');
+  else if (first === 'read error') input.emit('error', new Error('read EIO'));
+  else lines.close();
+  expect(await line).toBeUndefined();
+  lines.close();
+  expect(await lines.next('> ')).toBeUndefined();
 });

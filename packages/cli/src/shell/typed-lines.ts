@@ -45,10 +45,15 @@ export class TypedLines {
       if (this.#waiting) this.#settle(line);
       else this.#ahead.push(line);
     });
-    this.#editor.on('close', () => {
+    const end = (): void => {
       this.#isClosed = true;
       this.#settle(undefined);
-    });
+    };
+    this.#editor.on('close', end);
+    // A closed terminal fails with EIO, and the shell must still release its locks. The editor
+    // emits the input's errors again, but only until it is closed, so both need a listener.
+    this.#editor.on('error', end);
+    input.on('error', end);
     this.#editor.on('SIGINT', () => {
       this.#ahead.length = 0;
       if (this.#waiting) this.#screen.write('^C\n');
