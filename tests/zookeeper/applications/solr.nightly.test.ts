@@ -1,4 +1,5 @@
-// Needs `solr` on the PATH, such as from `micromamba create -n solr -c conda-forge apache-solr`.
+// Needs `solr` on the PATH: `micromamba create -p /opt/solr -c conda-forge apache-solr`.
+// Root runs it as `nobody`, who cannot read an installation in root's home directory.
 import { dirname } from 'node:path';
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
