@@ -123,6 +123,36 @@ it('follows the expression of a deploy, and of its rollback', async () => {
   await until(async () => (await jobs.get('job')).cron === RARELY);
 });
 
+it('lists and controls the jobs in subfolders, also below another job', async () => {
+  for (const path of ['/schedules/b/eu', '/schedules/job', '/schedules/a', '/schedules'])
+    await start('a', vi.fn(), { path });
+  const names = (await jobs.list()).map(({ name }) => name);
+  expect(names).toEqual(['a/job', 'b/eu/job', 'job', 'job/job']);
+  for (const name of names) {
+    await jobs.pause(name);
+    await jobs.runNow(name);
+    await until(async () => (await jobs.get(name)).lastSuccessAt);
+    await jobs.resume(name);
+  }
+  await expect(jobs.pause('b/eu')).rejects.toThrow('There is no job "b/eu"');
+  for (const name of ['../job', 'a//job', '/job', 'a/'])
+    await expect(jobs.get(name)).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
+});
+
+it('shows the expression of each instance, and records since when they differ', async () => {
+  const { client } = await start('billing', vi.fn());
+  await start('shop', vi.fn(), { timeZone: 'Asia/Tokyo' });
+  await until(async () => (await client.get('/schedules/job')).text().includes('"disagreement":{"since":'));
+  expect(await jobs.get('job')).toMatchObject({
+    instances: ['billing', 'shop'],
+    expressions: [
+      { cron: RARELY, timeZone: 'UTC', instances: ['billing'] },
+      { cron: RARELY, timeZone: 'Asia/Tokyo', instances: ['shop'] },
+    ],
+    problems: [],
+  });
+});
+
 it('removes only a job, and only without instances', async () => {
   const { client, job } = await start('a', vi.fn());
   await client.put('/schedules/other', 'data');

@@ -1,4 +1,4 @@
-import { describeRun, jobStates, lastRunOf } from '@zkl/client-sdk/internal';
+import { describeInstances, describeRun, jobStates, lastRunOf } from '@zkl/client-sdk/internal';
 import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { showName } from './bytes.js';
 import type { JsonObject } from './output.js';
@@ -44,7 +44,7 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
     fact('schedule', showExpression(job)),
     fact('next', showTime(job.nextAt)),
     fact('last success', showTime(job.lastSuccessAt)),
-    fact('instances', showName(job.instances.join(', '))),
+    fact('instances', showName(describeInstances(job))),
     ...job.problems.map(({ message }) => fact('problem', style.bad(showName(message)))),
     rows.length === 0
       ? 'no runs on record'

@@ -17,6 +17,12 @@ export function jobStates({ problems, runs, isPaused, isRequested }: JobStatus):
   return states.length === 0 ? ['ok'] : states;
 }
 
+/** The names of a job's instances, with their expressions if those differ. Must be escaped. */
+export function describeInstances({ instances, expressions }: JobStatus): string {
+  if (expressions.length <= 1) return instances.join(', ');
+  return expressions.map((each) => `${each.instances.join(', ')} with ${each.cron} (${each.timeZone})`).join('; ');
+}
+
 /** The latest run that was not skipped. */
 export function lastRunOf({ runs }: JobStatus): JobRun | undefined {
   return runs.find(({ outcome }) => outcome !== 'skipped');

@@ -27,7 +27,8 @@ export const schedulesCommands: readonly CommandSpec[] = [
     summary: 'show the scheduled jobs, or one with its instances and recent runs',
     teaches:
       "Shows the jobs of `zkl schedule` and of the SDK's `schedule`, with times in UTC. A job has a " +
-      'problem if it has failed, is overdue, has no instance or has a damaged record. With --json, ' +
+      'problem if it has failed, is overdue, has no instance or a damaged record, or if its instances have ' +
+      'had different expressions for over an hour. A job in a subfolder is named FOLDER/NAME. With --json, ' +
       "each job is one line with the fields of the SDK's JobStatus, and a list ends with a summary.",
     examples: ['schedules', 'schedules backup', 'schedules --check'],
     options: showOptions,

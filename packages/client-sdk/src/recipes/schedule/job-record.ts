@@ -51,6 +51,13 @@ export interface EndedRun extends RunRecord {
   readonly until?: number | undefined;
 }
 
+/** The period in which instances have had different expressions. */
+export interface Disagreement {
+  readonly since: number;
+  /** Missing while it lasts. */
+  readonly until?: number | undefined;
+}
+
 /** Each scheduled time moves from `nextAt` through `dueAt` and `current` to `runs`. */
 export interface JobRecord extends Expression {
   readonly format: typeof FORMAT;
@@ -61,6 +68,7 @@ export interface JobRecord extends Expression {
   readonly current?: OpenRun | undefined;
   /** The `scheduledAt` of the last run that succeeded. */
   readonly lastSuccessAt?: number | undefined;
+  readonly disagreement?: Disagreement | undefined;
   /** The latest outcomes, oldest first. */
   readonly runs: readonly EndedRun[];
 }
@@ -116,6 +124,11 @@ function isRun(value: unknown): boolean {
   );
 }
 
+function isDisagreement(value: unknown): boolean {
+  const period = Object(value) as Fields;
+  return isTime(period['since']) && mayHave(period, ['until'], isTime);
+}
+
 function isRecord(fields: Fields): boolean {
   const { format, cron, timeZone, nextAt, plannedAt, runs } = fields;
   return (
@@ -124,6 +137,7 @@ function isRecord(fields: Fields): boolean {
     (nextAt === undefined || ((nextAt === null || isTime(nextAt)) && isTime(plannedAt))) &&
     mayHave(fields, ['plannedAt', 'dueAt', 'lastSuccessAt'], isTime) &&
     mayHave(fields, ['current'], isRun) &&
+    mayHave(fields, ['disagreement'], isDisagreement) &&
     Array.isArray(runs) &&
     runs.every((run: Fields) => isRun(run) && isText(run['outcome']))
   );

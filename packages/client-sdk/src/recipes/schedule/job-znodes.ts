@@ -50,13 +50,18 @@ export interface JobZnodes {
   /** The pauses that are over and not yet on record, oldest first, with their znodes' names. */
   readonly pauses: readonly (Pause & { readonly name: string })[];
   readonly requestedAt: number | undefined;
+  /** Whether it can hold other jobs, which have its path as their option `path`. */
+  readonly isFolder: boolean;
 }
 
-/** @throws {@link BadArgumentsError} */
+/**
+ * @param name - For a job in a subfolder, its path relative to `parent`.
+ * @throws {@link BadArgumentsError}
+ */
 export function jobPath(parent: string, name: unknown): string {
   const hint = "Pass a name such as 'invoices'";
   if (typeof name !== 'string' || name.trim() === '') throw badArguments(`Invalid job name: ${show(name)}`, hint);
-  const problem = name.includes('/') ? 'has a slash' : findPathProblem(`/${name}`);
+  const problem = findPathProblem(`/${name}`);
   if (problem !== undefined) throw badArguments(`The job name ${show(name)} ${problem}`, hint);
   return requirePath(`${requirePath(parent) === '/' ? '' : parent}/${name}`);
 }
@@ -90,7 +95,12 @@ export async function readJob(
     pausedAt: timeOf(PAUSED),
     pauses: own.flatMap(toPause),
     requestedAt: timeOf(RUN_NOW),
+    isFolder: own.some(isSubfolder) || own.length < job.node.stat.numChildren,
   };
+}
+
+function isSubfolder({ name, stat }: Child): boolean {
+  return name !== INSTANCES && name !== RUNNERS && stat?.numChildren !== 0;
 }
 
 function toInstance({ data, stat }: Child): JobInstance[] {

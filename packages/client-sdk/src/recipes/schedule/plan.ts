@@ -2,6 +2,7 @@
  * The rules of a schedule, as pure functions from one record to the next. A time leaves one field
  * of the record only in the write that puts it into another, so no crash can lose it.
  */
+import { trackDisagreement } from './disagreement.js';
 import { CLOCK_STEP_MS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
 import type { JobZnodes, Pause } from './job-znodes.js';
 import { Timetable } from './timetable.js';
@@ -50,6 +51,7 @@ export function plan(stored: JobRecord, situation: Situation, policy: Policy): P
     record = endAttempt(record, result, nowMs, { ...policy, retryDelayMs: 0 });
   }
   record = withTimes(record, situation);
+  record = { ...record, disagreement: trackDisagreement(record.disagreement, situation.instances, nowMs) };
   const isHeld = pausedAt !== undefined && requestedAt === undefined;
   const { current } = record;
   // A run that an operator has started during the pause gets all its attempts.

@@ -5,6 +5,7 @@ import { checkCallOptions, checkClient } from '../../base/options/call-arguments
 import { requirePath } from '../../base/options/path.js';
 import { show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
+import { findJobs } from './find-jobs.js';
 import {
   INSTANCES,
   jobPath,
@@ -17,9 +18,6 @@ import {
   type Pause,
 } from './job-znodes.js';
 import { statusOf, type JobStatus } from './status.js';
-
-/** How many jobs `list` reads concurrently. */
-const READS_MAX = 100;
 
 /**
  * Shows and controls the jobs of `schedule`, from any process. Reading needs the grant `read` on
@@ -44,26 +42,18 @@ export class Schedules {
     this.path = requirePath(path);
   }
 
-  /** Resolves with all jobs, sorted by name. */
+  /** Resolves with all jobs, sorted by name. One in a subfolder has a name such as `billing/mail`. */
   async list(options: CallOptions = {}): Promise<JobStatus[]> {
     checkCallOptions('list', options, []);
-    const names: string[] = [];
-    try {
-      for await (const { name } of this.#calls.children(this.path, options)) names.push(name);
-    } catch (error) {
-      if (!isZklError(error, 'NO_NODE')) throw error;
-    }
-    const jobs: (JobStatus | undefined)[] = [];
-    while (names.length > 0)
-      jobs.push(...(await Promise.all(names.splice(0, READS_MAX).map((name) => this.#read(name, options)))));
-    return jobs.filter((job) => job !== undefined);
+    return await findJobs(this.#calls, this.path, { options, now: Date.now });
   }
 
   async get(name: string, options: CallOptions = {}): Promise<JobStatus> {
     checkCallOptions('get', options, []);
-    const job = await this.#read(name, options);
-    if (job === undefined) throw this.#missing(name);
-    return job;
+    const path = jobPath(this.path, name);
+    const znodes = await readJob(this.#calls, path, options);
+    if (znodes === undefined) throw this.#missing(name);
+    return statusOf(name, path, znodes, Date.now());
   }
 
   /**
@@ -121,12 +111,6 @@ export class Schedules {
       const hint = 'Stop its instances first, or pause it';
       throw makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path: cause.path, hint, cause });
     }
-  }
-
-  async #read(name: string, options: CallOptions): Promise<JobStatus | undefined> {
-    const path = jobPath(this.path, name);
-    const znodes = await readJob(this.#calls, path, options);
-    return znodes && statusOf(name, path, znodes, Date.now());
   }
 
   async #command(

@@ -74,6 +74,11 @@ export function settingsOf(
     throw badArguments(`Invalid options for schedule: ${show(options)}`, "Pass { cron: '0 3 * * *' }, for example");
   onlyKnown('schedule', options, OPTIONS);
   const { cron, timeZone = 'UTC', path = SCHEDULES_PATH, sessionTimeoutMs } = options;
+  if (typeof name === 'string' && name.includes('/'))
+    throw badArguments(
+      `The job name ${show(name)} has a slash`,
+      "Pass its folder as path, such as '/schedules/billing'",
+    );
   if (typeof fn !== 'function') throw badArguments(`Invalid job: ${show(fn)}`, 'Pass a function after the options');
   // The constructor validates both.
   new Timetable({ cron, timeZone });

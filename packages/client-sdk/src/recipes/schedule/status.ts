@@ -1,8 +1,11 @@
+import { expressionsOf, trackDisagreement, type JobExpression } from './disagreement.js';
 import { CLOCK_STEP_MS_MAX, parseRecord, type EndedRun, type JobRecord, type OpenRun } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
 const OVERDUE_MS = 60_000;
+/** Covers a rolling deploy that changes the expression. */
+const DISAGREEMENT_MS_MAX = 3_600_000;
 
 /** The work for one scheduled time, or a range of skipped times. */
 export interface JobRun {
@@ -25,12 +28,13 @@ export interface JobRun {
 
 /** Something about a job that needs an operator. */
 export interface JobProblem {
-  readonly kind: 'failed' | 'overdue' | 'noInstance' | 'damaged';
+  readonly kind: 'failed' | 'overdue' | 'noInstance' | 'damaged' | 'disagreement';
   readonly message: string;
 }
 
 /** The state of a job. */
 export interface JobStatus {
+  /** For a job in a subfolder, its relative path. */
   readonly name: string;
   /** Undefined if the record is damaged. */
   readonly cron: string | undefined;
@@ -43,6 +47,8 @@ export interface JobStatus {
   readonly lastSuccessAt: Date | undefined;
   /** The names of the clients that can run the job. */
   readonly instances: readonly string[];
+  /** The expressions of those clients. There are several during a deploy that changes it. */
+  readonly expressions: readonly JobExpression[];
   /** The run that has no outcome yet, if any, and then the last 20 outcomes, newest first. */
   readonly runs: readonly JobRun[];
   readonly problems: readonly JobProblem[];
@@ -70,6 +76,10 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
   if (delay !== undefined) problems.push({ kind: 'overdue', message: delay });
   if (instances.length === 0 && !isPaused)
     problems.push({ kind: 'noInstance', message: 'No process has scheduled it. Start one, or remove the job' });
+  const expressions = expressionsOf(instances);
+  const { since = nowMs } = trackDisagreement(record?.disagreement, instances, nowMs) ?? {};
+  if (expressions.length > 1 && nowMs - since > DISAGREEMENT_MS_MAX)
+    problems.push({ kind: 'disagreement', message: describeDisagreement(expressions, since) });
   return {
     name,
     cron: record?.cron,
@@ -79,6 +89,7 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
     nextAt: toDate(nextAt),
     lastSuccessAt: toDate(record?.lastSuccessAt),
     instances: instances.map((instance) => instance.name),
+    expressions,
     runs: [
       ...(current === undefined ? [] : [toRun(current, isRunning ? 'running' : 'waiting')]),
       ...runs.map((run) => toRun(run, run.outcome)).reverse(),
@@ -116,6 +127,14 @@ function describeDelay(
   // A record that has just been written shows that an instance is catching up.
   if (nowMs - Math.max(dueAt, pauses.at(-1)?.until ?? 0, stat.mtime) <= OVERDUE_MS) return undefined;
   return `A run has been due since ${toText(dueAt)}${running ? ', but the previous one is still running' : ''}`;
+}
+
+function describeDisagreement(expressions: readonly JobExpression[], since: number): string {
+  const sides = expressions.map(({ cron, timeZone, instances }) => {
+    const others = instances.length > 1 ? ` and ${instances.length - 1} more` : '';
+    return `${cron} (${timeZone}) on ${instances[0]}${others}`;
+  });
+  return `Its instances have had different expressions since ${toText(since)}: ${sides.join('; ')}. Finish the deploy, or give each service's job its own name`;
 }
 
 function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobRun {

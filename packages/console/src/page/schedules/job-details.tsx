@@ -1,3 +1,4 @@
+import { describeInstances } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
 import { escapeControls } from '../format.js';
 import { may } from '../frame/connection.js';
@@ -44,7 +45,7 @@ export const JobDetails = ({ job }: { readonly job: Job }) => (
       </div>
       <div>
         <dt>Instances</dt>
-        <dd>{escapeControls(job.instances.join(', ')) || 'none'}</dd>
+        <dd>{escapeControls(describeInstances(job)) || 'none'}</dd>
       </div>
     </dl>
     <section class="card job-table" tabindex={0} aria-label="Recent runs">

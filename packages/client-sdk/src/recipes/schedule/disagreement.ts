@@ -1,0 +1,45 @@
+/**
+ * Instances of a job that have different expressions. That is normal during a deploy. If it lasts,
+ * a deploy is stuck, or two services use one name.
+ */
+import type { Disagreement, Expression } from './job-record.js';
+import type { JobInstance } from './job-znodes.js';
+
+/** A shorter agreement is taken for the restart of an instance, and ends no disagreement. */
+const RESTART_MS_MAX = 600_000;
+
+/** An expression, and the names of the clients that have scheduled a job with it. */
+export interface JobExpression extends Expression {
+  readonly instances: readonly string[];
+}
+
+/** In the order of their oldest instances. */
+export function expressionsOf(instances: readonly JobInstance[]): JobExpression[] {
+  const expressions: (Expression & { instances: string[] })[] = [];
+  for (const { name, cron, timeZone } of instances) {
+    const known = expressions.find((each) => isSame(each, { cron, timeZone }));
+    if (known === undefined) expressions.push({ cron, timeZone, instances: [name] });
+    else known.instances.push(name);
+  }
+  return expressions;
+}
+
+/**
+ * Brings a record's disagreement up to date. The ages of the live instances prove only a part of
+ * its duration, so the record must remember its start for instances that restart often.
+ */
+export function trackDisagreement(
+  stored: Disagreement | undefined,
+  instances: readonly JobInstance[],
+  nowMs: number,
+): Disagreement | undefined {
+  const startedAt = instances.find((each) => !isSame(each, instances[0]!))?.stat.ctime;
+  const isOver = stored?.until !== undefined && Math.abs((startedAt ?? nowMs) - stored.until) > RESTART_MS_MAX;
+  const open = isOver ? undefined : stored;
+  if (startedAt === undefined) return open && { since: open.since, until: open.until ?? nowMs };
+  return { since: Math.min(startedAt, open?.since ?? Infinity) };
+}
+
+function isSame(a: Expression, b: Expression): boolean {
+  return a.cron === b.cron && a.timeZone === b.timeZone;
+}

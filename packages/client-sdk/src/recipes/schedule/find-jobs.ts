@@ -1,0 +1,48 @@
+import type { CallOptions } from '../../base/api/call-options.js';
+import { isZklError } from '../../base/api/zkl-error.js';
+import type { Calls } from '../../client/api/calls.js';
+import { readJob } from './job-znodes.js';
+import { statusOf, type JobStatus } from './status.js';
+
+/** How many znodes are read concurrently. */
+const READS_MAX = 100;
+
+/** How {@link findJobs} searches. */
+export interface JobSearch {
+  readonly options: CallOptions;
+  /** The clock that decides what is overdue. */
+  readonly now: () => number;
+  /** Is called before a subfolder is listed, and can end the search by throwing. */
+  readonly onFolder?: (childCount: number) => void;
+}
+
+/** All jobs below `parent` at any depth, sorted by their names, which are relative paths. */
+export async function findJobs(
+  calls: Pick<Calls, 'multiRead' | 'children'>,
+  parent: string,
+  { options, now, onFolder }: JobSearch,
+): Promise<JobStatus[]> {
+  const prefix = parent === '/' ? '/' : `${parent}/`;
+  const unread: { readonly path: string; readonly childCount: number }[] = [];
+  const jobs: JobStatus[] = [];
+  const list = async (folder: string): Promise<void> => {
+    try {
+      for await (const { name, stat } of calls.children(folder, { ...options, withStat: true })) {
+        if (stat?.numChildren)
+          unread.push({ path: `${folder === '/' ? '' : folder}/${name}`, childCount: stat.numChildren });
+      }
+    } catch (error) {
+      if (!isZklError(error, 'NO_NODE')) throw error;
+    }
+  };
+  const read = async ({ path, childCount }: (typeof unread)[number]): Promise<void> => {
+    const znodes = await readJob(calls, path, options);
+    if (znodes !== undefined) jobs.push(statusOf(path.slice(prefix.length), path, znodes, now()));
+    if (znodes?.isFolder === false) return;
+    onFolder?.(childCount);
+    await list(path);
+  };
+  await list(parent);
+  while (unread.length > 0) await Promise.all(unread.splice(0, READS_MAX).map(read));
+  return jobs.sort((a, b) => (a.name < b.name ? -1 : 1));
+}
