@@ -7,13 +7,19 @@ import { systemClock, type Clock } from '@zkl/consensus';
 export class TestClock implements Clock {
   #paused = false;
   #waiting: (() => void)[] = [];
+  readonly #offsetMs: () => number;
+
+  /** @param offsetMs - How far the wall clock is ahead. */
+  constructor(offsetMs: () => number = () => 0) {
+    this.#offsetMs = offsetMs;
+  }
 
   monotonicMs(): number {
     return systemClock.monotonicMs();
   }
 
   wallMs(): number {
-    return systemClock.wallMs();
+    return systemClock.wallMs() + this.#offsetMs();
   }
 
   every(periodMs: number, callback: () => void): () => void {

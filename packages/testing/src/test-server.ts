@@ -23,6 +23,8 @@ export class TestServer {
   readonly id: ServerId;
   /** The server's endpoint. The host name resolves only in this cluster's in-memory network. */
   readonly endpoint: string;
+  /** @internal How far the server's wall clock is ahead, in milliseconds. It outlasts a restart. */
+  clockOffsetMs = 0;
   readonly #options: CreateServerOptions;
   readonly #network: MemoryNetwork;
   readonly #surroundings: ServerDependencies;
@@ -81,7 +83,7 @@ export class TestServer {
    */
   async start(): Promise<void> {
     if (this.#state !== 'down') throw new TestClusterError('WRONG_STATE', `server ${this.id} is already running`);
-    const clock = new TestClock();
+    const clock = new TestClock(() => this.clockOffsetMs);
     const server = await createServerIn(
       {
         ...this.#surroundings,
