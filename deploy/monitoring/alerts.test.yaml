@@ -219,6 +219,22 @@ tests:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
             exp_annotations: { summary: 'ill: server 1 has no access control' }
   - interval: 1m
+    name: one clock is an hour behind until it is corrected; all clocks of another cluster agree
+    input_series:
+      - { series: 'zkl_clock_seconds{cluster_id="a",server_id="1"}', values: '7200+60x10' }
+      - { series: 'zkl_clock_seconds{cluster_id="a",server_id="2"}', values: '3600+60x4 7500+60x5' }
+      - { series: 'zkl_clock_seconds{cluster_id="a",server_id="3"}', values: '7203+60x10' }
+      - { series: 'zkl_clock_seconds{cluster_id="b",server_id="1"}', values: '900+60x10' }
+      - { series: 'zkl_clock_seconds{cluster_id="b",server_id="2"}', values: '901+60x10' }
+    alert_rule_test:
+      - { eval_time: 1m, alertname: ZklClockSkew }
+      - eval_time: 3m
+        alertname: ZklClockSkew
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a, server_id: '2' }
+            exp_annotations: { summary: 'a: the clock of server 2 differs from the others' }
+      - { eval_time: 6m, alertname: ZklClockSkew }
+  - interval: 1m
     name: one owner is refused now, and another was earlier
     input_series:
       - { series: 'zkl_owner_refusals_total{cluster_id="a",server_id="1",owner="billing"}', values: '0+5x10' }

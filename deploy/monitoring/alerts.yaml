@@ -59,6 +59,16 @@ groups:
           max by (cluster_id) (zkl_epoch) - max by (cluster_id) (zkl_epoch offset 10m > 0) > 3 < 10000
         labels: { severity: warning }
         annotations: { summary: '{{ $labels.cluster_id }}: {{ $value }} new leaders in 10 minutes' }
+      # Servers are scraped at different times, so compare each clock's distance from the time of its
+      # scrape. The clock of Prometheus cancels out.
+      - alert: ZklClockSkew
+        expr: >-
+          abs((zkl_clock_seconds - timestamp(zkl_clock_seconds)) - on (cluster_id) group_left ()
+          quantile by (cluster_id) (0.5, zkl_clock_seconds - timestamp(zkl_clock_seconds))) > 5
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.cluster_id }}: the clock of server {{ $labels.server_id }} differs from the others'
       - alert: ZklCertificateEnds
         expr: zkl_certificate_expiry_timestamp_seconds - time() < 14 * 86400
         labels: { severity: warning }

@@ -65,6 +65,7 @@ export type {
 } from './base/api/call-options.js';
 export type { Client, ClientState, ClusterApi, RegisterApi } from './client/api/client.js';
 export type {
+  ClockStatus,
   ClusterLevel,
   ClusterLimits,
   ClusterMembers,

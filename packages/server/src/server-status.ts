@@ -30,6 +30,7 @@ export function statusReader(context: ServerContext, replica: Replica, coordinat
       clusterId: context.options.clusterId,
       version: VERSION,
       uptimeMs: performance.now() - startedMs,
+      writeTimeMinMs: state.writeTimeMinMs,
       znodes: state.znodeCount,
       sessions,
       sessionsAttached: attached,

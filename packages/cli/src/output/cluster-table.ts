@@ -1,5 +1,12 @@
 import type { ClusterMembers, ServerStatus } from '@zkl/client-sdk';
-import { compareDigests, escapeControls, securityNotes, servingNotes, type Note } from '@zkl/client-sdk/inspect';
+import {
+  clockNotes,
+  compareDigests,
+  escapeControls,
+  securityNotes,
+  servingNotes,
+  type Note,
+} from '@zkl/client-sdk/inspect';
 import { changedList, newestList, voterIdsOf } from '../cluster/member-list.js';
 import { lagOf } from '../cluster/member-status.js';
 import type { ServerRow } from './server-row.js';
@@ -77,6 +84,7 @@ function formatGroup(
   const lines = [
     ...summary(members, statuses, changedList(rows), isOnly),
     ...viaNotes(rows),
+    ...clockNotes(statuses),
     ...securityNotes(statuses),
   ].map(([text, how]) => style[how](wrap(text, columns ?? Infinity)));
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
@@ -150,6 +158,7 @@ export function jsonServer(row: ServerRow, rows: readonly ServerRow[]): JsonObje
     writesRefused: status.writesRefused === '' ? undefined : status.writesRefused,
     version: status.version,
     via: row.via,
+    clock: status.clock && { ...status.clock },
     security: status.security && { ...status.security },
   };
 }

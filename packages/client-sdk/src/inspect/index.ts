@@ -1,5 +1,6 @@
 export { findPathProblem } from '../base/options/path.js';
 export { missingClientsNotes, type ClientList, type ClientUsage } from './clients.js';
+export { clockNotes } from './clock-notes.js';
 export { findDeadlocks } from './deadlocks.js';
 export { escapeControls } from './escape-controls.js';
 export { Inspector } from './inspector.js';

@@ -4,6 +4,7 @@ import type { LevelMember, Member, ServerStatus } from '../base/api/cluster-resu
 import { GarbledReply, requireHeader } from '../engine/cluster/question.js';
 import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../engine/codec/cluster-codec.js';
 import { toClusterLevel } from '../engine/codec/level-codec.js';
+import { clockNotes } from './clock-notes.js';
 import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.js';
 import { securityNotes } from './security-notes.js';
 
@@ -39,7 +40,7 @@ export function toOverview(reply: OverviewResponse): Overview {
     seconds: reply.seconds.map(fieldsOf),
     changesSinceMs: reply.changesSinceMs || undefined,
     digests: compareDigests(statuses),
-    notes: [...servingNotes(statuses), ...securityNotes(statuses)],
+    notes: [...servingNotes(statuses), ...clockNotes(statuses), ...securityNotes(statuses)],
   };
 }
 

@@ -206,6 +206,8 @@ const registry = /*@__PURE__*/ describeOutline({
       parentHistory: 12,
       notServing: 9,
       security: "SecurityStatus",
+      nowMs: 1,
+      writeTimeMinMs: 1,
     },
     RoleChange: {
       atMs: 1,

@@ -66,6 +66,19 @@ export interface ServerStatus {
   readonly parentHistory: string | undefined;
   /** Undefined for servers of earlier releases, which have no access control. */
   readonly security?: SecurityStatus | undefined;
+  /** Undefined for servers of release 0.6 and earlier. */
+  readonly clock?: ClockStatus | undefined;
+}
+
+/** A server's wall clock. */
+export interface ClockStatus {
+  /** How far it was ahead of this machine's clock when the status arrived. Negative if behind. */
+  readonly offsetMs: number;
+  /**
+   * How far the time of new writes is ahead of it. Below feature level 6 that time never goes back,
+   * so it stays ahead after a leader's clock was corrected. From that level on, this is 0.
+   */
+  readonly writesAheadMs: number;
 }
 
 /** One server's result in `statusAll`: its status, or the error that prevented getting it. */

@@ -51,6 +51,9 @@ export function toServerStatus(reply: StatusResponse, address: string): ServerSt
     history: historyText(reply.history),
     parentHistory: historyText(reply.parentHistory),
     security: reply.security && fieldsOf(reply.security),
+    clock: reply.nowMs
+      ? { offsetMs: reply.nowMs - Date.now(), writesAheadMs: Math.max(0, reply.writeTimeMinMs - reply.nowMs) }
+      : undefined,
   };
 }
 

@@ -33,6 +33,8 @@ export interface ServerStatus extends Omit<NodeStatus, 'peers'> {
   readonly clusterId: string;
   readonly version: string;
   readonly uptimeMs: number;
+  /** The earliest time that the next write can get. 0 from feature level 6 on. */
+  readonly writeTimeMinMs: number;
   readonly znodes: number;
   /**
    * Number of open sessions in the whole cluster. `sessionsAttached` counts those with a stream to
@@ -109,6 +111,8 @@ export function statusToProto(status: ServerStatus): StatusResponse {
     })),
     version: status.version,
     uptimeMs: BigInt(Math.round(status.uptimeMs)),
+    nowMs: Date.now(),
+    writeTimeMinMs: status.writeTimeMinMs,
     znodes: BigInt(status.znodes),
     sessions: status.sessions,
     sessionsAttached: status.sessionsAttached,
