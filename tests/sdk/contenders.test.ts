@@ -3,7 +3,7 @@ import { startTestCluster } from '@zkl/testing';
 import fc from 'fast-check';
 import { afterAll, describe, expect, it } from 'vitest';
 import { parseEntryName } from '@zkl/wire/internal';
-import { PlacesAhead } from '../../packages/client-sdk/src/recipes/internal/places.js';
+import { PlacesAhead } from '../../packages/client-sdk/src/recipes/lock-queue/places.js';
 import { PATIENCE_MS } from '../support/until.js';
 
 const cluster = await startTestCluster({ servers: 1 });

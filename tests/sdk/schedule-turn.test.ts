@@ -1,6 +1,6 @@
 import { startTestCluster } from '@zkl/testing';
 import { afterAll, expect, it } from 'vitest';
-import { untilFirst } from '../../packages/client-sdk/src/recipes/internal/contender.js';
+import { untilFirst } from '../../packages/client-sdk/src/recipes/lock-queue/contender.js';
 import { newRecord } from '../../packages/client-sdk/src/recipes/schedule/job-record.js';
 import { PAUSED, RUNNERS } from '../../packages/client-sdk/src/recipes/schedule/job-znodes.js';
 import { Turn } from '../../packages/client-sdk/src/recipes/schedule/turn.js';

@@ -15,9 +15,14 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     tests: ['expiry-clock.test.ts', 'session-expiry.test.ts'],
   },
   'client-lock-queue': {
-    directory: 'packages/client-sdk/src/recipes/internal',
-    sources: ['contender.ts', 'places.ts', 'removal.ts', 'holding.ts'],
-    tests: ['contender.test.ts', 'places.test.ts', 'removal.test.ts', 'holding.test.ts'],
+    directory: 'packages/client-sdk/src/recipes',
+    sources: ['lock-queue/contender.ts', 'lock-queue/places.ts', 'internal/removal.ts', 'internal/holding.ts'],
+    tests: [
+      'lock-queue/contender.test.ts',
+      'lock-queue/places.test.ts',
+      'internal/removal.test.ts',
+      'internal/holding.test.ts',
+    ],
   },
   'client-lease': {
     directory: 'packages/client-sdk/src/recipes',
@@ -25,14 +30,14 @@ export const GROUPS: Readonly<Record<string, Group>> = {
     tests: ['lease.test.ts'],
   },
   'client-drain': {
-    directory: 'packages/client-sdk/src/engine/shared',
+    directory: 'packages/client-sdk/src/engine/work',
     sources: ['drain.ts', 'signal-use.ts'],
     tests: ['drain.test.ts', 'signal-use.test.ts'],
   },
   'live-writer': {
     directory: 'packages/client-sdk/src',
-    sources: ['recipes/internal/live-writer.ts', 'client/typed-znode/update-znode.ts'],
-    tests: ['recipes/internal/live-writer.test.ts'],
+    sources: ['recipes/live-value/live-writer.ts', 'client/typed-znode/update-znode.ts'],
+    tests: ['recipes/live-value/live-writer.test.ts'],
   },
   schedule: {
     directory: 'packages/client-sdk/src/recipes/schedule',

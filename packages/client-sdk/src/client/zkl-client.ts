@@ -26,7 +26,7 @@ import type { Attach } from '../engine/stream/attach-stream.js';
 import { Presence } from './presence.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
-import { closedError } from '../engine/shared/drain.js';
+import { closedError } from '../engine/work/drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
 
 /**

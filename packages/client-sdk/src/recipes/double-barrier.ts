@@ -1,10 +1,10 @@
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { WatchEvent } from '../base/api/watch.js';
-import { Contender } from './internal/contender.js';
+import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions } from './internal/holding.js';
 import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
-import { countContenders, readFront } from './internal/queue-front.js';
+import { countContenders, readFront } from './lock-queue/queue-front.js';
 import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
 
 export type { AcquireOptions } from './internal/holding.js';

@@ -10,9 +10,9 @@ import type { AcquireOptions, Holding, SessionHolding } from './internal/holding
 import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
-import { readFront, type Entry } from './internal/queue-front.js';
+import { readFront, type Entry } from './lock-queue/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
-import { withLoopTasks, type StartBody } from './internal/loop-tasks.js';
+import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';

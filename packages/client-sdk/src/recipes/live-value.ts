@@ -12,10 +12,10 @@ import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { diagnosticsOf, drainOf, pause } from './internal/lasting.js';
 import { TypedWatch, type TypedEvent } from '../client/typed-znode/typed-watch.js';
 import type { UpdateResult } from '../client/typed-znode/typed-node.js';
-import { LiveWriter } from './internal/live-writer.js';
-import { ProtectedValue } from './internal/protected-value.js';
-import { closedError } from '../engine/shared/drain.js';
-import { outsideTasks } from '../engine/shared/tasks.js';
+import { LiveWriter } from './live-value/live-writer.js';
+import { ProtectedValue } from './live-value/protected-value.js';
+import { closedError } from '../engine/work/drain.js';
+import { outsideTasks } from '../engine/work/tasks.js';
 import { Listeners } from '../engine/shared/listeners.js';
 
 /** The delay before a watch that failed is started again, in milliseconds. */

@@ -10,7 +10,7 @@
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
-import { holdIfFree, untilFirst, type QueueTerms } from './internal/contender.js';
+import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';

@@ -12,7 +12,7 @@ import { findPathProblem, requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 import { bindContext } from '../base/async-context.js';
-import { PartitionWorker, type WorkerSettings } from './internal/partition-worker.js';
+import { PartitionWorker, type WorkerSettings } from './partitions/worker.js';
 
 /** A worker needs up to two watches per partition, and a session may have 10,000 by default. */
 const PARTITIONS_MAX = 4_096;

@@ -8,7 +8,7 @@ import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
-import { closedError } from '../engine/shared/drain.js';
+import { closedError } from '../engine/work/drain.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it

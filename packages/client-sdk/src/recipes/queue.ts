@@ -8,7 +8,7 @@ import { SessionHolding, type AcquireOptions, type Holding } from './internal/ho
 import { Lock } from './lock.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { Removal, type OnLoss } from './internal/removal.js';
-import { queueOf } from './internal/places.js';
+import { queueOf } from './lock-queue/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';

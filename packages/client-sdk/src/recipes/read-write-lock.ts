@@ -1,5 +1,5 @@
 import type { Session } from '../client/api/session.js';
-import { holdIfFree, untilFirst, type QueueTerms } from './internal/contender.js';
+import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';

@@ -3,13 +3,13 @@ import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { deferred } from './internal/deferred.js';
-import { lostError, untilFirst, type QueueTerms } from './internal/contender.js';
+import { lostError, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
-import { callerInterruption, closedError } from '../engine/shared/drain.js';
+import { callerInterruption, closedError } from '../engine/work/drain.js';
 import { drainOf } from './internal/lasting.js';
 
 export type { Holding } from './internal/holding.js';

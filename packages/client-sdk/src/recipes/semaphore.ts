@@ -1,11 +1,11 @@
 import { badArguments } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
-import { Contender } from './internal/contender.js';
+import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
-import { countContenders } from './internal/queue-front.js';
+import { countContenders } from './lock-queue/queue-front.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';

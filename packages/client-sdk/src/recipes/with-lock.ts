@@ -1,16 +1,16 @@
 import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
 import { deferred } from './internal/deferred.js';
-import { holdIfFree, lostError, untilFirst } from './internal/contender.js';
+import { holdIfFree, lostError, untilFirst } from './lock-queue/contender.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { diagnosticsOf, drainOf } from './internal/lasting.js';
 import { limitOf } from './internal/until-aborted.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import type { Drain } from '../engine/shared/drain.js';
-import { isAbortError } from '../engine/shared/signal-use.js';
-import { enclosingTasks } from '../engine/shared/tasks.js';
+import type { Drain } from '../engine/work/drain.js';
+import { isAbortError } from '../engine/work/signal-use.js';
+import { enclosingTasks } from '../engine/work/tasks.js';
 import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';

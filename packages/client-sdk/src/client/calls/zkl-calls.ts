@@ -64,7 +64,7 @@ import {
 import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
-import type { Drain } from '../../engine/shared/drain.js';
+import type { Drain } from '../../engine/work/drain.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 

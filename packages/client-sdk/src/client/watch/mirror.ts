@@ -10,7 +10,7 @@ import { ZklWatch } from './zkl-watch.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 import { Listeners } from '../../engine/shared/listeners.js';
-import { outsideTasks } from '../../engine/shared/tasks.js';
+import { outsideTasks } from '../../engine/work/tasks.js';
 
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {

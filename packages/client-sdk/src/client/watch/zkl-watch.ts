@@ -26,8 +26,8 @@ import { WatchBatches } from './watch-batches.js';
 import type { OperationPipeline } from '../../engine/stream/operation-pipeline.js';
 import type { StreamWatch } from '../../engine/stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
-import { closedError, type Drain } from '../../engine/shared/drain.js';
-import { interrupt, type Task } from '../../engine/shared/tasks.js';
+import { closedError, type Drain } from '../../engine/work/drain.js';
+import { interrupt, type Task } from '../../engine/work/tasks.js';
 
 const OPTION_NAMES = [
   'scope',

@@ -13,7 +13,7 @@ import { parseConnectionString } from '../../base/options/connection-string.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
 import { Diagnostics, type DefaultWarning } from './diagnostics.js';
-import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from './drain.js';
+import { Drain, DRAIN_TIMEOUT_MS_DEFAULT } from '../work/drain.js';
 
 /** The maximum number of configured endpoints. */
 const ENDPOINTS_MAX = 64;

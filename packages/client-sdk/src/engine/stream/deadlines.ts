@@ -1,5 +1,5 @@
 import type { Operation } from '../shared/operation.js';
-import { enclosingTasks } from '../shared/tasks.js';
+import { enclosingTasks } from '../work/tasks.js';
 
 /** How much later than its deadline an operation may time out, in milliseconds. */
 const COARSENESS_MS = 5;

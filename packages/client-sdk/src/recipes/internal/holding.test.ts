@@ -1,7 +1,7 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
-import { closedError } from '../../engine/shared/drain.js';
-import { beginTask, inTask } from '../../engine/shared/tasks.js';
+import { closedError } from '../../engine/work/drain.js';
+import { beginTask, inTask } from '../../engine/work/tasks.js';
 import { RELEASED, SessionHolding } from './holding.js';
 import { drainOf } from './lasting.js';
 import type { OnLoss } from './removal.js';

@@ -1,8 +1,8 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { callerInterruption } from '../../engine/shared/drain.js';
-import { SignalUse } from '../../engine/shared/signal-use.js';
-import type { Task } from '../../engine/shared/tasks.js';
+import { callerInterruption } from '../../engine/work/drain.js';
+import { SignalUse } from '../../engine/work/signal-use.js';
+import type { Task } from '../../engine/work/tasks.js';
 import type { OnLoss } from './removal.js';
 import { drainOf } from './lasting.js';
 

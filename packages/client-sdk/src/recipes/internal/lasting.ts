@@ -7,7 +7,7 @@ import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { ZklSession } from '../../client/session/zkl-session.js';
 import { Diagnostics } from '../../engine/shared/diagnostics.js';
-import { Drain } from '../../engine/shared/drain.js';
+import { Drain } from '../../engine/work/drain.js';
 import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.js';
 
 /** The delay between failed attempts, in milliseconds. */

@@ -1,6 +1,6 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { flag, wholeNumber } from '../../base/options/validate.js';
-import type { Drain } from '../../engine/shared/drain.js';
+import type { Drain } from '../../engine/work/drain.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
 import { drainOf, internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';

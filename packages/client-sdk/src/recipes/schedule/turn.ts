@@ -1,7 +1,7 @@
 import { isZklError } from '../../base/api/zkl-error.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import type { Session } from '../../client/api/session.js';
-import { lostError, type Contender } from '../internal/contender.js';
+import { lostError, type Contender } from '../lock-queue/contender.js';
 import { pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
 import { newRecord, parseRecord, type Expression, type JobRecord } from './job-record.js';

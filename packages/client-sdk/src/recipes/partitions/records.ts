@@ -2,7 +2,7 @@
  * The JSON that the workers of `partitions` store in znodes. Workers of different releases share
  * it, so readers ignore fields that they do not know.
  */
-import type { Assignment, WorkerRecord } from './partition-assignor.js';
+import type { Assignment, WorkerRecord } from './assignor.js';
 
 /**
  * The start of the name of a worker's znode. With the prefix of a lock, `zkl locks` would list all

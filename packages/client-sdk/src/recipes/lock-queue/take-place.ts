@@ -2,7 +2,7 @@ import type { Session } from '../../client/api/session.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
-import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from './own-znode.js';
+import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { parseEntryName } from '@zkl/wire/internal';
 import type { Place } from './places.js';
 import type { Front } from './queue-front.js';

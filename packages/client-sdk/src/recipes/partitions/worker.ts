@@ -3,15 +3,15 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { Contender } from './contender.js';
-import type { SessionHolding } from './holding.js';
-import { diagnosticsOf, drainOf, isPassing, pause } from './lasting.js';
-import { PATIENTLY } from './own-znode.js';
-import { Removal } from './removal.js';
-import { coordinate } from './partition-coordinator.js';
-import { formatWorker, parseAssignment, WORKER_PREFIX } from './partition-records.js';
-import { isAbortError, SignalUse } from '../../engine/shared/signal-use.js';
-import type { Task } from '../../engine/shared/tasks.js';
+import { Contender } from '../lock-queue/contender.js';
+import type { SessionHolding } from '../internal/holding.js';
+import { diagnosticsOf, drainOf, isPassing, pause } from '../internal/lasting.js';
+import { PATIENTLY } from '../internal/own-znode.js';
+import { Removal } from '../internal/removal.js';
+import { coordinate } from './coordinator.js';
+import { formatWorker, parseAssignment, WORKER_PREFIX } from './records.js';
+import { isAbortError, SignalUse } from '../../engine/work/signal-use.js';
+import type { Task } from '../../engine/work/tasks.js';
 
 /**
  * How many locks a worker requests at a time. The watches on a lock start at the zxid of its

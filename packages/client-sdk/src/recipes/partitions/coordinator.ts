@@ -2,12 +2,12 @@ import type { Mirror } from '../../base/api/mirror.js';
 import type { Session } from '../../client/api/session.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
-import { deferred } from './deferred.js';
-import { pause } from './lasting.js';
-import { PATIENTLY } from './own-znode.js';
-import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './partition-assignor.js';
-import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './partition-records.js';
-import { untilAborted } from './until-aborted.js';
+import { deferred } from '../internal/deferred.js';
+import { pause } from '../internal/lasting.js';
+import { PATIENTLY } from '../internal/own-znode.js';
+import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.js';
+import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './records.js';
+import { untilAborted } from '../internal/until-aborted.js';
 
 /**
  * Keeps the assignment in the znode `path` up to date with the workers, which are its children.

@@ -9,12 +9,12 @@
  * The timeout limits only how long `close` waits. It never brings step 3 forward: a late task keeps
  * its lock, and can take others, until it returns or its process exits.
  */
+import type { ClientLogFields } from '../../base/api/client-options.js';
 import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
 import { dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
-import type { Diagnostics } from './diagnostics.js';
 import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './tasks.js';
 
 /** Well below the 10 s after which Docker kills a process. */
@@ -29,6 +29,11 @@ export interface Wait extends Disposable {
   readonly signal: AbortSignal;
 }
 
+/** The part of a client's diagnostics that reports a task which does not finish. */
+interface Reporter {
+  report(fields: ClientLogFields, what: string): void;
+}
+
 /** What the owner of a drain does at its steps. */
 export interface DrainSteps {
   /** No task is left. */
@@ -40,7 +45,7 @@ export interface DrainSteps {
 /** The running tasks of one client, or of one adapter that shuts down before its client. */
 export class Drain {
   readonly timeoutMs: number;
-  readonly #diagnostics: Diagnostics;
+  readonly #diagnostics: Reporter;
   readonly #tasks = new Set<Task>();
   /** The tasks that have called `close`, and may be waiting for it. */
   readonly #closers = new Set<Task>();
@@ -58,7 +63,7 @@ export class Drain {
   #steps: DrainSteps | undefined;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
-  constructor(diagnostics: Diagnostics, timeoutMs = DRAIN_TIMEOUT_MS_DEFAULT) {
+  constructor(diagnostics: Reporter, timeoutMs = DRAIN_TIMEOUT_MS_DEFAULT) {
     this.#diagnostics = diagnostics;
     this.timeoutMs = timeoutMs;
   }

@@ -1,7 +1,7 @@
 import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
 import type { Child, ChildrenPage } from '../../base/api/results.js';
 import type { Session } from '../../client/api/session.js';
-import { PATIENTLY, type OwnZnode } from './own-znode.js';
+import { PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 
 /** The page size for listing a queue. Most queues fit into one page. */
 export const LOOK = 64;

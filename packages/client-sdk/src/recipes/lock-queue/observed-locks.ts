@@ -1,6 +1,6 @@
 import type { Session } from '../../client/api/session.js';
-import { RELEASED, type SessionHolding } from './holding.js';
-import { internalsOf } from './lasting.js';
+import { RELEASED, type SessionHolding } from '../internal/holding.js';
+import { internalsOf } from '../internal/lasting.js';
 
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
 export function observedWait<T>(session: Session, path: string, acquired: Promise<T>): Promise<T> {

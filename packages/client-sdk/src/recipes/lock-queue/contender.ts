@@ -3,15 +3,15 @@ import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import { toBigint } from '../../base/zxid.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
-import { SessionHolding, type AcquireOptions } from './holding.js';
+import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
 import { observedHolding, observedWait } from './observed-locks.js';
-import { giveBack, PATIENTLY, type OwnZnode } from './own-znode.js';
-import { Removal, type OnLoss } from './removal.js';
+import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
+import { Removal, type OnLoss } from '../internal/removal.js';
 import { PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
-import { limitOf, untilAborted } from './until-aborted.js';
-import { closedError } from '../../engine/shared/drain.js';
+import { limitOf, untilAborted } from '../internal/until-aborted.js';
+import { closedError } from '../../engine/work/drain.js';
 
 /** The queue to join, and the entries to wait for. */
 export interface QueueTerms extends PlaceTerms {

@@ -1,5 +1,5 @@
-import type { Drain } from '../../engine/shared/drain.js';
-import { enterTask, trackContexts, type Task } from '../../engine/shared/tasks.js';
+import type { Drain } from './drain.js';
+import { enterTask, trackContexts, type Task } from './tasks.js';
 
 /** Starts the task of the next loop body. Call the result when the generator resumes. */
 export type StartBody = (drain: Drain, task: Task) => () => void;

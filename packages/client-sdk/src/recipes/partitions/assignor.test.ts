@@ -1,6 +1,6 @@
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
-import { assignPartitions, candidatesOf, type Assignment } from './partition-assignor.js';
+import { assignPartitions, candidatesOf, type Assignment } from './assignor.js';
 
 const SEEDED = { seed: 1, numRuns: 300 };
 const range = (length: number): string[] => Array.from({ length }, (_, index) => String(index));
