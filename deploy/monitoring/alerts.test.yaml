@@ -268,3 +268,47 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
             exp_annotations: { summary: 'a: zkl backup follow has stopped' }
+  - interval: 1m
+    name: jobs have problems across a gap between two leaders, and are repaired before a second gap
+    input_series:
+      - { series: 'zkl_leading{cluster_id="a",server_id="1"}', values: '1x2 0x20' }
+      - { series: 'zkl_leading{cluster_id="a",server_id="2"}', values: '0x4 1x5 0x12' }
+      - { series: 'zkl_jobs_with_problems{cluster_id="a",server_id="1",kind="failed"}', values: '0 2 2 stale' }
+      - {
+          series: 'zkl_jobs_with_problems{cluster_id="a",server_id="2",kind="failed"}',
+          values: '_x5 2 2 2 0 0 0 stale',
+        }
+      - { series: 'zkl_jobs_with_problems{cluster_id="a",server_id="1",kind="overdue"}', values: '0 1 1 stale' }
+      - {
+          series: 'zkl_jobs_with_problems{cluster_id="a",server_id="2",kind="overdue"}',
+          values: '_x5 1 1 1 0 0 0 stale',
+        }
+      # An exporter that repeats the last value of a former leader.
+      - { series: 'zkl_jobs_with_problems{cluster_id="a",server_id="1",kind="damaged"}', values: '1x20' }
+      - { series: 'zkl_jobs_with_problems{cluster_id="a",server_id="2",kind="damaged"}', values: '_x5 0x5 stale' }
+    alert_rule_test:
+      - { eval_time: 0m, alertname: ZklJobFailed }
+      - eval_time: 1m
+        alertname: ZklJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a }
+            exp_annotations: { summary: 'a: scheduled jobs have failed: 2' }
+      - eval_time: 4m
+        alertname: ZklJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a }
+            exp_annotations: { summary: 'a: scheduled jobs have failed: 2' }
+      - eval_time: 7m
+        alertname: ZklJobFailed
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a }
+            exp_annotations: { summary: 'a: scheduled jobs have failed: 2' }
+      - { eval_time: 8m, alertname: ZklJobFailed }
+      - { eval_time: 12m, alertname: ZklJobFailed }
+      - { eval_time: 4m, alertname: ZklJobUnhealthy }
+      - eval_time: 6m
+        alertname: ZklJobUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: a, kind: overdue }
+            exp_annotations: { summary: 'a: scheduled jobs with the problem overdue: 1' }
+      - { eval_time: 8m, alertname: ZklJobUnhealthy }

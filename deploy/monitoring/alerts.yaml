@@ -139,3 +139,20 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.cluster_id }}: server {{ $labels.server_id }} has no access control'
+      # Only the leader counts jobs. The last count applies until the next leader has reported, so a
+      # change of leader neither resolves these alerts nor restarts their time.
+      - alert: ZklJobFailed
+        expr: >-
+          last_over_time((max by (cluster_id) (
+          zkl_jobs_with_problems{kind="failed"} and ignoring (kind) zkl_leading == 1))[15m:]) > 0
+        labels: { severity: warning }
+        annotations: { summary: '{{ $labels.cluster_id }}: scheduled jobs have failed: {{ $value }}' }
+      # A deploy can leave a job without an instance, and an outage can leave it overdue, for a while.
+      - alert: ZklJobUnhealthy
+        expr: >-
+          last_over_time((max by (cluster_id, kind) (
+          zkl_jobs_with_problems{kind!="failed"} and ignoring (kind) zkl_leading == 1))[15m:]) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.cluster_id }}: scheduled jobs with the problem {{ $labels.kind }}: {{ $value }}'

@@ -1,4 +1,5 @@
 import { VERSION } from './base/version.js';
+import { countJobs } from './metrics/count-jobs.js';
 import { diskSpaceOf } from './metrics/disk-metrics.js';
 import { ServerMetrics, type MetricsSource } from './metrics/metrics.js';
 import { isTroubled } from './replica/digests/digest-checker.js';
@@ -32,6 +33,20 @@ export function composeMetrics(
     members: () => countMembers(replica),
     level: () => replica.state.rules.level,
     disk: () => diskSpaceOf(options.dataFolder),
+    jobs: {
+      leadingEpoch: () => {
+        const { role, serving, epoch } = layers.status();
+        return role === 'leading' && serving ? epoch : undefined;
+      },
+      count: (isWanted) =>
+        countJobs(replica.state, isWanted).catch((error: unknown) => {
+          context.logger.error(
+            { event: 'defect', error },
+            'the scheduled jobs could not be counted; this is a bug in zkl',
+          );
+          return undefined;
+        }),
+    },
     status: () => {
       const status = layers.status();
       const stateDiverged = isTroubled({ verdict: status.stateVerdict });

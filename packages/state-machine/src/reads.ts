@@ -137,6 +137,12 @@ export interface SessionScan {
   readonly next: number | undefined;
 }
 
+/** One step of a scan of the scheduled jobs. `next` is as in {@link SessionScan}. */
+export interface JobScan {
+  readonly paths: readonly string[];
+  readonly next: number | undefined;
+}
+
 /** One step of a scan of the ephemeral znodes. `next` is as in {@link SessionScan}. */
 export interface EphemeralScan {
   readonly nodes: readonly { readonly path: string; readonly stat: Stat }[];

@@ -1,3 +1,4 @@
+import { NO_JOBS } from '../metrics/count-jobs.js';
 import type { MetricsSource } from '../metrics/metrics.js';
 
 const zxid = { epoch: 1, counter: 7 };
@@ -45,6 +46,7 @@ export const idleMetrics: MetricsSource = {
     clearText: { clients: 0, from: [], total: 0 },
   }),
   reloads: () => [{ what: 'policy', failed: false }],
+  jobs: { leadingEpoch: () => 1, count: async () => NO_JOBS },
   auth: { status: { digest: '', enforced: false, openToEverybody: false }, refusals: { counts: [] } },
   zookeeper: () => undefined,
   status: () => ({

@@ -35,7 +35,9 @@ export const SEMAPHORE_LAYOUTS: readonly { readonly permits: string; readonly qu
 const ELECTION_MARK = 'election';
 
 /** The same for the queue of the instances of a scheduled job. */
-const SCHEDULE_MARK = 'schedule';
+export const SCHEDULE_MARK = 'schedule';
+/** The name of the child of a job that has {@link SCHEDULE_MARK}. */
+export const JOB_QUEUE = 'runners';
 
 interface Znodes {
   exists(path: string): ExistsAnswer | ReadError;
@@ -52,7 +54,7 @@ export function isElection(
 
 /** Whether the entries under `path` are the instances of a scheduled job. */
 export function isJobQueue(state: Znodes, path: string): boolean {
-  return path.endsWith('/runners') && hasMark(state, path, SCHEDULE_MARK);
+  return path.endsWith(`/${JOB_QUEUE}`) && hasMark(state, path, SCHEDULE_MARK);
 }
 
 function hasMark(state: Znodes, path: string, mark: string): boolean {

@@ -15,13 +15,13 @@ export interface JobExpression extends Expression {
 
 /** In the order of their oldest instances. */
 export function expressionsOf(instances: readonly JobInstance[]): JobExpression[] {
-  const expressions: (Expression & { instances: string[] })[] = [];
+  const expressions = new Map<string, Expression & { instances: string[] }>();
   for (const { name, cron, timeZone } of instances) {
-    const known = expressions.find((each) => isSame(each, { cron, timeZone }));
-    if (known === undefined) expressions.push({ cron, timeZone, instances: [name] });
-    else known.instances.push(name);
+    const key = JSON.stringify([cron, timeZone]);
+    if (!expressions.has(key)) expressions.set(key, { cron, timeZone, instances: [] });
+    expressions.get(key)!.instances.push(name);
   }
-  return expressions;
+  return [...expressions.values()];
 }
 
 /**

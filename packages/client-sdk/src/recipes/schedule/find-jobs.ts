@@ -37,8 +37,10 @@ export async function findJobs(
   };
   const read = async ({ path, childCount }: (typeof unread)[number]): Promise<void> => {
     const znodes = await readJob(calls, path, options);
-    if (znodes !== undefined) jobs.push(statusOf(path.slice(prefix.length), path, znodes, now()));
-    if (znodes?.isFolder === false) return;
+    if (znodes !== undefined && !znodes.isUnmarked) {
+      jobs.push(statusOf(path.slice(prefix.length), path, znodes, now()));
+      if (!znodes.isFolder) return;
+    }
     onFolder?.(childCount);
     await list(path);
   };

@@ -50,6 +50,8 @@ export interface JobZnodes {
   /** The pauses that are over and not yet on record, oldest first, with their znodes' names. */
   readonly pauses: readonly (Pause & { readonly name: string })[];
   readonly requestedAt: number | undefined;
+  /** Its `runners` lacks {@link RUNNERS_DATA}, so it may be the parent of a lock of that name. */
+  readonly isUnmarked: boolean;
   /** Whether it can hold other jobs, which have its path as their option `path`. */
   readonly isFolder: boolean;
 }
@@ -95,6 +97,7 @@ export async function readJob(
     pausedAt: timeOf(PAUSED),
     pauses: own.flatMap(toPause),
     requestedAt: timeOf(RUN_NOW),
+    isUnmarked: own.some(({ name, data }) => name === RUNNERS && decodeText(data ?? null) !== RUNNERS_DATA),
     isFolder: own.some(isSubfolder) || own.length < job.node.stat.numChildren,
   };
 }

@@ -42,7 +42,7 @@ export class Schedules {
     this.path = requirePath(path);
   }
 
-  /** Resolves with all jobs, sorted by name. One in a subfolder has a name such as `billing/mail`. */
+  /** Resolves with all jobs, sorted by name. One in a subfolder is named like `billing/mail`. */
   async list(options: CallOptions = {}): Promise<JobStatus[]> {
     checkCallOptions('list', options, []);
     return await findJobs(this.#calls, this.path, { options, now: Date.now });
