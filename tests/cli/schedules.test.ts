@@ -81,6 +81,36 @@ test('each command needs the grant write, and is audited', async () => {
   expectAudit({ caller: 'reader', code: 'NO_AUTH' });
 });
 
+test('retry repeats a failed time, with the grant write and an audit line, and run mentions it', async () => {
+  const failed = (time: string) => ({ scheduledAt: Date.parse(time), attempts: 3, outcome: 'failed' });
+  const [earlier, later] = ['2020-01-30T03:00:00Z', '2020-01-31T03:00:00Z'];
+  await storeJob(client, '/top/app/bills', { runs: [failed(earlier), failed(later)] });
+  const command = (caller: string, ...words: string[]) => as(caller, 'schedules', ...words, '--path', '/top/app');
+  expect((await command('app', 'run', 'bills')).stdout).toContain(`schedules retry NAME ${later}`);
+  await command('app', 'pause', 'bills');
+  expect((await command('reader', 'retry', 'bills')).stderr).toContain('NO_AUTH');
+  expect((await command('app', 'retry', 'bills', '2020-01-30T03:00')).stderr).toContain('invalid time');
+  expect((await command('app', 'retry', 'bills', '2020-01-29T03:00Z')).stderr).toContain(`${earlier}, ${later}`);
+  expect((await command('app', 'retry', 'bills', earlier, '--json')).json()).toEqual([
+    expect.objectContaining({ name: 'bills', scheduledAt: new Date(earlier).toISOString() }),
+  ]);
+  expectAudit({ caller: 'app', path: '/top/app/bills', code: 'OK' });
+  expect((await command('app', 'bills')).stdout).toMatch(new RegExp(`${earlier}.*waiting \\(retry\\)`));
+});
+
+test('a pause keeps its start in a copy of the job', async () => {
+  await client.put('/original', '');
+  await storeJob(client, '/original/job');
+  await new Schedules(client, '/original').pause('job');
+  const { ctime } = (await client.get('/original/job/paused')).stat;
+  await until(async () => (await client.set('/original', '')).stat.mtime > ctime);
+  expect((await as('ops', 'cp', '/original', '/copy')).code).toBe(0);
+  await new Schedules(client, '/copy').resume('job');
+  const { children } = await client.listChildren('/copy/job');
+  const pause = await client.get(`/copy/job/${children.find(({ name }) => name.startsWith('resumed-'))!.name}`);
+  expect((JSON.parse(pause.text()) as { from: number }).from).toBeLessThanOrEqual(ctime);
+});
+
 test('an instance needs grants only on its path, and its writes are audited', async () => {
   const words = ['schedule', 'backup', '--cron', '* * * * * *', '--path', '/top/app/jobs', '--', 'true'];
   for (const caller of ['other', 'writer']) {

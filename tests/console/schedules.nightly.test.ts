@@ -73,6 +73,8 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await screenshot(page, 'job');
     await expectAccessible(page);
     await expectNoOverflow(page, 'job');
+    await confirm(page, 'Retry');
+    await page.getByRole('row', { name: /UTC failed \(retry\) 1 billing-1/ }).waitFor();
     await page.getByRole('link', { name: 'Locks' }).click();
     await page.getByText('No lock is held').waitFor();
   });

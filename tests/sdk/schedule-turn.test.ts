@@ -30,6 +30,14 @@ it.each<[string, (path: string) => Promise<unknown>]>([
   expect(await turn.commit(await turn.read(session.signal), RECORD)).toBe(true);
 });
 
+it('a runner must read a paused job again after a second pause', async () => {
+  const { path, turn } = await start();
+  await session.create(`${path}/${PAUSED}`);
+  const reading = await turn.read(session.signal);
+  await session.set(`${path}/${PAUSED}`, '{}');
+  expect(await turn.commit(reading, RECORD)).toBe(false);
+});
+
 it('a runner whose queue entry was replaced writes nothing', async () => {
   const { path, turn, reading } = await start();
   await session.transaction().delete(turn.entry.path).create(turn.entry.path, 'other').commit();

@@ -52,12 +52,14 @@ it('retries a failure on another instance, a bounded number of times, and keeps 
       throw new Error('fetch failed', { cause: new Error('refused') });
     });
   await jobs.runNow('job');
-  expect(await untilOutcome('failed')).toMatchObject({
+  const job = await untilOutcome('failed');
+  const [first, second] = calls[0] === 'a1' ? ['a', 'b'] : ['b', 'a'];
+  expect(job).toMatchObject({
     instances: ['a', 'b'],
-    runs: [{ attempts: 3, instance: 'a', error: 'fetch failed: refused', isManual: true }],
+    runs: [{ attempts: 3, instance: first, error: 'fetch failed: refused', isManual: true }],
     problems: [{ kind: 'failed' }],
   });
-  expect(calls).toEqual(['a1', 'b2', 'a3']);
+  expect(calls).toEqual([`${first}1`, `${second}2`, `${first}3`]);
   expect(fixture.lines.filter(({ event }) => event === 'job_failed')).toHaveLength(3);
 });
 
@@ -80,9 +82,9 @@ it.each([
 ])('an instance that is lost %s (closing: %s) leaves a single attempt %s', async (_, isClosing, outcome) => {
   const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
   const { client } = await start('old', () => (started.resolve(), finished.promise), { attempts: 1 });
-  await start('new', vi.fn(), { attempts: 1 });
   await jobs.runNow('job');
   await started.promise;
+  await start('new', vi.fn(), { attempts: 1 });
   if (isClosing) {
     await client.close();
     await until(async () => (await client.get('/schedules/job')).text().includes('isStopping'));
@@ -93,6 +95,63 @@ it.each([
   await client.close();
   await until(async () => (await jobs.get('job')).instances.length === 1);
   expect((await jobs.get('job')).runs, 'the old instance is fenced').toEqual(runs);
+});
+
+it('repeats the time that failed, also during a pause', async () => {
+  const times: Date[] = [];
+  const work = ({ scheduledAt }: ScheduledRun) => times.push(scheduledAt) <= 3 && Promise.reject(new Error('no'));
+  await start('a', work, { attempts: 2 });
+  await expect(jobs.retry('job')).rejects.toMatchObject({ code: 'BAD_ARGUMENTS', outcome: 'rejected' });
+  await jobs.runNow('job');
+  await untilProblem('failed');
+  await jobs.pause('job');
+  const repeated = await jobs.retry('job');
+  expect(await untilOutcome('succeeded')).toMatchObject({
+    problems: [],
+    runs: [{ isRetry: true, attempts: 2 }, { outcome: 'failed' }],
+  });
+  expect(times).toEqual([repeated, repeated, repeated, repeated]);
+});
+
+it('a second pause holds the attempts of a run that was requested during the first', async () => {
+  const [started, failing] = [withResolvers<void>(), withResolvers<void>()];
+  const work = vi.fn(() => (started.resolve(), failing.promise));
+  const { client } = await start('a', work, { retryDelayMs: 0 });
+  await jobs.pause('job');
+  await jobs.runNow('job');
+  await started.promise;
+  await jobs.pause('job');
+  failing.reject(new Error('no'));
+  await untilOutcome('waiting');
+  // The runner has planned again once the record has the expression of a further instance.
+  await start('b', work, { cron: '0 1 29 2 *' });
+  await until(async () => (await jobs.get('job')).cron !== RARELY);
+  await client.close();
+  expect(work).toHaveBeenCalledOnce();
+});
+
+it('spreads jobs over instances that start one after another', async () => {
+  const names = Array.from({ length: 60 }, (_, index) => `job-${index}`);
+  const ran: string[] = [];
+  for (const name of ['a', 'b', 'c']) {
+    const client = fixture.client({ name });
+    await Promise.all(names.map((job) => schedule(client, job, { cron: RARELY }, () => ran.push(name)).ready));
+  }
+  for (const count of [60, 120]) {
+    await Promise.all(names.map((job) => jobs.runNow(job)));
+    await until(() => ran.length === count);
+    for (const name of ['a', 'b', 'c']) expect(ran.slice(-60).filter((each) => each === name).length).toBeLessThan(40);
+  }
+});
+
+it('runs a job although the chosen instance never joins its queue', async () => {
+  const { client } = await start('a', vi.fn());
+  const session = await client.session();
+  const data = JSON.stringify({ name: 'absent', cron: RARELY, timeZone: 'UTC' });
+  const create = () => session.create('/schedules/job/instances/instance-', data, { mode: 'ephemeralSequential' });
+  await Promise.all(Array.from({ length: 100 }, create));
+  await jobs.runNow('job');
+  await untilOutcome('succeeded');
 });
 
 it('aborts a run at its timeout', async () => {

@@ -74,7 +74,7 @@ function showExpression({ cron, timeZone }: JobStatus): string {
   return cron === undefined ? '' : showName(`${cron} (${timeZone})`);
 }
 
-function showTime(time: Date | undefined): string {
+export function showTime(time: Date | undefined): string {
   return time?.toISOString().replace(/\.\d+/, '') ?? '';
 }
 

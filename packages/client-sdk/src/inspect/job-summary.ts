@@ -29,7 +29,7 @@ export function lastRunOf({ runs }: JobStatus): JobRun | undefined {
 }
 
 /** The outcome of a run. It can quote the stored record, so it must be escaped for display. */
-export function describeRun({ outcome, reason, isManual }: JobRun): string {
+export function describeRun({ outcome, reason, isManual, isRetry }: JobRun): string {
   const why = reason === undefined ? '' : `: ${SKIP_REASONS.get(reason) ?? reason}`;
-  return `${outcome}${why}${isManual ? ' (manual)' : ''}`;
+  return `${outcome}${why}${isRetry ? ' (retry)' : isManual ? ' (manual)' : ''}`;
 }

@@ -5,7 +5,7 @@ import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
 
 export type { JobExpression } from './schedule/disagreement.js';
-export { Schedules } from './schedule/schedules.js';
+export { Schedules, type RetryOptions } from './schedule/schedules.js';
 export type { ScheduledRun, ScheduleOptions } from './schedule/settings.js';
 export type { JobProblem, JobRun, JobStatus } from './schedule/status.js';
 

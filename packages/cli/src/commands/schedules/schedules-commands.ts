@@ -1,11 +1,12 @@
+import type { CallOptions } from '@zkl/client-sdk';
 import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { showName } from '../../output/bytes.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatJob, formatJobs, formatProblems, jsonJob } from '../../output/job-tables.js';
-import type { Output } from '../../output/output.js';
+import { formatJob, formatJobs, formatProblems, jsonJob, showTime } from '../../output/job-tables.js';
+import type { JsonObject, Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 
 export const pathOption = {
@@ -34,44 +35,103 @@ export const schedulesCommands: readonly CommandSpec[] = [
     options: showOptions,
     run: show,
   }),
-  action('run', 'runNow', (name) => `requested a run of ${name}: it starts as soon as an instance can run it`, {
+  action('run', run, {
     summary: 'run a job now, even if it is paused',
     teaches:
-      'Stores the request, and does not wait for the run. If a run is due or waits for a retry, that one starts.',
+      'Stores the request, and does not wait for the run. If a run is due or waits for a retry, that one starts. ' +
+      'Any other run is for the present time: to repeat a time that has failed, use `schedules retry`.',
   }),
-  action('pause', 'pause', (name) => `paused ${name}: no further attempt starts`, {
-    summary: 'pause a job; a running attempt continues',
+  action('retry', retry, {
+    args: '<name> [time]',
+    summary: 'repeat the time of a job that has failed, even if the job is paused',
+    teaches:
+      'The run gets the scheduled time of the failed one, and so its idempotency key, and all its attempts. ' +
+      'Without a time, it is the failure that --check reports. The command does not wait for the run.',
+    examples: ['schedules retry backup', 'schedules retry backup 2026-01-31T03:00:00Z'],
   }),
-  action('resume', 'resume', (name) => `resumed ${name}`, {
-    summary: 'resume a paused job; the times of the pause are skipped',
-  }),
-  action('remove', 'remove', (name) => `removed ${name} with its record`, {
-    summary: 'delete a job with its record, once it has no instance',
-  }),
+  action(
+    'pause',
+    call('pause', (name) => `paused ${name}: no further attempt starts`),
+    {
+      summary: 'pause a job; a running attempt continues',
+    },
+  ),
+  action(
+    'resume',
+    call('resume', (name) => `resumed ${name}`),
+    {
+      summary: 'resume a paused job; the times of the pause are skipped',
+    },
+  ),
+  action(
+    'remove',
+    call('remove', (name) => `removed ${name} with its record`),
+    {
+      summary: 'delete a job with its record, once it has no instance',
+    },
+  ),
 ];
+
+/** Performs a command, and resolves with its text and its further JSON fields. */
+type Action = (
+  schedules: Schedules,
+  args: readonly string[],
+  options: CallOptions,
+) => Promise<{ readonly text: string } & JsonObject>;
 
 function action(
   word: string,
-  method: 'runNow' | 'pause' | 'resume' | 'remove',
-  describe: (name: string) => string,
-  help: Pick<CommandSpec, 'summary' | 'teaches'>,
+  perform: Action,
+  help: Pick<CommandSpec, 'summary'> & Partial<Pick<CommandSpec, 'args' | 'teaches' | 'examples'>>,
 ): CommandSpec {
   const command = `schedules ${word}`;
   return defineCommand({
+    args: '<name>',
     ...help,
     name: command,
-    args: '<name>',
     options: [pathOption],
     isWrite: true,
     unknownHint: 'Look at the job with `schedules NAME` before you repeat the command.',
-    run: async (context, [name = ''], options) => {
+    run: async (context, args, options) => {
       // The parent command accepts --check, which a user of `apply` may take for a dry run.
       if ('check' in options) throw new UsageError(`\`${command}\` has no --check`, 'Use `schedules NAME --check`.');
-      const schedules = await schedulesOf(context, options);
-      await schedules[method](name, callOptions(context));
-      context.output.answer({ command, name }, () => describe(showName(name)));
+      const { text, ...fields } = await perform(await schedulesOf(context, options), args, callOptions(context));
+      context.output.answer({ command, name: args[0] ?? '', ...fields }, () => text);
     },
   });
+}
+
+function call(method: 'pause' | 'resume' | 'remove', describe: (name: string) => string): Action {
+  return async (schedules, [name = ''], options) => {
+    await schedules[method](name, options);
+    return { text: describe(showName(name)) };
+  };
+}
+
+async function run(...[schedules, [name = ''], options]: Parameters<Action>): ReturnType<Action> {
+  // The request needs no grant to read, and reports any other error itself.
+  const job = await schedules.get(name, options).catch(() => undefined);
+  await schedules.runNow(name, options);
+  const text = `requested a run of ${showName(name)}: it starts as soon as an instance can run it`;
+  if (job?.problems.some(({ kind }) => kind === 'failed') !== true) return { text };
+  const time = showTime(job.runs.find(({ outcome, reason }) => outcome === 'failed' || reason === 'late')?.scheduledAt);
+  return {
+    text: `${text}\nIt does not repeat the run that has failed. For that, use \`schedules retry NAME ${time}\`.`,
+  };
+}
+
+async function retry(...[schedules, [name = '', time], options]: Parameters<Action>): ReturnType<Action> {
+  // Without a zone, the time would be a local one, while all that are shown are in UTC.
+  if (time !== undefined && !(/T.*(Z|[+-]\d\d:\d\d)$/.test(time) && Date.parse(time) >= 0))
+    throw new UsageError(
+      `invalid time: ${showName(time)}`,
+      'Copy one from `schedules NAME`, such as 2026-01-31T03:00:00Z.',
+    );
+  const repeated = await schedules.retry(name, { ...options, scheduledAt: time === undefined ? time : new Date(time) });
+  return {
+    text: `requested a retry of ${showName(name)} for ${showTime(repeated)}: it starts as soon as an instance can run it`,
+    scheduledAt: repeated.toISOString(),
+  };
 }
 
 async function schedulesOf({ connection }: Context, options: OptionValues<[typeof pathOption]>): Promise<Schedules> {

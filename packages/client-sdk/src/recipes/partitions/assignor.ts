@@ -1,3 +1,5 @@
+import { hashText } from '../internal/hash-text.js';
+
 /** The names of each worker's partitions, by worker. */
 export type Assignment = ReadonlyMap<string, readonly string[]>;
 
@@ -21,7 +23,7 @@ export function candidatesOf(
   const covered = new Set(lists.flatMap((list) => [...list]));
   if (healthy.some(([, { hasOtherGroups }]) => hasOtherGroups)) {
     // Rendezvous hashing: each group prefers different workers, instead of all the oldest one.
-    healthy.sort(([a], [b]) => hash(a + path) - hash(b + path));
+    healthy.sort(([a], [b]) => hashText(a + path) - hashText(b + path));
     if (lists.every(({ size }) => size === covered.size)) healthy.splice(covered.size);
   }
   const candidates = new Map(healthy.map(([worker, { partitions }]) => [worker, partitions]));
@@ -32,10 +34,6 @@ export function candidatesOf(
     candidates.set(worker, new Set([...partitions].filter((name) => kept.has(name) || !covered.has(name))));
   }
   return candidates;
-}
-
-function hash(text: string): number {
-  return [...text].reduce((sum, char) => Math.imul(sum ^ (sum >>> 15) ^ char.charCodeAt(0), 0x9e3779b1), 0);
 }
 
 interface Load {

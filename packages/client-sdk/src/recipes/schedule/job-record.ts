@@ -24,6 +24,8 @@ export interface RunRecord {
   readonly interruptions?: number | undefined;
   /** An operator asked for it, outside the schedule. */
   readonly isManual?: boolean | undefined;
+  /** An operator asked to repeat this time, after it had failed. */
+  readonly isRetry?: boolean | undefined;
   // These describe the latest attempt.
   readonly instance?: string | undefined;
   readonly startedAt?: number | undefined;
@@ -39,6 +41,10 @@ export interface OpenRun extends RunRecord {
   /** The instance began to shut down during the attempt, which is therefore not counted. */
   readonly isStopping?: boolean | undefined;
   readonly retryAt?: number | undefined;
+  /** The `pauseId` of the pause in which an operator asked for this run, and which it ignores. */
+  readonly ignoredPause?: string | undefined;
+  /** When the first attempt of a retry started. `catchUpMs` counts from then. */
+  readonly reopenedAt?: number | undefined;
 }
 
 /** Why times were skipped: a later one was due, `catchUpMs` had passed, or the job was paused. */
@@ -69,8 +75,15 @@ export interface JobRecord extends Expression {
   /** The `scheduledAt` of the last run that succeeded. */
   readonly lastSuccessAt?: number | undefined;
   readonly disagreement?: Disagreement | undefined;
+  /** The instances among which the last attempt was assigned: see `spread.ts`. */
+  readonly instanceSet?: string | undefined;
   /** The latest outcomes, oldest first. */
   readonly runs: readonly EndedRun[];
+}
+
+/** A time for messages, in UTC. */
+export function timeText(ms: number): string {
+  return new Date(ms).toISOString().replace('.000', '');
 }
 
 export function newRecord({ cron, timeZone }: Expression): JobRecord {
@@ -119,7 +132,7 @@ function isRun(value: unknown): boolean {
   return (
     isTime(run['scheduledAt']) &&
     Number.isInteger(run['attempts']) &&
-    mayHave(run, ['startedAt', 'durationMs', 'timeoutAt', 'retryAt', 'until', 'interruptions'], isTime) &&
+    mayHave(run, ['startedAt', 'durationMs', 'timeoutAt', 'retryAt', 'reopenedAt', 'until', 'interruptions'], isTime) &&
     mayHave(run, ['instance', 'error', 'token', 'reason'], isText)
   );
 }

@@ -1,6 +1,6 @@
 /**
- * The znodes of a job. Only the first of its runners writes the record. Operators create and delete
- * children instead, so their commands cannot make the record of a running job fail.
+ * The znodes of a job. While an attempt runs, only its runner writes the record. Operators create
+ * and delete children instead, so their commands cannot make the record of a running job fail.
  */
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Child, Stat } from '../../base/api/results.js';
@@ -18,6 +18,7 @@ export const INSTANCES = 'instances';
 export const RUNNERS = 'runners';
 /** The data of {@link RUNNERS}, by which tools tell it from the queue of a lock. */
 export const RUNNERS_DATA = 'schedule';
+/** Its data have the `from` of a {@link Pause}, because a copy of the znode gets a new `ctime`. */
 export const PAUSED = 'paused';
 /** The prefix of a child with a past {@link Pause}. A runner deletes it as it skips those times. */
 export const RESUMED = 'resumed-';
@@ -47,6 +48,8 @@ export interface JobZnodes {
   /** The fencing token of the first runner. */
   readonly token: bigint | undefined;
   readonly pausedAt: number | undefined;
+  /** The mzxid of the znode `paused`, which each call of `pause` changes. */
+  readonly pauseId: string | undefined;
   /** The pauses that are over and not yet on record, oldest first, with their znodes' names. */
   readonly pauses: readonly (Pause & { readonly name: string })[];
   readonly requestedAt: number | undefined;
@@ -87,19 +90,26 @@ export async function readJob(
   const [own = [], instances = [], runners = []] = pages.map((each) =>
     each.kind === 'failed' ? [] : each.page.children,
   );
-  const timeOf = (child: string): number | undefined => own.find(({ name }) => name === child)?.stat?.ctime;
+  const [paused, request] = [PAUSED, RUN_NOW].map((child) => own.find(({ name }) => name === child));
   return {
     zxid,
     text: job.node.text(),
     stat: job.node.stat,
     instances: instances.flatMap(toInstance),
     token: runners[0]?.stat?.czxid,
-    pausedAt: timeOf(PAUSED),
+    pausedAt: paused?.stat && startOfPause(paused.data ?? null, paused.stat),
+    pauseId: paused?.stat?.mzxid.toString(),
     pauses: own.flatMap(toPause),
-    requestedAt: timeOf(RUN_NOW),
+    requestedAt: request?.stat?.ctime,
     isUnmarked: own.some(({ name, data }) => name === RUNNERS && decodeText(data ?? null) !== RUNNERS_DATA),
     isFolder: own.some(isSubfolder) || own.length < job.node.stat.numChildren,
   };
+}
+
+/** Release 0.6 stored no data in the znode `paused`. */
+export function startOfPause(data: Uint8Array | null, { ctime }: Stat): number {
+  const { from } = parseObject(decodeText(data));
+  return typeof from === 'number' ? from : ctime;
 }
 
 function isSubfolder({ name, stat }: Child): boolean {

@@ -28,7 +28,7 @@ class Job {
 
   /** Runs all that is due, and returns the scheduled times. */
   wake(nowMs = this.wakeAt, more: Partial<Situation> = {}, result: Result = { kind: 'succeeded' }): string[] {
-    const commands = { pausedAt: undefined, pauses: [], requestedAt: undefined };
+    const commands = { pausedAt: undefined, pauseId: undefined, pauses: [], requestedAt: undefined };
     const situation = { stat: this.#stat, instances: [], nowMs, localMs: nowMs, ...commands, ...more };
     const { record, wakeAt } = plan(parseRecord(JSON.stringify(this.record), '/job')!, situation, this.policy);
     if (wakeAt !== undefined) {
@@ -129,6 +129,20 @@ describe('a wrong clock', () => {
     expect(lastSuccessBefore(job.record, job.wakeAt)).toBe(at('2027-01-01T03:00'));
   });
 
+  it('of all machines, a day behind, does not repeat the last run when it is corrected', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.next(2);
+    expect([...job.wake(at('2027-01-01T12:00')), ...job.wake(at('2027-01-02T12:00'))]).toEqual([]);
+    expect(iso(job.wakeAt)).toBe('2027-01-03T03:00');
+  });
+
+  it('of all machines, a day ahead, does not use up the next run', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.next(2);
+    job.wake(at('2027-01-01T12:00'));
+    expect(job.wake()).toEqual(['2027-01-02T03:00']);
+  });
+
   it.each([
     ['a leader that is a year behind', '2026-01-01T02:00', '2027-01-01T04:00'],
     ['an instance that is a year behind', '2027-01-01T04:00', '2026-01-01T02:00'],
@@ -161,9 +175,30 @@ describe('the next step', () => {
     expect(next({ current: { ...current, isStopping: true } }).record.current).toMatchObject({ attempts: 2 });
   });
 
-  it('retries during a pause only a run that has started in it', () => {
-    expect(next({ current: run }, { pausedAt: dueMs })).toMatchObject({ record: { current: run }, wakeAt: Infinity });
-    expect(next({ current: run }, { pausedAt: dueMs - 1 }).wakeAt).toBeUndefined();
+  it('retries during a pause only a run that was requested since the last call of pause', () => {
+    const paused = { pausedAt: dueMs - 1, pauseId: '7' };
+    expect(next({ current: run }, paused)).toMatchObject({ record: { current: run }, wakeAt: Infinity });
+    const { current } = next({ current: run }, { ...paused, requestedAt: nowMs }).record;
+    expect(next({ current }, paused).wakeAt).toBeUndefined();
+    expect(next({ current }, { ...paused, pauseId: '8' }).wakeAt).toBe(Infinity);
+  });
+
+  it('counts catchUpMs for a repeated time from its first attempt', () => {
+    const { record } = next({ current: { scheduledAt: dueMs, attempts: 0, isRetry: true } }, {}, 1_000);
+    const { current } = startAttempt(record, { startedAt: nowMs });
+    expect(next({ current }, { nowMs: nowMs + 1_000 }, 1_000).wakeAt).toBeUndefined();
+    expect(next({ current }, { nowMs: nowMs + 1_001 }, 1_000).record.runs).toMatchObject([{ outcome: 'failed' }]);
+  });
+
+  it('runs no time of a pause that began while the clock was ahead', () => {
+    const until = dueMs + 25 * HOUR_MS;
+    const { record } = next({}, { nowMs: until, pauses: [{ name: '', from: at('2028-01-01T00:00'), until }] });
+    expect(record).toMatchObject({ runs: [{ reason: 'paused' }], nextAt: dueMs + 48 * HOUR_MS });
+  });
+
+  it('gives a manual run no time before the plan, even if the leader is a year behind', () => {
+    const behind = { nowMs: at('2026-01-01T00:00'), requestedAt: 0 };
+    expect(next({}, behind).record.current?.scheduledAt).toBe(dueMs);
   });
 
   it('does not retry after catchUpMs', () => {
@@ -238,6 +273,14 @@ it.each([
   const stat = { mtime: isRetrying ? at(now) : 0 };
   const znodes = { text: JSON.stringify(job.record), stat, instances: [{}], pauses: [] } as unknown as JobZnodes;
   expect(statusOf('job', '/job', znodes, at(now)).problems.map(({ kind }) => kind)).toEqual(kinds);
+});
+
+it('a record that was written while the clock was ahead does not hide an overdue run', () => {
+  const job = new Job('0 3 * * *', '2027-01-01T00:00');
+  job.wake();
+  const stat = { mtime: at('2028-01-01T00:00') };
+  const znodes = { text: JSON.stringify(job.record), stat, instances: [{}], pauses: [] } as unknown as JobZnodes;
+  expect(statusOf('job', '/job', znodes, at('2027-01-01T04:00')).problems).toMatchObject([{ kind: 'overdue' }]);
 });
 
 it('retries back off, and the record stays small', () => {

@@ -12,6 +12,8 @@ const ERROR_LENGTH_MAX = 500;
 export const RETRY_DELAY_MS_MAX = 3_600_000;
 /** Further interruptions of one run count as failures, because the job may cause the shutdowns. */
 const INTERRUPTIONS_MAX = 100;
+/** A time that has been due for longer than this was not reached by waiting for it. */
+const PUNCTUAL_MS = 60_000;
 
 const STOPPED = 'The instance shut down';
 const LOST = 'The instance was killed, blocked for longer than its session timeout, or cut off from the cluster';
@@ -24,7 +26,10 @@ export interface Policy {
 }
 
 /** What a runner knows, apart from the record. */
-export interface Situation extends Pick<JobZnodes, 'stat' | 'instances' | 'pausedAt' | 'pauses' | 'requestedAt'> {
+export interface Situation extends Pick<
+  JobZnodes,
+  'stat' | 'instances' | 'pausedAt' | 'pauseId' | 'pauses' | 'requestedAt'
+> {
   /** The leader's clock. */
   readonly nowMs: number;
   /** This machine's clock. */
@@ -42,7 +47,7 @@ export type Result = { readonly kind: 'succeeded' | 'stopped' } | { readonly kin
 
 /** Decides what the first runner does next. */
 export function plan(stored: JobRecord, situation: Situation, policy: Policy): Plan {
-  const { nowMs, pausedAt, requestedAt } = situation;
+  const { nowMs, pausedAt, pauseId, requestedAt } = situation;
   const isLate = (ms: number): boolean => nowMs - ms > policy.catchUpMs;
   let record = stored;
   // The caller is first in the queue, so the instance that started this attempt is gone.
@@ -53,22 +58,26 @@ export function plan(stored: JobRecord, situation: Situation, policy: Policy): P
   record = withTimes(record, situation);
   record = { ...record, disagreement: trackDisagreement(record.disagreement, situation.instances, nowMs) };
   const isHeld = pausedAt !== undefined && requestedAt === undefined;
+  // A run that an operator starts during a pause gets all its attempts, until the next `pause`.
+  const started = (run: OpenRun): OpenRun => (requestedAt === undefined ? run : { ...run, ignoredPause: pauseId });
   const { current } = record;
-  // A run that an operator has started during the pause gets all its attempts.
-  if (current !== undefined && (!isHeld || (current.startedAt ?? 0) > pausedAt)) {
+  if (current !== undefined && (!isHeld || (pauseId !== undefined && current.ignoredPause === pauseId))) {
     const { retryAt = nowMs } = current;
     // A longer delay was computed with a wrong clock.
     const isWaiting = retryAt > nowMs && retryAt - nowMs <= RETRY_DELAY_MS_MAX && requestedAt === undefined;
-    if (!isLate(current.scheduledAt)) return { record, wakeAt: isWaiting ? retryAt : undefined };
+    if (!isLate(current.isRetry === true ? (current.reopenedAt ?? nowMs) : current.scheduledAt))
+      return { record: { ...record, current: started(current) }, wakeAt: isWaiting ? retryAt : undefined };
     record = endRun(record, 'failed');
   }
   if (isHeld) return { record, wakeAt: Infinity };
-  record = advance(record, nowMs, situation);
+  record = withoutRepeat(advance(record, nowMs, situation), nowMs);
   if (record.dueAt !== undefined && isLate(record.dueAt)) record = skipDue(record, 'late');
   const { dueAt, nextAt } = record;
   if (dueAt === undefined && requestedAt === undefined) return { record, wakeAt: nextAt ?? Infinity };
-  const run: OpenRun = { scheduledAt: dueAt ?? nowMs, attempts: 0, ...(dueAt === undefined && { isManual: true }) };
-  return { record: { ...record, dueAt: undefined, current: run }, wakeAt: undefined };
+  // A leader whose clock is behind must not move the last success into the past.
+  const scheduledAt = dueAt ?? Math.max(nowMs, record.plannedAt!);
+  const run: OpenRun = { scheduledAt, attempts: 0, ...(dueAt === undefined && { isManual: true }) };
+  return { record: { ...record, dueAt: undefined, current: started(run) }, wakeAt: undefined };
 }
 
 /** An attempt is counted before it starts, so that a job which kills its process stops doing so. */
@@ -77,7 +86,8 @@ export function startAttempt(
   attempt: Pick<OpenRun, 'instance' | 'token' | 'startedAt' | 'timeoutAt'>,
 ): JobRecord {
   const { retryAt: _retryAt, durationMs: _durationMs, ...run } = record.current!;
-  return { ...record, current: { ...run, ...attempt, attempts: run.attempts + 1 } };
+  const reopenedAt = run.isRetry === true ? (run.reopenedAt ?? attempt.startedAt) : undefined;
+  return { ...record, current: { ...run, ...attempt, reopenedAt, attempts: run.attempts + 1 } };
 }
 
 /** @param durationMs - Unknown if the instance was lost. */
@@ -91,8 +101,10 @@ export function endAttempt(
   const { token: _token, timeoutAt: _timeoutAt, isStopping: _isStopping, ...run } = record.current!;
   const ended = (changes: Partial<OpenRun>): JobRecord => ({ ...record, current: { ...run, durationMs, ...changes } });
   switch (result.kind) {
-    case 'succeeded':
-      return { ...endRun(ended({ error: undefined }), 'succeeded'), lastSuccessAt: run.scheduledAt };
+    case 'succeeded': {
+      const lastSuccessAt = Math.max(run.scheduledAt, run.isRetry === true ? (record.lastSuccessAt ?? 0) : 0);
+      return { ...endRun(ended({ error: undefined }), 'succeeded'), lastSuccessAt };
+    }
     case 'stopped': {
       const { interruptions = 0 } = run;
       if (interruptions >= INTERRUPTIONS_MAX)
@@ -108,10 +120,13 @@ export function endAttempt(
   }
 }
 
-/** The last success before a run. A later one was recorded while the leader's clock was ahead. */
+/**
+ * The last success before a run. A later one precedes a retry, or is from a clock that was ahead.
+ */
 export function lastSuccessBefore({ lastSuccessAt, runs }: JobRecord, scheduledAt: number): number | undefined {
   if (lastSuccessAt === undefined || lastSuccessAt < scheduledAt) return lastSuccessAt;
-  return runs.findLast((run) => run.outcome === 'succeeded' && run.scheduledAt < scheduledAt)?.scheduledAt;
+  const earlier = runs.filter((run) => run.outcome === 'succeeded' && run.scheduledAt < scheduledAt);
+  return earlier.length === 0 ? undefined : Math.max(...earlier.map((run) => run.scheduledAt));
 }
 
 /** Applies what changes the job's times: its creation, a wrong clock, a pause, a new expression. */
@@ -144,13 +159,29 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
   return pauses.length === 0 ? record : advance(record, nowMs, situation);
 }
 
+/**
+ * If all clocks were behind for a while, their correction jumps over times that have succeeded. A
+ * time that ran early, under a clock that was ahead, is reached by waiting, and runs again.
+ */
+function withoutRepeat(record: JobRecord, nowMs: number): JobRecord {
+  const { dueAt = nowMs, runs } = record;
+  const isDone = runs.some(({ outcome, scheduledAt }) => outcome === 'succeeded' && scheduledAt === dueAt);
+  return isDone && nowMs - dueAt > PUNCTUAL_MS ? { ...record, dueAt: undefined } : record;
+}
+
 function planFrom(record: JobRecord, plannedAt: number): JobRecord {
   return { ...record, plannedAt, nextAt: new Timetable(record).after(plannedAt) };
 }
 
 /** Makes the latest time up to `untilMs` that is in no pause the due one, and skips the others. */
-function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt }: Situation): JobRecord {
-  const all: readonly Pause[] = [...pauses, { from: pausedAt ?? Infinity, until: Infinity }];
+function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs }: Situation): JobRecord {
+  // If a clock that was ahead gave a pause its start, all times that are not yet planned may be in
+  // it.
+  const startOf = (from: number, endMs: number): number => (from > endMs ? 0 : from);
+  const all: readonly Pause[] = [
+    ...pauses.map(({ from, until }) => ({ from: startOf(from, until), until })),
+    { from: pausedAt === undefined ? Infinity : startOf(pausedAt, nowMs), until: Infinity },
+  ];
   const times = new Timetable(stored);
   let record = stored;
   /** Takes the times up to `endMs` out of the plan. */
@@ -182,7 +213,7 @@ function skip(record: JobRecord, scheduledAt: number, until: number, reason: Ski
 }
 
 function endRun({ current, ...record }: JobRecord, outcome: EndedRun['outcome']): JobRecord {
-  const { retryAt: _retryAt, ...run } = current!;
+  const { retryAt: _retryAt, ignoredPause: _ignoredPause, reopenedAt: _reopenedAt, ...run } = current!;
   return append(record, { ...run, outcome });
 }
 

@@ -16,6 +16,7 @@ import { newRecord } from './job-record.js';
 import { INSTANCES, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
 import { plan } from './plan.js';
 import type { JobSettings } from './settings.js';
+import { chooseInstance, instanceSetOf, mayMove } from './spread.js';
 import { isSkewed, Turn, type Reading } from './turn.js';
 
 /** The delay after an error that only an operator can resolve doubles within these limits. */
@@ -41,6 +42,8 @@ export class Runner {
   #reported: string | undefined;
   #failures = 0;
   #isSkewed = false;
+  /** The set of instances for which it has last passed its turn on. */
+  #passedFor: string | undefined;
 
   constructor(client: Pick<Client, 'session'>, settings: JobSettings) {
     this.#client = client;
@@ -106,11 +109,20 @@ export class Runner {
       const reading = await turn.read(signal);
       if (!reading.instances.some(({ stat }) => stat.czxid === own.czxid)) throw lostError(settings.path);
       this.#noteSkew(reading);
-      const { record, wakeAt } = plan(turn.recordOf(reading, settings), reading, settings);
+      const stored = turn.recordOf(reading, settings);
+      const { record, wakeAt } = plan(stored, reading, settings);
+      const staleMs = reading.nowMs + turn.session.timeoutMs - settings.catchUpMs;
+      const instanceSet = mayMove(stored, record, staleMs) ? instanceSetOf(reading.instances) : stored.instanceSet;
+      // The chosen instance may be missing from the queue, so each instance passes only once.
+      const isNew = instanceSet !== stored.instanceSet && instanceSet !== this.#passedFor;
+      if (isNew && chooseInstance(reading.instances) !== own.czxid) {
+        this.#passedFor = instanceSet;
+        return untilAborted(turn.entry.leave(), signal);
+      }
       if (wakeAt === undefined) {
         const attempt = new Attempt(turn, settings, signal);
         this.#task = attempt.task;
-        await attempt.run(reading, record);
+        await attempt.run(reading, { ...record, instanceSet });
         return this.#onHealthy();
       }
       if (JSON.stringify(record) !== reading.text || reading.pauses.length > 0) {

@@ -3,9 +3,10 @@ import type { Transaction, TransactionResult } from '../../base/api/transaction.
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
 import { checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
-import { show } from '../../base/options/validate.js';
+import { badArguments, show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
 import { findJobs } from './find-jobs.js';
+import { newRecord, parseRecord } from './job-record.js';
 import {
   INSTANCES,
   jobPath,
@@ -15,13 +16,22 @@ import {
   RUN_NOW,
   RUNNERS,
   SCHEDULES_PATH,
+  startOfPause,
+  type JobZnodes,
   type Pause,
 } from './job-znodes.js';
+import { reopen } from './retry.js';
 import { statusOf, type JobStatus } from './status.js';
+
+/** Options of {@link Schedules.retry}. */
+export interface RetryOptions extends CallOptions {
+  /** A time among the job's `runs` that has failed. Default: the one of the problem `failed`. */
+  readonly scheduledAt?: Date | undefined;
+}
 
 /**
  * Shows and controls the jobs of `schedule`, from any process. Reading needs the grant `read` on
- * their path, and the commands need `write`. For a job that does not exist, they throw `NO_NODE`.
+ * their path, and the commands also need `write`. They throw `NO_NODE` if there is no such job.
  *
  * @example
  * ```ts
@@ -50,10 +60,7 @@ export class Schedules {
 
   async get(name: string, options: CallOptions = {}): Promise<JobStatus> {
     checkCallOptions('get', options, []);
-    const path = jobPath(this.path, name);
-    const znodes = await readJob(this.#calls, path, options);
-    if (znodes === undefined) throw this.#missing(name);
-    return statusOf(name, path, znodes, Date.now());
+    return statusOf(name, jobPath(this.path, name), await this.#read(name, options), Date.now());
   }
 
   /**
@@ -64,33 +71,54 @@ export class Schedules {
     await this.#command(name, options, (steps, path) => steps.create(`${path}/${RUN_NOW}`, null, { ifAbsent: true }));
   }
 
+  /**
+   * Repeats a time that has failed or was too late, with its own `scheduledAt` and all attempts,
+   * also during a pause. Resolves with that time when the request is stored. A second call does not
+   * run the time twice, unless it has failed again.
+   *
+   * @throws {@link BadArgumentsError} if that time has not failed, or another run has not ended.
+   */
+  async retry(name: string, options: RetryOptions = {}): Promise<Date> {
+    checkCallOptions('retry', options, ['scheduledAt']);
+    const { scheduledAt, ...call } = options;
+    if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
+      throw badArguments(`Invalid scheduledAt for retry: ${show(scheduledAt)}`, 'Pass a Date');
+    const request = { name, scheduledAt: scheduledAt?.getTime(), nowMs: Date.now() };
+    for (;;) {
+      const znodes = await this.#read(name, call);
+      const { mzxid, cversion } = znodes.stat;
+      const stored = parseRecord(znodes.text, jobPath(this.path, name)) ?? newRecord({ cron: '', timeZone: '' });
+      const record = reopen(stored, znodes, request);
+      // The open run is in the record, and not in a child, so that instances of 0.6 run it too.
+      const { branch } = await this.#command(name, call, (steps, path) => {
+        steps.when(path, { mzxid }).when(path, { cversion });
+        return record === stored ? steps : steps.set(path, JSON.stringify(record));
+      });
+      if (branch === 'then') return new Date(record.current!.scheduledAt);
+    }
+  }
+
   /** Lets no further attempt start, and cancels a request of `runNow`. A running one continues. */
   async pause(name: string, options: CallOptions = {}): Promise<void> {
-    await this.#command(name, options, (steps, path) =>
-      steps
-        .when(`${path}/${RUN_NOW}`, { exists: false })
-        .create(`${path}/${PAUSED}`, null, { ifAbsent: true })
-        .otherwise()
-        .create(`${path}/${PAUSED}`, null, { ifAbsent: true })
-        .delete(`${path}/${RUN_NOW}`),
-    );
+    const data = JSON.stringify({ from: (await this.#readPause(name, options)).from });
+    await this.#command(name, options, (steps, path) => {
+      const [paused, request] = [`${path}/${PAUSED}`, `${path}/${RUN_NOW}`];
+      // The `set` gives an existing pause a new id, so that no run ignores it any longer.
+      const store = (): Transaction => steps.create(paused, data, { ifAbsent: true }).set(paused, data);
+      steps.when(request, { exists: false });
+      store().otherwise();
+      return store().delete(request);
+    });
   }
 
   /** Ends a pause, whose times are recorded as skipped. One that was due before it stays due. */
   async resume(name: string, options: CallOptions = {}): Promise<void> {
-    const paused = `${jobPath(this.path, name)}/${PAUSED}`;
-    // Only a write reveals the leader's clock.
-    const { results } = await this.#command(name, options, (steps, path) =>
-      steps.when(paused, { exists: true }).set(paused, null).otherwise().check(`${path}/${RUNNERS}`),
-    );
-    const touched = results.at(-1);
-    if (touched?.kind !== 'set') return;
-    const { czxid, ctime, mtime } = touched.stat;
-    const pause: Pause = { from: ctime, until: mtime };
+    const { czxid, ...pause } = await this.#readPause(name, options);
+    if (czxid === undefined) return;
     await this.#command(name, options, (steps, path) =>
       steps
-        .when(paused, { czxid })
-        .delete(paused)
+        .when(`${path}/${PAUSED}`, { czxid })
+        .delete(`${path}/${PAUSED}`)
         .create(`${path}/${RESUMED}`, JSON.stringify(pause), { sequential: true }),
     );
   }
@@ -111,6 +139,27 @@ export class Schedules {
       const hint = 'Stop its instances first, or pause it';
       throw makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path: cause.path, hint, cause });
     }
+  }
+
+  async #read(name: string, options: CallOptions): Promise<JobZnodes> {
+    const znodes = await readJob(this.#calls, jobPath(this.path, name), options);
+    if (znodes === undefined) throw this.#missing(name);
+    return znodes;
+  }
+
+  /** The job's pause up to now. If it has none, that starts now, and has no `czxid`. */
+  async #readPause(name: string, options: CallOptions): Promise<Pause & { readonly czxid: bigint | undefined }> {
+    const { results } = await this.#command(name, options, (steps, path) => {
+      const paused = `${path}/${PAUSED}`;
+      // Only a write reveals the leader's clock, so this makes one that leaves nothing behind.
+      const touch = (): Transaction => steps.create(`${path}/now`).delete(`${path}/now`);
+      steps.when(paused, { exists: false });
+      touch().otherwise();
+      return touch().get(paused);
+    });
+    const until = results.find((step) => step.kind === 'created')!.stat.ctime;
+    const paused = results.find((step) => step.kind === 'got');
+    return { from: paused ? startOfPause(paused.data, paused.stat) : until, until, czxid: paused?.stat.czxid };
   }
 
   async #command(

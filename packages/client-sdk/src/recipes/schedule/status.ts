@@ -1,6 +1,7 @@
 import { expressionsOf, trackDisagreement, type JobExpression } from './disagreement.js';
-import { CLOCK_STEP_MS_MAX, parseRecord, type EndedRun, type JobRecord, type OpenRun } from './job-record.js';
+import { CLOCK_STEP_MS_MAX, parseRecord, timeText, type EndedRun, type JobRecord, type OpenRun } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
+import { openFailure } from './retry.js';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
 const OVERDUE_MS = 60_000;
@@ -14,6 +15,8 @@ export interface JobRun {
   readonly outcome: 'running' | 'waiting' | 'succeeded' | 'failed' | 'skipped';
   /** Whether `runNow` started it. */
   readonly isManual: boolean;
+  /** Whether `retry` started it. The failure that it repeats is a run of its own. */
+  readonly isRetry: boolean;
   readonly attempts: number;
   /** The name of the client that made the latest attempt. */
   readonly instance: string | undefined;
@@ -98,21 +101,20 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
   };
 }
 
-/** A failure stays a problem until a run succeeds. */
 function describeFailure(runs: readonly EndedRun[]): string | undefined {
-  const last = runs.findLast(({ outcome, reason }) => outcome !== 'skipped' || reason === 'late');
-  if (last === undefined || last.outcome === 'succeeded') return undefined;
+  const last = openFailure(runs);
+  if (last === undefined) return undefined;
   const what = last.outcome === 'skipped' ? 'was skipped, because it was too late' : `failed: ${last.error ?? ''}`;
-  return `The run for ${toText(last.until ?? last.scheduledAt)} ${what}`;
+  return `The run for ${timeText(last.until ?? last.scheduledAt)} ${what}`;
 }
 
 /** A job whose instances are busy with it, although it does not get to its next time. */
 function describeStall(record: JobRecord | undefined, nowMs: number): string | undefined {
   const { current, plannedAt = 0, dueAt = record?.nextAt ?? Infinity } = record ?? {};
   if (plannedAt > nowMs + CLOCK_STEP_MS_MAX)
-    return `It was planned at ${toText(plannedAt)}, which is in the future. Check the clocks of the servers`;
+    return `It was planned at ${timeText(plannedAt)}, which is in the future. Check the clocks of the servers`;
   if (current?.error === undefined || nowMs - dueAt <= OVERDUE_MS) return undefined;
-  return `A run has been due since ${toText(dueAt)}, but the previous one is still being repeated: ${current.error}`;
+  return `A run has been due since ${timeText(dueAt)}, but the previous one is still being repeated: ${current.error}`;
 }
 
 function describeDelay(
@@ -122,11 +124,14 @@ function describeDelay(
   nowMs: number,
 ): string | undefined {
   if (running?.timeoutAt !== undefined)
-    return nowMs > running.timeoutAt ? `A run continues after its timeout at ${toText(running.timeoutAt)}` : undefined;
+    return nowMs > running.timeoutAt
+      ? `A run continues after its timeout at ${timeText(running.timeoutAt)}`
+      : undefined;
   const dueAt = Math.min(nextAt ?? Infinity, running === undefined ? (requestedAt ?? Infinity) : Infinity);
-  // A record that has just been written shows that an instance is catching up.
-  if (nowMs - Math.max(dueAt, pauses.at(-1)?.until ?? 0, stat.mtime) <= OVERDUE_MS) return undefined;
-  return `A run has been due since ${toText(dueAt)}${running ? ', but the previous one is still running' : ''}`;
+  // After a recent write or resume an instance is catching up. One in the future proves nothing.
+  const isRecent = (ms = 0): boolean => Math.abs(nowMs - ms) <= OVERDUE_MS;
+  if (nowMs - dueAt <= OVERDUE_MS || isRecent(pauses.at(-1)?.until) || isRecent(stat.mtime)) return undefined;
+  return `A run has been due since ${timeText(dueAt)}${running ? ', but the previous one is still running' : ''}`;
 }
 
 function describeDisagreement(expressions: readonly JobExpression[], since: number): string {
@@ -134,7 +139,7 @@ function describeDisagreement(expressions: readonly JobExpression[], since: numb
     const others = instances.length > 1 ? ` and ${instances.length - 1} more` : '';
     return `${cron} (${timeZone}) on ${instances[0]}${others}`;
   });
-  return `Its instances have had different expressions since ${toText(since)}: ${sides.join('; ')}. Finish the deploy, or give each service's job its own name`;
+  return `Its instances have had different expressions since ${timeText(since)}: ${sides.join('; ')}. Finish the deploy, or give each service's job its own name`;
 }
 
 function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobRun {
@@ -143,6 +148,7 @@ function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobR
     scheduledAt: new Date(run.scheduledAt),
     outcome,
     isManual: run.isManual === true,
+    isRetry: run.isRetry === true,
     attempts,
     instance,
     startedAt: toDate(run.startedAt),
@@ -155,8 +161,4 @@ function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobR
 
 function toDate(ms: number | undefined): Date | undefined {
   return ms === undefined ? undefined : new Date(ms);
-}
-
-function toText(ms: number): string {
-  return new Date(ms).toISOString().replace('.000', '');
 }

@@ -5,7 +5,7 @@ import { lostError, type Contender } from '../lock-queue/contender.js';
 import { pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
 import { newRecord, parseRecord, type Expression, type JobRecord } from './job-record.js';
-import { readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
+import { PAUSED, readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
 import type { Situation } from './plan.js';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
@@ -61,9 +61,10 @@ export class Turn {
    * Stores a plan, and consumes the operator's commands that it has applied. Resolves with false if
    * the record or the commands have changed since the reading, or the entry is gone.
    */
-  async commit({ stat, pauses, requestedAt }: Reading, record: JobRecord): Promise<boolean> {
+  async commit({ stat, pauses, pauseId, requestedAt }: Reading, record: JobRecord): Promise<boolean> {
     const path = this.#path;
     const writing = this.#write(record).when(path, { mzxid: stat.mzxid }).when(path, { cversion: stat.cversion });
+    if (pauseId !== undefined) writing.when(`${path}/${PAUSED}`, { mzxid: BigInt(pauseId) });
     for (const { name } of pauses) writing.delete(`${path}/${name}`);
     if (requestedAt !== undefined) writing.delete(`${path}/${RUN_NOW}`);
     return (await writing.commit(PATIENTLY)).branch === 'then';

@@ -10,6 +10,12 @@ import type { Job } from './read-jobs.js';
 
 /** By the subcommand of `zkl schedules` that does the same. */
 const ACTIONS = {
+  retry: {
+    verb: 'Retry',
+    method: 'retry',
+    effect:
+      'The time that has failed runs again, with the same scheduled time and all its attempts, even during a pause.',
+  },
   run: {
     verb: 'Run now',
     method: 'runNow',
@@ -38,7 +44,9 @@ type Action = keyof typeof ACTIONS;
 
 export function JobActions({ job }: { readonly job: Job }) {
   const [chosen, setChosen] = useState<Action>();
-  const offered: readonly Action[] = ['run', job.isPaused ? 'resume' : 'pause', 'remove'];
+  const hasFailed = job.problems.some(({ kind }) => kind === 'failed');
+  const offered: Action[] = ['run', job.isPaused ? 'resume' : 'pause', 'remove'];
+  if (hasFailed) offered.unshift('retry');
   const parent = parentOf(job.path);
   const perform = async (action: Action): Promise<void> => {
     await new Schedules(client.value, parent)[ACTIONS[action].method](job.name);
@@ -59,6 +67,7 @@ export function JobActions({ job }: { readonly job: Job }) {
           onClose={() => setChosen(undefined)}
         >
           <p>{ACTIONS[chosen].effect}</p>
+          {chosen === 'run' && hasFailed && <p>This does not repeat the time that has failed. Retry does.</p>}
         </ConfirmDialog>
       )}
     </>

@@ -1,7 +1,7 @@
 /** The facts that both the list and a job's own view show. */
 import { describeRun } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
-import { ago, clock, duration, escapeControls, shortDuration } from '../format.js';
+import { ago, duration, escapeControls, shortDuration } from '../format.js';
 import { serverNowMs } from '../frame/cluster-state.js';
 import type { Job } from './read-jobs.js';
 
@@ -29,11 +29,11 @@ export const Outcome = ({ run }: { readonly run: JobRun }) => (
   <span class={TONES[run.outcome]}>{escapeControls(describeRun(run))}</span>
 );
 
-/** A time in the browser's zone. */
+/**
+ * A time in UTC, as in the problems and on the command line. Its tooltip has the browser's zone.
+ */
 export const Time = ({ at }: { readonly at: Date }) => (
-  <time title={at.toISOString()}>
-    {at.toLocaleDateString('en-CA')} {clock(at.getTime())}
-  </time>
+  <time title={at.toString()}>{at.toISOString().replace(/T(.*)\..*/, ' $1 UTC')}</time>
 );
 
 export function TimeFromNow({ at }: { readonly at: Date | undefined }) {
