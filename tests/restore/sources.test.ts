@@ -11,6 +11,7 @@ import { dump } from '../../packages/state-machine/src/testing/dump.js';
 import { startGuarded, transportOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { endOf, ServerProcess, zklServer } from '../support/server-process.js';
+import { storeJob } from '../support/stored-job.js';
 import { PATIENCE_MS, until } from '../support/until.js';
 import { openSession } from '../zookeeper/harness.js';
 import { contentsOf, Site } from './support.js';
@@ -41,6 +42,16 @@ describe.concurrent('a restore', () => {
       const found = await client.get(path);
       expect([found.data && [...found.data], found.stat.version]).toEqual([data, stat.version]);
     }
+  });
+
+  it.for([false, true])('a restore warns about scheduled jobs only if it has some: %s', async (hasJob, { expect }) => {
+    await using cleanup = new Cleanup();
+    const site = await Site.of(cleanup, 1);
+    await site.serve([1]);
+    if (hasJob) await storeJob(site.client(), '/mail');
+    await site.stop();
+    const { warnings } = await site.restore(1, site.path(1));
+    expect(warnings.some((warning) => warning.startsWith('Scheduled jobs'))).toBe(hasJob);
   });
 
   it.for([

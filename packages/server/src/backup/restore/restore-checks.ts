@@ -119,10 +119,26 @@ export function warningsOf(
         'In that case, restore again with --after-epoch and the epoch that the last restore printed.',
     );
   }
+  if (hasJobs(source)) {
+    warnings.push(
+      'Scheduled jobs return to their state in the source: each runs its latest time since then, even if that has ' +
+        'run before, and later pauses are undone. To prevent that, stop their instances before you start this server. ' +
+        'Then see "zkl schedules", and pause a job, or remove it to skip its past times.',
+    );
+  }
   if (found.epoch >= EPOCH_BEYOND_DOUBLES) {
     warnings.push('Fencing tokens have more than 53 bits now: compare them as 64-bit integers, not as floats.');
   }
   return warnings;
+}
+
+function hasJobs({ state }: Source): boolean {
+  for (let cursor: number | undefined = 0; cursor !== undefined;) {
+    const { paths, next } = state.scanJobs(cursor, 1);
+    if (paths.length > 0) return true;
+    cursor = next;
+  }
+  return false;
 }
 
 /**
