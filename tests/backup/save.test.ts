@@ -1,4 +1,4 @@
-import { lstat, readdir, readFile, stat, symlink, utimes, writeFile } from 'node:fs/promises';
+import { lstat, readdir, rename, readFile, stat, symlink, utimes, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import { backupSource, saveBackup } from '@zkl/client-sdk/backup';
 import { loadBackup, verifyBackup } from '@zkl/server/backup';
@@ -133,7 +133,7 @@ describe('saving a backup', () => {
     const startedS = Date.now() / 1_000;
     await saveBackup(client, file);
     expect(await sentAt()).toBeGreaterThanOrEqual(startedS);
-    expect(await verifyBackup(file)).toMatchObject([{ head: { level: 5 }, digest: guarded.server.status().digest }]);
+    expect(await verifyBackup(file)).toMatchObject([{ head: { level: 6 }, digest: guarded.server.status().digest }]);
     const narrowed = stallingStream(() => guarded.setPolicy(POLICY.replace('ops, path: /,', 'ops, path: /top,')));
     await expect(saveBackup(client, narrowed)).rejects.toThrow(/NO_AUTH.*needs read/);
     expect(guarded.events('backup_sent')).toMatchObject([{ caller: 'ops' }]);
@@ -162,6 +162,18 @@ describe('the destination of a backup', () => {
     await cluster.server(1).kill();
     await expect(saveBackup(client, folder, { keep: 1, timeoutMs: 100 })).rejects.toMatchObject({ retryable: true });
     expect(await readdir(folder)).toHaveLength(6);
+  });
+
+  it('saving with `keep` prunes the oldest state, although a clock that was ahead named it', async () => {
+    await using cluster = await startTestCluster({ servers: 1 });
+    const client = cluster.client();
+    const first = (await saveBackup(client, folder)).path!;
+    const misdated = first.replace(/\d{8}T(?=\d{6}Z-)/, '29991231T');
+    await rename(first, misdated);
+    await client.create('/a');
+    await saveBackup(client, folder);
+    await client.create('/b');
+    expect((await saveBackup(client, folder, { keep: 2 })).removed).toEqual([misdated]);
   });
 
   it('saving a backup keeps a symlink, and rejects a destination that does not fit the options', async () => {

@@ -115,7 +115,11 @@ function messageIn(desc: DescMessage, body: Buffer): JsonValue {
   const json = toJson(desc, fromBinary(desc, body.subarray(5)));
   return JSON.parse(
     JSON.stringify(json, (key, value: unknown) =>
-      key === 'history' ? undefined : /^(ctime|mtime|uptimeMs|clusterId|address)$/.test(key) ? null : value,
+      key === 'history'
+        ? undefined
+        : /^(ctime|mtime|uptimeMs|nowMs|writeTimeMinMs|clusterId|address)$/.test(key)
+          ? null
+          : value,
     ),
   ) as JsonValue;
 }

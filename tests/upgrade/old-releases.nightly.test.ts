@@ -10,6 +10,7 @@ import {
   RELEASE_0_2,
   RELEASE_0_3,
   RELEASE_0_4,
+  RELEASE_0_5,
   type Release,
 } from './release-source.js';
 
@@ -20,7 +21,7 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, PREVIOUS_RELEASE])(
+  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, PREVIOUS_RELEASE])(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
     async (release) => {
       const built = await build(release);

@@ -19,13 +19,14 @@ export const RELEASE_0_2: Release = { name: '0.2', commit: '04a1b83' };
 export const RELEASE_0_3: Release = { name: '0.3', commit: 'aa637197' };
 export const RELEASE_0_4: Release = { name: '0.4', commit: 'b5b04ad5' };
 export const RELEASE_0_5: Release = { name: '0.5', commit: 'eb124dd5' };
+export const RELEASE_0_6: Release = { name: '0.6', commit: '85bf3789' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
  *
  * @alias
  */
-export const PREVIOUS_RELEASE = RELEASE_0_5;
+export const PREVIOUS_RELEASE = RELEASE_0_6;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {

@@ -105,7 +105,7 @@ async function prepare(
   }
   const { state, kind, path, highestId, keepsSessions } = source;
   const sourceLevel = state.rules.level;
-  const { appliedZxid, timeMs, sessionCount } = state;
+  const { appliedZxid, lastWriteMs: timeMs, sessionCount } = state;
   // A block with a member list has no time.
   const lastWrite = `Its last write, apart from membership changes, was at ${new Date(timeMs).toISOString()}`;
   onProgress?.(`Read ${path} up to ${formatZxid(appliedZxid)}. ${lastWrite}.`);

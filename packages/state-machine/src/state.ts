@@ -17,7 +17,7 @@ export class State {
   readonly exactlyOnce: ExactlyOnce;
   epoch = 0;
   counter = 0;
-  /** The highest block timestamp applied so far, in milliseconds since the Unix epoch. */
+  /** The time that writes get, in milliseconds since the Unix epoch. */
   timeMs = 0;
   readonly #counters = new Int32Array(10);
   readonly #hasher = new WordHasher();

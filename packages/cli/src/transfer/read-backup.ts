@@ -49,7 +49,7 @@ export function pathInBackup({ connection }: Context, path: string): string {
 export async function readBackupSubtree(from: string, root: string, until: Until | undefined): Promise<Snapshot> {
   const { loadBackup } = await import('@zkl/server/backup');
   const { state, warnings, latestZxid } = await loadBackup(from, until);
-  const moment = describeMoment({ zxid: state.appliedZxid, timeMs: state.timeMs });
+  const moment = describeMoment({ zxid: state.appliedZxid, timeMs: state.lastWriteMs });
   if (state.get(root).kind === 'error')
     throw new CommandError(
       'NO_NODE',

@@ -79,7 +79,10 @@ async function folderTarget(folder: string, keep: number | undefined): Promise<T
     // Always keep the new backup, even if clock skew gave other files later names.
     const alike = await filesLike(folder, prefixOf(saved), BACKUP_ENDING);
     const others = alike.filter((path) => path !== saved.path && before.has(basename(path)));
-    const removed = others.sort().slice(0, Math.max(0, others.length - (keep - 1)));
+    const removed = others
+      .sort()
+      .sort(byZxid)
+      .slice(0, Math.max(0, others.length - (keep - 1)));
     for (const path of removed) await rm(path, { force: true });
     return { ...saved, removed };
   };
@@ -91,6 +94,12 @@ async function folderTarget(folder: string, keep: number | undefined): Promise<T
  */
 function prefixOf({ clusterId, history = '00000000' }: BackupFacts): string {
   return `zkl-${clusterId}-${history.slice(0, 8)}-`;
+}
+
+/** The time in a name may come from a wrong clock, so the zxid tells which backup is older. */
+function byZxid(a: string, b: string): number {
+  const zxidOf = (path: string): string => path.slice(path.lastIndexOf('-'));
+  return Number(zxidOf(a) > zxidOf(b)) - Number(zxidOf(a) < zxidOf(b));
 }
 
 function nameOf(facts: BackupFacts): string {

@@ -7,6 +7,7 @@ import { DigestCheck } from './digest-check.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
 import { beginBackup, encodeHead, type BackupHead } from './heads.js';
 import { joinRecords, splitRecords } from './records.js';
+import type { Moment } from './until.js';
 
 /** The parts of a backup file: its header, a snapshot, and the log blocks after the snapshot. */
 export interface BackupContent {
@@ -78,6 +79,14 @@ export async function decodeBackup(
   if (check === undefined && digests.mismatch !== undefined) throw digests.mismatch;
   await frames.requireEnd();
   return { head, state };
+}
+
+/**
+ * The last write of a backup. If the state has its time only from a clock that was ahead, the time
+ * of saving is the closest that is known.
+ */
+export function lastWriteIn({ head, state: { lastWriteMs } }: RestoredFile): Moment {
+  return { zxid: head.zxid, timeMs: lastWriteMs > Date.now() ? Math.min(lastWriteMs, head.savedAtMs) : lastWriteMs };
 }
 
 /** Reads the header of a backup file, without verifying the rest. @throws BackupError */

@@ -88,7 +88,7 @@ function headOf({ options, membership, state }: BackupOrigin, snapshotZxid: Zxid
     maxSessionTimeoutMs: options.timing.maxSessionTimeoutMs,
     snapshotZxid,
     zxid: state.appliedZxid,
-    timeMs: state.timeMs,
+    timeMs: state.lastWriteMs,
     savedAtMs: Date.now(),
     digest: state.digest,
     znodes: state.znodeCount,

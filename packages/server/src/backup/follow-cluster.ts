@@ -140,7 +140,8 @@ class Follower {
     // A new log file was started for a full backup that then failed, so that backup is still due.
     const isPending = compareZxid(log.head.after, newest.zxid) > 0;
     const isLong = log.bytes >= everyBytes && compareZxid(log.last, newest.zxid) > 0;
-    if (!isPending && !isLong && Date.now() - this.#savedAtMs < everyMs) return;
+    // The last backup seems to lie in the future once a clock that was ahead has been corrected.
+    if (!isPending && !isLong && Math.abs(Date.now() - this.#savedAtMs) < everyMs) return;
     if (!isPending) await this.#folder.beginLog();
     const abort = new AbortController();
     const saving = { abort, done: this.#source.save(incoming, abort.signal), hasEnded: false };

@@ -46,7 +46,7 @@ function stateAt(counter: number, text?: string): ZnodeStateMachine {
   return state;
 }
 
-async function save(state: ZnodeStateMachine, digest = state.digest): Promise<void> {
+async function save(state: ZnodeStateMachine, digest = state.digest, chain = 1): Promise<void> {
   const { appliedZxid: zxid, firstLimits, timeMs, znodeCount: znodes } = state;
   const { level, plan, limits } = state.rules;
   const server = {
@@ -58,7 +58,10 @@ async function save(state: ZnodeStateMachine, digest = state.digest): Promise<vo
   };
   const data = { level, plan, limits, firstLimits, zxid, snapshotZxid: zxid, timeMs, savedAtMs: 1, digest, znodes };
   const head = { ...server, ...data, history: undefined, parentHistory: undefined };
-  await writeFile(followPath(folder, 1, zxid, 'zklb'), encodeBackup({ head, snapshot: state.snapshot(), blocks: [] }));
+  await writeFile(
+    followPath(folder, chain, zxid, 'zklb'),
+    encodeBackup({ head, snapshot: state.snapshot(), blocks: [] }),
+  );
 }
 
 const append = (counter: number, digest = stateAt(counter).digest) =>
@@ -103,4 +106,24 @@ it.each([1, 2])('uses the other full backup if number %i has the state of a dive
   await append(2);
   await append(3);
   await expectRestored(3);
+});
+
+it('restores a time from its own chain, although a later chain has lower zxids', async () => {
+  await save(stateAt(1));
+  for (const counter of [2, 3]) await append(counter);
+  const other = new ZnodeStateMachine();
+  other.apply({ ...blockAt(1, 'other'), timeMs: 50 });
+  await save(other, other.digest, 2);
+  expect((await loadBackup(folder, { timeMs: 2 })).state.digest).toBe(stateAt(2).digest);
+  expect((await loadBackup(folder, { timeMs: 50 })).state.digest).toBe(other.digest);
+  await expect(loadBackup(folder, { timeMs: 20 })).rejects.toThrow('has no log between');
+});
+
+it('dates a backup by its saving if its state has only a time from the future', async () => {
+  const state = new ZnodeStateMachine();
+  state.apply({ ...blockAt(1), timeMs: Date.now() + 86_400_000 });
+  state.apply({ ...blockAt(2), timeMs: 0 });
+  await save(state);
+  const loaded = await loadBackup(followPath(folder, 1, zxidAt(2), 'zklb'), { timeMs: 1 });
+  expect(loaded.state.digest).toBe(state.digest);
 });

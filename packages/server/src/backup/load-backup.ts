@@ -13,15 +13,14 @@ import {
 } from '@zkl/consensus';
 import type { ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
 import { BackupError, unusable } from './backup-error.js';
-import { decodeBackup, readBackupHead, type RestoredFile } from './backup-file.js';
+import { decodeBackup, lastWriteIn, readBackupHead, type RestoredFile } from './backup-file.js';
 import { DigestCheck } from './digest-check.js';
 import { isFollowFolder, listFollowFiles, logsAfter, type FollowFile, type FollowFiles } from './follow-files.js';
 import { withFrames } from './frames.js';
 import { beginLog } from './heads.js';
 import { decodeLog, type LogVisitor } from './log-file.js';
-
-/** The last write to restore, identified by its zxid or by a time in milliseconds since 1970. */
-export type Until = { readonly zxid: Zxid } | { readonly timeMs: number };
+import { searchFollowFiles } from './search-follow-files.js';
+import { isAfter, momentOf, showMoment, writesWanted, type Until } from './until.js';
 
 /** A restored state, and the header of the backup file that it is based on. */
 export interface LoadedBackup extends RestoredFile {
@@ -41,22 +40,35 @@ export interface LoadedBackup extends RestoredFile {
  */
 export async function loadBackup(path: string, until?: Until): Promise<LoadedBackup> {
   const loaded = (await isFollowFolder(path)) ? await loadFolder(path, until) : await loadFile(path, until);
-  const { appliedZxid: zxid, timeMs } = loaded.state;
-  if (until === undefined || !('zxid' in until) || sameZxid(zxid, until.zxid)) return loaded;
-  throw unusable(`${path} has no write ${formatZxid(until.zxid)}: the last one before it is ${show({ zxid, timeMs })}`);
+  const last = momentOf(loaded.state);
+  if (until === undefined || !('zxid' in until) || sameZxid(last.zxid, until.zxid)) return loaded;
+  throw unusable(`${path} has no write ${formatZxid(until.zxid)}: the last one before it is ${showMoment(last)}`);
 }
 
 async function loadFile(path: string, until: Until | undefined): Promise<LoadedBackup> {
   const restored = await withFrames(path, decodeBackup);
   const { head } = restored;
-  if (isAfter(head, until))
-    throw unusable(`${path} contains the state at ${show(head)}, and cannot restore an earlier one`);
+  const last = lastWriteIn(restored);
+  if (isAfter(last, until))
+    throw unusable(`${path} contains the state at ${showMoment(last)}, and cannot restore an earlier one`);
   return { ...restored, latestZxid: head.zxid, latestList: head.memberList, warnings: [] };
 }
 
 async function loadFolder(folder: string, until: Until | undefined): Promise<LoadedBackup> {
   const files = await listWhole(folder);
-  const backup = await newestBackup(folder, files, until);
+  if (until === undefined || 'zxid' in until) return loadFiles(folder, files, until?.zxid);
+  const found = (await searchFollowFiles(folder, files, until.timeMs)).resolve();
+  if (found === undefined) throw await noEarlierState(folder, files);
+  const loaded = await loadFiles(folder, files, found.zxid, found.chain);
+  return { ...loaded, warnings: [...found.warnings, ...loaded.warnings] };
+}
+
+/** @param chain - The chain that has `until`. Default: the last that starts at or before it. */
+async function loadFiles(folder: string, files: FollowFiles, until?: Zxid, chain?: number): Promise<LoadedBackup> {
+  const backup = files.backups
+    .filter((file) => chain === undefined || file.chain === chain)
+    .findLast(({ zxid }) => until === undefined || compareZxid(zxid, until) <= 0);
+  if (backup === undefined) throw await noEarlierState(folder, files);
   let replay = await replayFrom(backup, logsAfter(backup, files), until);
   const previous = files.backups[files.backups.indexOf(backup) - 1];
   if (replay.digests.mismatch !== undefined && previous?.chain === backup.chain) {
@@ -71,8 +83,8 @@ async function loadFolder(folder: string, until: Until | undefined): Promise<Loa
   if (until === undefined) requireConfirmed(replay);
   const next = files.backups[files.backups.indexOf(backup) + 1];
   if (!isReached && next !== undefined) {
-    const from = show({ zxid: restored.state.appliedZxid, timeMs: restored.state.timeMs });
-    const to = show(await readBackupHead(next.path));
+    const from = showMoment(momentOf(restored.state));
+    const to = showMoment(await readBackupHead(next.path));
     throw unusable(`${folder} has no log between ${from} and ${to}: restore to one of these two zxids`);
   }
   const warnings =
@@ -103,12 +115,10 @@ export async function listWhole(folder: string): Promise<FollowFiles> {
   throw new BackupError('BACKUP_DAMAGED', `the full backup that ${log.path} continues is missing`);
 }
 
-async function newestBackup(folder: string, { backups }: FollowFiles, until: Until | undefined): Promise<FollowFile> {
-  for (const backup of [...backups].reverse()) {
-    const timeMs = until !== undefined && 'timeMs' in until ? (await readBackupHead(backup.path)).timeMs : 0;
-    if (!isAfter({ zxid: backup.zxid, timeMs }, until)) return backup;
-  }
-  throw unusable(`${folder} starts at ${show(await readBackupHead(backups[0]!.path))}, and has no earlier state`);
+async function noEarlierState(folder: string, { backups }: FollowFiles): Promise<BackupError> {
+  return unusable(
+    `${folder} starts at ${showMoment(await readBackupHead(backups[0]!.path))}, and has no earlier state`,
+  );
 }
 
 /** The state of a full backup after log files were applied to it. */
@@ -131,13 +141,13 @@ export interface ReplayObserver {
 export async function replayFrom(
   backup: FollowFile,
   logs: readonly FollowFile[],
-  until?: Until,
+  until?: Zxid,
   observer?: ReplayObserver,
 ): Promise<Replay> {
   const digests = new DigestCheck();
   const { head, state } = await withFrames(backup.path, (frames) => decodeBackup(frames, digests, observer?.history));
   observer?.onLoaded(state);
-  const isAtZxid = (): boolean => until !== undefined && 'zxid' in until && sameZxid(state.appliedZxid, until.zxid);
+  const isAtZxid = (): boolean => until !== undefined && sameZxid(state.appliedZxid, until);
   let isReached = isAtZxid();
   const visitor: LogVisitor = {
     onBlock: (block) => {
@@ -158,12 +168,6 @@ export async function replayFrom(
     after = await withFrames(path, (frames) => decodeLog(frames, { history: head.history, after }, visitor));
   }
   return { head, state, digests, isReached };
-}
-
-/** Returns how many writes of a block are at or before `until`. Zero or negative means none. */
-export function writesWanted(block: Block, until: Until | undefined): number {
-  if (until === undefined || !isAfter({ zxid: endOf(block), timeMs: block.timeMs }, until)) return block.count;
-  return 'zxid' in until && until.zxid.epoch === block.epoch ? until.zxid.counter - block.firstCounter + 1 : 0;
 }
 
 async function latestIn(files: FollowFiles): Promise<Pick<LoadedBackup, 'latestZxid' | 'latestList'>> {
@@ -189,20 +193,4 @@ async function latestIn(files: FollowFiles): Promise<Pick<LoadedBackup, 'latestZ
 /** For damage in a part of the directory that the restore does not need. */
 function ignoreDamage(error: unknown): undefined {
   if (!(error instanceof BackupError)) throw error;
-}
-
-/** The zxid of a write, and its time in milliseconds since 1970. */
-export interface Moment {
-  readonly zxid: Zxid;
-  readonly timeMs: number;
-}
-
-/** Whether a write comes after `until`. Nothing comes after an undefined one. */
-export function isAfter({ zxid, timeMs }: Moment, until: Until | undefined): boolean {
-  if (until === undefined) return false;
-  return 'zxid' in until ? compareZxid(zxid, until.zxid) > 0 : timeMs > until.timeMs;
-}
-
-function show({ zxid, timeMs }: Moment): string {
-  return `${formatZxid(zxid)} (${new Date(timeMs).toISOString()})`;
 }

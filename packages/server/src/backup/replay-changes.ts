@@ -1,9 +1,11 @@
-import { compareZxid, sameZxid, ZXID_ZERO } from '@zkl/consensus';
+import { compareZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { ChangeHistory, ChangeView, type ZnodeStateMachine } from '@zkl/state-machine';
 import { unusable } from './backup-error.js';
 import { readBackupHead } from './backup-file.js';
-import { isFollowFolder, logsAfter } from './follow-files.js';
-import { isAfter, listWhole, replayFrom, type Moment, type Until } from './load-backup.js';
+import { isFollowFolder, logsAfter, type FollowFiles } from './follow-files.js';
+import { listWhole, replayFrom } from './load-backup.js';
+import { searchFollowFiles } from './search-follow-files.js';
+import { momentOf, type Moment, type Until } from './until.js';
 
 /**
  * The change history must hold the changes of one block. A block can delete every znode of the
@@ -16,8 +18,8 @@ const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
 export interface ChangeVisitor {
   /** The state from which the following changes start: at first, and again after each gap. */
   readonly onState: (state: ZnodeStateMachine) => void;
-  /** The view is valid only during the call. */
-  readonly onChange: (change: ChangeView, timeMs: number) => void;
+  /** The view is valid only during the call. `isInRange` is false up to `since`. */
+  readonly onChange: (change: ChangeView, timeMs: number, isInRange: boolean) => void;
   /** The changes after `from`, up to and including `to`, are unknown. */
   readonly onGap: (from: Moment, to: Moment) => void;
 }
@@ -36,11 +38,12 @@ export async function replayChanges(
 ): Promise<{ readonly from: Moment; readonly to: Moment; readonly warnings: readonly string[] }> {
   const files = (await isFollowFolder(directory)) ? await listWhole(directory) : undefined;
   if (files === undefined) throw unusable(`${directory} is not a directory that \`zkl backup follow\` has written`);
+  const isInRange = await isAfterSince(directory, files, since);
   const backups = [];
   for (const file of files.backups) backups.push({ ...file, head: await readBackupHead(file.path) });
   const first = Math.max(
     0,
-    backups.findLastIndex(({ head }) => since !== undefined && !isAfter(head, since)),
+    backups.findLastIndex((backup) => !isInRange(backup.zxid, backup.chain)),
   );
   const warnings: string[] = [];
   const view = new ChangeView();
@@ -62,7 +65,8 @@ export async function replayChanges(
     const onApplied = (state: ZnodeStateMachine): void => {
       let position = history.positionAfter(reached.zxid);
       if (position === undefined) return skipTo(state);
-      while (history.read(position++, view)) visitor.onChange(view, state.timeMs);
+      while (history.read(position++, view))
+        visitor.onChange(view, state.lastWriteMs, isInRange(view.zxid, backup.chain));
       reached = momentOf(state);
     };
     const onLoaded = (state: ZnodeStateMachine): void => {
@@ -75,6 +79,17 @@ export async function replayChanges(
   return { from: backups[first]!.head, to: reached, warnings };
 }
 
-function momentOf({ appliedZxid, timeMs }: ZnodeStateMachine): Moment {
-  return { zxid: appliedZxid, timeMs };
+/**
+ * Returns a test of whether a write of a chain is after `since`. An ambiguous time stands for the
+ * earliest write, so that no change is hidden.
+ */
+async function isAfterSince(
+  directory: string,
+  files: FollowFiles,
+  since: Until | undefined,
+): Promise<(zxid: Zxid, chain: number) => boolean> {
+  if (since === undefined) return () => true;
+  if ('zxid' in since) return (zxid) => compareZxid(zxid, since.zxid) > 0;
+  const start = (await searchFollowFiles(directory, files, since.timeMs)).earliest;
+  return (zxid, chain) => start === undefined || (chain - start.chain || compareZxid(zxid, start.zxid)) > 0;
 }

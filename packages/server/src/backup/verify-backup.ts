@@ -5,7 +5,8 @@ import { backupsIn, decodeBackup, type RestoredFile } from './backup-file.js';
 import { isFollowFolder, logsAfter } from './follow-files.js';
 import { STANDARD_INPUT, withFrames } from './frames.js';
 import type { BackupHead } from './heads.js';
-import { listWhole, replayFrom, requireConfirmed, type Moment } from './load-backup.js';
+import { listWhole, replayFrom, requireConfirmed } from './load-backup.js';
+import { momentOf, type Moment } from './until.js';
 
 /** A range of restorable states: from the state in `head` up to `zxid`. */
 export interface VerifiedRange extends Moment {
@@ -62,5 +63,5 @@ async function verifyFollowFolder(folder: string): Promise<VerifiedRange[]> {
 }
 
 function rangeOf(path: string, { head, state }: RestoredFile): VerifiedRange {
-  return { path, head, zxid: state.appliedZxid, timeMs: state.timeMs, digest: state.digest, znodes: state.znodeCount };
+  return { path, head, ...momentOf(state), digest: state.digest, znodes: state.znodeCount };
 }

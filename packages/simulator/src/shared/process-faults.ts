@@ -89,7 +89,7 @@ export abstract class ProcessFaults<
         this.pause(victim);
         return true;
       case 'clockJump':
-        victim.setWallClock(random.pick([-HOUR_MS, HOUR_MS, 0]));
+        victim.setWallClock(random.pick([-HOUR_MS, HOUR_MS, 365 * 24 * HOUR_MS, 0]));
         return true;
       case 'partition':
         return this.cutIfAny(...this.partition());

@@ -5,8 +5,8 @@ import * as zookeeper from '@zkl/zookeeper';
 import { WatchedLogStore } from '../shared/watched-log-store.js';
 
 /**
- * The peer protocol versions and the highest feature level of each release: 0.1, 0.2, 0.3, the
- * present one, and a later one that has dropped protocol version 1.
+ * The peer protocol versions and the highest feature level of each release: 0.1, 0.2, 0.3, 0.4 to
+ * 0.6, the present one, and a later one that has dropped protocol version 1.
  */
 export const RELEASES: readonly Pick<
   ServerDependencies,
@@ -21,12 +21,14 @@ export const RELEASES: readonly Pick<
   { peerVersions: { min: 1, max: 2 }, levelMax: 2 },
   { peerVersions: { min: 1, max: 3 }, levelMax: 4, zookeeper },
   { peerVersions: { min: 1, max: 4 }, levelMax: 5, zookeeper },
-  { peerVersions: { min: 2, max: 4 }, levelMax: 5, zookeeper },
+  { peerVersions: { min: 1, max: 4 }, levelMax: 6, zookeeper },
+  { peerVersions: { min: 2, max: 4 }, levelMax: 6, zookeeper },
 ];
 export const FIRST_RELEASE = 0;
 export const SECOND_RELEASE = 1;
 export const THIRD_RELEASE = 2;
-export const PRESENT_RELEASE = 3;
+export const FOURTH_RELEASE = 3;
+export const PRESENT_RELEASE = 4;
 export const LAST_RELEASE = RELEASES.length - 1;
 
 /**
@@ -69,6 +71,11 @@ export class SecondReleaseStore extends WatchedLogStore implements LogStore {
 /** A data directory as release 0.3 uses it: it refuses one that is prepared for level 5. */
 export class ThirdReleaseStore extends SecondReleaseStore {
   protected override readonly release = THIRD_RELEASE;
+}
+
+/** A data directory as releases 0.4 to 0.6 use it: they refuse one that is prepared for level 6. */
+export class FourthReleaseStore extends SecondReleaseStore {
+  protected override readonly release = FOURTH_RELEASE;
 }
 
 /** The earliest release that opens a data directory of this format. */

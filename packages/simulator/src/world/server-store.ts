@@ -3,7 +3,7 @@ import type { Random } from '@zkl/testing/virtual-time';
 import type { SimulatedDisk } from '../shared/simulated-disk.js';
 import { WatchedLogStore, type LogStoreEvents } from '../shared/watched-log-store.js';
 import { plantInStore } from './planted-identity.js';
-import { FirstReleaseStore, SecondReleaseStore, ThirdReleaseStore } from './releases.js';
+import { FirstReleaseStore, FourthReleaseStore, SecondReleaseStore, ThirdReleaseStore } from './releases.js';
 import type { WorldSettings } from './settings.js';
 
 interface StoreParts {
@@ -25,6 +25,7 @@ export function makeServerStore(parts: StoreParts, events: LogStoreEvents): Watc
     logRetainedBytes: settings.logRetainedBytes,
     indexEveryBytes: 1_000,
   });
-  const Store = [FirstReleaseStore, SecondReleaseStore, ThirdReleaseStore][release] ?? WatchedLogStore;
+  const Store =
+    [FirstReleaseStore, SecondReleaseStore, ThirdReleaseStore, FourthReleaseStore][release] ?? WatchedLogStore;
   return new Store(plantInStore(settings.plantedBugs, store), events, settings.plantedBugs);
 }

@@ -57,7 +57,7 @@ export function finishTree(tree: DataTree, zxid: Zxid, timeMs: number): string[]
   tree.builder.finish({
     zxid,
     level: hasLongPath ? LEVEL_OF_LONG_PATHS : undefined,
-    // The state's time never decreases, so it must not come from a clock that was ahead.
+    // The last write may come from a clock that was ahead.
     timeMs: Math.min(timeMs, Date.now()),
     sessions: Array.from(tree.sessions.values(), ({ id, timeoutMs }) => ({
       id,

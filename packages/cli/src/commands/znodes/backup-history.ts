@@ -29,7 +29,7 @@ export async function showBackupHistory(context: Context, path: string, options:
   const { output, signal } = context;
   requirePath(path);
   const stored = pathInBackup(context, path);
-  const { isAfter, replayChanges } = await import('@zkl/server/backup');
+  const { replayChanges } = await import('@zkl/server/backup');
   const since = options.since === undefined ? undefined : await parseMoment('--since', options.since);
   const counts = { changes: 0, gaps: 0 };
   /** Each znode's last version before the range that is shown. */
@@ -48,13 +48,13 @@ export async function showBackupHistory(context: Context, path: string, options:
         if (options.recursive !== true) break;
       }
     },
-    onChange: (view, timeMs) => {
+    onChange: (view, timeMs, isInRange) => {
       signal.throwIfAborted();
       if (view.path !== stored && !(options.recursive === true && isBelow(view.path, stored))) return;
       const changed = toAbsolute(path, toRelative(stored, view.path));
       const { type: change, zxid, caller, data } = view;
       const line = { change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null };
-      if (since === undefined || isAfter(line, since)) {
+      if (isInRange) {
         showEarlier();
         show(context, line, options);
         counts.changes += 1;

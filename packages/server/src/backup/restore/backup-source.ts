@@ -49,7 +49,9 @@ export async function newestBackupIn(
     }
   }
   const own = all.filter(({ head }) => head.clusterId === clusterId);
-  const [newest, ...older] = (own.length > 0 ? own : all).sort((a, b) => b.head.savedAtMs - a.head.savedAtMs);
+  const [newest, ...older] = (own.length > 0 ? own : all)
+    .filter(({ head }) => !own.some((other) => isMisdated(head, other.head)))
+    .sort((a, b) => b.head.savedAtMs - a.head.savedAtMs);
   const warnings = [...unread].map(([file, { code, message }]) => {
     if (newest !== undefined && isNamedAsOlder(file, newest.file)) return `An older backup was skipped: ${message}.`;
     throw new BackupError(code, `${message}. It may be the newest backup: name the file to restore`);
@@ -69,6 +71,11 @@ export async function newestBackupIn(
     `the newest backup, ${newest.file} (${newest.head.znodes} znodes), does not continue ` +
       `${rival.file} (${rival.head.znodes} znodes): name the file to restore`,
   );
+}
+
+/** Whether a backup was saved by a clock that was ahead, and `other` continues it. */
+function isMisdated(head: BackupHead, other: BackupHead): boolean {
+  return head.savedAtMs > Date.now() && other.history === head.history && compareZxid(other.zxid, head.zxid) > 0;
 }
 
 /** Whether the names show that `file` has the same cluster UUID as `other`, and an earlier time. */

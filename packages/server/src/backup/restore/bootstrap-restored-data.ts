@@ -47,6 +47,8 @@ export function bootstrapRestoredData(
   }
   const bytes = writes.reduce((sum, write) => sum + write.byteLength, 0);
   const block = { epoch, leader: options.serverId, firstCounter: 1, count: writes.length, timeMs: Date.now() };
+  // The source's time may be far ahead, from a wrong clock.
+  state.resetTime();
   const results = state.apply({ ...block, payload: joinOperations(writes, bytes) });
   const refused = results.find((result) => result.kind === 'error');
   if (refused !== undefined)

@@ -1,9 +1,10 @@
 import { randomInt } from 'node:crypto';
-import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO } from '@zkl/consensus';
+import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { readStoppedFolder, type StoppedFolder } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits } from '@zkl/wire';
-import { writesWanted, type Until } from '../load-backup.js';
+import { TimeSearch } from '../time-search.js';
+import { momentOf, writesWanted, type Until } from '../until.js';
 import { ServerError } from '../../base/server-error.js';
 import { hexOf } from '../../replica/identity/ids.js';
 import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log.js';
@@ -21,12 +22,18 @@ import { oldMembersOf, type Source } from './source.js';
 export async function readFolderSource(path: string, configured: ClusterLimits, until?: Until): Promise<Source> {
   const folder = await readStoppedFolder(path);
   const { valueBytesMax, sessionsMax } = limitsOf(folder.notes.get('limits')) ?? configured;
-  const state = await firstState(folder, { valueBytesMax, sessionsMax }, until);
-  const isCut = state !== undefined && (await replay(folder, state, until));
+  const limits = { valueBytesMax, sessionsMax };
+  const asked = until !== undefined && 'zxid' in until ? until.zxid : undefined;
+  const search =
+    until !== undefined && 'timeMs' in until ? await searchFolder(folder, limits, until.timeMs) : undefined;
+  const found = search?.resolve();
+  if (search !== undefined && found === undefined) throw nothingIn(path, folder, until);
+  const last = asked ?? found?.zxid;
+  const state = await firstState(folder, limits, last);
+  const isCut = state !== undefined && (await replay(folder, state, last));
   if (state === undefined || sameZxid(state.appliedZxid, ZXID_ZERO)) throw nothingIn(path, folder, until);
   const end = formatZxid(state.appliedZxid);
   const damage = folder.damage.join('; ');
-  const asked = until !== undefined && 'zxid' in until ? until.zxid : undefined;
   if (damage !== '' && (asked === undefined || !sameZxid(asked, state.appliedZxid))) {
     throw new ServerError(
       'DAMAGE',
@@ -48,7 +55,11 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
     ...oldMembersOf(folder.memberLists.map(({ list }) => list)),
     ...(folder.memberLists.length === 0 && { memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [] }),
     maxSessionTimeoutMs: 0,
-    warnings: [...(damage === '' ? [] : [`${path} is damaged: ${damage}`]), ...missingWritesWarnings(path, folder)],
+    warnings: [
+      ...(found?.warnings ?? []),
+      ...(damage === '' ? [] : [`${path} is damaged: ${damage}`]),
+      ...missingWritesWarnings(path, folder),
+    ],
   };
 }
 
@@ -70,6 +81,36 @@ function missingWritesWarnings(path: string, { identity, hardState, notes, membe
   ];
 }
 
+type Snapshot = StoppedFolder['snapshots'][number];
+
+/** The newest snapshot, and the older ones that the log continues, newest first. */
+function usableSnapshots({ snapshots, firstZxid }: StoppedFolder): Snapshot[] {
+  return snapshots.filter(({ zxid }, at) => at === 0 || compareZxid(zxid, firstZxid) >= 0);
+}
+
+/** Loads a snapshot, or without one returns the empty state. */
+async function stateOf(snapshot: Snapshot | undefined, limits: ClusterLimits): Promise<ZnodeStateMachine> {
+  const state = new ZnodeStateMachine({ limits, hashSeed: randomInt(2 ** 32) });
+  const reader = await snapshot?.open();
+  if (reader !== undefined) await state.restore(reader.chunks).finally(() => reader.close());
+  return state;
+}
+
+/** Searches all states that the directory can restore for a time. */
+async function searchFolder(folder: StoppedFolder, limits: ClusterLimits, timeMs: number): Promise<TimeSearch> {
+  const search = new TimeSearch(timeMs);
+  const addBlocks = async (after: Zxid): Promise<void> => {
+    for await (const block of folder.blocksAfter(after)) search.addBlock(block);
+  };
+  if (sameZxid(folder.firstZxid, ZXID_ZERO)) await addBlocks(ZXID_ZERO);
+  for (const snapshot of usableSnapshots(folder).reverse()) {
+    if (search.hasReached(snapshot.zxid)) continue;
+    search.add(momentOf(await stateOf(snapshot, limits)));
+    await addBlocks(snapshot.zxid);
+  }
+  return search;
+}
+
 /**
  * Loads the state to replay from: the newest snapshot not after `until`, or the empty state if the
  * log is complete. Undefined if neither is usable.
@@ -77,22 +118,14 @@ function missingWritesWarnings(path: string, { identity, hardState, notes, membe
 async function firstState(
   folder: StoppedFolder,
   limits: ClusterLimits,
-  until: Until | undefined,
+  until: Zxid | undefined,
 ): Promise<ZnodeStateMachine | undefined> {
-  const newState = (): ZnodeStateMachine => new ZnodeStateMachine({ limits, hashSeed: randomInt(2 ** 32) });
-  for (const [at, snapshot] of folder.snapshots.entries()) {
-    if (at > 0 && compareZxid(snapshot.zxid, folder.firstZxid) < 0) break;
-    if (until !== undefined && 'zxid' in until && compareZxid(snapshot.zxid, until.zxid) > 0) continue;
-    const state = newState();
-    const reader = await snapshot.open();
-    await state.restore(reader.chunks).finally(() => reader.close());
-    if (until === undefined || 'zxid' in until || state.timeMs <= until.timeMs) return state;
-  }
-  return sameZxid(folder.firstZxid, ZXID_ZERO) ? newState() : undefined;
+  const snapshot = usableSnapshots(folder).find(({ zxid }) => until === undefined || compareZxid(zxid, until) <= 0);
+  return snapshot !== undefined || sameZxid(folder.firstZxid, ZXID_ZERO) ? stateOf(snapshot, limits) : undefined;
 }
 
 /** Applies the log up to `until`. Resolves with true if later writes were skipped. */
-async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Until | undefined): Promise<boolean> {
+async function replay(folder: StoppedFolder, state: ZnodeStateMachine, until: Zxid | undefined): Promise<boolean> {
   for await (const block of folder.blocksAfter(state.appliedZxid)) {
     const count = writesWanted(block, until);
     if (count > 0) state.apply({ ...block, count }, false);

@@ -1,4 +1,4 @@
-import type { Until } from '../load-backup.js';
+import type { Until } from '../until.js';
 import { ServerError } from '../../base/server-error.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 

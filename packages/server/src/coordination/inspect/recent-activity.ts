@@ -104,7 +104,7 @@ export class RecentActivity {
     if (history.floor.epoch === 0) return 0;
     const view = new ChangeView();
     for (let at = history.first; at < history.first + UNDATED_CHANGES_MAX && history.read(at, view); at++) {
-      if (view.type !== 'deleted') return view.stat.mtimeMs;
+      if (view.type !== 'deleted') return Math.min(view.stat.mtimeMs, Date.now());
     }
     return history.first === history.end ? this.#restoredAtMs : Date.now();
   }

@@ -23,6 +23,10 @@ it.each([
   { levelMax: 5, bootstrapLevel: 4, level: 3, wanted: 1, zookeeperEnabled: false, atOnce: [] },
   { levelMax: 5, bootstrapLevel: 0, level: 3, wanted: 1, zookeeperEnabled: true, atOnce: [4] },
   { levelMax: 5, bootstrapLevel: 2, level: 0, wanted: 2, zookeeperEnabled: false, atOnce: [1, 2] },
+  { levelMax: 6, bootstrapLevel: 6, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [6] },
+  { levelMax: 6, bootstrapLevel: 5, level: 0, wanted: 1, zookeeperEnabled: false, atOnce: [5] },
+  { levelMax: 6, bootstrapLevel: 5, level: 5, wanted: 1, zookeeperEnabled: true, atOnce: [] },
+  { levelMax: 6, bootstrapLevel: 0, level: 5, wanted: 1, zookeeperEnabled: false, atOnce: [] },
 ])(
   'needs one rollback window beyond level $bootstrapLevel, from $level, wanting $wanted, ZooKeeper $zookeeperEnabled',
   async ({ levelMax = 4, bootstrapLevel, level, wanted, zookeeperEnabled, atOnce }) => {
@@ -67,7 +71,7 @@ it.each([
     expect(raised).toEqual(atOnce);
     vi.advanceTimersByTime(HOUR_MS);
     await vi.advanceTimersByTimeAsync(1_000);
-    expect(raised.at(-1)).toBe(levelMax === 5 ? 5 : zookeeperEnabled ? 4 : 3);
+    expect(raised.at(-1)).toBe(levelMax >= 5 ? levelMax : zookeeperEnabled ? 4 : 3);
     levels.end();
   },
 );

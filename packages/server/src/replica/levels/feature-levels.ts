@@ -80,9 +80,12 @@ export class FeatureLevels {
     const known = { level, plan, bootstrapLevel, wanted: levelWanted(), prepared: this.#preparedByAny };
     const step = nextLevel({ ...known, supported: Math.min(supported, this.#goalOfRelease3) });
     if (supported < LEVEL_OF_CHECKPOINTS) return step;
-    // A step that needs no rollback window does not wait for that of level 5.
+    if (plan === 'now' || bootstrapLevel >= supported) return nextLevel({ ...known, supported });
+    // A step that needs no rollback window does not wait for that of a later release.
+    const isFirstStep = level < bootstrapLevel && bootstrapLevel >= LEVEL_OF_CHECKPOINTS;
+    if (isFirstStep) return nextLevel({ ...known, supported: bootstrapLevel });
     const isFree = step !== undefined && (step <= bootstrapLevel || level >= LEVEL_OF_MEMBERS);
-    return isFree && plan !== 'now' && bootstrapLevel < supported ? step : nextLevel({ ...known, supported });
+    return isFree ? step : nextLevel({ ...known, supported });
   }
 
   /** The feature levels of the peers, in ascending order of id. */

@@ -14,6 +14,7 @@ import { oneHolder } from './one-holder.js';
 import { partitionsAreShared } from './partitions-are-shared.js';
 import { realTimeOrder } from './real-time-order.js';
 import { sessionsEndInTime } from './sessions-end-in-time.js';
+import { timeFollowsLeader } from './time-follows-leader.js';
 import { watchesAreSlices } from './watches-are-slices.js';
 import { zookeeperOrder } from './zookeeper-order.js';
 import { zookeeperSessions } from './zookeeper-sessions.js';
@@ -23,6 +24,7 @@ import { zookeeperWrites } from './zookeeper-writes.js';
 /** The checkers of every property that a simulation of whole servers and clients must satisfy. */
 export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   equalReplicas,
+  timeFollowsLeader,
   durableOnQuorum,
   memberChanges,
   answersAreHistory,
