@@ -51,7 +51,7 @@ export async function countJobs(state: State, isWanted: () => boolean): Promise<
   }
   if (paths.size > 0) {
     // Loaded on demand, so that a server without jobs does not pay for the client's code.
-    const { readJob, statusOf } = await resumeAfter(import('@zkl/client-sdk/internal'));
+    const { readJob, statusOf } = await resumeAfter(import('@zkl/client-sdk/internal/jobs'));
     const calls = readsOf(state);
     for (const path of paths) {
       if (isSpent() && !(await resumeAfter(nextIteration()).then(isWanted))) return undefined;

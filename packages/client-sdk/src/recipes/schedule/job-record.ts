@@ -5,6 +5,8 @@
 import { makeError } from '../../base/api/zkl-error.js';
 
 const FORMAT = 1;
+/** The range of `Date`. */
+const DATE_MS_MAX = 8.64e15;
 
 /** A smaller step back of the leader's clock is waited out, so that no time runs twice. */
 export const CLOCK_STEP_MS_MAX = 3_600_000;
@@ -121,7 +123,7 @@ export function parseObject(text: string): Fields {
 }
 
 const isText = (value: unknown): boolean => typeof value === 'string';
-const isTime = (value: unknown): boolean => typeof value === 'number' && !Number.isNaN(new Date(value).getTime());
+const isTime = (value: unknown): boolean => typeof value === 'number' && Math.abs(value) <= DATE_MS_MAX;
 
 function mayHave(fields: Fields, names: readonly string[], isValid: (value: unknown) => boolean): boolean {
   return names.every((name) => fields[name] === undefined || isValid(fields[name]));

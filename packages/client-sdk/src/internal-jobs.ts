@@ -1,0 +1,6 @@
+/**
+ * The rules by which a server counts the problems of scheduled jobs. This entry may change in any
+ * release. It is separate from `internal.ts`, because loading blocks the leader's event loop.
+ */
+export { readJob } from './recipes/schedule/job-znodes.js';
+export { statusOf } from './recipes/schedule/status.js';
