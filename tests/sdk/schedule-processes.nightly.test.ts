@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFile } from 'node:fs/promises';
+import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
@@ -10,15 +10,30 @@ import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { Cluster } from '../support/cluster.js';
 import { JobLedger, type JobCall } from '../support/job-ledger.js';
 import { eventually, until } from '../support/until.js';
+import { isInHistory, RELEASE_0_6, ReleaseSource } from '../upgrade/release-source.js';
 
 const FAULTS = 50;
 
-it(
-  'the record of three processes agrees with their jobs, through deploys, kills and outages',
+const PROGRAM = 'tests/sdk/programs/two-schedules.ts';
+
+/** Today's program, with the SDK of release 0.6. */
+async function oldProgram(cleanup: Cleanup): Promise<string> {
+  const source = await ReleaseSource.of(RELEASE_0_6.commit);
+  cleanup.add(() => source.remove());
+  await cp(new URL(`../../${PROGRAM}`, import.meta.url), join(source.folder, PROGRAM));
+  return source.program('client-sdk', PROGRAM);
+}
+
+it.skipIf(!isInHistory(RELEASE_0_6.commit)).for([
+  ['this release', false],
+  ['0.6 and this release', true],
+] as const)(
+  'the record of three processes of %s agrees with their jobs, through deploys, kills and outages',
   { tags: 'signals', timeout: 900_000 },
-  async () => {
+  async ([, isMixed]) => {
     await using cleanup = new Cleanup();
-    const program = fileURLToPath(await freshProgram('tests/sdk/programs/two-schedules.ts'));
+    const programs = [fileURLToPath(await freshProgram(PROGRAM)), ...(isMixed ? [await oldProgram(cleanup)] : [])];
+    let started = 0;
     const cluster = cleanup.use(await Cluster.start(3));
     const journal = join(await temporaryDirectory(cleanup), 'journal');
     const client = cluster.client();
@@ -28,7 +43,8 @@ it(
       ledger: new JobLedger(client, name),
     }));
     const start = async () => {
-      const child = spawn(process.execPath, [program, cluster.endpoints.join(), journal], {
+      const release = started++ % programs.length;
+      const child = spawn(process.execPath, [programs[release]!, cluster.endpoints.join(), journal, String(release)], {
         stdio: ['ignore', 'pipe', 'inherit'],
       });
       cleanup.add(() => child.kill('SIGKILL'));
@@ -63,11 +79,12 @@ it(
     const lines = (await readFile(journal, 'utf8'))
       .trim()
       .split('\n')
-      .map((line) => JSON.parse(line) as JobCall & { name: string });
+      .map((line) => JSON.parse(line) as JobCall & { name: string; tag: string });
     for (const { name, periodMs, ledger } of jobs) {
       const latest = new Map(lines.filter((line) => line.name === name).map((line) => [line.token, line]));
       const calls = [...latest.values()].map((call) => ({ ...call, token: BigInt(call.token) }));
       ledger.check(calls, periodMs);
+      expect(new Set(calls.map(({ tag }) => tag)).size, 'each release has run the job').toBe(programs.length);
       const count = (kind: string): string =>
         `${ledger.outcomes.filter(({ outcome }) => outcome === kind).length} ${kind}`;
       process.stdout.write(

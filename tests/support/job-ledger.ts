@@ -2,11 +2,43 @@
 import assert from 'node:assert/strict';
 import type { Client } from '@zkl/client-sdk';
 
-interface Outcome {
+const RUNS_MAX = 20;
+const HOUR_MS = 3_600_000;
+
+interface Run {
   readonly scheduledAt: number;
+  readonly attempts: number;
+  readonly startedAt?: number;
+  readonly token?: string;
+  readonly isRetry?: boolean;
+}
+
+export interface Outcome extends Run {
   readonly until?: number;
   readonly outcome: string;
-  readonly attempts: number;
+  readonly reason?: string;
+}
+
+interface StoredRecord {
+  readonly runs: Outcome[];
+  readonly current?: Run;
+  readonly dueAt?: number;
+  readonly plannedAt?: number;
+}
+
+/**
+ * The times after `startMs`. A job starts a new plan when a clock that was far ahead is corrected.
+ */
+interface Plan {
+  startMs: number;
+  readonly outcomes: Outcome[];
+}
+
+/** An attempt that the record has announced. */
+export interface Start extends Run {
+  readonly plan: Plan;
+  /** The values of `lastSuccessAt` that its function may receive. */
+  readonly lastSuccesses: readonly (number | undefined)[];
 }
 
 /** One call of the function. Times are on the true clock. */
@@ -15,79 +47,145 @@ export interface JobCall {
   readonly lastSuccessAt: number | undefined;
   readonly token: bigint;
   readonly startMs: number;
+  /** The latest time that a server's clock had shown by then. Default: `startMs`. */
+  readonly clockMs?: number;
   /** When it last saw that its signal was not aborted. */
   aliveMs: number;
   isComplete: boolean;
 }
 
+interface Conditions {
+  /** The tokens of runners whose entry was deleted, which allows an overlap. */
+  readonly evicted?: ReadonlySet<bigint>;
+  /** The period of an expression that applied for a while. One period divides the other. */
+  readonly otherPeriodMs?: number;
+}
+
 /** Collects all outcomes of a job, of which the record keeps only the latest. */
 export class JobLedger {
-  readonly #outcomes = new Map<number, Outcome>();
+  /** By fencing token. */
+  readonly starts = new Map<bigint, Start>();
+  /** The outcomes of `retry`. */
+  readonly retries: Outcome[] = [];
+  readonly #plans: Plan[] = [{ startMs: 0, outcomes: [] }];
   readonly #faults: string[] = [];
-  #createdAtMs = 0;
-  #lastMs = 0;
-  /** The times of a pause can be on record before this earlier one. */
-  #openMs = Infinity;
+  readonly #successes: number[] = [];
+  /** For each outcome, the token of the last attempt before it. */
+  readonly #lastTokens = new Map<Outcome, bigint>();
+  #record: StoredRecord = { runs: [] };
 
   constructor(client: Client, name: string) {
     void client.watch(`/schedules/${name}`, { snapshot: true, data: true, stat: true }).forEach((event) => {
+      if (event.type === 'deleted') return;
       for (const { data, stat } of event.type === 'reset' ? event.nodes : [event]) {
-        this.#createdAtMs = stat!.ctime;
-        const { runs, current, dueAt } = JSON.parse(Buffer.from(data!).toString()) as {
-          runs: Outcome[];
-          current?: Outcome;
-          dueAt?: number;
-        };
-        this.#openMs = current?.scheduledAt ?? dueAt ?? Infinity;
-        this.#add(runs);
+        const record = JSON.parse(Buffer.from(data!).toString()) as StoredRecord;
+        if (this.#record.plannedAt === undefined) this.#plans[0]!.startMs = stat!.ctime;
+        this.#add(record);
       }
     });
   }
 
+  get planCount(): number {
+    return this.#plans.length;
+  }
+
+  /** Those of the latest plan, in the order of their times. */
   get outcomes(): Outcome[] {
-    return [...this.#outcomes.values()]
-      .filter((run) => run.scheduledAt < this.#openMs)
-      .sort((a, b) => a.scheduledAt - b.scheduledAt);
+    return this.#outcomesOf(this.#plans.at(-1)!);
   }
 
   /** All scheduled times up to this one have an outcome. */
   get lastMs(): number {
-    return Math.min(this.#lastMs, this.#openMs - 1);
+    const last = this.outcomes.at(-1);
+    return last?.until ?? last?.scheduledAt ?? 0;
   }
 
-  /** @param evicted - The tokens of runners whose entry was deleted, which allows an overlap. */
-  check(calls: readonly JobCall[], periodMs: number, evicted: ReadonlySet<bigint> = new Set()): void {
+  check(calls: readonly JobCall[], periodMs: number, { evicted, otherPeriodMs = periodMs }: Conditions = {}): void {
     assert.deepEqual(this.#faults, [], 'an outcome was taken back');
     for (const call of calls) {
-      assert.ok(call.startMs >= call.scheduledAt, 'a run started early');
+      assert.ok((call.clockMs ?? call.startMs) >= call.scheduledAt, 'a run started early');
       const later = calls.filter(({ token }) => token > call.token);
-      assert.ok(evicted.has(call.token) || later.every(({ startMs }) => startMs >= call.aliveMs), 'two runs overlap');
+      assert.ok(evicted?.has(call.token) || later.every(({ startMs }) => startMs >= call.aliveMs), 'two runs overlap');
     }
-    let expectedMs = (Math.floor(this.#createdAtMs / periodMs) + 1) * periodMs;
-    let lastSuccessAt: number | undefined;
-    for (const { scheduledAt, until = scheduledAt, outcome, attempts } of this.outcomes) {
-      assert.equal(scheduledAt, expectedMs, 'the record has a gap');
-      expectedMs = until + periodMs;
-      const own = calls.filter((call) => call.scheduledAt >= scheduledAt && call.scheduledAt <= until);
-      for (const call of own) assert.equal(call.lastSuccessAt, lastSuccessAt, 'a run got a wrong lastSuccessAt');
-      if (outcome === 'skipped') assert.equal(own.length, 0, 'a skipped time has run');
-      if (outcome === 'failed') assert.equal(attempts, 3, 'a run failed with attempts left');
-      if (outcome !== 'succeeded') continue;
-      // A paused runner whose entry was deleted can start after its successor.
-      const last = own.find((call) => own.every(({ token }) => token <= call.token));
-      assert.ok(last?.isComplete, 'an unfinished run is recorded as a success');
-      lastSuccessAt = scheduledAt;
+    for (const call of calls) {
+      const start = this.starts.get(call.token);
+      assert.equal(start?.scheduledAt, call.scheduledAt, 'a run is not on record');
+      assert.ok(start.lastSuccesses.includes(call.lastSuccessAt), 'a run got a wrong lastSuccessAt');
+    }
+    const [shortMs, longMs] = [Math.min(periodMs, otherPeriodMs), Math.max(periodMs, otherPeriodMs)];
+    for (const plan of this.#plans) {
+      let lastMs = plan.startMs;
+      const regular = calls.filter(({ token }) => this.starts.get(token)!.plan === plan);
+      for (const run of this.#outcomesOf(plan)) {
+        const { scheduledAt, until = scheduledAt } = run;
+        assert.ok(scheduledAt > lastMs && scheduledAt % shortMs === 0, 'a time is on record twice, or is none');
+        assert.ok(scheduledAt <= (Math.floor(lastMs / longMs) + 1) * longMs, 'the record has a gap');
+        lastMs = until;
+        const own = regular.filter(
+          (call) =>
+            call.scheduledAt >= scheduledAt && call.scheduledAt <= until && !this.starts.get(call.token)!.isRetry,
+        );
+        // A new plan ends the open run of a time that has not come yet.
+        const isDropped = plan !== this.#plans.at(-1) && scheduledAt > this.#plans.at(-1)!.startMs + HOUR_MS;
+        this.#checkOutcome(run, own, isDropped);
+      }
+    }
+    for (const run of this.retries) {
+      const own = calls.filter(
+        (call) => call.scheduledAt === run.scheduledAt && call.token <= this.#lastTokens.get(run)!,
+      );
+      this.#checkOutcome(run, own, this.#plans.length > 1);
     }
   }
 
-  #add(runs: readonly Outcome[]): void {
-    const lastMs = Math.max(0, ...runs.map((run) => run.until ?? run.scheduledAt));
-    if (lastMs < this.#lastMs) this.#faults.push(`${this.#lastMs} is gone`);
-    this.#lastMs = lastMs;
-    for (const run of runs) {
-      const { outcome } = this.#outcomes.get(run.scheduledAt) ?? run;
-      if (outcome !== run.outcome) this.#faults.push(`${run.scheduledAt} was ${outcome}`);
-      this.#outcomes.set(run.scheduledAt, run);
-    }
+  #checkOutcome({ outcome, attempts }: Outcome, calls: readonly JobCall[], mayEndEarly: boolean): void {
+    if (outcome === 'skipped') assert.equal(calls.length, 0, 'a skipped time has run');
+    if (outcome === 'failed') assert.ok(mayEndEarly || attempts === 3, 'a run failed with attempts left');
+    // A paused runner whose entry was deleted can start after its successor.
+    const last = calls.find((call) => calls.every(({ token }) => token <= call.token));
+    if (outcome === 'succeeded') assert.ok(last?.isComplete, 'an unfinished run is recorded as a success');
+  }
+
+  #outcomesOf(plan: Plan): Outcome[] {
+    const { current, dueAt = Infinity } = this.#record;
+    // The times of a pause can be on record before an earlier one that is still open.
+    const openMs = current === undefined || current.isRetry ? dueAt : current.scheduledAt;
+    return plan.outcomes
+      .filter((run) => run.scheduledAt < openMs || this.#planOf(openMs) !== plan)
+      .sort((a, b) => a.scheduledAt - b.scheduledAt);
+  }
+
+  #planOf(scheduledAt: number): Plan {
+    return this.#plans.findLast(({ startMs }) => startMs < scheduledAt) ?? this.#plans[0]!;
+  }
+
+  #add(record: StoredRecord): void {
+    const { runs, current, plannedAt = 0 } = record;
+    const before = this.#record.runs.map((run) => JSON.stringify(run));
+    const now = runs.map((run) => JSON.stringify(run));
+    const keptFrom = runs.length < RUNS_MAX ? 0 : before.findIndex((run) => now.includes(run));
+    if (keptFrom >= 0) this.#faults.push(...before.slice(keptFrom).filter((run) => !now.includes(run)));
+    for (const run of runs.filter((_, at) => !before.includes(now[at]!))) this.#addOutcome(run);
+    if (current?.token !== undefined && !this.starts.has(BigInt(current.token))) this.#addStart(current, runs);
+    if (plannedAt < (this.#record.plannedAt ?? 0) - HOUR_MS) this.#plans.push({ startMs: plannedAt, outcomes: [] });
+    this.#record = record;
+  }
+
+  #addOutcome(run: Outcome): void {
+    (run.isRetry ? this.retries : this.#planOf(run.scheduledAt).outcomes).push(run);
+    this.#lastTokens.set(run, [...this.starts.keys()].at(-1) ?? 0n);
+    if (run.outcome === 'succeeded') this.#successes.push(run.scheduledAt);
+  }
+
+  #addStart(run: Run, runs: readonly Outcome[]): void {
+    const earlier = this.#successes.filter((ms) => ms < run.scheduledAt);
+    const lastMs = earlier.length === 0 ? undefined : Math.max(...earlier);
+    // Behind the success of a later time, the record has an earlier one only among its last
+    // outcomes.
+    const isForgotten =
+      earlier.length < this.#successes.length &&
+      !runs.some(({ outcome, scheduledAt }) => outcome === 'succeeded' && scheduledAt === lastMs);
+    const lastSuccesses = isForgotten ? [undefined, ...earlier] : [lastMs];
+    this.starts.set(BigInt(run.token!), { ...run, plan: this.#planOf(run.scheduledAt), lastSuccesses });
   }
 }

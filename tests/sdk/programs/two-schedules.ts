@@ -3,7 +3,7 @@ import { appendFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, schedule } from '@zkl/client-sdk';
 
-const [endpoints = '', journal = ''] = process.argv.slice(2);
+const [endpoints = '', journal = '', tag] = process.argv.slice(2);
 const client = createClient({
   endpoints: endpoints.split(','),
   logger: false,
@@ -19,7 +19,7 @@ const jobs = [
   schedule(client, name, { cron, retryDelayMs: 100 }, async ({ scheduledAt, lastSuccessAt, token, signal }) => {
     const times = { scheduledAt: scheduledAt.getTime(), lastSuccessAt: lastSuccessAt?.getTime(), startMs: Date.now() };
     for (let step = 0; step <= steps; step += 1) {
-      const line = { name, ...times, token: String(token), aliveMs: Date.now(), isComplete: step === steps };
+      const line = { name, tag, ...times, token: String(token), aliveMs: Date.now(), isComplete: step === steps };
       if (signal.aborted) return;
       appendFileSync(journal, `${JSON.stringify(line)}\n`);
       await sleep(50);

@@ -1,13 +1,17 @@
-/** Three instances of a job under faults of all kinds, with every duration drawn by seed. */
+/** Three instances of a job under faults, wrong clocks and commands, all drawn by seed. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { schedule, Schedules, type Client, type ScheduledRun, type Transaction } from '@zkl/client-sdk';
-import type { Scenario, Simulation } from '@zkl/testing/simulation';
+import type { Scenario } from '@zkl/testing/simulation';
 import { Random } from '@zkl/testing/virtual-time';
 import { JobLedger, type JobCall } from '../../support/job-ledger.js';
 import { expectFault, startAll } from '../support.js';
+import { Operator } from './operator.js';
+import { ServerClocks } from './server-clocks.js';
 
 const FAULTS_MS = 60_000;
+
+const cronOf = (periodMs: number): string => `*/${periodMs / 1_000} * * * * *`;
 
 /** @param plant - Changes each transaction of the instances, to plant a bug. */
 export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scenario {
@@ -15,18 +19,19 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scen
     const random = new Random(sim.seed, 9);
     const periodMs = random.pick([2_000, 5_000, 20_000]);
     const workMsMax = random.pick([100, 3_000, 12_000]);
+    const failureRate = random.pick([0.2, 0.2, 0.8]);
     const options = {
-      cron: `*/${periodMs / 1_000} * * * * *`,
       retryDelayMs: random.between(0, 3_000),
       timeoutMs: random.pick([undefined, random.between(500, 10_000)]),
       sessionTimeoutMs: random.between(3_000, 10_000),
     };
     const offsetMs = Date.now() - sim.nowMs;
     const trueMs = (): number => Math.ceil(sim.nowMs + offsetMs) + 1;
+    const clocks = new ServerClocks(sim, trueMs);
     const calls: JobCall[] = [];
     const work = async ({ scheduledAt, lastSuccessAt, token, signal }: ScheduledRun): Promise<void> => {
       const times = { scheduledAt: scheduledAt.getTime(), lastSuccessAt: lastSuccessAt?.getTime() };
-      const call = { ...times, token, startMs: trueMs(), aliveMs: 0, isComplete: false };
+      const call = { ...times, token, startMs: trueMs(), clockMs: clocks.latestMs(), aliveMs: 0, isComplete: false };
       calls.push(call);
       for (let leftMs = random.between(1, workMsMax); leftMs > 0; leftMs -= 500) {
         // It takes a while to stop, as real work does.
@@ -34,46 +39,40 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scen
         call.aliveMs = trueMs();
         await sleep(Math.min(500, leftMs));
       }
-      if (random.chance(0.2)) throw new Error('failed');
+      if (random.chance(failureRate)) throw new Error('failed');
       call.isComplete = true;
     };
-    const operator = sim.cluster.client({ logger: false });
-    const ledger = new JobLedger(operator, 'job');
-    startAll(sim, (p) => {
+    const admin = sim.cluster.client({ logger: false });
+    const ledger = new JobLedger(admin, 'job');
+    const operator = new Operator(sim, admin, random, trueMs, periodMs);
+    startAll(sim, async (p) => {
       const client = p.client({ drainTimeoutMs: random.between(100, 5_000) });
       if (plant !== undefined) changeTransactions(client, plant);
       process.once('SIGTERM', () => void client.close());
-      schedule(client, 'job', options, work);
+      while (!p.signal.aborted) {
+        const { deployedMs } = operator;
+        const job = deployedMs && schedule(client, 'job', { ...options, cron: cronOf(deployedMs) }, work);
+        do await sleep(random.between(500, 4_000), undefined, { ref: false });
+        while (operator.deployedMs === deployedMs);
+        if (job) await job.close();
+      }
     });
-    const [evicted] = await Promise.all([operate(sim, operator, random), sim.faults(FAULTS_MS)]);
+    await Promise.all([operator.work(FAULTS_MS), clocks.step(random, FAULTS_MS), sim.faults(FAULTS_MS)]);
     await sim.cluster.whenServing();
     const endMs = trueMs();
-    while (ledger.lastMs < endMs && trueMs() < endMs + 300_000) {
-      await new Schedules(operator).resume('job').catch(expectFault);
+    const isWell = async (): Promise<boolean> =>
+      ledger.lastMs >= endMs &&
+      calls.some(({ scheduledAt, startMs }) => scheduledAt >= endMs && startMs >= scheduledAt) &&
+      (await new Schedules(admin).get('job').catch(expectFault))?.cron === cronOf(operator.deployedMs!);
+    while (!(await isWell()) && trueMs() < endMs + 400_000) {
+      await operator.resume().catch(expectFault);
       await sim.sleep(2_000);
     }
-    ledger.check(calls, periodMs, evicted);
-    assert.ok(ledger.lastMs >= endMs, 'the job has stopped');
+    ledger.check(calls, periodMs, operator);
+    assert.ok(await isWell(), 'the job has stopped');
+    assert.ok(ledger.planCount === 1 || clocks.errorMs > 90_000, 'the job has gone back in time');
+    operator.check(ledger, clocks.errorMs === 0);
   };
-}
-
-/** Pauses and resumes the job, and deletes queue entries, whose tokens it resolves with. */
-async function operate(sim: Simulation, client: Client, random: Random): Promise<Set<bigint>> {
-  const jobs = new Schedules(client);
-  const evicted = new Set<bigint>();
-  const evict = async (): Promise<void> => {
-    const [first] = (await client.listChildren('/schedules/job/runners', { withStat: true })).children;
-    if (first === undefined) return;
-    evicted.add(first.stat!.czxid);
-    await client.delete(`/schedules/job/runners/${first.name}`);
-  };
-  for (let left = random.between(0, 4); left > 0; left -= 1) {
-    await sim.sleep(random.between(0, FAULTS_MS / 4));
-    await random
-      .pick([evict, evict, () => jobs.pause('job'), () => jobs.resume('job')])()
-      .catch(expectFault);
-  }
-  return evicted;
 }
 
 function changeTransactions(client: Client, change: (transaction: Transaction) => void): void {
