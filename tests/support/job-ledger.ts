@@ -11,6 +11,7 @@ interface Run {
   readonly startedAt?: number;
   readonly token?: string;
   readonly isRetry?: boolean;
+  readonly isManual?: boolean;
 }
 
 export interface Outcome extends Run {
@@ -61,12 +62,14 @@ interface Conditions {
   readonly otherPeriodMs?: number;
 }
 
+const isRequested = ({ isRetry, isManual }: Run): boolean => isRetry === true || isManual === true;
+
 /** Collects all outcomes of a job, of which the record keeps only the latest. */
 export class JobLedger {
   /** By fencing token. */
   readonly starts = new Map<bigint, Start>();
-  /** The outcomes of `retry`. */
-  readonly retries: Outcome[] = [];
+  /** The outcomes of `retry` and `runNow`. */
+  readonly requested: Outcome[] = [];
   readonly #plans: Plan[] = [{ startMs: 0, outcomes: [] }];
   readonly #faults: string[] = [];
   readonly #successes: number[] = [];
@@ -123,14 +126,14 @@ export class JobLedger {
         lastMs = until;
         const own = regular.filter(
           (call) =>
-            call.scheduledAt >= scheduledAt && call.scheduledAt <= until && !this.starts.get(call.token)!.isRetry,
+            call.scheduledAt >= scheduledAt && call.scheduledAt <= until && !isRequested(this.starts.get(call.token)!),
         );
         // A new plan ends the open run of a time that has not come yet.
         const isDropped = plan !== this.#plans.at(-1) && scheduledAt > this.#plans.at(-1)!.startMs + HOUR_MS;
         this.#checkOutcome(run, own, isDropped);
       }
     }
-    for (const run of this.retries) {
+    for (const run of this.requested) {
       const own = calls.filter(
         (call) => call.scheduledAt === run.scheduledAt && call.token <= this.#lastTokens.get(run)!,
       );
@@ -149,7 +152,7 @@ export class JobLedger {
   #outcomesOf(plan: Plan): Outcome[] {
     const { current, dueAt = Infinity } = this.#record;
     // The times of a pause can be on record before an earlier one that is still open.
-    const openMs = current === undefined || current.isRetry ? dueAt : current.scheduledAt;
+    const openMs = current === undefined || isRequested(current) ? dueAt : current.scheduledAt;
     return plan.outcomes
       .filter((run) => run.scheduledAt < openMs || this.#planOf(openMs) !== plan)
       .sort((a, b) => a.scheduledAt - b.scheduledAt);
@@ -172,7 +175,7 @@ export class JobLedger {
   }
 
   #addOutcome(run: Outcome): void {
-    (run.isRetry ? this.retries : this.#planOf(run.scheduledAt).outcomes).push(run);
+    (isRequested(run) ? this.requested : this.#planOf(run.scheduledAt).outcomes).push(run);
     this.#lastTokens.set(run, [...this.starts.keys()].at(-1) ?? 0n);
     if (run.outcome === 'succeeded') this.#successes.push(run.scheduledAt);
   }

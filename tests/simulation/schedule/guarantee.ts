@@ -19,7 +19,6 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scen
     const random = new Random(sim.seed, 9);
     const periodMs = random.pick([2_000, 5_000, 20_000]);
     const workMsMax = random.pick([100, 3_000, 12_000]);
-    const failureRate = random.pick([0.2, 0.2, 0.8]);
     const options = {
       retryDelayMs: random.between(0, 3_000),
       timeoutMs: random.pick([undefined, random.between(500, 10_000)]),
@@ -33,13 +32,14 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scen
       const times = { scheduledAt: scheduledAt.getTime(), lastSuccessAt: lastSuccessAt?.getTime() };
       const call = { ...times, token, startMs: trueMs(), clockMs: clocks.latestMs(), aliveMs: 0, isComplete: false };
       calls.push(call);
+      if (operator.isBroken) throw new Error('broken');
       for (let leftMs = random.between(1, workMsMax); leftMs > 0; leftMs -= 500) {
         // It takes a while to stop, as real work does.
         if (signal.aborted) return sleep(random.between(0, workMsMax));
         call.aliveMs = trueMs();
         await sleep(Math.min(500, leftMs));
       }
-      if (random.chance(failureRate)) throw new Error('failed');
+      if (random.chance(0.2)) throw new Error('failed');
       call.isComplete = true;
     };
     const admin = sim.cluster.client({ logger: false });

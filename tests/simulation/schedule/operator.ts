@@ -1,6 +1,6 @@
 /** What people do to a job, drawn by seed, and the checks of what each command promises. */
 import assert from 'node:assert/strict';
-import { isZklError, Schedules, type Client } from '@zkl/client-sdk';
+import { isZklError, Schedules, type Client, type JobStatus } from '@zkl/client-sdk';
 import type { Simulation } from '@zkl/testing/simulation';
 import type { Random } from '@zkl/testing/virtual-time';
 import type { JobLedger } from '../../support/job-ledger.js';
@@ -19,6 +19,8 @@ export class Operator {
   deployedMs: number | undefined;
   /** The period of the other version, once that has been deployed. */
   otherPeriodMs: number;
+  /** While it is true, the job's function fails at once. */
+  isBroken = false;
   /** The tokens of the queue entries that it has deleted. */
   readonly evicted = new Set<bigint>();
   readonly #sim: Simulation;
@@ -29,7 +31,7 @@ export class Operator {
   readonly #periodMs: number;
   /** Their times must be skipped. */
   readonly #pauses: Span[] = [];
-  /** No attempt may start in them. Unlike a pause, `retry` ends one. */
+  /** No attempt may start in them. Unlike a pause, `retry` and `runNow` end one. */
   readonly #holds: Span[] = [];
   readonly #retried: number[] = [];
   #unknownRetries = 0;
@@ -41,11 +43,21 @@ export class Operator {
   }
 
   async work(forMs: number): Promise<void> {
-    const actions = [this.#evict, this.#pause, this.resume, this.#retry, this.#repair, this.#deploy, this.#copy];
+    const actions = [
+      this.#evict,
+      this.#pause,
+      this.resume,
+      this.#retry,
+      this.#repair,
+      this.#repair,
+      this.#deploy,
+      this.#copy,
+    ];
     // Each seed uses a few kinds, so that they meet each other.
     const chosen = [this.#evict, ...this.#random.shuffled(actions).slice(0, this.#random.between(1, 4))];
     const count = this.#random.between(0, 8);
-    for (let left = count; left > 0; left -= 1) {
+    const endMs = this.#trueMs() + forMs;
+    for (let left = count; left > 0 && this.#trueMs() < endMs; left -= 1) {
       await this.#sim.sleep(this.#random.between(0, (2 * forMs) / (count + 2)));
       await this.#random.pick(chosen)().catch(expectFault);
     }
@@ -61,9 +73,9 @@ export class Operator {
    * @param hasTrueClocks - Spans can be compared with the record only if no server's clock erred.
    */
   check(ledger: JobLedger, hasTrueClocks: boolean): void {
-    const unasked = ledger.retries.map(({ scheduledAt }) => scheduledAt);
-    for (const time of new Set(this.#retried)) assert.ok(unasked.includes(time), 'a retry has not run');
-    assert.ok(unasked.length <= this.#retried.length + this.#unknownRetries, 'a retry ran that nobody asked for');
+    const retried = ledger.requested.filter(({ isRetry }) => isRetry).map(({ scheduledAt }) => scheduledAt);
+    for (const time of new Set(this.#retried)) assert.ok(retried.includes(time), 'a retry has not run');
+    assert.ok(retried.length <= this.#retried.length + this.#unknownRetries, 'a retry ran that nobody asked for');
     if (!hasTrueClocks) return;
     const isIn = (spans: readonly Span[], ms: number): boolean =>
       spans.some(({ fromMs, untilMs }) => ms > fromMs && ms < untilMs);
@@ -106,14 +118,33 @@ export class Operator {
     }
   };
 
-  /** Stops the job to repeat a time, and may change its mind. */
+  /** Lets the job fail, pauses it, repeats the time as the errors advise, and may pause again. */
   readonly #repair = async (): Promise<void> => {
-    await this.#pause();
-    await this.#sim.sleep(this.#random.between(0, 13_000));
+    this.isBroken = true;
+    try {
+      await this.resume();
+      await this.#until(({ problems }) => problems.some(({ kind }) => kind === 'failed'));
+      await this.#pause();
+    } finally {
+      this.isBroken = false;
+    }
+    if ((await this.#until(({ runs }) => runs[0]?.outcome !== 'running')).runs[0]?.outcome === 'waiting') {
+      this.#end(this.#holds);
+      await this.#jobs.runNow('job');
+      await this.#until(({ runs }) => !['running', 'waiting'].includes(runs[0]!.outcome));
+    }
     await this.#retry();
     await this.#sim.sleep(this.#random.between(0, 3_000));
     await this.#random.pick([this.#pause, this.resume])();
   };
+
+  /** Gives up after a while, because faults may keep the job from running. */
+  async #until(isMet: (job: JobStatus) => boolean): Promise<JobStatus> {
+    for (const endMs = this.#trueMs() + 15_000; ; await this.#sim.sleep(1_000)) {
+      const job = await this.#jobs.get('job');
+      if (isMet(job) || this.#trueMs() > endMs) return job;
+    }
+  }
 
   /** Deploys another expression, or rolls that back. */
   readonly #deploy = (): Promise<void> => {
