@@ -1,6 +1,7 @@
 import { checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
-import { internalsOf } from './internal/lasting.js';
+import { diagnosticsOf, internalsOf } from './internal/lasting.js';
+import { describeAmbiguity } from './schedule/ambiguity.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
 
@@ -52,7 +53,15 @@ export function schedule(
   fn: (run: ScheduledRun) => unknown,
 ): ScheduledJob {
   checkClient('schedule', client, 'session');
-  const runner = new Runner(client, settingsOf(name, options, fn, internalsOf(client).clientName || 'unnamed'));
+  const settings = settingsOf(name, options, fn, internalsOf(client).clientName || 'unnamed');
+  const ambiguity = describeAmbiguity(settings, Date.now());
+  if (ambiguity !== undefined)
+    diagnosticsOf(client).report(
+      { event: 'ambiguous_schedule', path: settings.path },
+      `The job ${name} has the ambiguous schedule '${options.cron}'. ${ambiguity}`,
+      `${settings.cron} ${settings.timeZone}`,
+    );
+  const runner = new Runner(client, settings);
   const close = (): Promise<void> => runner.close();
   return { ready: runner.ready, close, [Symbol.asyncDispose]: close };
 }

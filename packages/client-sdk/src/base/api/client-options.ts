@@ -15,6 +15,7 @@ export interface ClientLogFields {
    * - `recipe_failed`: a recipe or a mirror met an error in the background.
    * - `still_running`: a function has not returned in time after its signal was aborted.
    * - `job_failed`: an attempt of a scheduled job has failed.
+   * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers.
    * - `clock_skew`: a schedule found this machine's clock far from that of the leader.
    * - `timeout_shortened`: the cluster granted a shorter session timeout than was requested.
    * - `waits_for_itself`: this process runs the same recipe twice, as after a hot reload.

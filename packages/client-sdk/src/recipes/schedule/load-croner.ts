@@ -1,9 +1,13 @@
-import { Cron } from 'croner';
+import { Cron, CronDate, CronPattern } from 'croner';
 
 /**
  * The published builds replace this file (see `lazyCroner` in `@zkl/dev-tools/tsup`), so that
  * croner is evaluated at the first call. `import()` would not do: `schedule` throws synchronously.
  */
-export function loadCroner(): { readonly Cron: typeof Cron } {
-  return { Cron };
+export function loadCroner(): {
+  readonly Cron: typeof Cron;
+  readonly CronDate: typeof CronDate;
+  readonly CronPattern: typeof CronPattern;
+} {
+  return { Cron, CronDate, CronPattern };
 }

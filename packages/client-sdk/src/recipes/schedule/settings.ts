@@ -1,5 +1,7 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/validate.js';
+import { rejectShiftedFields } from './ambiguity.js';
+import { withExplicitRanges } from './cron-fields.js';
 import type { Expression } from './job-record.js';
 import { jobPath, SCHEDULES_PATH } from './job-znodes.js';
 import { RETRY_DELAY_MS_MAX, type Policy } from './plan.js';
@@ -80,6 +82,7 @@ export function settingsOf(
       "Pass its folder as path, such as '/schedules/billing'",
     );
   if (typeof fn !== 'function') throw badArguments(`Invalid job: ${show(fn)}`, 'Pass a function after the options');
+  if (typeof cron === 'string') rejectShiftedFields(cron);
   // The constructor validates both.
   new Timetable({ cron, timeZone });
   wholeNumber('sessionTimeoutMs', sessionTimeoutMs, 1, SESSION_TIMEOUT_MS_MAX, 0);
@@ -89,7 +92,7 @@ export function settingsOf(
     name,
     path: jobPath(path, name),
     instance,
-    cron,
+    cron: withExplicitRanges(cron),
     timeZone,
     catchUpMs: limit('catchUpMs', 1_000, Number.MAX_SAFE_INTEGER),
     attempts: wholeNumber('attempts', options.attempts, 1, 1_000, 3),

@@ -1,13 +1,20 @@
 import { badArguments, show } from '../../base/options/validate.js';
+import { splitCron, withExplicitRanges } from './cron-fields.js';
 import type { Expression } from './job-record.js';
 import { loadCroner } from './load-croner.js';
+import { firstReaching, wallTimeAt } from './wall-clock.js';
 
 const EXAMPLE = "Pass minute, hour, day, month and weekday, such as '0 3 * * *'. Seconds may come first";
 const LENGTH_MAX = 1_000;
 
-/** The times of a cron expression, in milliseconds since 1970. */
+/**
+ * The times of a cron expression, in milliseconds since 1970. When the clocks change, an interval
+ * follows them, and each fixed time comes once: when the clocks first show it, or jump over it.
+ */
 export class Timetable {
   readonly #cron: { nextRun(after: Date): Date | null };
+  /** The zone of fixed times. `#cron` then gives wall times, because croner loses or repeats some. */
+  readonly #wallZone: string | undefined;
 
   /** @throws {@link BadArgumentsError} if the expression or the zone is invalid. */
   constructor({ cron, timeZone }: Expression) {
@@ -15,7 +22,10 @@ export class Timetable {
     if (typeof cron !== 'string' || cron.includes(':') || cron.length > LENGTH_MAX)
       throw badArguments(`Invalid cron expression: ${show(cron)}`, EXAMPLE);
     try {
-      this.#cron = new (loadCroner().Cron)(cron, timeZone === 'UTC' ? { utcOffset: 0 } : { timezone: timeZone });
+      const explicit = withExplicitRanges(cron);
+      this.#wallZone = timeZone === 'UTC' || isInterval(explicit) ? undefined : timeZone;
+      const isZoned = timeZone !== 'UTC' && this.#wallZone === undefined;
+      this.#cron = new (loadCroner().Cron)(explicit, isZoned ? { timezone: timeZone } : { utcOffset: 0 });
     } catch (error) {
       const why = (error as Error).message.replace(/^Cron\w*: /, '');
       throw badArguments(`Invalid cron expression ${show(cron)}: ${why}`, EXAMPLE);
@@ -33,7 +43,15 @@ export class Timetable {
 
   /** The first time after `ms`. Null if the expression names years, and they are over. */
   after(ms: number): number | null {
-    return this.#cron.nextRun(new Date(ms))?.getTime() ?? null;
+    const next = (afterMs: number): number | null => this.#cron.nextRun(new Date(afterMs))?.getTime() ?? null;
+    const zone = this.#wallZone;
+    if (zone === undefined) return next(ms);
+    // In an hour that is repeated, the remaining wall times have been reached before.
+    for (let wallMs = next(wallTimeAt(ms, zone)); wallMs !== null; wallMs = next(wallMs)) {
+      const reachedMs = firstReaching(wallMs, zone);
+      if (reachedMs > ms) return reachedMs;
+    }
+    return null;
   }
 
   /**
@@ -50,6 +68,12 @@ export class Timetable {
     }
     return lastMs;
   }
+}
+
+/** As in Debian's cron, `*` in the time of day makes an interval. So do the hours `0-23`. */
+function isInterval(cron: string): boolean {
+  const { second = '', minute = '', hour = '' } = splitCron(cron) ?? {};
+  return /[*?]/.test(second + minute + hour) || new (loadCroner().CronPattern)(cron).hour.every(Boolean);
 }
 
 function unknownZone(timeZone: unknown): Error {

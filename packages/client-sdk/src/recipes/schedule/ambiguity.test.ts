@@ -1,0 +1,67 @@
+import { expect, it } from 'vitest';
+import { describeAmbiguity } from './ambiguity.js';
+import { settingsOf } from './settings.js';
+import { Timetable } from './timetable.js';
+
+const SATURDAY_MS = Date.parse('2030-01-05T07:20Z');
+const settings = (cron: string, timeZone?: string) =>
+  settingsOf('job', { cron, timeZone }, () => undefined, 'instance');
+const warningOf = (cron: string, timeZone?: string) => describeAmbiguity(settings(cron, timeZone), SATURDAY_MS);
+
+function timesOf(cron: string) {
+  const timetable = new Timetable(settings(cron));
+  let ms = SATURDAY_MS;
+  return Array.from({ length: 40 }, () => (ms = timetable.after(ms)!));
+}
+
+it.each([
+  ['0 0 9 ? * 2-6', '0 0 9 ? * TUE-SAT', '0 0 9 ? * MON-FRI'],
+  ['0 0 9 ? * 6L', '0 0 9 ? * SATL', '0 0 9 ? * FRIL'],
+  ['0 0 9 ? * 2#1 *', '0 0 9 ? * TUE#1 *', '0 0 9 ? * MON#1 *'],
+  ['0 0 9 ? * 1,5-7', '0 0 9 ? * MON,FRI-SUN', '0 0 9 ? * SUN,THU-SAT'],
+  ['0 0 9 ? * 1/2', '0 0 9 ? * MON-SAT/2', '0 0 9 ? * SUN-SAT/2'],
+  ['0 0 9 1-7 * MON', '0 9 1-7 * MON', '0 0 9 1-7 * +MON'],
+  ['0 9 */1 * 1', '0 9 1-31/1 * 1', '0 9 */1 * +1'],
+  ['0 9 13 * */2', '0 9 13 * 0-6/2', '0 9 13 * +*/2'],
+  ['? 9 * * *', '* 9 * * *', '* 9 * * *'],
+])('%s is spelled %s, or %s for its other meaning', (cron, same, other) => {
+  for (const spelling of [same, other]) {
+    expect(warningOf(cron)).toContain(`'${spelling}'`);
+    expect(warningOf(spelling)).toBeUndefined();
+  }
+  expect(warningOf(cron)).toContain(`'${same}' to keep these times`);
+  expect(timesOf(same)).toEqual(timesOf(cron));
+});
+
+it('names the next three times in the zone of the job', () => {
+  expect(warningOf('0 0 9 ? * 2-6', 'Asia/Tokyo')).toMatch(
+    /times are Tue 2030-01-08 09:00:00 GMT\+9, Wed 2030-01-09 09:00:00 GMT\+9, Thu 2030-01-10 09:00:00 GMT\+9$/,
+  );
+  expect(warningOf('0 0 9 ? * 2 2020')).toContain('no further times');
+});
+
+it.each([
+  ...['@daily', '0 9 1,15 * MON', '0 9 ? * 1-5', '0 0 9 * * 1-5', '0 0 9 * * ?', '0/5 9 * * *'],
+  ...['0 0 9 ? * MON-FRI', '0 0 9 ? * FRI#3', '0 0 9 ? * 0', '0 0 9 ? * 1-7', '0 0 9 ? * *', '0 0 12 1/5 * ?'],
+])('%s causes no warning', (cron) => expect(warningOf(cron)).toBeUndefined());
+
+it('warns of a zone that is an abbreviation', () => {
+  expect(warningOf('0 9 * * *', 'BST')).toMatch(/'Asia\/Dhaka' to keep these times.*09:00:00 GMT\+6$/);
+  for (const zone of ['IST', 'cst', 'EST']) expect(warningOf('@daily', zone)).toContain('abbreviation');
+  for (const zone of ['UTC', 'GMT', 'CET', 'Japan', 'Europe/London']) expect(warningOf('@daily', zone)).toBeUndefined();
+});
+
+it.each([
+  ['0 6 * * ? *', /month cannot be \?.*'0 0 6 \* \* \? \*'/s],
+  ['0 18 ? * 2-6 *', /hour cannot be \?.*'0 0 18 \? \* MON-FRI \*'/s],
+  ['0 ? * * *', /hour cannot be \?.*Write \* instead/s],
+  ['61/5 * * * *', /"61\/5 \* \* \* \*"/],
+  ['0/0 * * * *', /stepping/],
+])('refuses %s', (cron, message) => expect(() => settings(cron)).toThrow(message));
+
+it.each([
+  ['0/5 9 * * *', '*/5 9 * * *'],
+  ['5/15 1,3/6 1/2 JAN/3 ? ', '5-59/15 1,3-23/6 1-31/2 JAN-12/3 ?'],
+  ['0 0 0 1 1 ? 2030/2', '0 0 0 1 1 ? 2030-9999/2'],
+  ['10-40/5  9 * * MON-FRI/2', '10-40/5  9 * * MON-FRI/2'],
+])('registers %s as %s, which release 0.6 reads', (cron, stored) => expect(settings(cron).cron).toBe(stored));

@@ -1,0 +1,99 @@
+/** Expressions and zones that mean something else in another scheduler. */
+import { badArguments, show } from '../../base/options/validate.js';
+import { joinCron, splitCron, type CronFields } from './cron-fields.js';
+import type { Expression } from './job-record.js';
+import { Timetable } from './timetable.js';
+
+const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT', 'SUN'];
+/** A number after `/` or `#` is a count. */
+const WEEKDAY_NUMBER = /(?<=^|[,-])\d+/g;
+/** Of the abbreviations, only these stand for the same clock everywhere. */
+const ABBREVIATION = /^(?!GMT|UCT|[CEMW]ET)[a-z]{2}T$/i;
+
+/**
+ * Rejects EventBridge's format, whose six fields begin with the minute. Only new calls are checked:
+ * such an expression of an older instance or in a record must still be planned.
+ *
+ * @throws {@link BadArgumentsError}
+ */
+export function rejectShiftedFields(cron: string): void {
+  const fields = splitCron(cron);
+  if (fields === undefined || !(fields.hour + fields.month).includes('?')) return;
+  const shifted = fields.second === '' ? undefined : splitCron(`0 ${cron}`);
+  const spelling = shifted && joinCron({ ...shifted, weekday: namedWeekdays(shifted.weekday, 1) });
+  throw badArguments(
+    `Invalid cron expression ${show(cron)}: the ${fields.hour.includes('?') ? 'hour' : 'month'} cannot be ?`,
+    spelling === undefined
+      ? 'Write * instead'
+      : `The first of six fields is the second. If this is an expression of EventBridge, write '${spelling}'`,
+  );
+}
+
+/** Says how a valid expression is read, and how to spell it. Undefined if it is unambiguous. */
+export function describeAmbiguity(expression: Expression, nowMs: number): string | undefined {
+  const fields = splitCron(expression.cron);
+  const sentences = [
+    fields && (describeWeekdayNumbers(fields) ?? describeDayAndWeekday(fields) ?? describeQuestionMark(fields)),
+    describeZone(expression.timeZone),
+  ].filter((sentence) => sentence !== undefined);
+  return sentences.length === 0 ? undefined : [...sentences, describeTimes(expression, nowMs)].join('. ');
+}
+
+/** Quartz needs the seconds and a `?`, and rejects the weekday 0. */
+function describeWeekdayNumbers(fields: CronFields): string | undefined {
+  const { second, day, weekday } = fields;
+  const numbers = weekday.match(WEEKDAY_NUMBER)?.map(Number) ?? [0];
+  if (second === '' || day !== '?' || numbers.includes(0) || /^(1-7$|\+)/.test(weekday)) return undefined;
+  const [own, quartz] = [0, 1].map((sunday) => spell({ ...fields, weekday: namedWeekdays(weekday, sunday) }));
+  return `Weekday 1 is Monday in zkl, but Sunday in Quartz. Write ${own} to keep these times, or ${quartz} for those of Quartz`;
+}
+
+/** Spring requires both fields to match. So does crontab, if one of them begins with `*`. */
+function describeDayAndWeekday(fields: CronFields): string | undefined {
+  const { second, day, weekday, year } = fields;
+  const isOpen = (field: string): boolean => /^[*?](,|$)/.test(field);
+  if (isOpen(day) || isOpen(weekday) || weekday.startsWith('+')) return undefined;
+  if (second === '' && !/[*?]/.test(day + weekday)) return undefined;
+  const crontab = { second: '', day: day.replace(/[*?]/g, '1-31'), weekday: weekday.replace(/[*?]/g, '0-6'), year: '' };
+  const either =
+    /^0*$/.test(second) && /^\*?$/.test(year) ? `write ${spell({ ...fields, ...crontab })}` : 'use two jobs';
+  const both = spell({ ...fields, weekday: `+${weekday}` });
+  return `zkl runs it if the day or the weekday matches, but other schedulers require both. Write ${both} to require both, or ${either} to keep these times`;
+}
+
+function describeQuestionMark(fields: CronFields): string | undefined {
+  if (!(fields.second + fields.minute).includes('?')) return undefined;
+  return `zkl reads ? as *, but some schedulers as the time of their start. Write ${spell(fields)} to keep these times`;
+}
+
+function describeZone(timeZone: string): string | undefined {
+  if (!ABBREVIATION.test(timeZone)) return undefined;
+  const resolved = new Intl.DateTimeFormat('en', { timeZone }).resolvedOptions().timeZone;
+  const advice = resolved.includes('/') ? `Write '${resolved}' to keep these times, or` : 'Write';
+  return `The time zone ${show(timeZone)} is an abbreviation, which differs between countries or seasons. ${advice} the IANA name of your city, such as 'Europe/London'`;
+}
+
+function describeTimes(expression: Expression, nowMs: number): string {
+  const timetable = new Timetable(expression);
+  const { timeZone } = expression;
+  const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
+  const weekday = new Intl.DateTimeFormat('en', { timeZone, weekday: 'short', timeZoneName: 'shortOffset' });
+  const times: string[] = [];
+  for (let ms = timetable.after(nowMs); ms !== null && times.length < 3; ms = timetable.after(ms)) {
+    const parts = weekday.formatToParts(ms);
+    const [day, offset] = ['weekday', 'timeZoneName'].map((name) => parts.find(({ type }) => type === name)?.value);
+    times.push(`${day} ${local.format(ms)} ${offset}`);
+  }
+  return times.length === 0 ? 'It has no further times' : `Its next times are ${times.join(', ')}`;
+}
+
+/** @param sunday - The number of the first day of the week. */
+function namedWeekdays(field: string, sunday: number): string {
+  return field.replace(WEEKDAY_NUMBER, (number) => WEEKDAYS[Number(number) - sunday] ?? number);
+}
+
+/** A suggested expression must not cause another warning. */
+function spell(fields: CronFields): string {
+  const [second, minute] = [fields.second.replaceAll('?', '*'), fields.minute.replaceAll('?', '*')];
+  return `'${joinCron({ ...fields, second, minute })}'`;
+}
