@@ -31,8 +31,8 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   'client-drain': {
     directory: 'packages/client-sdk/src/engine/work',
-    sources: ['drain.ts', 'signal-use.ts'],
-    tests: ['drain.test.ts', 'signal-use.test.ts'],
+    sources: ['drain.ts', 'signal-use.ts', 'work.ts'],
+    tests: ['drain.test.ts', 'signal-use.test.ts', 'work.test.ts'],
   },
   'live-writer': {
     directory: 'packages/client-sdk/src',

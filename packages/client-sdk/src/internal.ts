@@ -6,12 +6,13 @@ export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor
 export type { ClientObserver } from './engine/shared/client-observer.js';
 export { Operation, type ObservedOperation } from './engine/shared/operation.js';
 export { PATIENTLY } from './recipes/internal/own-znode.js';
+export { REVEAL, type Revealing } from './client/internals.js';
+export { RELEASED } from './recipes/internal/holding.js';
 export { Drain } from './engine/work/drain.js';
-export { SessionHolding } from './recipes/internal/holding.js';
-export { diagnosticsOf, drainOf } from './recipes/internal/lasting.js';
+export { diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';
 export { isDisconnected } from './inspect/is-disconnected.js';
-export { SignalUse } from './engine/work/signal-use.js';
+export { derivedSignal, hasEnded, withSignal, Work } from './engine/work/work.js';
 export { outsideTasks } from './engine/work/tasks.js';
 export { describeInstances, describeRun, jobStates, lastRunOf } from './inspect/job-summary.js';
 export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';

@@ -14,7 +14,7 @@ afterEach(() => {
 it('loads the clock and withLock where getBuiltinModule throws, as in an edge route', async () => {
   vi.spyOn(process, 'getBuiltinModule').mockImplementation(refuse);
   const { SteadyClock } = await import('./client/session/steady-clock.js');
-  const { drainOf } = await import('./recipes/internal/lasting.js');
+  const { drainOf } = await import('./recipes/internal/internals-of.js');
   expect(new SteadyClock().nowMs()).toBeGreaterThan(0);
   expect(await drainOf({}).run({ name: 'A function' }, () => Promise.resolve('ran'))).toBe('ran');
 });

@@ -2,9 +2,9 @@ import { setTimeout as delay } from 'node:timers/promises';
 import { Logger, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
 import { MetadataScanner, type DiscoveryService } from '@nestjs/core';
 import type { Client } from '@zkl/client-sdk';
-import { diagnosticsOf, Drain, drainOf } from '@zkl/client-sdk/internal';
+import { derivedSignal, diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
 import { leaderTerms, type Holding } from '@zkl/client-sdk/recipes/leader-election';
-import { checkOnRead, onAbort } from '@zkl/client-sdk/signals';
+import { onAbort } from '@zkl/client-sdk/signals';
 import { LEADERSHIP } from './while-leading.js';
 import type { AnyMethod } from './wrap-method.js';
 
@@ -48,7 +48,7 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
       for (const { name, method } of electionsOf(instance)) {
         const task = { name: `The method with @WhileLeading for ${name}` };
         if (this.#drain.closing.aborted) return;
-        void this.#drain.run(task, () => this.#lead(name, (signal) => method.call(instance, signal)));
+        void new Work(this.#drain, task).run(() => this.#lead(name, (signal) => method.call(instance, signal)));
       }
     }
   }
@@ -90,19 +90,14 @@ export class Leaderships implements OnApplicationBootstrap, OnModuleDestroy {
 
   /** Runs the method for one term, and keeps the leadership after the method has returned. */
   async #serve(term: Holding, run: (signal: AbortSignal) => unknown): Promise<void> {
-    const controller = new AbortController();
-    const leave = [term.signal, this.#drain.closing].map((signal) =>
-      onAbort(signal, () => controller.abort(signal.reason)),
-    );
+    const signal = derivedSignal(() => [term.signal, this.#drain.closing])();
     try {
-      controller.signal.throwIfAborted();
-      await run(checkOnRead(controller.signal, () => term.signal));
-      await new Promise<void>((resolve) => void leave.push(onAbort(controller.signal, resolve)));
+      signal.throwIfAborted();
+      await run(signal);
+      await new Promise<void>((resolve) => void onAbort(signal, resolve));
     } catch (error) {
       // An error after the abort is just the method's way of stopping.
-      if (!controller.signal.aborted) throw error;
-    } finally {
-      for (const each of leave) each();
+      if (!signal.aborted) throw error;
     }
   }
 }

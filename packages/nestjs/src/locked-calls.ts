@@ -1,26 +1,38 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import type { OnApplicationShutdown } from '@nestjs/common';
 import type { Client } from '@zkl/client-sdk';
-import { diagnosticsOf, Drain, drainOf, SessionHolding, SignalUse } from '@zkl/client-sdk/internal';
+import {
+  derivedSignal,
+  diagnosticsOf,
+  Drain,
+  drainOf,
+  hasEnded,
+  RELEASED,
+  withSignal,
+  Work,
+} from '@zkl/client-sdk/internal';
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
-import { joinSignals } from '@zkl/client-sdk/signals';
 
 /** A lock that is held. */
 interface Lock {
   readonly client: Client;
   readonly path: string;
-  readonly held: Held;
+  held: Held;
   /** Unlike the signal, this stays false during a shutdown. */
-  readonly isLost: () => boolean;
+  isLost: () => boolean;
 }
 
 /** One call of a `@Locked` method that has started. */
-interface Frame extends Lock {
+interface Frame {
+  readonly lock: Lock;
   /** Settles when all calls that have re-entered this frame have finished. */
   nested: Promise<unknown>;
   /** False once the call has finished. Its timers may still run in its async context. */
   isOpen: boolean;
 }
+
+const NO_CALLS = Promise.resolve();
+const IS_LOST = (): boolean => true;
 
 /** The `@Locked` calls that enclose the running code, outermost first. */
 const frames = new AsyncLocalStorage<readonly Frame[]>();
@@ -31,7 +43,7 @@ const frames = new AsyncLocalStorage<readonly Frame[]>();
  * method.
  */
 export function currentLock(): Held | undefined {
-  return frames.getStore()?.at(-1)?.held;
+  return frames.getStore()?.at(-1)?.lock.held;
 }
 
 /** Runs the `@Locked` calls of one application, and tracks them for its shutdown. */
@@ -57,7 +69,7 @@ export class LockedCalls implements OnApplicationShutdown {
     options: Pick<WithLockOptions, 'timeoutMs' | 'sessionTimeoutMs'>,
   ): Promise<unknown> {
     const enclosing = frames.getStore() ?? [];
-    const same = enclosing.filter((frame) => frame.client === client && frame.path === path);
+    const same = enclosing.filter(({ lock }) => lock.client === client && lock.path === path);
     const acquire = (): Promise<unknown> =>
       this.#acquire(client, path, method, {
         // A finished frame may still be releasing the lock, which `withLock` would take for
@@ -68,7 +80,7 @@ export class LockedCalls implements OnApplicationShutdown {
     const outer = same.findLast(({ isOpen }) => isOpen);
     if (outer === undefined) return acquire();
     // Nested calls that were started together still run one at a time.
-    const call = outer.nested.then(() => (outer.isLost() ? acquire() : enter(outer, method)));
+    const call = outer.nested.then(() => (outer.lock.isLost() ? acquire() : enter(outer.lock, method)));
     outer.nested = call.catch(() => undefined);
     // Return another promise, so that a rejection that the caller ignores is still reported.
     return call.then();
@@ -77,31 +89,41 @@ export class LockedCalls implements OnApplicationShutdown {
   async #acquire(client: Client, path: string, method: () => unknown, options: WithLockOptions): Promise<unknown> {
     const isNested = this.#drain.enclosing().length > 0;
     const stop = this.#drain.workSignal();
+    let lock: Lock | undefined;
     const hold = (own: Held): Promise<unknown> => {
-      let use: SignalUse | undefined;
-      const held: Held = {
-        token: own.token,
-        get signal() {
-          // Releasing the lock aborts its signal, which detaches the joined signal.
-          use ??= new SignalUse(joinSignals([own.signal, stop]).signal, { check: () => own.signal });
-          return use.take();
-        },
-      };
-      return enter({ client, path, held, isLost: () => SessionHolding.endOf(own) !== undefined }, method);
+      const held = withSignal(
+        { token: own.token },
+        derivedSignal(() => [own.signal, stop]),
+      );
+      return enter((lock = { client, path, held, isLost: () => hasEnded(own) }), method);
     };
     const task = { name: `The method with @Locked for ${path}`, path };
     const signal = isNested ? undefined : this.#drain.closing;
-    return this.#drain.run(task, () => withLock(client, path, hold, { ...options, signal }));
+    try {
+      return await new Work(this.#drain, task).run(() => withLock(client, path, hold, { ...options, signal }));
+    } finally {
+      if (lock !== undefined) forget(lock);
+    }
   }
+}
+
+/**
+ * A timer of the method keeps its frame. If that still led to the holding, which has the async
+ * context of the call before, a method that schedules its own next call would keep all of them.
+ */
+function forget(lock: Lock): void {
+  lock.held = { token: lock.held.token, signal: AbortSignal.abort(RELEASED) };
+  lock.isLost = IS_LOST;
 }
 
 /** Calls `method` in a new frame, and waits for nested calls that it did not await. */
 async function enter(lock: Lock, method: () => unknown): Promise<unknown> {
-  const frame: Frame = { ...lock, nested: Promise.resolve(), isOpen: true };
+  const frame: Frame = { lock, nested: NO_CALLS, isOpen: true };
   try {
     return await frames.run([...(frames.getStore() ?? []).filter(({ isOpen }) => isOpen), frame], method);
   } finally {
     for (let awaited; awaited !== frame.nested;) await (awaited = frame.nested);
     frame.isOpen = false;
+    frame.nested = NO_CALLS;
   }
 }

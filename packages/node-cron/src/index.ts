@@ -13,7 +13,7 @@
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';
 import type { RunCoordinator } from 'node-cron';
-import { acquireOrUndo, drainOf } from '@zkl/client-sdk/internal';
+import { acquireOrUndo, drainOf, REVEAL, type Revealing } from '@zkl/client-sdk/internal';
 
 /** Options of {@link zklCoordinator}. */
 export interface CoordinatorOptions {
@@ -28,6 +28,7 @@ export interface CoordinatorOptions {
 
 /** How long a claim is kept, which is the tolerated clock skew between machines. */
 const KEEP_MS = 3_600_000;
+const UNLESS_CLOSING: Revealing = { [REVEAL]: ({ drain }) => drain.closing.throwIfAborted() };
 
 /**
  * Creates a run coordinator for node-cron 4.4.1 or later.
@@ -51,15 +52,23 @@ export function zklCoordinator(client: Pick<Client, 'create'>, options: Coordina
     // The key is the task's name, a colon, and the scheduled time. There is deliberately no
     // `onComplete`: if it released the key, a machine with a slow clock would run the job again.
     async shouldRun(key, ttlMs) {
-      // A process that is shutting down leaves the firing to the others.
-      const drain = drainOf(client);
       const firing = `${path}/${nameOf(key)}`;
-      const request = () => claim(client, firing, { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs });
+      const terms = { keepMs: Math.max(ttlMs, KEEP_MS), timeoutMs };
+      const calls: Pick<Client, 'create'> & Partial<Client> = client;
+      // A process that is shutting down leaves the firing to the others. Without `delete`, a claim
+      // cannot be given back, so one that was sent in time stands.
+      if (calls.delete === undefined)
+        return claim(
+          { create: (at, data, given) => calls.create(at, data, { ...given, ...UNLESS_CLOSING }) },
+          firing,
+          terms,
+        );
+      const drain = drainOf(client);
       return acquireOrUndo(
         drain,
         drain.closing,
-        request,
-        (isWon) => isWon && (client as Partial<Client>).delete?.(firing),
+        () => claim(client, firing, terms),
+        (isWon) => isWon && calls.delete?.(firing),
       );
     },
   };

@@ -6,7 +6,7 @@ import { Leases, Taken, type FreshLease } from './leases.js';
 import { Lock } from './lock.js';
 import { oneClient } from './one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
-import { drainOf, SignalUse } from '@zkl/client-sdk/internal';
+import { drainOf, Work } from '@zkl/client-sdk/internal';
 import { emitGuarded } from './emit-guarded.js';
 
 interface Executed<T> extends ExecutionResult {
@@ -147,20 +147,16 @@ export class Redlock extends EventEmitter {
     const lock = await this.acquire(resources, duration, given);
     const drain = drainOf(this.#client);
     const kept = new KeptLock(lock, duration, Math.max(threshold, duration / 2), drain.workSignal());
-    const task = {
-      name: `The function of using for ${resources.join(', ')}`,
-      stop: { signal: kept.signal, withinMs: STUCK_MS },
-    };
+    const ownership = { untrackedSignal: kept.signal, stopWithinMs: STUCK_MS, reason: () => kept.signal.error };
+    const work = new Work(drain, { name: `The function of using for ${resources.join(', ')}` }, ownership);
     try {
-      return await drain.run(task, async () => {
-        const use = new SignalUse(kept.signal, { owner: task, reason: () => kept.signal.error });
-        try {
-          return await routine(kept.signal);
-        } finally {
-          use.finish();
-          // A lease outlives its client, so the client must stay open for the release.
-          await kept.release();
-        }
+      return await work.run(async () => {
+        const outcome = await work.call(() => routine(work.bareSignal));
+        // A lease outlives its client, so the client must stay open for the release.
+        await kept.release();
+        // As in redlock, an abort does not replace the routine's result.
+        if ('error' in outcome) throw outcome.error;
+        return outcome.value;
       });
     } finally {
       // The client started to close before the routine could start.

@@ -4,6 +4,7 @@ import type { ClientOptions } from '../base/api/client-options.js';
 import { resolveOptions } from '../engine/shared/resolve-options.js';
 import { attach } from '../engine/stream/attach-stream.js';
 import type { Client } from './api/client.js';
+import { refuseEarlierRecipes } from './refuse-earlier-recipes.js';
 import { ZklClient } from './zkl-client.js';
 
 /** The reason why a client with a custom transport cannot use `zkl+srv://`. */
@@ -24,5 +25,6 @@ export function createClientOver(
   bounds: Partial<ClientBounds> = {},
 ): Client {
   const resolved = resolveOptions(options, { discover: true, noClusterNames: NOT_ON_TCP });
+  refuseEarlierRecipes();
   return new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, attach);
 }

@@ -23,6 +23,7 @@ import type { ServerInfo } from '../base/api/cluster-results.js';
 import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
 import type { Attach } from '../engine/stream/attach-stream.js';
+import { createInternals, INTERNALS, REVEAL, type Internals, type Revealing } from './internals.js';
 import { Presence } from './presence.js';
 import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
@@ -39,6 +40,7 @@ const SESSIONS_CLOSE_MS = 1_000;
 export class ZklClient extends ZklCalls implements Client {
   readonly register: RegisterApi;
   readonly cluster: ClusterApi;
+  readonly [INTERNALS]: Internals;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
   readonly #sessions = new Set<ZklSession>();
@@ -56,6 +58,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.#clusterAccess = new ClusterAccess(options, open, attach);
     this.#clusterAccess.histories.onChange = (change) => this.#onHistory(change);
     this.caller = new Caller(this.#clusterAccess);
+    this[INTERNALS] = createInternals(this.caller);
     this.register = new Register(this.caller);
     this.cluster = new Cluster(this.#clusterAccess);
     // Long enough to fail over from one silent server to another.
@@ -84,11 +87,12 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   async session(options: SessionOptions = {}): Promise<Session> {
+    (options as Revealing | null)?.[REVEAL]?.(this[INTERNALS]);
     if (!this.#mayOpenSessions) throw closedError();
     const session = await openSession(this.caller, options, (ended) => this.#sessions.delete(ended));
     if (this.#mayOpenSessions) this.#sessions.add(session);
     else session.abandon();
-    if (this.drain.isOverdue) session.allowExit();
+    if (this[INTERNALS].drain.isOverdue) session.allowExit();
     this.#reportShortened(session);
     return session;
   }
@@ -108,7 +112,7 @@ export class ZklClient extends ZklCalls implements Client {
   close(): Promise<void> {
     this.#presence.close();
     this.#asker?.end(undefined, true);
-    return this.drain.close({ release: () => this.#release(), onOverdue: () => this.#onOverdue() });
+    return this[INTERNALS].drain.close({ release: () => this.#release(), onOverdue: () => this.#onOverdue() });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -118,7 +122,7 @@ export class ZklClient extends ZklCalls implements Client {
   #reportShortened({ requestedTimeoutMs, timeoutMs, isShortened }: ZklSession): void {
     if (!isShortened || this.#shortenedMs.has(requestedTimeoutMs)) return;
     this.#shortenedMs.add(requestedTimeoutMs);
-    this.diagnostics.report(
+    this[INTERNALS].diagnostics.report(
       { event: 'timeout_shortened' },
       `The cluster granted a session timeout of ${timeoutMs} ms instead of ${requestedTimeoutMs} ms: raise timing.maxSessionTimeoutMs on the servers`,
     );

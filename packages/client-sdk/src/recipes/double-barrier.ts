@@ -1,5 +1,5 @@
 import type { Session } from '../client/api/session.js';
-import { joinSignals } from '../base/signals/join-signals.js';
+import { dispose, joinSignals } from '../base/signals/join-signals.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import { Contender } from './lock-queue/contender.js';
 import type { AcquireOptions } from './internal/holding.js';
@@ -65,6 +65,7 @@ export class DoubleBarrier {
     try {
       const options = { scope: 'children', types: ['deleted'], signal: either.signal } as const;
       const watch = this.#session.watch(this.#members, options);
+      using _ = { [dispose]: () => watch.close() };
       await watch.ready(PATIENTLY);
       await untilAborted(own.leave(), either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);

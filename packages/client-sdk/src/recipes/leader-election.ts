@@ -2,17 +2,20 @@ import { checkCallOptions, checkClient } from '../base/options/call-arguments.js
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
+import { bindContext } from '../base/async-context.js';
 import { requirePath } from '../base/options/path.js';
-import { badArguments, onlyKnown } from '../base/options/validate.js';
+import { badArguments, onlyKnown, show } from '../base/options/validate.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import type { Session } from '../client/api/session.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
-import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal/lasting.js';
+import { diagnosticsOf, drainOf } from './internal/internals-of.js';
+import { isPassing, pause, retryPause } from './internal/lasting.js';
 import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { readFront, type Entry } from './lock-queue/queue-front.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
+import { Work } from '../engine/work/work.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
@@ -159,9 +162,11 @@ export function leaderTerms(
     throw badArguments('leaderTerms takes no callback', 'Write: for await (const term of leaderTerms(client, path))');
   onlyKnown('leaderTerms', options, ['data', 'onLeader', 'sessionTimeoutMs', 'signal']);
   requirePath(path);
-  const onLeader =
-    options.onLeader === undefined ? undefined : diagnosticsOf(client).guard('onLeader', options.onLeader, path);
-  return withLoopTasks((startBody) => terms(client, path, { ...options, onLeader }, startBody));
+  const { onLeader } = options;
+  if (onLeader !== undefined && typeof onLeader !== 'function')
+    throw badArguments(`Invalid onLeader: ${show(onLeader)}`, 'Pass a function');
+  const bound = { ...options, onLeader: onLeader && bindContext(onLeader) };
+  return withLoopTasks((startBody) => terms(client, path, bound, startBody));
 }
 
 async function* terms(
@@ -173,15 +178,17 @@ async function* terms(
   const pauseAfter = retryPause(client, signal);
   // Closing a session also deletes any queue entry that was not released.
   for await (const { session, stop } of renewedSessions(client, path, sessionTimeoutMs, signal)) {
-    if (onLeader !== undefined) void reportLeaders(session, path, onLeader);
+    if (onLeader !== undefined)
+      void reportLeaders(session, path, diagnosticsOf(session).guard('onLeader', onLeader, path));
     try {
       const election = new LeaderElection(session, path, { data });
       while (!session.signal.aborted) {
-        const term = await election.lead({ signal: stop });
-        const task = (term as SessionHolding).createTask({ name: `The term of ${path}`, path });
-        const finishBody = startBody(drainOf(session), task);
+        const term = (await election.lead({ signal: stop })) as SessionHolding;
+        const work = new Work(drainOf(session), { name: `The term of ${path}`, path }, term);
+        const release = (): Promise<void> => term.release();
+        const finishBody = startBody(work);
         try {
-          yield term;
+          yield work.argument({ token: term.token, release, [Symbol.asyncDispose]: release });
         } finally {
           finishBody();
         }

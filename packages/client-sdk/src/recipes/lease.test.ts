@@ -1,6 +1,9 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { makeError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
+import { INTERNALS } from '../client/internals.js';
+import { fakeInternals } from '../testing/fake-internals.js';
+import type { Caller } from '../engine/caller.js';
 import { acquireLease, renewLease } from './lease.js';
 
 const ROUND_TRIP_MS = 300;
@@ -27,8 +30,8 @@ function clientWith(...replies: object[]) {
     return call.result(reply);
   };
   const clusterAccess = { read, options: { timeoutMs: 10_000, attemptTimeoutMs: 2_000 } };
-  const caller = { clusterAccess, root: '', rooted: (path: string) => path };
-  return { client: { caller } as unknown as Client, sent };
+  const caller = { clusterAccess, root: '', rooted: (path: string) => path } as unknown as Caller;
+  return { client: { [INTERNALS]: fakeInternals({ caller }) } as unknown as Client, sent };
 }
 
 /** The result or the error of a call. */

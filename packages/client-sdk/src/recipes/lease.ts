@@ -10,7 +10,7 @@ import type { Caller } from '../engine/caller.js';
 import { decodeText } from '../engine/codec/data.js';
 import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
-import { drainOf } from './internal/lasting.js';
+import { drainOf, internalsOf } from './internal/internals-of.js';
 import { untilAborted } from './internal/until-aborted.js';
 
 /**
@@ -200,7 +200,7 @@ function checkLease(call: string, lease: unknown, options: CallOptions): void {
 }
 
 function callerOf(client: Client): Caller {
-  const caller = (client as { caller?: Caller } | undefined)?.caller;
+  const caller = typeof client === 'object' && client !== null ? internalsOf(client).caller : undefined;
   if (caller === undefined)
     throw badArguments('A lease needs a zkl client', 'Pass the object that createClient returns');
   return caller;

@@ -11,7 +11,8 @@ import { checkCallOptions } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
+import { withSignal } from '../engine/work/work.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -59,7 +60,7 @@ export class Lock {
   readonly #session: Session;
   readonly #options: LockOptions;
   /** For a re-entrant lock: the real holding, and the number of unreleased acquisitions. */
-  #held: { readonly holding: Holding; count: number } | undefined;
+  #held: { readonly holding: SessionHolding; count: number } | undefined;
 
   /** @param path - The parent znode of the queue entries. It is created on demand. */
   constructor(session: Session, path: string, options: LockOptions = {}) {
@@ -89,7 +90,7 @@ export class Lock {
   }
 
   /** Records a new holding if the lock is re-entrant. Returns the handle for the caller. */
-  #remember(holding: Holding): Holding {
+  #remember(holding: SessionHolding): Holding {
     if (this.#options.reentrant !== true) return holding;
     // If two calls start before the lock is held, each gets its own queue entry. The second gets
     // here only after the first has released or lost the lock, so overwriting `#held` is safe.
@@ -103,7 +104,7 @@ export class Lock {
    */
   #enter(): Holding | undefined {
     const held = this.#held;
-    if (held === undefined || SessionHolding.endOf(held.holding) !== undefined) return undefined;
+    if (held === undefined || held.holding.ended !== undefined) return undefined;
     held.count += 1;
     const { holding } = held;
     let released: Promise<void> | undefined;
@@ -113,14 +114,8 @@ export class Lock {
       if (this.#held === held) this.#held = undefined;
       await holding.release();
     };
-    return {
-      token: holding.token,
-      get signal() {
-        return holding.signal;
-      },
-      release: () => (released ??= release()),
-      [Symbol.asyncDispose]: () => (released ??= release()),
-    };
+    const once = (): Promise<void> => (released ??= release());
+    return withSignal({ token: holding.token, release: once, [Symbol.asyncDispose]: once }, () => holding.signal);
   }
 
   get #terms(): QueueTerms {

@@ -1,6 +1,5 @@
 import type { Session } from '../client/api/session.js';
-import { checkOnRead } from '../base/signals/check-on-read.js';
-import { joinSignals } from '../base/signals/join-signals.js';
+import { derivedSignal, withSignal } from '../engine/work/work.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
 import { limitOf } from './internal/until-aborted.js';
@@ -49,18 +48,8 @@ export class MultiLock {
       release().catch(() => undefined);
       throw error;
     }
-    const signals = (): AbortSignal[] => [...held.values()].map((holding) => holding.signal);
-    // Created on first use, because a signal that was taken can interrupt an enclosing function.
-    let any: AbortSignal | undefined;
     const tokens = new Map([...held].map(([path, { token }]) => [path, token]));
-    return {
-      tokens,
-      get signal() {
-        const current = signals();
-        return (any ??= checkOnRead(joinSignals(current).signal, signals));
-      },
-      release,
-      [Symbol.asyncDispose]: release,
-    };
+    const take = derivedSignal(() => [...held.values()].map((holding) => holding.signal));
+    return withSignal({ tokens, release, [Symbol.asyncDispose]: release }, take);
   }
 }

@@ -2,12 +2,13 @@ import { TTL_MS_MAX } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { badArguments, show, wholeNumber } from '../base/options/validate.js';
+import { Work } from '../engine/work/work.js';
 import { acquireOrUndo } from './internal/acquire-or-undo.js';
 import { createClaim } from './internal/create-claim.js';
 import { checkCallOptions } from '../base/options/call-arguments.js';
 import { reasonOf } from './internal/until-aborted.js';
 import { removeOwn } from './internal/own-znode.js';
-import { drainOf } from './internal/lasting.js';
+import { drainOf } from './internal/internals-of.js';
 
 /** Options of {@link onlyOne}. */
 export interface OnlyOneOptions {
@@ -91,7 +92,7 @@ export function onlyOne<This, A extends unknown[], T>(
     const turn = await takeTurn().catch((error: unknown) => {
       throw reasonOf(error, signal);
     });
-    return turn === undefined ? undefined : drain.run({ ...task }, () => fn.apply(this, args));
+    return turn === undefined ? undefined : new Work(drain, task).run(() => fn.apply(this, args));
   };
 }
 

@@ -4,7 +4,8 @@ import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
-import { diagnosticsOf, drainOf, isPassing, pause, retryPause } from './internal/lasting.js';
+import { diagnosticsOf, untilClosing } from './internal/internals-of.js';
+import { isPassing, pause, retryPause } from './internal/lasting.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
@@ -56,7 +57,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     onAbort(this.#closing.signal, () =>
       this.#made.reject(new Error('The recipe was closed before its znode was created')),
     );
-    this.#keeping = this.#keep();
+    this.#keeping = this.#keep(untilClosing(client, this.#closing.signal));
   }
 
   /**
@@ -84,9 +85,7 @@ export class PersistentEphemeral implements AsyncDisposable {
     await this.close();
   }
 
-  async #keep(): Promise<void> {
-    using stopping = joinSignals([this.#closing.signal, drainOf(this.#client).closing]);
-    const { signal } = stopping;
+  async #keep(signal: AbortSignal): Promise<void> {
     const pauseAfter = retryPause(this.#client, signal);
     for (;;) {
       try {

@@ -4,6 +4,7 @@ import { decodeText } from '../engine/codec/data.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
+import { withSignal } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
@@ -144,6 +145,8 @@ export class Queue {
 }
 
 class ClaimedItem implements QueueItem {
+  declare readonly signal: AbortSignal;
+  readonly token: bigint;
   readonly data: Uint8Array | null;
   readonly #session: Session;
   readonly #item: string;
@@ -155,17 +158,11 @@ class ClaimedItem implements QueueItem {
     this.#session = session;
     this.#item = item;
     this.#claim = claim;
+    this.token = claim.czxid;
     this.data = data;
     const follow = (callback: OnLoss) => new Removal(session, claim, claim.czxid).tell(callback);
     this.#holding = new SessionHolding(session, claim.czxid, () => this.#putBack(), follow);
-  }
-
-  get token(): bigint {
-    return this.#holding.token;
-  }
-
-  get signal(): AbortSignal {
-    return this.#holding.signal;
+    withSignal(this, () => this.#holding.signal);
   }
 
   text(): string {

@@ -9,8 +9,8 @@ import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js'
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
-import { callerInterruption, closedError } from '../engine/work/drain.js';
-import { drainOf } from './internal/lasting.js';
+import { Work } from '../engine/work/work.js';
+import { drainOf } from './internal/internals-of.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -88,24 +88,14 @@ export async function runOnce<T>(
     if (turn === undefined) return { ran: false };
     const { session, entry, held } = turn;
     await using _ = deferred(() => held.release());
-    // Its success could not be recorded, so another process would repeat it.
-    if (callerInterruption(drainOf(session)) !== undefined) {
-      drainOf(session).interruptCallers();
-      throw closedError();
-    }
-    const task = held.createTask({ name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true });
-    return await drainOf(session).run(task, async () => {
-      const value = await fn({
-        token: held.token,
-        get signal() {
-          return held.signal;
-        },
-      });
-      const interruption = held.finishTask();
-      if (interruption !== undefined) throw interruption.reason;
-      task.stuckMessage = `${task.name} has returned, but zkl has not confirmed the record of its success, so it may run again. Check that a majority of the servers is reachable`;
+    const job = { name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true };
+    const work = new Work(drainOf(session), job, held);
+    return await work.run(async () => {
+      const outcome = await work.call(() => fn(work.argument({ token: held.token })));
+      if (outcome.kind !== 'succeeded') throw outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
+      work.awaitRecord('success');
       await record(session, entry, done, keepMs);
-      return { ran: true, value };
+      return { ran: true, value: outcome.value };
     });
   } finally {
     use?.leave();

@@ -1,6 +1,6 @@
 import { checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
-import { diagnosticsOf, internalsOf } from './internal/lasting.js';
+import { diagnosticsOf, internalsOf } from './internal/internals-of.js';
 import { describeAmbiguity } from './schedule/ambiguity.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
@@ -53,7 +53,7 @@ export function schedule(
   fn: (run: ScheduledRun) => unknown,
 ): ScheduledJob {
   checkClient('schedule', client, 'session');
-  const settings = settingsOf(name, options, fn, internalsOf(client).clientName || 'unnamed');
+  const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
   const ambiguity = describeAmbiguity(settings, Date.now());
   if (ambiguity !== undefined)
     diagnosticsOf(client).report(

@@ -2,7 +2,8 @@ import type { Calls } from '../client/api/calls.js';
 import type { Client } from '../client/api/client.js';
 import { jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
-import { diagnosticsOf, mirrorPatiently } from './internal/lasting.js';
+import { diagnosticsOf } from './internal/internals-of.js';
+import { mirrorPatiently } from './internal/lasting.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 

@@ -2,16 +2,15 @@ import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
 import { deferred } from './internal/deferred.js';
 import { holdIfFree, lostError, untilFirst } from './lock-queue/contender.js';
-import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
-import { diagnosticsOf, drainOf } from './internal/lasting.js';
+import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
+import { diagnosticsOf, drainOf } from './internal/internals-of.js';
 import { limitOf } from './internal/until-aborted.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
-import type { Drain } from '../engine/work/drain.js';
-import { isAbortError } from '../engine/work/signal-use.js';
+import { Work } from '../engine/work/work.js';
 import { enclosingTasks } from '../engine/work/tasks.js';
-import { isZklError, makeError, type ZklError } from '../base/api/zkl-error.js';
+import { makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -114,13 +113,15 @@ export async function withLock<T>(
     const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
     if (held === undefined) return undefined;
     await using _ = deferred(() => held.release());
-    const task = held.createTask({
-      name: `The function of withLock for ${path}`,
-      path,
-      blocks: (via, at) => via === client && at === path && SessionHolding.endOf(held) === undefined,
+    const blocks = (via: object, at: string): boolean => via === client && at === path && held.ended === undefined;
+    const work = new Work(drainOf(use.session!), { name: `The function of withLock for ${path}`, path, blocks }, held);
+    return await work.run(async () => {
+      const outcome = await work.call(() => fn(work.argument({ token: held.token })));
+      if (outcome.kind === 'succeeded') return outcome.value;
+      const cause = outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
+      if (held.ended !== undefined) throw lostError(path, cause);
+      throw outcome.kind === 'failed' ? cause : interruptedError(path, cause, work.isNestedInShutdown(outcome.reason));
     });
-    const drain = drainOf(use.session!);
-    return await drain.run(task, () => run(drain, path, fn, held));
   } finally {
     use.leave();
   }
@@ -144,34 +145,11 @@ async function acquire(
   });
 }
 
-async function run<T>(
-  drain: Drain,
-  path: string,
-  fn: (held: Held) => T | Promise<T>,
-  held: SessionHolding,
-): Promise<T> {
-  const isLost = (): boolean => SessionHolding.endOf(held) !== undefined;
-  let result: T;
-  try {
-    result = await fn(held);
-  } catch (error) {
-    const interruption = held.finishTask();
-    if (isLost()) throw lostError(path, error);
-    throw interruption && isAbortError(error, interruption.reason)
-      ? interruptedError(drain, path, interruption.reason, error)
-      : error;
-  }
-  const interruption = held.finishTask();
-  if (interruption === undefined) return result;
-  throw isLost() ? lostError(path, interruption.reason) : interruptedError(drain, path, interruption.reason);
-}
-
 /**
  * Programs retry after `LOCK_LOST`. A closing client refuses that retry, except inside another
  * function, where it would repeat the work again and again. There the code is `CLIENT_CLOSED`.
  */
-function interruptedError(drain: Drain, path: string, reason: unknown, cause: unknown = reason): ZklError {
-  const isFinal = drain.enclosing().length > 1 && isZklError(reason, 'CLIENT_CLOSED');
+function interruptedError(path: string, cause: unknown, isFinal: boolean): ZklError {
   return makeError({
     code: isFinal ? 'CLIENT_CLOSED' : 'LOCK_LOST',
     message: `The function of the lock ${path} was asked to stop, so its work may be incomplete`,

@@ -3,6 +3,8 @@ import { formatEntryName } from '@zkl/wire/internal';
 import type { ChildrenOptions } from '../base/api/call-options.js';
 import { makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
+import { INTERNALS } from '../client/internals.js';
+import { fakeInternals } from './fake-internals.js';
 import type { Turn } from '../engine/stream/stream-turns.js';
 
 export const QUEUE_PATH = '/queue';
@@ -27,7 +29,7 @@ export class MemoryQueue {
 
   readonly session = {
     signal: this.expiry.signal,
-    awaitTurn: () => this.turn,
+    [INTERNALS]: fakeInternals({ session: { awaitTurn: () => this.turn, setIdle() {}, refresh: () => undefined } }),
     exists: (path: string) => Promise.resolve(this.#entries.get(path)),
     get: (path: string) =>
       this.#entries.has(path)

@@ -8,6 +8,7 @@ import {
   type TransactionOperation,
 } from '@zkl/wire';
 import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';
 import type { DataInput } from '../../base/api/call-options.js';
 import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.js';
@@ -34,6 +35,8 @@ const OPERATORS = ['=', '!=', '<', '>'];
 
 /** Implements {@link Transaction}. Each method throws immediately on an invalid argument. */
 export class TransactionBuilder implements Transaction {
+  /** Shows a recipe the client behind an application's wrapper. */
+  readonly [INTERNALS]: Internals | undefined;
   readonly #caller: Caller;
   readonly #compares: Compare[] = [];
   readonly #then: TransactionOperation[] = [];
@@ -42,7 +45,8 @@ export class TransactionBuilder implements Transaction {
   #bytes = 0;
   #sent = false;
 
-  constructor(caller: Caller) {
+  constructor(caller: Caller, internals?: Internals) {
+    this[INTERNALS] = internals;
     this.#caller = caller;
   }
 

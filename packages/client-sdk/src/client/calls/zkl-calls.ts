@@ -63,8 +63,7 @@ import {
 } from '../../engine/codec/results.js';
 import { badArguments, flag, onlyKnown, show, wholeNumber, zxid } from '../../base/options/validate.js';
 import type { Origin } from '../../engine/shared/operation.js';
-import type { Diagnostics } from '../../engine/shared/diagnostics.js';
-import type { Drain } from '../../engine/work/drain.js';
+import { INTERNALS, REVEAL, type Internals, type Revealing } from '../internals.js';
 
 const CHILDREN_OPTION_NAMES = [...READ_OPTION_NAMES, 'withStat', 'withData', 'pageSize', 'startAfter'];
 
@@ -77,34 +76,12 @@ export abstract class ZklCalls implements Calls {
   /** Sends the calls. */
   protected abstract readonly caller: Caller;
 
-  /** The client's reports, for use by recipes. */
-  get diagnostics(): Diagnostics {
-    return this.caller.clusterAccess.options.diagnostics;
-  }
-
-  /** The client's running functions, for use by recipes. */
-  get drain(): Drain {
-    return this.caller.clusterAccess.options.drain;
-  }
-
-  /** For use by recipes: see `ResolvedOptions.namespace`. */
-  get namespace(): string | undefined {
-    return this.caller.clusterAccess.options.namespace;
-  }
-
-  /** For use by recipes: the client's option `name`. */
-  get clientName(): string {
-    return this.caller.clusterAccess.options.name;
-  }
-
-  /** Why calls make no progress now, if they do not; for use by recipes. */
-  stalledBy(lateMs: number): unknown {
-    return this.caller.stalledBy(lateMs) ?? this.diagnostics.retriedError;
-  }
+  abstract readonly [INTERNALS]: Internals;
 
   create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {
     return attempt(() => {
       checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent', 'parents']);
+      (options as Revealing)[REVEAL]?.(this[INTERNALS]);
       const { mode, ttlMs } = resolveCreateMode(options);
       requireSessionFor(this.caller, mode, path);
       requirePath(path, isSequential(mode));
@@ -221,7 +198,7 @@ export abstract class ZklCalls implements Calls {
   }
 
   transaction(): Transaction {
-    return new TransactionBuilder(this.caller);
+    return new TransactionBuilder(this.caller, this[INTERNALS]);
   }
 
   multiRead<const R extends readonly MultiReadItem[]>(

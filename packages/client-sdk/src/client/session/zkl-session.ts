@@ -17,7 +17,7 @@ import type { CallOptions } from '../../base/api/call-options.js';
 import type { HistoryChange } from '../../engine/cluster/histories.js';
 import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
-import type { ClientObserver } from '../../engine/shared/client-observer.js';
+import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
@@ -61,10 +61,11 @@ export interface ZklSessionInit {
 }
 
 /** {@link Session} */
-export class ZklSession extends ZklCalls implements Session {
+export class ZklSession extends ZklCalls implements Session, SessionInternals {
   readonly id: bigint;
   readonly timeoutMs: number;
   readonly requestedTimeoutMs: number;
+  readonly [INTERNALS]: Internals;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
   readonly #clock: SteadyClock;
@@ -101,26 +102,20 @@ export class ZklSession extends ZklCalls implements Session {
     this.#usableAtMs = init.sentAtMs;
     this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
     this.caller = new Caller(clusterAccess, this.#pipelineSession(init));
+    this[INTERNALS] = createInternals(this.caller, this);
     this.#armExpiry();
     this.#armPing();
     this.caller.pipeline.want();
   }
 
-  /** The client's telemetry, for use by recipes. */
-  get observer(): ClientObserver | undefined {
-    return this.#clusterAccess.options.observer;
-  }
-
-  /** For use by recipes: see `OperationPipeline.awaitTurn`. */
   awaitTurn(): Turn | undefined {
     return this.caller.pipeline.awaitTurn();
   }
 
-  /** An idle session lets the process exit, and its outages are not reported. */
   setIdle(isIdle: boolean): void {
     if (this.#isOver) return;
     this.#isIdle = isIdle;
-    this.#hold.set(!isIdle && !this.drain.isOverdue);
+    this.#hold.set(!isIdle && !this[INTERNALS].drain.isOverdue);
   }
 
   /** For a closing client that has stopped waiting for its functions. */
@@ -133,10 +128,6 @@ export class ZklSession extends ZklCalls implements Session {
     return this.timeoutMs < this.requestedTimeoutMs - 1;
   }
 
-  /**
-   * For use by recipes: restarts the timeout, of which up to a quarter passes between heartbeats.
-   * Returns undefined if that is not needed. A failure is left to the regular heartbeats.
-   */
   refresh(): Promise<void> | undefined {
     if (this.state !== 'connected' || this.remainingMs >= this.timeoutMs * FRESH_SHARE) return undefined;
     return (this.#refreshing ??= this.#keepAlive()
@@ -346,7 +337,7 @@ export class ZklSession extends ZklCalls implements Session {
     const err = this.#error(code, what + this.#explainBlocked(), this.caller.stalledBy(0));
     this.#finish('expired', err);
     this.#release();
-    if (!this.#isIdle) this.diagnostics.log({ event: 'session_expired', err }, 'A session has expired');
+    if (!this.#isIdle) this[INTERNALS].diagnostics.log({ event: 'session_expired', err }, 'A session has expired');
   }
 
   #finish(state: 'expired' | 'closed', error: ZklError): void {

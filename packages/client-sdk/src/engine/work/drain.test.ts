@@ -120,7 +120,7 @@ describe('after close', () => {
     expect(ended()).toEqual([true, false, false]);
     await vi.advanceTimersByTimeAsync(TIMEOUT_MS);
     expect(ended()).toEqual([true, true, false]);
-    expect(inTask(task, () => drain.wait('event')).signal.aborted).toBe(false);
+    expect(inTask(task, () => drain.wait('event')).signal.aborted).toBe(true);
     await finish();
     expect(ended()).toEqual([true, true, true]);
   });

@@ -1,14 +1,4 @@
-/**
- * The shutdown rule of all recipes. Releasing a lock while its function still runs would start the
- * next holder beside it, so a client closes in this order:
- *
- * 1. Signals are aborted, and no new function starts, except from inside a running one.
- * 2. The running functions (tasks) finish. Their calls work, and their locks stay held.
- * 3. The client releases everything.
- *
- * The timeout limits only how long `close` waits. It never brings step 3 forward: a late task keeps
- * its lock, and can take others, until it returns or its process exits.
- */
+/** Tracks the running tasks of a client, and times its shutdown. `work.ts` describes the steps. */
 import type { ClientLogFields } from '../../base/api/client-options.js';
 import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
@@ -84,11 +74,7 @@ export class Drain {
    * so that wait ends with the timeout and interrupts the task.
    */
   wait(what: 'lock' | 'event' = 'lock'): Wait {
-    let signal = this.closing;
-    if (this.enclosing().length > 0) {
-      if (what === 'lock') signal = this.#noLocks.signal;
-      else signal = this.isOverdue ? this.workSignal() : this.#overdue.signal;
-    }
+    const { signal } = this.enclosing().length === 0 ? this.#closing : what === 'lock' ? this.#noLocks : this.#overdue;
     this.#waits += 1;
     this.#updateHold();
     const end = (): void => {

@@ -1,8 +1,8 @@
-import type { Drain } from './drain.js';
 import { enterTask, trackContexts, type Task } from './tasks.js';
+import type { Work } from './work.js';
 
 /** Starts the task of the next loop body. Call the result when the generator resumes. */
-export type StartBody = (drain: Drain, task: Task) => () => void;
+export type StartBody = (work: Work) => () => void;
 
 /**
  * Makes the body of a `for await` loop over a generator a task, which `client.close()` waits for.
@@ -13,7 +13,11 @@ export function withLoopTasks<T>(
 ): AsyncGenerator<T, void, undefined> {
   let isLoop = false;
   let body: Task | undefined;
-  const generator = generate((drain, task) => (isLoop ? drain.start((body = task)) : () => undefined));
+  const generator = generate((work) => {
+    if (!isLoop) return () => undefined;
+    body = work.task;
+    return work.start();
+  });
   const next = generator.next.bind(generator);
   generator[Symbol.asyncIterator] = () => {
     isLoop = true;

@@ -1,7 +1,6 @@
 import { expect, it, onTestFinished } from 'vitest';
-import { makeError } from '../../base/api/zkl-error.js';
 import { closedError } from './drain.js';
-import { isAbortError, SignalUse } from './signal-use.js';
+import { SignalUse } from './signal-use.js';
 import { beginTask, inTask, type Task } from './tasks.js';
 
 const LOSS = new Error('The lock was lost');
@@ -85,10 +84,4 @@ it('an abort after the work interrupts nothing', () => {
   controller.abort(closedError());
   inInner(() => use.take());
   expect(interrupted()).toEqual([]);
-});
-
-it("an application's own error is not taken for the abort", () => {
-  const aborted = makeError({ code: 'ABORTED', message: 'Aborted', outcome: 'rejected' });
-  for (const error of [LOSS, aborted, AbortSignal.abort().reason]) expect(isAbortError(error, LOSS)).toBe(true);
-  for (const error of [new Error('The disk is full'), undefined]) expect(isAbortError(error, LOSS)).toBe(false);
 });

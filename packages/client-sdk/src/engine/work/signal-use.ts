@@ -3,6 +3,8 @@ import { checkOnRead } from '../../base/signals/check-on-read.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { enclosingTasks, interrupt, isRunning, type Task } from './tasks.js';
 
+export const INSPECT: unique symbol = Symbol.for('nodejs.util.inspect.custom');
+
 /** Options of {@link SignalUse}. */
 export interface SignalUseOptions {
   /** The task that the lock is held for. A handle has none. */
@@ -10,7 +12,7 @@ export interface SignalUseOptions {
   /** Called before each read of the signal, which it may abort. */
   readonly check?: () => unknown;
   /** Why the signal was aborted. Default: its `reason`. */
-  readonly reason?: () => unknown;
+  readonly reason?: (() => unknown) | undefined;
 }
 
 /**
@@ -46,6 +48,9 @@ export class SignalUse {
       listen(...values);
     };
     Object.defineProperty(signal, 'addEventListener', { configurable: true, writable: true, value });
+    // Node.js would read `aborted` in order to print the signal.
+    const print = (): string => `AbortSignal { aborted: ${this.#abort !== undefined} }`;
+    Object.defineProperty(signal, INSPECT, { configurable: true, value: print });
   }
 
   /** Hands the signal to the calling code of the application. */
@@ -88,9 +93,4 @@ export class SignalUse {
     for (const task of this.#users.keys()) if (!isRunning(task)) this.#users.delete(task);
     this.#pruneAtSize = 2 * this.#users.size + 16;
   }
-}
-
-/** Whether an error only says that the signal was aborted, as `fetch` and Node.js report that. */
-export function isAbortError(error: unknown, reason: unknown): boolean {
-  return error === reason || isZklError(error, 'ABORTED') || (error as Error | undefined)?.name === 'AbortError';
 }

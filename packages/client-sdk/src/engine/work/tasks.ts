@@ -8,7 +8,7 @@ export interface Task {
   readonly name: string;
   readonly path?: string;
   /** The task is reported if it still runs `withinMs` after `signal` was aborted. */
-  readonly stop?: { readonly signal: AbortSignal; readonly withinMs: number };
+  readonly stop?: { readonly signal: AbortSignal; readonly withinMs: number } | undefined;
   /** Receives that report instead of the logger. */
   readonly onStuck?: ((error: DOMException) => void) | undefined;
   /** Its success is recorded, so a shutdown gives it time to finish before it aborts signals. */
@@ -68,6 +68,9 @@ export function beginTask(task: Task): () => void {
   running.add(task);
   return () => {
     running.delete(task);
+    // Timers and promises keep their async context, and with it this task. If the task still led to
+    // its holding, whose timers have the context of the task before, none would ever be freed.
+    Object.assign(task, { stop: undefined, onStuck: undefined, blocks: undefined, interruption: undefined });
     stopTracking();
   };
 }

@@ -3,7 +3,7 @@
  * its leadership. The new code then waits for its own process, and this file reports that.
  */
 import { backgroundTimeout } from '../../base/process-hold.js';
-import { diagnosticsOf, drainOf, internalsOf } from './lasting.js';
+import { diagnosticsOf, drainOf, internalsOf } from './internals-of.js';
 
 interface Run {
   readonly owner: object;

@@ -1,9 +1,8 @@
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
-import { closedError } from '../../engine/work/drain.js';
-import { beginTask, inTask } from '../../engine/work/tasks.js';
+import { Work } from '../../engine/work/work.js';
 import { RELEASED, SessionHolding } from './holding.js';
-import { drainOf } from './lasting.js';
+import { drainOf } from './internals-of.js';
 import type { OnLoss } from './removal.js';
 
 it('what goes with its session was not taken away by somebody, whichever is heard of first', async () => {
@@ -31,7 +30,6 @@ function hold() {
   onTestFinished(() => void vi.useRealTimers());
   const [expiry, stop] = [new AbortController(), new AbortController()];
   const session = {
-    drain: drainOf({}),
     isOverdue: false,
     get signal(): AbortSignal {
       if (this.isOverdue) expiry.abort();
@@ -63,11 +61,10 @@ describe.each<[string, (held: ReturnType<typeof hold>) => unknown]>([
     expect([signal.aborted, after.holding.signal.aborted]).toEqual([true, true]);
   });
 
-  it('fails even a function that never took the signal', () => {
+  it('fails even a function that never took the signal', async () => {
     const held = hold();
-    held.holding.createTask({ name: 'A task' });
-    lose(held);
-    expect(held.holding.finishTask()?.reason).toBeDefined();
+    const work = new Work(drainOf(held.session), { name: 'A task' }, held.holding);
+    expect(await work.call(() => lose(held))).toMatchObject({ kind: 'interrupted' });
   });
 });
 
@@ -93,27 +90,4 @@ it('a release aborts the signal before it deletes the znode', async () => {
   giveBack.mockImplementation(() => Promise.resolve(expect(holding.signal.reason).toBe(RELEASED)));
   await holding[Symbol.asyncDispose]();
   expect(giveBack).toHaveBeenCalledOnce();
-});
-
-it.each([true, false])('a shutdown fails a function only if it took the signal: %s', (hasTaken) => {
-  const { holding, stop } = hold();
-  onTestFinished(beginTask(holding.createTask({ name: 'A task' })));
-  if (hasTaken) void holding.signal;
-  stop.abort(closedError());
-  expect(holding.finishTask() !== undefined).toBe(hasTaken);
-});
-
-it.each([true, false])('a function inside an interrupted one fails only if it is a job: %s', async (isJob) => {
-  const { holding, session } = hold();
-  const outer = { name: 'The outer task', interruption: { reason: closedError() } };
-  onTestFinished(beginTask(outer));
-  holding.createTask({ name: 'A task', isJob });
-  await session.drain.close();
-  expect(inTask(outer, () => holding.finishTask()) !== undefined).toBe(isJob);
-});
-
-it('a task cannot be created after the signal was taken, because it could miss the abort', () => {
-  const { holding } = hold();
-  void holding.signal;
-  expect(() => holding.createTask({ name: 'A task' })).toThrow('before its task');
 });

@@ -1,10 +1,9 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import { callerInterruption } from '../../engine/work/drain.js';
 import { SignalUse } from '../../engine/work/signal-use.js';
-import type { Task } from '../../engine/work/tasks.js';
+import { withSignal, type Ownership } from '../../engine/work/work.js';
 import type { OnLoss } from './removal.js';
-import { drainOf } from './lasting.js';
+import { drainOf } from './internals-of.js';
 
 /** Options that limit the wait for a lock, a permit or a leadership. */
 export interface AcquireOptions {
@@ -52,13 +51,14 @@ export interface Holding extends AsyncDisposable {
 const FOLLOW_AFTER_MS = 25;
 
 /** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
-export class SessionHolding implements Holding {
+export class SessionHolding implements Holding, Ownership {
+  /** For the holder of a handle. A function gets its signal from its `Work` instead. */
+  declare readonly signal: AbortSignal;
   readonly token: bigint;
   readonly #session: Session;
   readonly #giveBack: () => Promise<void>;
   /** Asks the holder to stop because the client is closing. Ownership continues meanwhile. */
   readonly #stop: AbortSignal;
-  #task: Task | undefined;
   #use: SignalUse | undefined;
   #leaveStop: (() => void) | undefined;
   #onEnd: ((reason: unknown) => void) | undefined;
@@ -86,12 +86,12 @@ export class SessionHolding implements Holding {
     this.#session = session;
     this.#giveBack = giveBack;
     this.#stop = stop;
+    withSignal(this, () => this.#take());
     if (follow !== undefined) this.#followLater(follow);
   }
 
-  get signal(): AbortSignal {
-    this.#use ??= new SignalUse(this.untrackedSignal, { owner: this.#task, check: () => this.untrackedSignal });
-    return this.#use.take();
+  get stopWithinMs(): number {
+    return this.#session.timeoutMs;
   }
 
   /** The signal for zkl's own use, which does not count as taken by the application. */
@@ -111,28 +111,10 @@ export class SessionHolding implements Holding {
     return this.#controller.signal;
   }
 
-  /** Why a holding has ended, if it has. A closing client aborts the signal before the end. */
-  static endOf(holding: Pick<Holding, 'signal'>): { readonly reason: unknown } | undefined {
-    if (!(#ended in holding)) return holding.signal.aborted ? holding.signal : undefined;
-    void holding.untrackedSignal;
-    return holding.#ended;
-  }
-
-  /** Creates the task of the function that runs under this holding. */
-  createTask(description: Omit<Task, 'stop'>): Task {
-    // The first use of the signal fixes which task its abort interrupts.
-    if (this.#use !== undefined) throw new Error('The signal was taken before its task was created');
-    const stop = { signal: this.untrackedSignal, withinMs: this.#session.timeoutMs };
-    return (this.#task = { ...description, stop });
-  }
-
-  /** Call this when that function has finished. Returns why its work may be incomplete, if so. */
-  finishTask(): { readonly reason: unknown } | undefined {
-    const own = SessionHolding.endOf(this) ?? this.#task?.interruption;
-    this.#use?.finish();
-    // A job may have learned of the shutdown through a variable of an outer function. Repeating a
-    // finished job is allowed, but recording an unfinished one would lose it.
-    return own ?? (this.#task?.isJob === true ? callerInterruption(drainOf(this.#session)) : undefined);
+  /** Why the holding has ended, if it has. A closing client aborts the signal before the end. */
+  get ended(): { readonly reason: unknown } | undefined {
+    void this.untrackedSignal;
+    return this.#ended;
   }
 
   /** Sets the function that is called when ownership ends. */
@@ -149,6 +131,11 @@ export class SessionHolding implements Holding {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
+  }
+
+  #take(): AbortSignal {
+    this.#use ??= new SignalUse(this.untrackedSignal, { check: () => this.untrackedSignal });
+    return this.#use.take();
   }
 
   #followLater(follow: (callback: OnLoss) => () => void): void {

@@ -5,35 +5,10 @@ import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
-import type { ZklSession } from '../../client/session/zkl-session.js';
-import { Diagnostics } from '../../engine/shared/diagnostics.js';
-import { Drain } from '../../engine/work/drain.js';
-import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.js';
+import { diagnosticsOf, drainOf, openSessionOf } from './internals-of.js';
 
 /** The delay between failed attempts, in milliseconds. */
 const PAUSE_MS = 250;
-
-/** The members for recipes of a client or session. An application's wrapper may lack them. */
-export function internalsOf(
-  calls: object,
-): Partial<
-  Pick<
-    ZklSession,
-    'observer' | 'diagnostics' | 'stalledBy' | 'setIdle' | 'drain' | 'refresh' | 'namespace' | 'clientName'
-  >
-> {
-  return calls;
-}
-
-/** The reports of a client or session. A wrapper that hides them reports to the console. */
-export function diagnosticsOf(calls: object): Diagnostics {
-  return internalsOf(calls).diagnostics ?? new Diagnostics(console, TIMEOUT_MS_DEFAULT, undefined);
-}
-
-/** The drain of a client or session. A wrapper that hides it gets one that never closes. */
-export function drainOf(calls: object): Drain {
-  return internalsOf(calls).drain ?? new Drain(diagnosticsOf(calls));
-}
 
 /**
  * Returns the function that a retry loop awaits after each error. It waits before the next attempt,
@@ -44,9 +19,9 @@ export function retryPause(
   signal: AbortSignal | undefined,
   { waitsFromStart = false }: { waitsFromStart?: boolean } = {},
 ): (error: unknown) => Promise<void> {
-  const report = internalsOf(calls).diagnostics?.trackRetries(waitsFromStart);
+  const report = diagnosticsOf(calls).trackRetries(waitsFromStart);
   return (error) => {
-    report?.(error);
+    report(error);
     return pause(signal);
   };
 }
@@ -63,11 +38,13 @@ export function isPassing(error: unknown): boolean {
  * @throws `ABORTED` if the signal is aborted, `CLIENT_CLOSED`, and any other non-transient error.
  */
 export async function openPatiently(client: Pick<Client, 'session'>, options: SessionOptions): Promise<Session> {
-  const pauseAfter = retryPause(client, options.signal, { waitsFromStart: true });
+  let pauseAfter: ReturnType<typeof retryPause> | undefined;
   for (;;) {
     const isLast = drainOf(client).isOverdue;
+    const opening = openSessionOf(client, options);
+    pauseAfter ??= retryPause(client, options.signal, { waitsFromStart: true });
     try {
-      return await client.session(options);
+      return await opening;
     } catch (error) {
       if (isLast || options.signal?.aborted === true || !isPassing(error)) throw error;
       await pauseAfter(error);

@@ -2,7 +2,8 @@ import type { Calls } from '../../client/api/calls.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Session } from '../../client/api/session.js';
-import { diagnosticsOf, pause } from './lasting.js';
+import { diagnosticsOf } from './internals-of.js';
+import { pause } from './lasting.js';
 
 /**
  * The longest possible deadline, for operations whose outcome must not stay unknown. They are

@@ -3,7 +3,8 @@ import { joinSignals } from '../../base/signals/join-signals.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { trackRun } from './duplicate-runs.js';
-import { drainOf, openPatiently } from './lasting.js';
+import { drainOf } from './internals-of.js';
+import { openPatiently } from './lasting.js';
 
 /** How long to wait for a session to close. If closing takes longer, it is left to expire. */
 const CLOSE_MS = 1_000;
@@ -28,14 +29,13 @@ export async function* renewedSessions(
   timeoutMs: number | undefined,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<RenewedSession, void, undefined> {
-  const drain = drainOf(client);
-  const shutdown = drain.workSignal();
+  const shutdown = drainOf(client).workSignal();
   using opening = joinSignals([signal, shutdown]);
   const finishRun = trackRun(client, path);
   try {
     while (!opening.signal.aborted) {
       const session = await openPatiently(client, { timeoutMs, signal: opening.signal });
-      // The session knows the drain even if the application has wrapped its client.
+      // The drain behind a wrapper was not known before its first session.
       using stop = joinSignals([opening.signal, drainOf(session).workSignal()]);
       try {
         if (!stop.signal.aborted) yield { session, stop: stop.signal };
@@ -45,10 +45,10 @@ export async function* renewedSessions(
       if (stop.signal.aborted) break;
     }
   } catch (error) {
-    if (!opening.signal.aborted && !drain.isOverdue && !isZklError(error, 'CLIENT_CLOSED')) throw error;
+    if (!opening.signal.aborted && !drainOf(client).isOverdue && !isZklError(error, 'CLIENT_CLOSED')) throw error;
   } finally {
     finishRun();
   }
   // The recipe finishes without an error, so a function around it cannot tell that it was stopped.
-  if (signal?.aborted !== true) drain.interruptCallers();
+  if (signal?.aborted !== true) drainOf(client).interruptCallers();
 }

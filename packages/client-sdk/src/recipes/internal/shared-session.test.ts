@@ -1,5 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
+import { INTERNALS } from '../../client/internals.js';
+import { fakeInternals } from '../../testing/fake-internals.js';
 import { giveBack } from './own-znode.js';
 import { SessionUse } from './shared-session.js';
 
@@ -9,12 +11,14 @@ afterEach(() => void vi.useRealTimers());
 function setUp() {
   const { signal } = new AbortController();
   const close = vi.fn<Session['close']>().mockResolvedValue();
+  const setIdle = vi.fn<(isIdle: boolean) => void>();
   const session = {
     signal,
     close,
     remainingMs: 10_000,
     timeoutMs: 10_000,
-    setIdle: vi.fn<(isIdle: boolean) => void>(),
+    setIdle,
+    [INTERNALS]: fakeInternals({ session: { setIdle, refresh: () => undefined, awaitTurn: () => undefined } }),
   };
   const client = { session: () => Promise.resolve(session as unknown as Session) };
   const useOnce = async (): Promise<void> => {
@@ -59,7 +63,7 @@ it('closes the session soon after a refused release, which frees the lock', asyn
   const transaction = (): never => {
     throw new Error('refused');
   };
-  Object.assign(session, { transaction, diagnostics: { report: () => undefined } });
+  Object.assign(session, { transaction });
   const use = new SessionUse(client, '/lock');
   const releasing = use.retry(session.signal, (open) => giveBack(open, { path: '/lock/lock-1', czxid: 1n }));
   await expect(releasing).rejects.toThrow('refused');

@@ -1,9 +1,10 @@
 import { SESSION_TIMEOUT_MS_MAX } from '@zkl/wire';
 import { flag, wholeNumber } from '../../base/options/validate.js';
-import type { Drain } from '../../engine/work/drain.js';
+import { INTERNALS, type Internals } from '../../client/internals.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
-import { drainOf, internalsOf, isPassing, openPatiently, retryPause } from './lasting.js';
+import { drainOf, internalsOf } from './internals-of.js';
+import { isPassing, openPatiently, retryPause } from './lasting.js';
 import type { SessionHolding } from './holding.js';
 import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
@@ -60,10 +61,10 @@ class SharedSession {
 
   #rest(): void {
     if (this.#session === undefined) return this.#onUnused();
-    const session = internalsOf(this.#open ?? {});
-    session.setIdle?.(true);
+    const session = this.#open && internalsOf(this.#open).session;
+    session?.setIdle(true);
     const mayHoldLock = this.#open !== undefined && sessionsWithFailedRelease.has(this.#open);
-    this.#idle = backgroundTimeout(this.#close, session.setIdle && !mayHoldLock ? IDLE_MS : SHORT_IDLE_MS);
+    this.#idle = backgroundTimeout(this.#close, session && !mayHoldLock ? IDLE_MS : SHORT_IDLE_MS);
     // Browsers and simulated processes have neither such timers nor this event.
     if ((this.#idle as { hasRef?: () => boolean }).hasRef?.() !== false) return;
     if (idle.add(this.#close).size === 1) globalThis.process?.on('beforeExit', closeIdle);
@@ -71,7 +72,7 @@ class SharedSession {
 
   #wake(): void {
     clearTimeout(this.#idle);
-    internalsOf(this.#open ?? {}).setIdle?.(false);
+    if (this.#open !== undefined) internalsOf(this.#open).session?.setIdle(false);
     if (idle.delete(this.#close) && idle.size === 0) globalThis.process?.off('beforeExit', closeIdle);
   }
 
@@ -129,7 +130,7 @@ function sharedSessionOf(client: Pick<Client, 'session'>, terms: SessionTerms): 
  * the signal is aborted or the session ends meanwhile.
  */
 export async function refreshFor(held: SessionHolding, session: Session, signal: AbortSignal): Promise<void> {
-  const refreshing = internalsOf(session).refresh?.();
+  const refreshing = internalsOf(session).session?.refresh();
   if (refreshing === undefined) return;
   try {
     await untilAborted(refreshing, signal);
@@ -159,9 +160,12 @@ export class SessionUse {
     };
   }
 
-  /** For `limitOf`. */
-  get drain(): Drain {
-    return drainOf(this.#client);
+  /** For `limitOf`, which reports why the session makes no progress or cannot be opened. */
+  get [INTERNALS](): Internals {
+    return {
+      ...internalsOf(this.#client),
+      stalledBy: (lateMs) => internalsOf(this.#session ?? this.#client).stalledBy(lateMs),
+    };
   }
 
   /** The session of the latest attempt. */
@@ -177,7 +181,7 @@ export class SessionUse {
       this.#session = undefined;
       const session = (this.#session = await this.#open(signal));
       // The heartbeat travels beside the request for the lock, so `refreshFor` rarely has to wait.
-      void internalsOf(session).refresh?.();
+      void internalsOf(session).session?.refresh();
       try {
         return await attempt(session);
       } catch (error) {
@@ -194,13 +198,9 @@ export class SessionUse {
       return await untilAborted(this.#shared.open(), signal);
     } catch (error) {
       // A function that takes one lock after another must not wait out the timeout for each.
-      if (this.drain.isOverdue && isPassing(error)) this.drain.refuseLocks();
+      const drain = drainOf(this.#client);
+      if (drain.isOverdue && isPassing(error)) drain.refuseLocks();
       throw error;
     }
-  }
-
-  /** Why the session makes no progress, or why it cannot be opened: see `limitOf`. */
-  stalledBy(lateMs: number): unknown {
-    return internalsOf(this.#session ?? this.#client).stalledBy?.(lateMs);
   }
 }

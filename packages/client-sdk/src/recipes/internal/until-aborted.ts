@@ -4,7 +4,7 @@ import { badArguments, show } from '../../base/options/validate.js';
 import { JoinedSignal, dispose } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import type { Watch, WatchEvent } from '../../base/api/watch.js';
-import { drainOf, internalsOf } from './lasting.js';
+import { drainOf, internalsOf } from './internals-of.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { closedError, type Wait } from '../../engine/work/drain.js';
 
@@ -59,7 +59,7 @@ export function limitOf(call: string, path: string, options: CallOptions, via: o
   let timeout: DOMException | undefined;
   const joined = new JoinedSignal([signal, wait.signal], timeoutMs, () => {
     // A request that is merely on its way when a short wait ends is not the cluster's fault.
-    const cause = internalsOf(via).stalledBy?.(Math.min(500, Math.max(100, timeoutMs / 2)));
+    const cause = internalsOf(via).stalledBy(Math.min(500, Math.max(100, timeoutMs / 2)));
     const why = cause instanceof Error ? `, because the cluster did not serve the request. ${cause.message}` : '';
     timeout = waitTimeout(`Timed out after ${timeoutMs} ms while waiting for ${path}${why}`, path);
     return cause === undefined ? timeout : Object.assign(timeout, { cause });

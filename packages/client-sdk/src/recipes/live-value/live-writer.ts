@@ -11,7 +11,7 @@ import type { UpdateResult } from '../../client/typed-znode/typed-node.js';
 import { sharedDeadline, updateZnode } from '../../client/typed-znode/update-znode.js';
 import { differences, isEqualAt } from '../../client/typed-znode/value-shape.js';
 import { TIMEOUT_MS_MAX } from '../../engine/shared/resolve-options.js';
-import { diagnosticsOf } from '../internal/lasting.js';
+import { diagnosticsOf } from '../internal/internals-of.js';
 import { deepCopy, type ProtectedValue } from './protected-value.js';
 
 /** What a live value showed when `set` was called. */

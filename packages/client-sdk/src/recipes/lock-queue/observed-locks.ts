@@ -1,6 +1,6 @@
 import type { Session } from '../../client/api/session.js';
 import { RELEASED, type SessionHolding } from '../internal/holding.js';
-import { internalsOf } from '../internal/lasting.js';
+import { internalsOf } from '../internal/internals-of.js';
 
 /** Reports the wait for a lock to the client's telemetry, if it has any. */
 export function observedWait<T>(session: Session, path: string, acquired: Promise<T>): Promise<T> {
@@ -14,11 +14,11 @@ export function observedWait<T>(session: Session, path: string, acquired: Promis
 export function observedHolding(session: Session, path: string, holding: SessionHolding): SessionHolding {
   const { observer, diagnostics } = internalsOf(session);
   const onEnd = observer?.onLockHeld(path, holding.token);
-  if (onEnd === undefined && diagnostics?.hasLogger !== true) return holding;
+  if (onEnd === undefined && !diagnostics.hasLogger) return holding;
   holding.onEnd((err) => {
     const isLost = err !== RELEASED && session.state !== 'closed';
     onEnd?.(isLost);
-    if (isLost) diagnostics?.log({ event: 'lock_lost', path, err }, `The lock ${path} was lost`);
+    if (isLost) diagnostics.log({ event: 'lock_lost', path, err }, `The lock ${path} was lost`);
   });
   return holding;
 }

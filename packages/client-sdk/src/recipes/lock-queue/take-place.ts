@@ -1,6 +1,7 @@
 import type { Session } from '../../client/api/session.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError } from '../../base/api/zkl-error.js';
+import { internalsOf } from '../internal/internals-of.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import { explainMissing, foldersAbove, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { parseEntryName } from '@zkl/wire/internal';
@@ -81,7 +82,8 @@ export async function takePlace(
       const isThere = seen === undefined ? isRecent || isParentRequired : seen.parent !== undefined;
       const joined = joining(session, terms, isThere ? undefined : missing, seen).commit(PATIENTLY);
       // Asking is wasted on a free lock, so a session that finds its locks free does not ask.
-      const turn = mayAwaitTurn && (!known.wasFree || busy.has(folder)) ? awaitTurn(session) : undefined;
+      const turn =
+        mayAwaitTurn && (!known.wasFree || busy.has(folder)) ? internalsOf(session).session?.awaitTurn() : undefined;
       const result = await joined;
       if (seen !== undefined && result.branch === 'else') return undefined;
       for (const each of [parents, folders, busy]) if (each.size === KNOWN_MAX) each.clear();
@@ -105,11 +107,6 @@ export async function takePlace(
       missing = await missingAbove(session, folder);
     }
   }
-}
-
-/** The method is not part of `Session`, so a session that an application wraps may lack it. */
-function awaitTurn(session: Session): Turn | undefined {
-  return (session as { awaitTurn?: () => Turn | undefined }).awaitTurn?.();
 }
 
 /**

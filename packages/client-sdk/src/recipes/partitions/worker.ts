@@ -5,13 +5,13 @@ import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { Contender } from '../lock-queue/contender.js';
 import type { SessionHolding } from '../internal/holding.js';
-import { diagnosticsOf, drainOf, isPassing, pause } from '../internal/lasting.js';
+import { diagnosticsOf, drainOf } from '../internal/internals-of.js';
+import { isPassing, pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
 import { Removal } from '../internal/removal.js';
 import { coordinate } from './coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX } from './records.js';
-import { isAbortError, SignalUse } from '../../engine/work/signal-use.js';
-import type { Task } from '../../engine/work/tasks.js';
+import { Work, type Ownership } from '../../engine/work/work.js';
 
 /**
  * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
@@ -196,29 +196,28 @@ export class PartitionWorker<P> {
       return signal;
     };
     if (checked().aborted) return;
-    const task: Task = {
-      name: `The handler of partition ${String(partition)} of ${path}`,
-      path,
-      stop: { signal, withinMs: this.#session.timeoutMs },
-      onStuck: onError && ((error) => this.#report(error, partition)),
+    const ownership: Ownership = {
+      get untrackedSignal() {
+        return checked();
+      },
+      get ended() {
+        return checked().aborted ? { reason: signal.reason as unknown } : undefined;
+      },
+      stopWithinMs: holding.stopWithinMs,
+      outlivesFunction: true,
     };
+    const name = `The handler of partition ${String(partition)} of ${path}`;
+    const onStuck = onError && ((error: DOMException) => this.#report(error, partition));
+    const work = new Work(drainOf(this.#session), { name, path, onStuck }, ownership);
     const startedAtMs = performance.now();
-    let use: SignalUse | undefined;
-    try {
-      const owned = {
-        partition,
-        token: holding.token,
-        get signal() {
-          return (use ??= new SignalUse(signal, { owner: task, check: checked })).take();
-        },
-      };
-      await drainOf(this.#session).run(task, () => handler(owned));
-      await new Promise<void>((resolve) => void onAbort(signal, resolve));
-    } catch (error) {
-      if (!checked().aborted && onError === undefined) throw error;
-      if (!signal.aborted || !isAbortError(error, signal.reason)) this.#report(error, partition);
-      if (!signal.aborted) void this.#countFailure(String(partition), startedAtMs);
-    }
+    const outcome = await work
+      .run(() => work.call(() => handler(work.argument({ partition, token: holding.token }))))
+      .catch((error: unknown) => ({ kind: 'failed', error }) as const);
+    if (!('error' in outcome)) return new Promise((resolve) => void onAbort(signal, resolve));
+    const isRevoked = checked().aborted;
+    if (!isRevoked && onError === undefined) throw outcome.error;
+    if (!isRevoked || outcome.kind === 'failed') this.#report(outcome.error, partition);
+    if (!isRevoked) void this.#countFailure(String(partition), startedAtMs);
   }
 
   #record(): string {

@@ -1,6 +1,8 @@
 import { once } from 'node:events';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
+import { INTERNALS } from '../../client/internals.js';
+import { fakeInternals } from '../../testing/fake-internals.js';
 import { SessionHolding } from '../internal/holding.js';
 import type { ScheduledRun } from '../schedule.js';
 import { Attempt } from './attempt.js';
@@ -30,7 +32,7 @@ async function attempt(job: (run: ScheduledRun) => unknown, { isCommitted = true
     steps.push(name);
     return Promise.resolve(result);
   };
-  const session = { signal: expiry.signal, timeoutMs: 10_000, diagnostics: { report: vi.fn() } } as unknown as Session;
+  const session = { signal: expiry.signal, timeoutMs: 10_000, [INTERNALS]: fakeInternals() } as unknown as Session;
   const release = (): Promise<void> => step('release', undefined);
   const turn = {
     session,

@@ -4,10 +4,10 @@ import { backgroundTimeout } from '../../base/process-hold.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { closedError } from '../../engine/work/drain.js';
-import { isAbortError } from '../../engine/work/signal-use.js';
 import type { Task } from '../../engine/work/tasks.js';
+import { Work } from '../../engine/work/work.js';
 import type { SessionHolding } from '../internal/holding.js';
-import { diagnosticsOf, drainOf, internalsOf } from '../internal/lasting.js';
+import { diagnosticsOf, drainOf, internalsOf } from '../internal/internals-of.js';
 import type { JobRecord } from './job-record.js';
 import { endAttempt, lastSuccessBefore, startAttempt, type Result } from './plan.js';
 import type { JobSettings } from './settings.js';
@@ -21,6 +21,7 @@ export class Attempt {
   readonly #stopping: AbortSignal;
   readonly #abort = new AbortController();
   readonly #held: SessionHolding;
+  readonly #work: Work;
 
   /** @param stopping - Aborted when the application closes the job or its client. */
   constructor(turn: Turn, settings: JobSettings, stopping: AbortSignal) {
@@ -28,13 +29,15 @@ export class Attempt {
     this.#settings = settings;
     this.#stopping = stopping;
     this.#held = turn.entry.hold(this.#abort.signal);
-    this.task = this.#held.createTask({ name: `The job ${settings.name}`, path: settings.path, isJob: true });
+    const job = { name: `The job ${settings.name}`, path: settings.path, isJob: true };
+    this.#work = new Work(drainOf(turn.session), job, this.#held);
+    this.task = this.#work.task;
   }
 
   /** Runs `planned.current` unless the job has changed since the reading, and ends the turn. */
   async run(reading: Reading, planned: JobRecord): Promise<void> {
     try {
-      await drainOf(this.#turn.session).run(this.task, () => this.#run(reading, planned));
+      await this.#work.run(() => this.#run(reading, planned));
     } finally {
       this.#held.release().catch(() => undefined);
     }
@@ -45,13 +48,13 @@ export class Attempt {
     const { nowMs } = reading;
     const timeoutAt = timeoutMs === Infinity ? undefined : nowMs + timeoutMs;
     const record = startAttempt(planned, { instance, token: String(this.#held.token), startedAt: nowMs, timeoutAt });
-    const refreshing = internalsOf(this.#turn.session).refresh?.();
+    const refreshing = internalsOf(this.#turn.session).session?.refresh();
     if (!(await this.#turn.commit(reading, record))) return;
     await refreshing;
     const startMs = performance.now();
     const result = await this.#resultOf(record);
     const durationMs = Math.round(performance.now() - startMs);
-    this.task.stuckMessage = `${this.task.name} has returned, but zkl has not confirmed the record of its result, so it may run again. Check that a majority of the servers is reachable`;
+    this.#work.awaitRecord('result');
     try {
       await this.#turn.save(endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs));
     } catch (err) {
@@ -111,27 +114,18 @@ export class Attempt {
 
   /** Rejects unless the function has succeeded. */
   async #call(record: JobRecord): Promise<void> {
-    const held = this.#held;
     const { fn } = this.#settings;
     const { scheduledAt, attempts } = record.current!;
     const lastSuccessAt = lastSuccessBefore(record, scheduledAt);
-    try {
-      await fn({
-        scheduledAt: new Date(scheduledAt),
-        lastSuccessAt: lastSuccessAt === undefined ? undefined : new Date(lastSuccessAt),
-        attempt: attempts,
-        token: held.token,
-        get signal() {
-          return held.signal;
-        },
-      });
-    } catch (error) {
-      // "The operation was aborted" would hide the reason from the record.
-      const interruption = held.finishTask();
-      if (interruption === undefined || !isAbortError(error, interruption.reason)) throw error;
-    }
-    const interruption = held.finishTask();
-    if (interruption !== undefined) throw interruption.reason;
+    const run = this.#work.argument({
+      scheduledAt: new Date(scheduledAt),
+      lastSuccessAt: lastSuccessAt === undefined ? undefined : new Date(lastSuccessAt),
+      attempt: attempts,
+      token: this.#held.token,
+    });
+    const outcome = await this.#work.call(() => fn(run));
+    // "The operation was aborted" would hide the reason from the record.
+    if (outcome.kind !== 'succeeded') throw outcome.kind === 'failed' ? outcome.error : outcome.reason;
   }
 }
 

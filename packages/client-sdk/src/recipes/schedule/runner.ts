@@ -7,7 +7,8 @@ import type { Session } from '../../client/api/session.js';
 import { closedError } from '../../engine/work/drain.js';
 import { enclosingTasks, outsideTasks, type Task } from '../../engine/work/tasks.js';
 import { Contender, lostError } from '../lock-queue/contender.js';
-import { diagnosticsOf, drainOf, pause } from '../internal/lasting.js';
+import { diagnosticsOf, untilClosing } from '../internal/internals-of.js';
+import { pause } from '../internal/lasting.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { SessionUse } from '../internal/shared-session.js';
 import { untilAborted } from '../internal/until-aborted.js';
@@ -63,8 +64,7 @@ export class Runner {
   }
 
   async #run(): Promise<void> {
-    using stopping = joinSignals([this.#closing.signal, drainOf(this.#client).closing]);
-    const { signal } = stopping;
+    const signal = untilClosing(this.#client, this.#closing.signal);
     const use = new SessionUse(this.#client, this.#settings.path, this.#settings);
     while (!signal.aborted) {
       try {
