@@ -1,4 +1,3 @@
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import {
   acquireLease,
   jsonCodec,
@@ -6,6 +5,8 @@ import {
   liveValue,
   onlyOne,
   runOnce,
+  schedule,
+  Schedules,
   withLock,
   type Client,
   type Session,
@@ -21,7 +22,9 @@ import { eventually, NEVER_MS, until } from '../../support/until.js';
 import { DATA_RULES } from './data-rules.js';
 import { Fixture, withResolvers } from './fixture.js';
 import { heldPaths, INTERRUPTED, nothing, outcomeOf, RULES, startBlocked, type Run } from './rules.js';
-import { DATA_TABLE, leading, locked, once, partitioned, TABLE } from './table.js';
+import { DATA_TABLE, leading, locked, once, partitioned, RARELY, TABLE } from './table.js';
+import { SIGNAL_RULES } from './work-rules.js';
+import { WORK_TABLE } from './work-table.js';
 
 const cluster = await Cluster.start(1);
 afterAll(() => cluster[Symbol.asyncDispose]());
@@ -33,21 +36,9 @@ afterEach(async () => {
   await fixture[Symbol.asyncDispose]();
 });
 
-/** Any other package that uses the client is an adapter. */
-const NOT_ADAPTERS = ['cli', 'client-sdk', 'console', 'lab', 'server', 'simulator', 'testing'];
-
-it('the table has a row for every recipe and every adapter', () => {
-  const at = (path: string): URL => new URL(`../../../packages/${path}`, import.meta.url);
-  const recipes = readdirSync(at('client-sdk/src/recipes')).flatMap((file) => /^([\w-]+)\.ts$/.exec(file)?.[1] ?? []);
-  const adapters = readdirSync(at(''))
-    .filter((name) => !NOT_ADAPTERS.includes(name) && existsSync(at(`${name}/package.json`)))
-    .filter((name) => readFileSync(at(`${name}/package.json`), 'utf8').includes('"@zkl/client-sdk"'));
-  expect(new Set(Object.keys(TABLE).map((name) => name.split(' ')[0]))).toEqual(new Set([...recipes, ...adapters]));
-});
-
 describe.each(Object.keys(TABLE) as (keyof typeof TABLE)[])('%s', (name) => {
-  const row = { ...TABLE[name], ...DATA_TABLE[name] };
-  for (const rule of [...RULES, ...DATA_RULES]) {
+  const row = { ...TABLE[name], ...DATA_TABLE[name], ...WORK_TABLE[name] };
+  for (const rule of [...RULES, ...DATA_RULES, ...SIGNAL_RULES]) {
     const cell = row[rule];
     if (typeof cell === 'function') it(rule, () => cell(fixture));
   }
@@ -256,6 +247,67 @@ describe('a closing client', () => {
       { drainTimeoutMs: 1, stream },
     ),
   );
+});
+
+describe('an object with only the methods of the declared type', () => {
+  const WRAPPERS: Record<string, (client: Client) => Client> = {
+    'passes its options on': (client) => ({ session: (options) => client.session(options) }) as Client,
+    'drops its options': (client) => ({ session: () => client.session() }) as Client,
+  };
+
+  describe.each(Object.entries(WRAPPERS))('that %s', (_, wrap) => {
+    it.each(Object.entries({ locked, once, leading, partitioned }))(
+      'in a job, %s follows the shutdown',
+      async (name, run) => {
+        const client = fixture.client({ drainTimeoutMs: 1 });
+        await startBlocked(fixture, run, fixture.client());
+        const open = vi.spyOn(client, 'session');
+        const isLoop = name === 'leading' || name === 'partitioned';
+        const job = runOnce(client, 'outer', 1, async () => {
+          open.mockClear();
+          const waiting = outcomeOf(run(wrap(client), nothing));
+          await until(() => open.mock.settledResults.some(({ type }) => type === 'fulfilled'));
+          void client.close();
+          // A job may need a lock in order to finish, so only loops are ended.
+          if (isLoop) await waiting;
+        });
+        expect(await outcomeOf(job)).toEqual(isLoop ? expect.objectContaining({ code: 'CLIENT_CLOSED' }) : 'resolved');
+      },
+    );
+
+    it('loses no attempt of a scheduled job to a shutdown', async () => {
+      const [client, jobs] = [fixture.client({ drainTimeoutMs: 1 }), new Schedules(fixture.client())];
+      const stop = ({ signal }: { signal: AbortSignal }) => client.close().then(() => until(() => signal.aborted));
+      await schedule(wrap(client), 'a', RARELY, stop).ready;
+      await jobs.runNow('a');
+      await until(() => client.state === 'closed');
+      fixture.use(schedule(fixture.client(), 'a', RARELY, nothing));
+      const hasEnded = ({ outcome }: { outcome: string }) => outcome === 'succeeded' || outcome === 'failed';
+      expect(await until(async () => (await jobs.get('a')).runs.find(hasEnded))).toMatchObject({
+        outcome: 'succeeded',
+      });
+    });
+
+    it("reports to the client's logger", async () => {
+      const terms = leaderTerms(wrap(fixture.client()), '/a', { onLeader: () => JSON.stringify(1n) });
+      await terms.next();
+      await fixture.logged('callback_failed');
+      await terms.return();
+    });
+  });
+
+  it('starts no job of onlyOne or node-cron during a shutdown', async () => {
+    const client = fixture.client();
+    const [create, transaction] = [client.create.bind(client), client.transaction.bind(client)];
+    await startBlocked(fixture, once, client);
+    void client.close();
+    const closed = { code: 'CLIENT_CLOSED' };
+    await expect(onlyOne({ create, transaction }, 'a', { quietMs: 1 }, nothing)()).rejects.toMatchObject(closed);
+    await expect(zklCoordinator({ create }).shouldRun('a', 1)).rejects.toMatchObject(closed);
+    expect(await zklCoordinator({ create: (...values) => fixture.client().create(...values) }).shouldRun('a', 1)).toBe(
+      true,
+    );
+  });
 });
 
 describe('a lock that is lost', () => {

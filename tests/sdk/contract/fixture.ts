@@ -30,12 +30,12 @@ export class Fixture extends Cleanup {
   }
 
   /** By default no timeout passes, so a test that wrongly waits for one fails. */
-  client(options: Partial<NodeClientOptions> = {}): Client {
+  client(options: Partial<NodeClientOptions> = {}, below = ''): Client {
     const write = (fields: ClientLogFields, message: string): void => void this.lines.push({ ...fields, message });
     return this.use(
       createClient({
         endpoints: this.#endpoints,
-        chroot: this.#chroot,
+        chroot: this.#chroot + below,
         discover: false,
         timeoutMs: PATIENCE_MS,
         sessionTimeoutMs: 2 * PATIENCE_MS,

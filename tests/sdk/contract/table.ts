@@ -1,6 +1,4 @@
 /** Every recipe and adapter against every rule. A row's name starts with its file or package. */
-import { Module } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
 import {
   acquireLease,
   jsonCodec,
@@ -30,7 +28,7 @@ import { PersistentEphemeral } from '@zkl/client-sdk/recipes/persistent-ephemera
 import { Queue } from '@zkl/client-sdk/recipes/queue';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
-import { currentLock, Locked, OnlyOne, WhileLeading, ZklModule } from '@zkl/nestjs';
+import { ClusterHealth, currentLock, Locked, OnlyOne, WhileLeading } from '@zkl/nestjs';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { Redlock as Redlock4 } from '@zkl/redlock/v4';
@@ -51,6 +49,7 @@ import {
   type DataRow,
 } from './data-rules.js';
 import { withResolvers } from './fixture.js';
+import { startNest } from './nest.js';
 import {
   followsZnodes,
   INTERRUPTED,
@@ -80,7 +79,7 @@ export const partitioned: Run = (client, fn) => {
   return withPartitions(client, '/a', 1, ({ signal }) => fn(signal).then(() => stop.abort()), options);
 };
 
-const RARELY = { cron: '0 0 29 2 *', attempts: 1 };
+export const RARELY = { cron: '0 0 29 2 *', attempts: 1 };
 const scheduled: Run = async (client, fn) => {
   const started = withResolvers<void>();
   let result: Promise<void> | undefined;
@@ -101,22 +100,8 @@ async function inNest(
   method: (signal?: AbortSignal) => unknown,
   use: (call: () => unknown) => unknown = (call) => call(),
 ): Promise<void> {
-  class Provider {
-    run(signal?: AbortSignal): unknown {
-      return method(signal);
-    }
-  }
-  const descriptor = Object.getOwnPropertyDescriptor(Provider.prototype, 'run')!;
-  decorator(Provider.prototype, 'run', descriptor);
-  Object.defineProperty(Provider.prototype, 'run', descriptor);
-  // Nest creates a module's class like a provider.
-  Module({ imports: [ZklModule.forRoot({ client })] })(Provider);
-  const app = await NestFactory.createApplicationContext(Provider, { logger: false, abortOnError: false });
-  try {
-    await use(() => app.get(Provider).run());
-  } finally {
-    await app.close();
-  }
+  await using app = await startNest(client, decorator, method);
+  await use(app.call);
 }
 
 const whileLeading: Run = (client, fn) => {
@@ -137,6 +122,11 @@ async function passBarrier(client: Client): Promise<void> {
   await barrier.leave();
 }
 
+async function checkHealth(client: Client): Promise<void> {
+  const { zkl } = await new ClusterHealth(client).isHealthy('zkl', { timeoutMs: NEVER_MS });
+  if (zkl.status === 'down') throw new Error(String(zkl['message']));
+}
+
 const tryLease = (client: Client) =>
   acquireLease(client, '/a', { ttlMs: 60_000 }).then((result) => (result.acquired ? result : undefined));
 const ephemeral = (client: Client) => keepBriefly(new PersistentEphemeral(client, '/a'));
@@ -152,6 +142,7 @@ export const TABLE = {
   partitions: runsFunction(partitioned),
 
   lock: returnsHandle((session) => new Lock(session, '/a').acquire(), job),
+  'lock reentrant': returnsHandle((session) => new Lock(session, '/a', { reentrant: true }).acquire(), job),
   'leader-election class': returnsHandle((session) => new LeaderElection(session, '/a').lead(), job),
   'multi-lock': returnsHandle((session) => new MultiLock(session, ['/a', '/b']).acquire(), job),
   'read-write-lock': returnsHandle((session) => new ReadWriteLock(session, '/a').acquireWrite(), job),
@@ -234,6 +225,16 @@ export const TABLE = {
     ...runsFunction((client, fn) => inNest(client, OnlyOne('a', { quietMs: 1 }), fn), { locks: 0 }),
     sessionTimeout: NO_SESSION,
   },
+  'nestjs ClusterHealth': {
+    ...makesCalls(checkHealth),
+    async failures(fixture) {
+      const client = fixture.client();
+      await client.close();
+      expect(await new ClusterHealth(client).isHealthy('zkl')).toMatchObject({
+        zkl: { status: 'down', code: 'CLIENT_CLOSED' },
+      });
+    },
+  },
   'node-cron': {
     ...makesCalls(async (client) => zklCoordinator(client).shouldRun('a', 1)),
     async lateShutdown(fixture) {
@@ -294,6 +295,10 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
     '/a',
     (session) => new Lock(session, '/a').acquire(BRIEFLY),
     (session) => new Lock(session, '/a').tryAcquire(),
+  ),
+  'lock reentrant': queues(
+    handle((session) => new Lock(session, '/a', { reentrant: true }).acquire()),
+    '/a',
   ),
   'leader-election class': queues(
     handle((session) => new LeaderElection(session, '/a').lead()),
@@ -374,6 +379,7 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
   ),
   'nestjs @WhileLeading': queues(during(whileLeading), '/leaders/a'),
   'nestjs @OnlyOne': PLAIN,
+  'nestjs ClusterHealth': PLAIN,
   'node-cron': PLAIN,
   'redlock using': {
     ...PLAIN,

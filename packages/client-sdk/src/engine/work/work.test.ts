@@ -28,7 +28,7 @@ it.each<[string, (argument: Argument) => unknown, string]>([
 });
 
 const REASON = new Error('The lock was lost');
-it.each([
+it.each<[unknown, string]>([
   [REASON, 'aborted'],
   [makeError({ code: 'ABORTED', message: 'Aborted', outcome: 'rejected' }), 'aborted'],
   [AbortSignal.abort().reason, 'aborted'],
