@@ -43,8 +43,11 @@ function outlineField(field: DescField, index: number): FieldOutline {
   return field.number === index + 1 ? type : [field.number, type];
 }
 
-function outlineMethod({ input, output, proto }: DescMethod): MethodOutline {
-  return [input.name, output.name, proto.clientStreaming, proto.serverStreaming];
+function outlineMethod({ name, input, output, proto }: DescMethod): MethodOutline {
+  const { serverStreaming, clientStreaming } = proto;
+  const isDefault =
+    !serverStreaming && !clientStreaming && input.name === `${name}Request` && output.name === `${name}Response`;
+  return isDefault ? [] : [input.name, output.name, clientStreaming, serverStreaming];
 }
 
 function members(name: string, entries: readonly (readonly [string, unknown])[]): string[] {

@@ -10,6 +10,7 @@ import type {
   EnumDescriptorProto,
   FieldDescriptorProto,
   FileDescriptorProto,
+  MethodDescriptorProto,
   ServiceDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
 
@@ -20,7 +21,13 @@ type FieldType = number | string;
 type FullField = readonly [number: number, type: FieldType, label?: 'optional' | 'repeated'];
 /** The type alone denotes a field without a label, whose number is its position. */
 export type FieldOutline = FieldType | FullField;
-export type MethodOutline = readonly [input: string, output: string, clientStreams: boolean, serverStreams: boolean];
+/** The default is a unary method `X` from `XRequest` to `XResponse`. */
+export type MethodOutline = readonly [
+  input?: string,
+  output?: string,
+  clientStreams?: boolean,
+  serverStreams?: boolean,
+];
 
 /** Types of the package `zkl.v1`. Fields and values have the names that they have in TypeScript. */
 export interface Outline {
@@ -113,14 +120,20 @@ function toService([name, methods]: [string, ByName<MethodOutline>]): ServiceDes
   return {
     $typeName: 'google.protobuf.ServiceDescriptorProto',
     name,
-    method: Object.entries(methods).map(([method, [input, output, clientStreaming, serverStreaming]]) => ({
-      $typeName: 'google.protobuf.MethodDescriptorProto',
-      name: method,
-      inputType: `.zkl.v1.${input}`,
-      outputType: `.zkl.v1.${output}`,
-      clientStreaming,
-      serverStreaming,
-    })),
+    method: Object.entries(methods).map(toMethod),
+  };
+}
+
+function toMethod([name, outline]: [string, MethodOutline]): MethodDescriptorProto {
+  const [input = `${name}Request`, output = `${name}Response`, clientStreaming = false, serverStreaming = false] =
+    outline;
+  return {
+    $typeName: 'google.protobuf.MethodDescriptorProto',
+    name,
+    inputType: `.zkl.v1.${input}`,
+    outputType: `.zkl.v1.${output}`,
+    clientStreaming,
+    serverStreaming,
   };
 }
 

@@ -40,6 +40,9 @@ function reserved(entry: ErrorCodeEntry): ErrorCodeEntry {
   return { ...entry, reserved: true };
 }
 
+/** The hint of every reserved code. A text of its own would only enlarge browser bundles. */
+const RESERVED = 'No server sends this code.';
+
 /** The advice for a write whose outcome is unknown. */
 const RETRY_WITH_ID = 'retry with the same write id, which applies the write at most once.';
 
@@ -55,7 +58,7 @@ export const ERROR_CODES = {
   NOT_EMPTY: rejected(-111, 'The znode has children: delete them first.'),
   NO_CHILDREN_FOR_EPHEMERALS: rejected(-108, 'Ephemeral znodes cannot have children: choose another parent.'),
   BAD_ARGUMENTS: rejected(-8, 'An argument is invalid: check the path and the numeric fields of the request.'),
-  INVALID_ACL: reserved(rejected(-114, 'The access control list is empty or malformed: correct it.')),
+  INVALID_ACL: reserved(rejected(-114, RESERVED)),
   NO_AUTH: rejected(-102, 'The caller lacks permission for this operation: check "zkl whoami" and the access policy.'),
   AUTH_FAILED: rejected(-115, 'The session secret is wrong: use the secret that the session was opened with.'),
   // This code fails a whole call or stream and never appears in the reply to an operation, so older
@@ -79,9 +82,7 @@ export const ERROR_CODES = {
     'The request could not be decoded: check that the client is compatible with the server.',
   ),
   NO_WATCHER: rejected(-121, 'The watch to remove does not exist.'),
-  EPHEMERAL_ON_LOCAL_SESSION: reserved(
-    rejected(-120, 'A local session cannot own ephemeral znodes: use a global session.'),
-  ),
+  EPHEMERAL_ON_LOCAL_SESSION: reserved(rejected(-120, RESERVED)),
   RUNTIME_INCONSISTENCY: rejected(
     -2,
     'This operation was skipped because an earlier one in the same transaction failed.',
@@ -122,7 +123,7 @@ export const ERROR_CODES = {
   // Servers.
   NO_QUORUM: retryable(0, 'A majority of the servers is not reachable: try again in a moment.'),
   NO_LEADER: retryable(0, 'The servers are electing a leader: try again in a moment.'),
-  NOT_LEADER: reserved(retryable(0, 'This server is not the leader: send the request to the leader.')),
+  NOT_LEADER: reserved(retryable(0, RESERVED)),
   SHUTTING_DOWN: retryable(0, 'This server is shutting down: try another server.'),
   NOT_SYNCED: retryable(
     0,
@@ -145,18 +146,18 @@ export const ERROR_CODES = {
   MESSAGE_TOO_LARGE: rejected(0, 'The message exceeds the size limit: send or request less data at a time.'),
   OUTCOME_UNKNOWN: unknown(0, true, `The leader was lost before the write was confirmed: ${RETRY_WITH_ID}`),
   SYSTEM_ERROR: unknown(-1, false, 'The server had an internal error: see its log for the cause.'),
-  DATA_INCONSISTENCY: reserved(unknown(-3, false, 'The server found corrupt data and stopped serving: see its log.')),
+  DATA_INCONSISTENCY: reserved(unknown(-3, false, RESERVED)),
   CONNECTION_LOSS: unknown(-4, true, `The connection was lost before the response arrived: ${RETRY_WITH_ID}`),
-  OPERATION_TIMEOUT: reserved(unknown(-7, true, `No response arrived in time: ${RETRY_WITH_ID}`)),
+  OPERATION_TIMEOUT: reserved(unknown(-7, true, RESERVED)),
   REQUEST_TIMEOUT: unknown(-122, true, `The request timed out on the server: ${RETRY_WITH_ID}`),
   CANCELLED: unknown(0, true, 'The caller cancelled the request; a write that was already sent may still be applied.'),
 
   // ZooKeeper's remaining codes.
-  INVALID_CALLBACK: reserved(rejected(-113, 'The callback does not match the request.')),
-  NOT_READ_ONLY: reserved(rejected(-119, 'This server is in read-only mode: send writes to another server.')),
-  NEW_CONFIG_NO_QUORUM: reserved(rejected(-13, 'A majority of the new members is not reachable: start them first.')),
-  RECONFIG_IN_PROGRESS: reserved(retryable(-14, 'Another membership change is in progress: wait until it finishes.')),
-  RECONFIG_DISABLED: reserved(rejected(-123, 'Membership changes are disabled.')),
+  INVALID_CALLBACK: reserved(rejected(-113, RESERVED)),
+  NOT_READ_ONLY: reserved(rejected(-119, RESERVED)),
+  NEW_CONFIG_NO_QUORUM: reserved(rejected(-13, RESERVED)),
+  RECONFIG_IN_PROGRESS: reserved(retryable(-14, RESERVED)),
+  RECONFIG_DISABLED: reserved(rejected(-123, RESERVED)),
 } as const satisfies Record<string, ErrorCodeEntry>;
 
 /** The name of an error code, such as `NO_NODE`. */

@@ -285,13 +285,13 @@ const registry = /*@__PURE__*/ describeOutline({
   },
   services: {
     InspectService: {
-      Overview: ["OverviewRequest","OverviewResponse",false,false],
-      ListSessions: ["ListSessionsRequest","ListSessionsResponse",false,false],
-      ListClients: ["ListClientsRequest","ListClientsResponse",false,false],
-      ListLocks: ["ListLocksRequest","ListLocksResponse",false,false],
-      DescribeZnode: ["DescribeZnodeRequest","DescribeZnodeResponse",false,false],
-      ListAttributes: ["ListAttributesRequest","ListAttributesResponse",false,false],
-      EndSession: ["EndSessionRequest","EndSessionResponse",false,false],
+      Overview: [],
+      ListSessions: [],
+      ListClients: [],
+      ListLocks: [],
+      DescribeZnode: [],
+      ListAttributes: [],
+      EndSession: [],
     },
   },
 });

@@ -53,9 +53,9 @@ const registry = /*@__PURE__*/ describeOutline({
   },
   services: {
     LockService: {
-      Acquire: ["AcquireRequest","AcquireResponse",false,false],
-      Renew: ["RenewRequest","RenewResponse",false,false],
-      Release: ["ReleaseRequest","ReleaseResponse",false,false],
+      Acquire: [],
+      Renew: [],
+      Release: [],
     },
   },
 });
