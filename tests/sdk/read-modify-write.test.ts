@@ -12,6 +12,24 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 const textOf = async (path: string): Promise<string> => (await client.get(path)).text();
 const recreate = (path: string, data: string) => client.transaction().delete(path).create(path, data).commit();
 
+it('concurrent updates of one znode by one client make one attempt each, in any recipe', async () => {
+  // An attempt that seems stalled on a busy machine would let others start.
+  const setTimer = setTimeout;
+  const timers = vi.spyOn(globalThis, 'setTimeout');
+  timers.mockImplementation(((fn: () => void, ms: number) => setTimer(fn, ms === 250 ? PATIENCE_MS : ms)) as never);
+  onTestFinished(() => timers.mockRestore());
+  await client.create('/turns', '0');
+  await using live = await liveValue(client, '/turns', { schema: z.number(), default: 0 });
+  const add = vi.fn((value = 0) => value + 1);
+  const ways = [
+    () => live.update(add),
+    () => client.node('/turns', z.number()).update(add),
+    () => new AtomicValue(client, '/turns', z.number()).update(add),
+  ];
+  await Promise.all(Array.from({ length: 100 }, (_, at) => ways[at % 3]!()));
+  expect([await textOf('/turns'), add.mock.calls.length]).toEqual(['100', 100]);
+});
+
 describe('a znode that was created again', () => {
   it.each(['set', 'delete', 'deleteRecursive'] as const)('fails the mzxid condition of %s', async (call) => {
     const path = `/${call}`;

@@ -66,9 +66,10 @@ export interface LiveValue<T> extends AsyncDisposable {
    */
   update(fn: (value: T) => T | Promise<T>, options?: CallOptions): Promise<UpdateResult<T>>;
   /**
-   * Writes a whole value. Prefer {@link LiveValue.update}: here, of two writers that change the
-   * same field the last one wins, and changed fields are stored as the schema's input.
+   * Writes a whole value. Of two writers that change the same field the last one wins, and changed
+   * fields are stored as the schema's input.
    *
+   * @deprecated Use {@link LiveValue.update}, which loses no concurrent change.
    * @throws {@link ZklError} `BAD_VERSION` if it would undo a change that `value` did not show yet;
    *   `BAD_ARGUMENTS` if it lacks an edit of `value` that was undone; and the errors of `update`.
    */

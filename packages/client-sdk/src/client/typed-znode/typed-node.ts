@@ -100,7 +100,7 @@ export class TypedNode<T> {
    * Replaces the value with the result of `fn`, using compare-and-set: it reads the value, calls
    * `fn`, and writes only if the znode has not changed meanwhile. Otherwise it retries, so
    * concurrent updates are never lost. `fn` may be called several times, and should have no side
-   * effects.
+   * effects. Concurrent updates of one znode by one client take turns.
    *
    * In JSON, only what `fn` changed is written. Other fields keep their stored value, also those
    * that the schema transforms or lacks. A change that the schema would convert again when it is

@@ -78,6 +78,7 @@ export class LiveWriter<T> {
     await this.#awaitEarlierSets(call());
     const written = await updateZnode(this.#client, this.#path, {
       ifMissing: 'createWithParents',
+      skipsTurns: true,
       call,
       edit: async (before) => {
         const stored = await this.#decode(before);
