@@ -189,6 +189,9 @@ export class JobLedger {
       earlier.length < this.#successes.length &&
       !runs.some(({ outcome, scheduledAt }) => outcome === 'succeeded' && scheduledAt === lastMs);
     const lastSuccesses = isForgotten ? [undefined, ...earlier] : [lastMs];
+    // A new plan can repeat times that ran early, and then counts from its own successes.
+    const ownMs = this.#plans.at(-1)!.outcomes.findLast(({ outcome }) => outcome === 'succeeded')?.scheduledAt;
+    if (this.#plans.length > 1 && ownMs !== undefined && ownMs < run.scheduledAt) lastSuccesses.push(ownMs);
     this.starts.set(BigInt(run.token!), { ...run, plan: this.#planOf(run.scheduledAt), lastSuccesses });
   }
 }
