@@ -99,6 +99,7 @@ test.each([
   [['--', 'true'], 2, 'needs --cron'],
   [['--cron', '61 * * * *', '--', 'true'], 2, '61'],
   [['--cron', '@daily', '--time-zone', 'Europe/Nowhere', '--', 'true'], 2, 'Europe/Nowhere'],
+  [['--cron', '@daily', '--', 'date | gzip'], 1, 'sh -c'],
   [['--cron', '@daily', '--', './no-such-program'], 1, 'COMMAND_NOT_STARTED'],
 ])('%j fails at the start, and creates no job', async (words, code, text) => {
   const result = await zkl(['schedule', 'invalid', '--endpoints', baseUrl, ...words]);

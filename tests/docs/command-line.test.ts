@@ -191,6 +191,12 @@ and all processes that it starts as one *job*.
   it is the reverse. If the reader of that JSON closes the pipe, the next event makes \`zkl\` kill the
   job and exit with 1.
 
+The command is started without a shell, so a pipeline needs one: \`-- sh -c 'first | second'\`.
+
+As process 1 of a container, \`zkl\` must reap the processes that outlive their parents. It leaves
+that to \`/bin/sh\`, which takes its place, starts it again and forwards signals. Without that shell,
+or before Node.js 22.15, it prints a warning: use an init then, such as \`docker run --init\`.
+
 On a terminal, a process whose parent has exited is recognised by the variable \`_ZKL_JOB_<id>\`, so
 it must keep its environment.
 

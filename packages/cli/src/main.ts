@@ -7,6 +7,7 @@
 import { statSync } from 'node:fs';
 import manifest from '../package.json' with { type: 'json' };
 import { ACCESS_FILES } from './framework/access.js';
+import { ensureInitProcess } from './child-process/init-process.js';
 import { commandTable } from './commands/table.js';
 import { Connection } from './framework/context.js';
 import { Interruptions } from './framework/interruptions.js';
@@ -51,6 +52,9 @@ export async function main(words: readonly string[], environment: Environment): 
       return EXIT_OK;
     }
     output = output.withJson(parsed.globals.json === true, colors);
+    const programAt = parsed.spec?.argTypes?.indexOf('program') ?? -1;
+    const warning = programAt >= 0 && parsed.args.length > programAt ? ensureInitProcess() : undefined;
+    if (warning !== undefined) stderr.write(`${warning}\n`);
     await using connection = new Connection(toSettings(parsed.globals, variables));
     using interruptions = new Interruptions();
     const { signal } = interruptions;

@@ -10,6 +10,9 @@ import { type CommandEnd, GuardedCommand } from './guarded-command.js';
 /** A terminal sends these signals to its whole foreground process group. */
 const BY_TERMINAL: ReadonlySet<string> = new Set(['SIGINT', 'SIGQUIT']);
 
+/** A program's name with one of these characters is most likely a quoted command line. */
+const SHELL_SYNTAX = /[\s|&;<>$=]/;
+
 /** How long the shell waits for a command's remaining output after it exits, in milliseconds. */
 const LAST_OUTPUT_MS = 200;
 
@@ -131,6 +134,8 @@ function notStarted(words: readonly string[], error: unknown): CommandError {
   return new CommandError(
     'COMMAND_NOT_STARTED',
     `${words.join(' ')}: ${reason}`,
-    'Check that the command is spelled correctly and is installed.',
+    SHELL_SYNTAX.test(words[0] ?? '')
+      ? "zkl starts the program without a shell. For a pipeline or another command line, write: -- sh -c 'first | second'"
+      : 'Check that the command is spelled correctly and is installed.',
   );
 }
