@@ -46,5 +46,5 @@ test('the vitest, Jest and workflow examples in docs/testing-your-app.md pass', 
   const workflow = await project.run('cat .github/workflows/test.yml');
   let printed = '';
   for (const [, step = ''] of workflow.matchAll(/^ +- run: (.*)/gm)) printed += await project.run(step);
-  expect(printed).toContain('5 passed');
+  expect(printed).toContain('6 passed');
 });

@@ -4,6 +4,7 @@ import { diagnosticsOf, internalsOf } from './internal/internals-of.js';
 import { describeAmbiguity } from './schedule/ambiguity.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
+import { Timetable } from './schedule/timetable.js';
 
 export type { JobExpression } from './schedule/disagreement.js';
 export { Schedules, type RetryOptions } from './schedule/schedules.js';
@@ -61,7 +62,8 @@ export function schedule(
       `The job ${name} has the ambiguous schedule '${options.cron}'. ${ambiguity}`,
       `${settings.cron} ${settings.timeZone}`,
     );
-  const runner = new Runner(client, settings);
+  const onRun = internalsOf(client).observer?.onSchedule?.(settings.path, (ms) => new Timetable(settings).after(ms));
+  const runner = new Runner(client, onRun ? { ...settings, fn: (run) => (onRun(), fn(run)) } : settings);
   const close = (): Promise<void> => runner.close();
   return { ready: runner.ready, close, [Symbol.asyncDispose]: close };
 }

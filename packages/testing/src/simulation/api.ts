@@ -36,6 +36,8 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
 export interface SimulateResult {
   readonly seeds: number;
   readonly faults: number;
+  /** The paths of the jobs of `schedule` whose function no seed has called. Absent if none. */
+  readonly jobsNeverRun?: readonly string[];
 }
 
 /** What a scenario uses to start processes, inject faults and pass time. No fault hits it. */

@@ -61,9 +61,9 @@ export class Application implements Target {
     const process: ScheduledProcess = new ScheduledProcess(name, scheduler, (cause) => {
       if (process.isAlive) this.#onExit(cause, stop.signal.aborted);
     });
-    const activity = new ClientActivity(injector, this, process);
-    [this.process, this.party, this.locks] = [process, cluster.network.addClient(), activity.locks];
-    process.interceptClient = this.#interceptor(activity);
+    const locks: string[] = [];
+    [this.process, this.party, this.locks] = [process, cluster.network.addClient(), locks];
+    process.interceptClient = this.#interceptor(locks);
     const send = sender(injector, this, process);
     let [hasReturned, usesSignal, isFile] = [false, false, false];
     const handle: SimulatedProcess = {
@@ -118,7 +118,7 @@ export class Application implements Target {
     void this.kill(RESTART_MS);
   }
 
-  #interceptor(activity: ClientActivity): ClientInterceptor {
+  #interceptor(locks: string[]): ClientInterceptor {
     const [{ cluster, injector }, { process, party }] = [this.#run, this];
     return (given, create): Client => {
       const isForOtherCluster = String(given.endpoints) !== String(cluster.endpoints);
@@ -140,7 +140,7 @@ export class Application implements Target {
           return cluster.network.connect(party, `${host}:${port}`);
         },
       };
-      const client = create(options, activity);
+      const client = create(options, new ClientActivity(injector, this, process, locks, given.chroot ?? '/'));
       onSession(client, (session) => {
         injector.onSession(session.timeoutMs);
         session.onState((state) => state === 'expired' && process.log('finds', 'its session expired', true));

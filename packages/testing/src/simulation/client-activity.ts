@@ -1,3 +1,4 @@
+import { posix } from 'node:path';
 import { isZklError, type WatchStep } from '@zkl/client-sdk';
 import { PATIENTLY, type ClientObserver, type ObservedOperation, type Operation } from '@zkl/client-sdk/internal';
 import type { CallType, FaultInjector, Target } from './faults.js';
@@ -22,14 +23,17 @@ function showReply(reply: Reply | undefined): string {
   return reply.kind === 'exists' ? String(reply.stat !== undefined) : 'OK';
 }
 
-/** Reports what the clients of one process do, to the trace and to the fault injector. */
+/** Reports what a client does, to the trace and to the fault injector. */
 export class ClientActivity implements ClientObserver {
-  readonly locks: string[] = [];
+  readonly #locks: string[];
+  readonly #chroot: string;
   readonly #injector: FaultInjector;
   readonly #app: Target;
   readonly #process: ScheduledProcess;
 
-  constructor(injector: FaultInjector, app: Target, process: ScheduledProcess) {
+  /** @param locks - The paths that the process holds, through any of its clients. */
+  constructor(injector: FaultInjector, app: Target, process: ScheduledProcess, locks: string[], chroot: string) {
+    [this.#locks, this.#chroot] = [locks, chroot];
     [this.#injector, this.#app, this.#process] = [injector, app, process];
   }
 
@@ -60,13 +64,25 @@ export class ClientActivity implements ClientObserver {
   }
 
   onLockHeld(path: string, token: bigint): (isLost: boolean) => void {
-    this.locks.push(path);
+    this.#locks.push(path);
     this.#process.log('acquires', `${path}, token ${token}`);
     this.#injector.killOverdueHolder(this.#app);
     return (isLost) => {
-      this.locks.splice(this.locks.indexOf(path), 1);
+      this.#locks.splice(this.#locks.indexOf(path), 1);
       this.#process.log(isLost ? 'has lost' : 'releases', path, isLost);
     };
+  }
+
+  onSchedule(path: string, after: (ms: number) => number | null): () => void {
+    const { jobs, nowMs } = this.#process.scheduler;
+    const fullPath = posix.join(this.#chroot, path);
+    const job = jobs.get(fullPath) ?? {
+      sinceMs: Math.floor(nowMs),
+      after: (ms) => after(ms) ?? Infinity,
+      hasRun: false,
+    };
+    jobs.set(fullPath, job);
+    return () => void (job.hasRun = true);
   }
 
   onWatchStep(path: string, step: WatchStep): void {

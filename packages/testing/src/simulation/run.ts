@@ -6,6 +6,7 @@ import { Application } from './application.js';
 import { check } from './check.js';
 import { FaultInjector, type Injected } from './faults.js';
 import { rejectFakeTimers } from './node-globals.js';
+import { startJobs, type JobPlan } from './scheduled-jobs.js';
 import { running, Scheduler } from './scheduler.js';
 import { siteOf } from './trace.js';
 import { expectProgress } from './watchdog.js';
@@ -20,6 +21,8 @@ export interface Run {
   readonly seed: number;
   readonly scheduler: Scheduler;
   readonly injector: FaultInjector;
+  /** Whether the failure is of the scenario itself, and not of a process or a remote call. */
+  isScenarioFailure: boolean;
 }
 
 /** @param only - The faults to inject. Default: all. */
@@ -27,17 +30,19 @@ export async function perform(
   scenario: Scenario,
   options: SimulateOptions,
   seed: number,
+  plan?: JobPlan,
   only?: Injected,
 ): Promise<Run> {
   rejectFakeTimers();
   const { servers = 1, ioTimeoutMs = 30_000 } = options;
   const server = { metrics: false, ...options.server, timing: { ...TIMING, ...options.server?.timing } };
-  const scheduler = new Scheduler(seed);
-  const run = { seed, scheduler, injector: new FaultInjector(seed, scheduler, only) };
+  const scheduler = new Scheduler(seed, plan?.wallStartMs);
+  const run = { seed, scheduler, injector: new FaultInjector(seed, scheduler, only), isScenarioFailure: false };
   const applications: Application[] = [];
   // A failure of the scenario itself is often a lack of progress, which no single event explains.
   const fail = (error: unknown): void => {
     for (const app of applications) app.logLocks(applications);
+    run.isScenarioFailure ||= scheduler.failure === undefined;
     scheduler.fail(error);
   };
   const { exitCode } = process;
@@ -46,6 +51,7 @@ export async function perform(
     void scheduler.world.sleep(RUN_MS_MAX).then(() => fail(new TestClusterError('DEADLINE_EXCEEDED', ENDLESS)));
     const cluster = await startTestCluster({ servers, server });
     preventHttp2(cluster);
+    if (plan !== undefined) startJobs(plan, scheduler, cluster);
     try {
       await scenario(simulationOf(run, cluster, applications));
     } catch (error) {

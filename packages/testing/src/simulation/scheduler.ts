@@ -6,6 +6,7 @@ import type { ClientInterceptor } from '@zkl/client-sdk/internal';
 import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
 import { isAssertion } from './is-assertion.js';
+import type { SeenJob } from './scheduled-jobs.js';
 import { placeOf, shorten, type Site, type TraceEvent } from './trace.js';
 import { expectProgress } from './watchdog.js';
 
@@ -37,7 +38,7 @@ const BATCH = 64;
  * Shortly before a new hour, day, week, month and year, so that most schedules fire. It is in the
  * past, or a real timer that a remote call has left behind might wait years for its deadline.
  */
-const WALL_START_MS = Date.UTC(2023, 11, 31, 23, 59, 30);
+export const WALL_START_MS: number = Date.UTC(2023, 11, 31, 23, 59, 30);
 
 /** Runs the events of one simulation, each in a real immediate. */
 export class Scheduler {
@@ -48,6 +49,9 @@ export class Scheduler {
   readonly waits: Map<unknown, Wait> = new Map();
   /** The first use of each source of values that the seed does not control. */
   readonly realValues: Map<string, Site> = new Map();
+  /** The jobs of `schedule`, by their path on the server. */
+  readonly jobs: Map<string, SeenJob> = new Map();
+  readonly wallStartMs: number;
   /** They free real resources after the run. */
   readonly cleanups: (() => Promise<void>)[] = [];
   /** Promises, ticks and clock reads since the start of the event. */
@@ -61,7 +65,8 @@ export class Scheduler {
   #bytes: Random | undefined;
   #keys: Random | undefined;
 
-  constructor(seed: number) {
+  constructor(seed: number, wallStartMs: number = WALL_START_MS) {
+    this.wallStartMs = wallStartMs;
     this.#seed = seed;
     this.machine = new Machine(new EventQueue(), new Random(seed));
     this.world = new ScheduledProcess('the scenario', this, (error) => this.fail(error));
@@ -169,7 +174,7 @@ export class ScheduledProcess extends VirtualProcess {
     super(name, scheduler.machine, 1, 2);
     this.scheduler = scheduler;
     this.crash = crash;
-    this.wallOffsetMs = WALL_START_MS + Math.floor(scheduler.nowMs) - this.wallMs();
+    this.wallOffsetMs = scheduler.wallStartMs + Math.floor(scheduler.nowMs) - this.wallMs();
     this.originMs = this.wallMs() - this.monotonicMs();
   }
 

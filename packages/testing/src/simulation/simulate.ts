@@ -5,6 +5,7 @@ import type { Injected } from './faults.js';
 import { ioHook } from './guards.js';
 import { realValuesOf } from './real-values.js';
 import { perform as performRun, type Run } from './run.js';
+import { planJobs } from './scheduled-jobs.js';
 import { running } from './scheduler.js';
 import { withSourcePositions } from './source-maps.js';
 import { difference, excerpt, format } from './trace.js';
@@ -27,11 +28,16 @@ export async function simulate(scenario: Scenario, options: SimulateOptions = {}
   check(budgetMs === undefined || options.seeds === undefined, 'budgetMs', budgetMs, 'left out if seeds is given');
   if (running() !== undefined) throw new TestClusterError('WRONG_STATE', 'simulations cannot be nested');
   ioHook.enable();
-  const perform: Perform = (seed, faults) => performRun(scenario, options, seed, faults);
   const [result, startMs] = [{ seeds: 0, faults: 0 }, performance.now()];
   let callsSinceFault = 0;
+  const hasJobRun = new Map<string, boolean>();
   do {
-    const run = await perform(only ?? result.seeds + 1);
+    const first = await performRun(scenario, options, only ?? result.seeds + 1);
+    // A scenario may fail only because it expects the work of a job that it has not reached.
+    const isComplete = first.scheduler.failure === undefined || first.isScenarioFailure;
+    const plan = isComplete ? planJobs(first.seed, first.scheduler.jobs, first.scheduler.nowMs) : undefined;
+    const perform: Perform = (seed, faults) => performRun(scenario, options, seed, plan, faults);
+    const run = plan === undefined ? first : await perform(first.seed);
     const { failure, trace } = run.scheduler;
     options.onTrace?.(trace.map(format), run.seed);
     if (failure instanceof TestClusterError) throw report(run, only !== undefined);
@@ -42,10 +48,16 @@ export async function simulate(scenario: Scenario, options: SimulateOptions = {}
     result.seeds += 1;
     result.faults += run.injector.injected.size;
     callsSinceFault += run.injector.callsSinceFault;
+    for (const [path, { hasRun }] of run.scheduler.jobs) hasJobRun.set(path, hasRun || hasJobRun.get(path) === true);
   } while (only === undefined && (budgetMs ? performance.now() - startMs < budgetMs : result.seeds < seeds));
   if (callsSinceFault === 0)
     throw provesNothing('the processes had finished before the first fault. Keep them working');
-  return result;
+  const jobsNeverRun = [...hasJobRun.keys()].filter((path) => !hasJobRun.get(path)).sort();
+  if (jobsNeverRun.length === 0) return result;
+  process.emitWarning(`The simulation proves nothing about jobs that ran in no seed: ${jobsNeverRun.join(', ')}`, {
+    code: 'ZKL_JOBS_NEVER_RUN',
+  });
+  return { ...result, jobsNeverRun };
 }
 
 function validate(options: SimulateOptions): SimulateOptions {

@@ -26,6 +26,12 @@ export interface ClientObserver {
    * interest.
    */
   onLockHeld(path: string, token: bigint): ((isLost: boolean) => void) | undefined;
+  /**
+   * An instance of a job has started. Returns a callback for each call of its function.
+   *
+   * @param after - Gives the job's first time after a time, or null.
+   */
+  onSchedule?(path: string, after: (ms: number) => number | null): () => void;
   /** Makes the call of a scheduled function, and returns its promise. */
   onJobRun?(run: ObservedRun, call: () => Promise<void>): Promise<void>;
   /** The watch of `path` has received something. */
