@@ -119,6 +119,7 @@ export class Lock {
   }
 
   get #terms(): QueueTerms {
-    return { folder: this.path, folderData: this.parentData, prefix: 'lock-', data: this.#options.data };
+    const holder = this.parentData === undefined ? 'handle' : undefined;
+    return { folder: this.path, folderData: this.parentData, prefix: 'lock-', data: this.#options.data, holder };
   }
 }

@@ -6,7 +6,7 @@ import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withSignal } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
-import { Lock } from './lock.js';
+import { holdForRecipe } from './lock-queue/contender.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { Removal, type OnLoss } from './internal/removal.js';
 import { queueOf } from './lock-queue/places.js';
@@ -75,7 +75,7 @@ export class Queue {
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes
     // one consumer.
-    const first = await new Lock(this.#session, `${this.path}/takers`).acquire({ signal });
+    const first = await holdForRecipe(this.#session, `${this.path}/takers`, signal);
     using either = joinSignals([signal, this.#session.signal]);
     const taking = this.#next(either.signal);
     try {

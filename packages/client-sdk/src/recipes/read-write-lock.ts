@@ -48,10 +48,10 @@ export class ReadWriteLock {
 
   get #reader(): QueueTerms {
     // Any other prefix blocks a reader, including that of a plain `Lock` on the same path.
-    return { folder: this.path, prefix: READ, waitsFor: (prefix) => prefix !== READ };
+    return { folder: this.path, prefix: READ, waitsFor: (prefix) => prefix !== READ, holder: 'handle' };
   }
 
   get #writer(): QueueTerms {
-    return { folder: this.path, prefix: WRITE };
+    return { folder: this.path, prefix: WRITE, holder: 'handle' };
   }
 }

@@ -81,8 +81,8 @@ export async function runOnce<T>(
   checkName('key', key);
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
   const done = `${path}/${key}/done/${slot}`;
-  const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-' };
-  const use = 'session' in via ? new SessionUse(via, terms.folder, { sessionTimeoutMs }) : undefined;
+  const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-', holder: 'function' } as const;
+  const use = 'session' in via ? new SessionUse(via, { sessionTimeoutMs }) : undefined;
   try {
     const turn = await waitForTurn(use ?? (via as Session), terms, done, acquire);
     if (turn === undefined) return { ran: false };

@@ -1,11 +1,11 @@
 import { badArguments } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
-import { Contender } from './lock-queue/contender.js';
+import { Contender, holdForRecipe } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
-import { Lock } from './lock.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { countContenders } from './lock-queue/queue-front.js';
+import { trackWait } from './lock-queue/self-wait.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
@@ -38,12 +38,13 @@ export class Semaphore {
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
     using limit = limitOf('acquire', this.path, options, this.#session);
     const { signal } = limit;
+    const terms = { folder: `${this.path}/permits`, prefix: 'permit-', holder: 'handle' } as const;
+    using _ = trackWait(this.#session, terms.folder, this.permits);
     // Waiters queue for a lock, and only its holder watches the permits. A release therefore wakes
     // one waiter.
-    const first = await new Lock(this.#session, `${this.path}/queue`).acquire({ signal });
+    const first = await holdForRecipe(this.#session, `${this.path}/queue`, signal);
     try {
       await this.#untilFree(signal);
-      const terms = { folder: `${this.path}/permits`, prefix: 'permit-' };
       return (await Contender.join(this.#session, terms, signal)).hold();
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);

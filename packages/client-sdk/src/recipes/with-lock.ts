@@ -2,6 +2,7 @@ import type { Client } from '../client/api/client.js';
 import { badArguments, flag, show } from '../base/options/validate.js';
 import { deferred } from './internal/deferred.js';
 import { holdIfFree, lostError, untilFirst } from './lock-queue/contender.js';
+import { refuseNestedLock } from './lock-queue/self-wait.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
 import { limitOf } from './internal/until-aborted.js';
@@ -9,7 +10,6 @@ import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { Work } from '../engine/work/work.js';
-import { enclosingTasks } from '../engine/work/tasks.js';
 import { makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
@@ -100,15 +100,10 @@ export async function withLock<T>(
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
-  if (!ifAvailable && options.timeoutMs === undefined && enclosingTasks().some((task) => task.blocks?.(client, path)))
-    throw badArguments(
-      `withLock was called for ${path} inside a function that holds this lock, and would wait for itself`,
-      'Call the inner function directly, or pass timeoutMs if the outer function does not await this call',
-      path,
-    );
+  if (!ifAvailable && options.timeoutMs === undefined) refuseNestedLock(client, path);
   const requestMs = diagnosticsOf(client).timeoutMs;
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
-  const use = new SessionUse(client, path, options);
+  const use = new SessionUse(client, options);
   try {
     const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
     if (held === undefined) return undefined;
@@ -135,7 +130,7 @@ async function acquire(
 ): Promise<SessionHolding | undefined> {
   using limit = limitOf('withLock', path, options, use);
   const { signal } = limit;
-  const terms = { folder: path, prefix: 'lock-' };
+  const terms = { folder: path, prefix: 'lock-', holder: 'function' } as const;
   return await use.retry(signal, async (session) => {
     const held = ifAvailable
       ? await holdIfFree(session, terms, signal)

@@ -18,7 +18,7 @@ export interface ClientLogFields {
    * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers.
    * - `clock_skew`: a schedule found this machine's clock far from that of the leader.
    * - `timeout_shortened`: the cluster granted a shorter session timeout than was requested.
-   * - `waits_for_itself`: this process runs the same recipe twice, as after a hot reload.
+   * - `waits_for_itself`: this process waits for a lock that it holds, or runs a recipe twice.
    */
   readonly event: string;
   /** The cause, under the name at which pino expects an error. */

@@ -1,12 +1,12 @@
 /**
- * A hot reload evaluates a module again without stopping the old version, which keeps its lock or
- * its leadership. The new code then waits for its own process, and this file reports that.
+ * A hot reload evaluates a module again without stopping the old version, which keeps its
+ * leadership, its partitions or its announcement. The new code then waits for its own process, and
+ * this file reports that. `lock-queue/self-wait.ts` does so for locks.
  */
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { diagnosticsOf, drainOf, internalsOf } from './internals-of.js';
 
 interface Run {
-  readonly owner: object;
   readonly closing: AbortSignal;
 }
 
@@ -16,16 +16,14 @@ const RUNS = Symbol.for('zkl.runs');
 /**
  * Registers a run of a recipe, and reports it if an earlier run at the same path continues beside
  * it for the client's timeout. Returns the function to call, once, when the run has finished.
- *
- * @param owner - Runs with the same owner are expected to overlap. Default: no runs are.
  */
-export function trackRun(client: object, path: string, owner: object = {}): () => void {
+export function trackRun(client: object, path: string): () => void {
   const { namespace } = internalsOf(client);
   if (namespace === undefined) return () => undefined;
   const all = ((globalThis as { [RUNS]?: Map<string, Set<Run>> })[RUNS] ??= new Map<string, Set<Run>>());
   const key = namespace + path;
   const runs = all.get(key) ?? new Set();
-  const own: Run = { owner, closing: drainOf(client).closing };
+  const own: Run = { closing: drainOf(client).closing };
   const [first = own] = runs;
   all.set(key, runs.add(own));
   const diagnostics = diagnosticsOf(client);
@@ -36,7 +34,7 @@ export function trackRun(client: object, path: string, owner: object = {}): () =
       `This process waits for itself at ${path}: an earlier call is still running. After a hot reload, close the client of the old module`,
     );
   };
-  const timer = first.owner === owner ? undefined : backgroundTimeout(check, diagnostics.timeoutMs);
+  const timer = first === own ? undefined : backgroundTimeout(check, diagnostics.timeoutMs);
   return () => {
     clearTimeout(timer);
     runs.delete(own);

@@ -22,7 +22,7 @@ function setUp() {
   };
   const client = { session: () => Promise.resolve(session as unknown as Session) };
   const useOnce = async (): Promise<void> => {
-    const use = new SessionUse(client, '/lock');
+    const use = new SessionUse(client);
     await use.retry(signal, () => Promise.resolve());
     use.leave();
   };
@@ -51,10 +51,10 @@ it('closes an idle session when the process is about to exit', async () => {
 
 it('lets the process exit if another call comes while a function is overdue', async () => {
   const { client, session } = setUp();
-  await new SessionUse(client, '/overdue').retry(session.signal, () => Promise.resolve());
+  await new SessionUse(client).retry(session.signal, () => Promise.resolve());
   // A closing client does this when it stops waiting for the function.
   session.setIdle(true);
-  new SessionUse(client, '/lock').leave();
+  new SessionUse(client).leave();
   expect(session.setIdle).toHaveBeenLastCalledWith(true);
 });
 
@@ -64,7 +64,7 @@ it('closes the session soon after a refused release, which frees the lock', asyn
     throw new Error('refused');
   };
   Object.assign(session, { transaction });
-  const use = new SessionUse(client, '/lock');
+  const use = new SessionUse(client);
   const releasing = use.retry(session.signal, (open) => giveBack(open, { path: '/lock/lock-1', czxid: 1n }));
   await expect(releasing).rejects.toThrow('refused');
   use.leave();

@@ -8,7 +8,6 @@ import { isPassing, openPatiently, retryPause } from './lasting.js';
 import type { SessionHolding } from './holding.js';
 import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
-import { trackRun } from './duplicate-runs.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 
@@ -148,16 +147,10 @@ export class SessionUse {
   readonly #shared: SharedSession;
   #session: Session | undefined;
 
-  /** @param path - The path of the lock. */
-  constructor(client: Pick<Client, 'session'>, path: string, terms: SessionTerms = {}) {
+  constructor(client: Pick<Client, 'session'>, terms: SessionTerms = {}) {
     this.#client = client;
     this.#shared = sharedSessionOf(client, terms);
-    const leave = this.#shared.join();
-    const finishRun = trackRun(client, path, client);
-    this.leave = () => {
-      finishRun();
-      leave();
-    };
+    this.leave = this.#shared.join();
   }
 
   /** For `limitOf`, which reports why the session makes no progress or cannot be opened. */

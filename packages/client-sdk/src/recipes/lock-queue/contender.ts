@@ -9,6 +9,7 @@ import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { Removal, type OnLoss } from '../internal/removal.js';
 import { PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
+import { trackHolder, trackWait, type HolderKind } from './self-wait.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
 import { limitOf, untilAborted } from '../internal/until-aborted.js';
 import { closedError } from '../../engine/work/drain.js';
@@ -20,6 +21,8 @@ export interface QueueTerms extends PlaceTerms {
    * entries do.
    */
   readonly waitsFor?: ((prefix: string) => boolean) | undefined;
+  /** Set if this is a lock of the application, and not a part of another recipe. */
+  readonly holder?: HolderKind | undefined;
 }
 
 /** The result of waiting for the blocking entry. */
@@ -134,6 +137,8 @@ export class Contender implements OwnZnode {
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
+    const { folder, holder } = this.#terms;
+    using _ = this.#isFirst || holder === undefined ? undefined : trackWait(this.#session, folder);
     if (!this.#isFirst && this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
     while (!this.#isFirst) {
       const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
@@ -144,7 +149,7 @@ export class Contender implements OwnZnode {
       if (inTheWay === undefined) return true;
       // Watch our own entry first, so that if both entries are deleted, its event arrives first.
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
-      const end = await this.#untilGone(`${this.#terms.folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
+      const end = await this.#untilGone(`${folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
       if (this.#removal.failure !== undefined) throw this.#removal.failure;
       if (this.#removal.isKnown) return false;
@@ -166,7 +171,9 @@ export class Contender implements OwnZnode {
       return this.#removal.tell(callback);
     };
     const holding = new SessionHolding(this.#session, this.czxid, () => this.leave(), follow, stop);
-    return observedHolding(this.#session, this.#terms.folder, holding);
+    const { folder, holder } = this.#terms;
+    if (holder !== undefined) trackHolder(this.#session, folder, holder, holding.untrackedSignal);
+    return observedHolding(this.#session, folder, holding);
   }
 
   /** Deletes the entry. Does nothing if it is already gone. */
@@ -282,6 +289,11 @@ async function joinIfFree(
     const contender = await Contender.join(session, terms, signal, false, racesLost < racesMax ? front : undefined);
     if (contender !== undefined) return contender;
   }
+}
+
+/** Acquires a lock by which a recipe orders its own waiters. */
+export async function holdForRecipe(session: Session, folder: string, signal: AbortSignal): Promise<SessionHolding> {
+  return (await untilFirst(session, { folder, prefix: LOCK_ENTRY_PREFIX }, { signal })).hold();
 }
 
 /** Acquires without waiting. Mutual exclusion rests on the check after the join alone. */

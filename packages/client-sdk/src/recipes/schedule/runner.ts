@@ -65,7 +65,7 @@ export class Runner {
 
   async #run(): Promise<void> {
     const signal = untilClosing(this.#client, this.#closing.signal);
-    const use = new SessionUse(this.#client, this.#settings.path, this.#settings);
+    const use = new SessionUse(this.#client, this.#settings);
     while (!signal.aborted) {
       try {
         await use.retry(signal, (session) => this.#takeTurn(session, signal));
