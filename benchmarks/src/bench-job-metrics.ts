@@ -1,3 +1,6 @@
+import { readFile, rm } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { serverCpuMs, withCluster } from './bench-cluster.js';
@@ -11,39 +14,27 @@ export function benchJobMetrics(
   { jobs, scrapes }: { readonly jobs: number; readonly scrapes: number },
   print: (line: string) => void,
 ): Promise<void> {
-  return withCluster({ servers: 1 }, async (cluster) => {
+  const file = join(tmpdir(), `zkl-bench-turn-${process.pid}`);
+  const preload = new URL('longest-turn.mjs', import.meta.url).href;
+  const environment = { NODE_OPTIONS: `--import ${preload}`, LONGEST_TURN_FILE: file };
+  return withCluster({ servers: 1, environment }, async (cluster) => {
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     await storeJobs(client, jobs);
     const url = new URL('/metrics', cluster.endpoints[0]!.replace(/^(\w+:\/\/)?/, 'http://'));
     const cpuMs = async (): Promise<number> => (await serverCpuMs(cluster)).get(1)!;
-    print('| scrape | jobs counted | response, ms | CPU of the server, ms | longest wait of a read, ms |');
+    await sleep(SCRAPE_INTERVAL_MS);
+    print('| scrape | jobs counted | response, ms | CPU of the server, ms | longest turn, ms of CPU |');
     for (let scrape = 1; scrape <= scrapes; scrape++) {
-      await sleep(SCRAPE_INTERVAL_MS);
+      await rm(file);
       const [beforeMs, startMs] = [await cpuMs(), performance.now()];
-      const stopProbe = probe(client);
       const text = await (await fetch(url)).text();
       const responseMs = performance.now() - startMs;
       // A count that is late continues after the response.
-      await sleep(SCRAPE_INTERVAL_MS / 5);
-      const figures = [responseMs, (await cpuMs()) - beforeMs, await stopProbe()].map(Math.round);
+      await sleep(SCRAPE_INTERVAL_MS);
+      const figures = [responseMs, (await cpuMs()) - beforeMs, Number(await readFile(file, 'utf8'))].map(Math.round);
       print(`| ${[scrape, /^zkl_jobs\{.* (\d+)$/m.exec(text)?.[1] ?? 'none yet', ...figures].join(' | ')} |`);
     }
-  });
-}
-
-/** Reads every 5 ms. The server's own measure of its event loop can miss a stall of 50 ms. */
-function probe(client: Client): () => Promise<number> {
-  const stop = new AbortController();
-  const probing = (async () => {
-    let longestMs = 0;
-    for (; !stop.signal.aborted; await sleep(5)) {
-      const startMs = performance.now();
-      await client.exists('/', { consistency: 'local' });
-      longestMs = Math.max(longestMs, performance.now() - startMs);
-    }
-    return longestMs;
-  })();
-  return () => (stop.abort(), probing);
+  }).finally(() => rm(file, { force: true }));
 }
 
 /** Each job has 20 failures with the longest error that a record keeps. */
