@@ -27,6 +27,9 @@ export interface Frame {
   /** A shutdown has aborted a signal that it, or a function in it, had taken. */
   mayFail?: boolean;
   hasResolved?: boolean;
+  /** The code, or else the name, of the error with which the recipe has rejected. */
+  error?: unknown;
+  isRecorded?: boolean;
 }
 
 export interface ExecutionEvents {
@@ -85,6 +88,7 @@ export class Execution {
       await RUN[use.kind](this.#sdk, this.#client, use.name, body);
       frame.hasResolved = true;
     } catch (error) {
+      frame.error = (error as { code?: unknown }).code ?? (error as Error).name;
       if (this.#isHealthy && thrown === own && error !== own) this.#broke('an own error is replaced', frame);
       throw error;
     } finally {

@@ -1,24 +1,34 @@
 import { expect, test } from 'vitest';
-import { findBroken, THIS_SDK } from './scenario.js';
-import { RELEASE_0_5, ReleaseSource, type Release } from '../../upgrade/release-source.js';
+import { endingOf, findBroken, THIS_SDK } from './scenario.js';
+import { RELEASE_0_5, RELEASE_0_6, ReleaseSource, type Release } from '../../upgrade/release-source.js';
 import { SDK_ENTRIES, type Sdk } from './recipes.js';
 
 const seeds = Number(process.env['PROGRAM_SEEDS'] ?? 500);
 const timeout = 2_000 * seeds;
 
-async function findBrokenIn({ commit }: Release, count: number) {
+async function withRelease<T>({ commit }: Release, use: (sdk: Sdk) => Promise<T>): Promise<T> {
   const source = await ReleaseSource.of(commit);
   try {
-    return await findBroken((await import(await source.module('client-sdk', SDK_ENTRIES))) as Sdk, count);
+    return await use((await import(await source.module('client-sdk', SDK_ENTRIES))) as Sdk);
   } finally {
     await source.remove();
   }
 }
 
-test('generated programs keep every rule, and so each one that the previous release kept', { timeout }, async () => {
-  const [before, now] = [await findBrokenIn(RELEASE_0_5, seeds), await findBroken(THIS_SDK, seeds)];
+test('generated programs end as on release 0.6', { timeout }, () =>
+  withRelease(RELEASE_0_6, async (sdk) => {
+    for (let seed = 1; seed <= seeds; seed += 1)
+      expect.soft(await endingOf(THIS_SDK, seed), `seed ${seed}`).toEqual(await endingOf(sdk, seed));
+  }),
+);
+
+test('generated programs keep every rule, and so each one that release 0.5 kept', { timeout }, async () => {
+  const [before, now] = [
+    await withRelease(RELEASE_0_5, (sdk) => findBroken(sdk, seeds)),
+    await findBroken(THIS_SDK, seeds),
+  ];
   const regressions = now.filter(({ seed, rule }) => !before.some((old) => old.seed === seed && old.rule === rule));
-  expect(regressions, 'rules that the previous release kept').toEqual([]);
+  expect(regressions, 'rules that release 0.5 kept').toEqual([]);
   expect(now).toEqual([]);
   // The known faults of that release show that the programs reach them.
   expect(before.map(({ rule }) => rule)).toEqual(

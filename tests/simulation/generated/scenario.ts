@@ -4,7 +4,7 @@ import { simulate, type Simulation } from '@zkl/testing/simulation';
 import * as clientSdk from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { Redlock } from '@zkl/redlock';
-import { Execution, type ExecutionEvents, type Rule } from './execution.js';
+import { Execution, type ExecutionEvents, type Frame, type Rule } from './execution.js';
 import { allUses, drawProgram, type Fault, type Program } from './program.js';
 import { RUN, type Sdk } from './recipes.js';
 
@@ -30,7 +30,18 @@ export async function findBroken(sdk: Sdk, seeds: number): Promise<Broken[]> {
   return [...found.values()];
 }
 
-async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroken']): Promise<void> {
+/** How each use of a recipe has ended in the program of a seed. */
+export async function endingOf(sdk: Sdk, seed: number): Promise<string[]> {
+  let frames: readonly Frame[] = [];
+  await simulate(async (sim) => void (frames = await run(sim, sdk, () => undefined)), { seed, ioTimeoutMs: 240_000 });
+  return frames
+    .map(({ use, state, hasResolved, error, isUnfinished, isRecorded }) =>
+      JSON.stringify({ name: use.name, kind: use.kind, state, hasResolved, error, isUnfinished, isRecorded }),
+    )
+    .sort();
+}
+
+async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroken']): Promise<readonly Frame[]> {
   const program = drawProgram(sim.seed);
   const { drainTimeoutMs, sessionTimeoutMs, faults } = program;
   const other = sim.cluster.client({ logger: false });
@@ -66,11 +77,15 @@ async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroke
   });
 
   const hasEnded = await Promise.race([once(progress, 'end'), sim.sleep(SETTLE_MS)]);
-  if (!hasEnded) return onBroken('a call never settles', 'app');
+  if (!hasEnded) {
+    onBroken('a call never settles', 'app');
+    return execution.frames;
+  }
   await Promise.all([recovered, contention, sim.sleep(1_000)]);
   await checkZnodes(other, program, execution, onBroken);
   await sim.faults(1_000, ['kill']);
   await sim.sleep(300);
+  return execution.frames;
 }
 
 /** Resolves when the sessions from before the outage have expired. */
@@ -114,10 +129,12 @@ async function checkZnodes(
   await using mirror = await client.mirror('/');
   const isHealthy = faults.every(({ kind }) => kind === 'close');
   const held = [...mirror.nodes()].filter(({ path }) => /lock-\d+$|^\/(redlock|only-one)\//.test(path));
-  for (const { use, state, isUnfinished, mayFail, hasResolved } of frames) {
+  for (const frame of frames) {
+    const { use, state, isUnfinished, mayFail, hasResolved } = frame;
     const isRecorded =
       mirror.get(`/schedules/${use.name}`)?.text().includes('succeeded') ??
       mirror.get(`/run-once/${use.name}/done/1`) !== undefined;
+    frame.isRecorded = isRecorded;
     if (isRecorded && (state !== 'returned' || isUnfinished)) onBroken('unfinished work succeeds', use.name);
     const mustBeRecorded =
       use.kind === 'schedule' ? isHealthy && state === 'returned' && !mayFail : use.kind === 'runOnce' && hasResolved;
