@@ -71,8 +71,16 @@ export class ReleaseSource {
   }
 
   /** Bundles a module that re-exports everything from these package entry points. */
-  module(packageFolder: string, entries: readonly string[]): Promise<string> {
-    const contents = entries.map((entry) => `export * from '${entry}';`).join('\n');
+  module(
+    packageFolder: string,
+    entries: readonly string[],
+    named: Readonly<Record<string, string>> = {},
+  ): Promise<string> {
+    const contents = [
+      ...entries.map((entry) => `export * from '${entry}';`),
+      // A name that several entries export is left out, unless its entry is given here.
+      ...Object.entries(named).map(([name, entry]) => `export { ${name} } from '${entry}';`),
+    ].join('\n');
     return this.#build(packageFolder, { stdin: { contents, resolveDir: this.folder } });
   }
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { endingOf, findBroken, THIS_SDK } from './scenario.js';
 import { RELEASE_0_5, RELEASE_0_6, ReleaseSource, type Release } from '../../upgrade/release-source.js';
-import { SDK_ENTRIES, type Sdk } from './recipes.js';
+import { SDK_ENTRIES, SDK_NAMES, type Sdk } from './recipes.js';
 
 const seeds = Number(process.env['PROGRAM_SEEDS'] ?? 500);
 const timeout = 2_000 * seeds;
@@ -9,7 +9,7 @@ const timeout = 2_000 * seeds;
 async function withRelease<T>({ commit }: Release, use: (sdk: Sdk) => Promise<T>): Promise<T> {
   const source = await ReleaseSource.of(commit);
   try {
-    return await use((await import(await source.module('client-sdk', SDK_ENTRIES))) as Sdk);
+    return await use((await import(await source.module('client-sdk', SDK_ENTRIES, SDK_NAMES))) as Sdk);
   } finally {
     await source.remove();
   }

@@ -6,7 +6,8 @@ import type { Redlock } from '@zkl/redlock';
 import type { Kind } from './program.js';
 
 export type Sdk = typeof client & { readonly Lock: typeof Lock; readonly Redlock: typeof Redlock };
-export const SDK_ENTRIES = ['@zkl/client-sdk', '@zkl/client-sdk/recipes/lock', '@zkl/redlock'];
+export const SDK_ENTRIES = ['@zkl/client-sdk', '@zkl/redlock'];
+export const SDK_NAMES = { Lock: '@zkl/client-sdk/recipes/lock' };
 
 export type Body = (held: { readonly signal?: AbortSignal }) => Promise<void>;
 type Run = (sdk: Sdk, client: client.Client, name: string, body: Body) => Promise<unknown>;
