@@ -4,7 +4,6 @@ import { getEventListeners } from 'node:events';
 import { inspect } from 'node:util';
 import { runOnce, withLock, type Client, type Session } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
-import pino from 'pino';
 import { expect, vi } from 'vitest';
 import { eventually, PATIENCE_MS, until } from '../../support/until.js';
 import { withResolvers, type Fixture } from './fixture.js';
@@ -71,7 +70,7 @@ export function handsOutSignal(hold: Hold, stops: readonly Stop[] = [byClosing, 
     async loggedArgument(fixture) {
       const client = fixture.client({ drainTimeoutMs: 1 });
       const job = (argument: Argument) => async () => {
-        pino({}, { write: () => undefined }).info({ argument });
+        JSON.stringify({ argument }, (_, value: unknown) => (typeof value === 'bigint' ? String(value) : value));
         inspect(argument, { getters: true });
         void client.close();
         await fixture.logged('still_running');
@@ -119,7 +118,7 @@ export interface Scene {
   readonly signal: AbortSignal;
 }
 
-/** One complete use of a recipe. The next round starts in the context in which `inside` is called. */
+/** One use of a recipe. The next round starts in the context in which `inside` is called. */
 export type Round = (name: string, inside: (argument?: Argument) => Promise<void>) => Promise<unknown>;
 
 /** Collects weak references to the promises, timers, contexts and signals that are created. */

@@ -51,6 +51,7 @@ export type Outcome<T> =
 
 /** The adapters that wrap a recipe find the ownership under this key of its argument. */
 const OWNERSHIP: unique symbol = Symbol.for('zkl.ownership');
+const TAKE: unique symbol = Symbol('take');
 
 /** One run of an application's function. */
 export class Work {
@@ -153,8 +154,8 @@ export function hasEnded(argument: object): boolean {
  * the copy therefore takes the signal, whereas serializing or inspecting the object does not.
  */
 export function withSignal<F extends object>(fields: F, take: () => AbortSignal): F & { readonly signal: AbortSignal } {
-  Object.defineProperty(fields, 'signal', { configurable: true, enumerable: true, get: take });
-  return Object.defineProperties(fields, FOR_LOGGERS) as F & { readonly signal: AbortSignal };
+  Object.defineProperty(fields, TAKE, { value: take });
+  return Object.defineProperties(fields, MEMBERS) as F & { readonly signal: AbortSignal };
 }
 
 /**
@@ -177,7 +178,15 @@ function loggedFields(of: Readonly<Record<string, unknown>>, convert: (value: un
   return Object.fromEntries(names.map((name) => [name, convert(of[name])]));
 }
 
-const FOR_LOGGERS: PropertyDescriptorMap = {
+/** All objects share one getter, because V8 makes an object slow that has a getter of its own. */
+const MEMBERS: PropertyDescriptorMap = {
+  signal: {
+    configurable: true,
+    enumerable: true,
+    get(this: { readonly [TAKE]: () => AbortSignal }) {
+      return this[TAKE]();
+    },
+  },
   toJSON: {
     value(this: Readonly<Record<string, unknown>>) {
       return loggedFields(this, (value) => (typeof value === 'bigint' ? String(value) : value));

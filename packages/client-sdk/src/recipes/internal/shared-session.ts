@@ -155,8 +155,11 @@ export class SessionUse {
 
   /** For `limitOf`, which reports why the session makes no progress or cannot be opened. */
   get [INTERNALS](): Internals {
+    const { release, drain, diagnostics } = internalsOf(this.#client);
     return {
-      ...internalsOf(this.#client),
+      release,
+      drain,
+      diagnostics,
       stalledBy: (lateMs) => internalsOf(this.#session ?? this.#client).stalledBy(lateMs),
     };
   }
