@@ -24,7 +24,9 @@ export interface Broken {
 export async function findBroken(sdk: Sdk, seeds: number): Promise<Broken[]> {
   const found = new Map<string, Broken>();
   await simulate(
-    (sim) => run(sim, sdk, (rule, name) => found.set(`${sim.seed} ${rule}`, { seed: sim.seed, rule, name })),
+    async (sim) => {
+      await run(sim, sdk, (rule, name) => found.set(`${sim.seed} ${rule}`, { seed: sim.seed, rule, name }));
+    },
     { seeds, ioTimeoutMs: 240_000 },
   );
   return [...found.values()];
