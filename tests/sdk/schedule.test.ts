@@ -222,6 +222,14 @@ it('removes only a job, and only without instances', async () => {
   expect(await jobs.list()).toEqual([]);
 });
 
+it('does not remove a job together with the jobs below it', async () => {
+  const { job } = await start('a', vi.fn());
+  await start('b', vi.fn(), { path: '/schedules/job' });
+  await job.close();
+  await expect(jobs.remove('job')).rejects.toThrow('the job "job/job" is below it');
+  expect(await jobs.list()).toHaveLength(2);
+});
+
 it('leaves a damaged record alone, reports it, and continues after a reset', { tags: 'slow' }, async () => {
   const { client } = await start('a', vi.fn());
   await client.set('/schedules/job', '{"format":1,');

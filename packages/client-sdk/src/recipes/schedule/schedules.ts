@@ -126,18 +126,28 @@ export class Schedules {
   /**
    * Deletes a job with its record.
    *
-   * @throws {@link ZklError} `NOT_EMPTY` while it has an instance, which would create it again.
+   * @throws {@link ZklError} `NOT_EMPTY` while it has an instance, which would create it again, or
+   *   while other jobs are stored below it.
    */
   async remove(name: string, options: CallOptions = {}): Promise<void> {
+    const path = jobPath(this.path, name);
+    const refuse = (why: string, hint: string, cause?: unknown): ZklError => {
+      const message = `The job ${show(name)} was not removed, because ${why}`;
+      return makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path, hint, cause });
+    };
+    const [inner] = await new Schedules(this.#calls, path).list(options).catch((error: unknown) => {
+      // The grant `write` alone permits a removal.
+      if (isZklError(error, 'NO_AUTH')) return [];
+      throw error;
+    });
+    if (inner !== undefined) throw refuse(`the job ${show(`${name}/${inner.name}`)} is below it`, 'Remove that first');
     try {
-      await this.#command(name, options, (steps, path) =>
+      await this.#command(name, options, (steps) =>
         steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path),
       );
     } catch (cause) {
       if (!isZklError(cause, 'NOT_EMPTY')) throw cause;
-      const message = `The job ${show(name)} was not removed, because a process still schedules it`;
-      const hint = 'Stop its instances first, or pause it';
-      throw makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path: cause.path, hint, cause });
+      throw refuse('a process still schedules it', 'Stop its instances first, or pause it', cause);
     }
   }
 
