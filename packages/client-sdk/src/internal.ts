@@ -17,6 +17,7 @@ export { outsideTasks } from './engine/work/tasks.js';
 export { describeInstances, describeRun, jobStates, lastRunOf } from './inspect/job-summary.js';
 export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
 export { findJobs } from './recipes/schedule/find-jobs.js';
+export { settingsOf } from './recipes/schedule/settings.js';
 export { statusOf } from './recipes/schedule/status.js';
 export { conflictNote } from './inspect/conflict-note.js';
 export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';

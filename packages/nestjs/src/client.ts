@@ -1,4 +1,4 @@
-import { Inject } from '@nestjs/common';
+import { Inject, Optional, type InjectionToken } from '@nestjs/common';
 import type { Client } from '@zkl/client-sdk';
 
 /** The injection token of the zkl client. */
@@ -27,6 +27,14 @@ export function giveClient(prototype: object): void {
   if (client in prototype) return;
   Object.defineProperty(prototype, client, { value: undefined, writable: true });
   InjectClient()(prototype, client);
+}
+
+/** Likewise for a provider of the module, which a test that provides only `ZKL_CLIENT` lacks. */
+export function giveOptional(prototype: object, property: symbol, token: InjectionToken): void {
+  if (property in prototype) return;
+  Object.defineProperty(prototype, property, { value: undefined, writable: true });
+  Inject(token)(prototype, property);
+  Optional()(prototype, property);
 }
 
 /** Returns the injected client. @throws if Nest did not create the instance. */

@@ -1,3 +1,4 @@
+export type { ScheduledRun } from '@zkl/client-sdk';
 export { InjectClient, ZKL_CLIENT } from './client.js';
 export { ClusterHealth, type ClusterHealthResult } from './health.js';
 export { currentLock } from './locked-calls.js';
@@ -5,4 +6,5 @@ export { Locked } from './locked.js';
 export { ZklModule } from './module.js';
 export { OnlyOne } from './only-one.js';
 export type { ZklModuleOptions } from './options.js';
+export { Scheduled, type ScheduledOptions } from './scheduled.js';
 export { WhileLeading } from './while-leading.js';

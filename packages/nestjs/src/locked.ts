@@ -1,6 +1,5 @@
-import { Inject, Optional } from '@nestjs/common';
 import type { WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
-import { clientOf } from './client.js';
+import { clientOf, giveOptional } from './client.js';
 import { LockedCalls } from './locked-calls.js';
 import { wrapMethod } from './wrap-method.js';
 
@@ -30,7 +29,9 @@ const calls = Symbol('the locked calls of @zkl/nestjs');
  * class Invoices {
  *   @Locked((id: string) => `invoice-${id}`, { timeoutMs: 10_000 })
  *   async pay(id: string): Promise<void> {
- *     await fetch(`https://example.org/pay/${id}`, { signal: currentLock()?.signal ?? null });
+ *     const { signal } = currentLock()!;
+ *     const response = await fetch(`https://example.org/pay/${id}`, { method: 'POST', signal });
+ *     if (!response.ok) throw new Error(`HTTP ${response.status}`);
  *   }
  * }
  * ```
@@ -51,9 +52,6 @@ export function Locked<A extends never[]>(
   );
   return (prototype, key, descriptor) => {
     decorate(prototype, key, descriptor);
-    if (calls in prototype) return;
-    Object.defineProperty(prototype, calls, { value: undefined, writable: true });
-    Inject(LockedCalls)(prototype, calls);
-    Optional()(prototype, calls);
+    giveOptional(prototype, calls, LockedCalls);
   };
 }

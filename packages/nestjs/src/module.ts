@@ -1,11 +1,11 @@
-import { Global, Logger, Module } from '@nestjs/common';
+import { Global, Module, type DynamicModule } from '@nestjs/common';
 import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
-import { createClient, type Client } from '@zkl/client-sdk';
+import type { Client } from '@zkl/client-sdk';
+import { BackgroundWork } from './background-work.js';
 import { ZKL_CLIENT } from './client.js';
 import { ClusterHealth } from './health.js';
-import { Leaderships } from './leaderships.js';
 import { LockedCalls } from './locked-calls.js';
-import { configurable, type ZklModuleOptions } from './options.js';
+import { clientFor, configurable, hasClient, type ZklModuleOptions } from './options.js';
 
 /**
  * Provides a zkl client to the whole application. Import it once, in the root module.
@@ -15,34 +15,36 @@ import { configurable, type ZklModuleOptions } from './options.js';
  * import { Module } from '@nestjs/common';
  * import { ZklModule } from '@zkl/nestjs';
  *
- * @Module({ imports: [ZklModule.forRoot({ endpoints: ['127.0.0.1:7001'] })] })
+ * @Module({ imports: [ZklModule.forRoot()] })
  * class AppModule {}
  * ```
  */
-export class ZklModule extends configurable.ConfigurableModuleClass {}
+export class ZklModule extends configurable.ConfigurableModuleClass {
+  /** Takes what `createClient` takes: nothing, options or a connection string. Or `{ client }`. */
+  static override forRoot(...given: [options?: ZklModuleOptions]): DynamicModule {
+    // As in `createClient`, an explicit undefined is an error.
+    return this.forRootAsync({ useFactory: () => (given.length === 0 ? {} : given[0]!) });
+  }
+}
 
 const options = configurable.MODULE_OPTIONS_TOKEN;
 Module({
   imports: [DiscoveryModule],
   providers: [
+    { provide: ZKL_CLIENT, inject: [options], useFactory: clientFor },
     {
-      provide: ZKL_CLIENT,
-      inject: [options],
-      useFactory: (given: ZklModuleOptions) =>
-        'client' in given ? given.client : createClient({ ...given, logger: given.logger ?? new Logger('ZklModule') }),
+      provide: BackgroundWork,
+      inject: [ZKL_CLIENT, DiscoveryService],
+      useFactory: (client: Client, discovery: DiscoveryService) => new BackgroundWork(client, discovery),
     },
     {
       provide: LockedCalls,
-      inject: [options, ZKL_CLIENT],
-      useFactory: (given: ZklModuleOptions, client: Client) => new LockedCalls(client, !('client' in given)),
-    },
-    {
-      provide: Leaderships,
-      inject: [ZKL_CLIENT, DiscoveryService],
-      useFactory: (client: Client, discovery: DiscoveryService) => new Leaderships(client, discovery),
+      inject: [options, ZKL_CLIENT, BackgroundWork],
+      useFactory: (given: ZklModuleOptions, client: Client, { stopping }: BackgroundWork) =>
+        new LockedCalls(client, !hasClient(given), stopping),
     },
     { provide: ClusterHealth, inject: [ZKL_CLIENT], useFactory: (client: Client) => new ClusterHealth(client) },
   ],
-  exports: [ZKL_CLIENT, ClusterHealth, LockedCalls],
+  exports: [ZKL_CLIENT, BackgroundWork, ClusterHealth, LockedCalls],
 })(ZklModule);
 Global()(ZklModule);

@@ -1,18 +1,23 @@
 import type { Client } from '@zkl/client-sdk';
+import { drainOf } from '@zkl/client-sdk/internal';
 import { onlyOne, type OnlyOneOptions } from '@zkl/client-sdk/recipes/only-one';
-import { clientOf } from './client.js';
+import { BackgroundWork } from './background-work.js';
+import { clientOf, giveOptional } from './client.js';
+import { ONLY_ONE } from './scheduled.js';
 import { wrapMethod, type AnyMethod } from './wrap-method.js';
 
 /** The metadata key under which `@Interval` of `@nestjs/schedule` stores its period. */
 const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
+/** The property in which Nest injects the application's {@link BackgroundWork}. */
+const background = Symbol('the background work of @zkl/nestjs');
 
 /**
  * Runs a `@Cron` or `@Interval` method on only one instance each time it is due. On the other
- * instances the call resolves with undefined.
+ * instances, and on one that is shutting down, the call resolves with undefined.
  *
  * If the method fails or its instance dies, no other instance runs the job until the next scheduled
  * time. If the cluster does not respond in time, the call rejects with a {@link ZklError} and the
- * method does not run.
+ * method does not run. For a job that must not be missed, use `@Scheduled` instead.
  *
  * @param name - The name of the job, without a slash.
  * @param options - `quietMs`: how long other runs are skipped after a run has started. With
@@ -33,7 +38,7 @@ const INTERVAL = 'SCHEDULE_INTERVAL_OPTIONS';
  * ```
  */
 export function OnlyOne(name: string, options: OnlyOneOptions): MethodDecorator {
-  return wrapMethod((method, called, decorated) => {
+  const decorate = wrapMethod((method, called, decorated) => {
     // Validate the options now, so that mistakes are reported when the class is defined.
     onlyOne({} as Client, name, options, method);
     const jobOf = (client: Client): AnyMethod => {
@@ -42,11 +47,19 @@ export function OnlyOne(name: string, options: OnlyOneOptions): MethodDecorator 
       return onlyOne(client, name, { ...options, quietMs }, method);
     };
     const jobs = new WeakMap<Client, AnyMethod>();
-    return function (this: unknown, ...args) {
+    return function (this: { readonly [background]?: BackgroundWork }, ...args) {
       const client = clientOf(this, called);
+      // A call from a running job or lock holder is a part of that work, which may finish.
+      if (this[background]?.stopping.aborted === true && drainOf(client).enclosing().length === 0)
+        return Promise.resolve(undefined);
       const job = jobs.get(client) ?? jobOf(client);
       jobs.set(client, job);
       return job.apply(this, args);
     };
   });
+  return (prototype, key, descriptor) => {
+    decorate(prototype, key, descriptor);
+    giveOptional(prototype, background, BackgroundWork);
+    Reflect.defineMetadata(ONLY_ONE, true, descriptor.value as object);
+  };
 }

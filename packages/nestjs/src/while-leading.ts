@@ -25,7 +25,10 @@ export const LEADERSHIP = 'zkl:leadership';
  * class Mailer {
  *   @WhileLeading('mailer')
  *   async send(signal: AbortSignal): Promise<void> {
- *     while (!signal.aborted) await fetch('https://example.org/send-next', { signal });
+ *     for (;;) {
+ *       const response = await fetch('https://example.org/send-next', { signal });
+ *       if (!response.ok) throw new Error(`HTTP ${response.status}`);
+ *     }
  *   }
  * }
  * ```

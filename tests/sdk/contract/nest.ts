@@ -1,7 +1,8 @@
 import { Module } from '@nestjs/common';
 import { NestFactory } from '@nestjs/core';
-import type { Client } from '@zkl/client-sdk';
-import { ZklModule } from '@zkl/nestjs';
+import type { Client, ScheduledJob, ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
+import { Scheduled, ZklModule } from '@zkl/nestjs';
+import { until } from '../../support/until.js';
 
 /** Starts a Nest application with one decorated method, which `call` calls. */
 export async function startNest<A extends unknown[]>(
@@ -23,5 +24,24 @@ export async function startNest<A extends unknown[]>(
   return {
     call: (...values) => Promise.resolve(app.get(Provider).run(...values)),
     [Symbol.asyncDispose]: () => app.close(),
+  };
+}
+
+/** Like `schedule`, but by an application with a `@Scheduled` method. */
+export function scheduleInNest(
+  client: Client,
+  name: string,
+  { cron, ...options }: ScheduleOptions,
+  fn: (run: ScheduledRun) => unknown,
+): Omit<ScheduledJob, 'close'> {
+  const decorator = Scheduled(cron, { name, timeZone: 'UTC', ...options }) as MethodDecorator;
+  const app = startNest(client, decorator, fn);
+  const isKnown = async () => {
+    if (client.state === 'closed') throw new Error('The client is closed');
+    return (await client.exists(`/schedules/${name}`)) !== undefined;
+  };
+  return {
+    ready: app.then(() => until('the job', isKnown)).then(() => undefined),
+    [Symbol.asyncDispose]: async () => (await app)[Symbol.asyncDispose](),
   };
 }

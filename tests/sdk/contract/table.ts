@@ -49,7 +49,7 @@ import {
   type DataRow,
 } from './data-rules.js';
 import { withResolvers } from './fixture.js';
-import { startNest } from './nest.js';
+import { scheduleInNest, startNest } from './nest.js';
 import {
   followsZnodes,
   INTERRUPTED,
@@ -80,18 +80,22 @@ export const partitioned: Run = (client, fn) => {
 };
 
 export const RARELY = { cron: '0 0 29 2 *', attempts: 1 };
-const scheduled: Run = async (client, fn) => {
-  const started = withResolvers<void>();
-  let result: Promise<void> | undefined;
-  await using job = schedule(client, 'a', RARELY, () => {
-    started.resolve();
-    return (result = Promise.resolve().then(() => fn()));
-  });
-  await job.ready;
-  await new Schedules(client).runNow('a');
-  await started.promise;
-  await result;
-};
+const scheduledBy =
+  (start: typeof scheduleInNest): Run =>
+  async (client, fn) => {
+    const started = withResolvers<void>();
+    let result: Promise<void> | undefined;
+    await using job = start(client, 'a', RARELY, () => {
+      started.resolve();
+      return (result = Promise.resolve().then(() => fn()));
+    });
+    await job.ready;
+    await new Schedules(client).runNow('a');
+    await started.promise;
+    await result;
+  };
+const scheduled = scheduledBy(schedule);
+const scheduledMethod = scheduledBy(scheduleInNest);
 
 /** Runs a Nest application with one decorated method, until `use` has finished. */
 async function inNest(
@@ -220,6 +224,7 @@ export const TABLE = {
   'nestjs @Locked': runsFunction((client, fn) => inNest(client, Locked('a'), () => fn(currentLock()!.signal)), {
     whenStopped: INTERRUPTED,
   }),
+  'nestjs @Scheduled': runsFunction(scheduledMethod, { passesSignal: false }),
   'nestjs @WhileLeading': runsFunction(whileLeading),
   'nestjs @OnlyOne': {
     ...runsFunction((client, fn) => inNest(client, OnlyOne('a', { quietMs: 1 }), fn), { locks: 0 }),
@@ -377,6 +382,7 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
   'nestjs @Locked': queues(during(lockedMethod), '/locks/a', (_, client) =>
     inNest(client, Locked('a', BRIEFLY), nothing),
   ),
+  'nestjs @Scheduled': queues(during(scheduledMethod), '/schedules/a/runners'),
   'nestjs @WhileLeading': queues(during(whileLeading), '/leaders/a'),
   'nestjs @OnlyOne': PLAIN,
   'nestjs ClusterHealth': PLAIN,

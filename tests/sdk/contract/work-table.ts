@@ -1,7 +1,7 @@
 /** The columns of the table about signals, and about what finished work leaves behind. */
 import * as zkl from '@zkl/client-sdk';
 import type { Client, Session } from '@zkl/client-sdk';
-import { ClusterHealth, currentLock, Locked, OnlyOne, WhileLeading } from '@zkl/nestjs';
+import { ClusterHealth, currentLock, Locked, OnlyOne, Scheduled, WhileLeading } from '@zkl/nestjs';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { Redlock as Redlock4 } from '@zkl/redlock/v4';
@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { NEVER_MS, until } from '../../support/until.js';
 import { BRIEFLY } from './data-rules.js';
 import { withResolvers } from './fixture.js';
-import { startNest } from './nest.js';
+import { scheduleInNest, startNest } from './nest.js';
 import { nothing, outcomeOf } from './rules.js';
 import { RARELY, type TABLE } from './table.js';
 import {
@@ -28,16 +28,20 @@ import {
 const fail = (): Promise<never> => Promise.reject(new Error('failed'));
 const IS_A_SIGNAL = 'passes the signal itself';
 
-const HOLDS: Readonly<Record<'withLock' | 'runOnce' | 'schedule' | 'leaderTerms' | 'withPartitions', Hold>> = {
-  withLock: (client, name, fn) => zkl.withLock(client, `/${name}`, fn),
-  runOnce: (client, name, fn) => zkl.runOnce(client, name, 1, fn, { keepMs: 1 }),
-  async schedule(client, name, fn) {
+const scheduledBy =
+  (start: typeof scheduleInNest): Hold =>
+  async (client, name, fn) => {
     const finished = withResolvers<void>();
-    await using job = zkl.schedule(client, name, RARELY, (run) => fn(run).finally(finished.resolve));
+    await using job = start(client, name, RARELY, (run) => fn(run).finally(finished.resolve));
     await job.ready;
     await new zkl.Schedules(client).runNow(name);
     await finished.promise;
-  },
+  };
+
+const HOLDS: Readonly<Record<'withLock' | 'runOnce' | 'schedule' | 'leaderTerms' | 'withPartitions', Hold>> = {
+  withLock: (client, name, fn) => zkl.withLock(client, `/${name}`, fn),
+  runOnce: (client, name, fn) => zkl.runOnce(client, name, 1, fn, { keepMs: 1 }),
+  schedule: scheduledBy(zkl.schedule),
   async leaderTerms(client, name, fn) {
     for await (const term of zkl.leaderTerms(client, `/${name}`, { onLeader: nothing })) return await fn(term);
   },
@@ -255,6 +259,9 @@ export const WORK_TABLE: Readonly<Record<keyof typeof TABLE, WorkRow>> = {
       ).call;
     }),
   },
+  'nestjs @Scheduled': runs([Scheduled], scheduledBy(scheduleInNest), ({ client }, name) =>
+    new zkl.Schedules(client).remove(name),
+  ),
   'nestjs @WhileLeading': {
     covers: [WhileLeading],
     ...handsOutSignal(leadingMethod, [byClosing, byLoss, byNest]),

@@ -1,0 +1,166 @@
+/** An application's shutdown: what stops at once, what may finish, and what limits it. */
+import { Injectable, Module, type ModuleMetadata } from '@nestjs/common';
+import { NestFactory } from '@nestjs/core';
+import { Schedules, withLock, type Client } from '@zkl/client-sdk';
+import { startTestCluster, type TestCluster } from '@zkl/testing';
+import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.js';
+
+const RARELY = '0 0 29 2 *';
+let cluster: TestCluster;
+let client: Client;
+beforeAll(async () => {
+  cluster = await startTestCluster({ servers: 1, timeoutMs: 60_000 });
+  client = cluster.client({ timeoutMs: 60_000, drainTimeoutMs: 600_000 });
+});
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+function start(options: ZklModuleOptions, { imports = [], providers = [] }: ModuleMetadata) {
+  @Module({ imports: [ZklModule.forRoot(options), ...imports], providers })
+  class App {}
+  return NestFactory.createApplicationContext(App, { logger: false, abortOnError: false });
+}
+
+function gate() {
+  let open!: () => void;
+  const opened = new Promise<void>((resolve) => (open = resolve));
+  return { open, pass: vi.fn(() => opened) };
+}
+
+async function runNow(name: string): Promise<void> {
+  await expect.poll(() => client.exists(`/schedules/${name}`)).toBeDefined();
+  await new Schedules(client).runNow(name);
+}
+
+@Injectable()
+class Payments {
+  @Locked((name: string) => name)
+  async pay(name: string): Promise<string> {
+    return name;
+  }
+}
+
+/** Delays the shutdown until a request has finished, as Nest's HTTP server does. */
+const serverOf = (request: () => unknown) => ({ provide: 'server', useValue: { beforeApplicationShutdown: request } });
+
+it('stops all new work when the first provider is destroyed, in whichever module', async () => {
+  const [slow, report] = [gate(), vi.fn()];
+  let term: AbortSignal | undefined;
+  @Injectable()
+  class Jobs {
+    @Scheduled(RARELY, { name: 'first' })
+    job(): void {}
+
+    @OnlyOne('first', { quietMs: 1 })
+    async report(): Promise<void> {
+      report();
+    }
+
+    @WhileLeading('first')
+    lead(signal: AbortSignal): void {
+      term = signal;
+    }
+  }
+  @Module({ providers: [Jobs] })
+  class Inner {}
+  const providers = [{ provide: 'slow', useValue: { onModuleDestroy: slow.pass } }];
+  const app = await start({ client }, { imports: [Inner], providers });
+  const instances = async () => (await client.exists('/schedules/first/instances'))?.numChildren;
+  await expect.poll(async () => [await instances(), term?.aborted]).toEqual([1, false]);
+  const closing = app.close();
+  await expect.poll(() => slow.pass).toHaveBeenCalled();
+  await app.get(Jobs).report();
+  expect([await instances(), term?.aborted, report.mock.calls.length]).toEqual([0, true, 0]);
+  slow.open();
+  await closing;
+});
+
+it('destroys no provider under a running job, and records its success', async () => {
+  const [work, closePool] = [gate(), vi.fn()];
+  @Injectable()
+  class Jobs {
+    @Scheduled(RARELY, { name: 'running' })
+    async job(): Promise<void> {
+      await work.pass();
+      await this.inner();
+    }
+
+    @OnlyOne('inner', { quietMs: 60_000 })
+    async inner(): Promise<void> {}
+  }
+  const app = await start(
+    { client },
+    { providers: [Jobs, { provide: 'pool', useValue: { onModuleDestroy: closePool } }] },
+  );
+  await runNow('running');
+  await expect.poll(() => work.pass).toHaveBeenCalled();
+  const closing = app.close();
+  await expect.poll(async () => (await client.get('/schedules/running')).text()).toContain('isStopping');
+  expect(closePool).not.toHaveBeenCalled();
+  work.open();
+  await closing;
+  expect(closePool).toHaveBeenCalledOnce();
+  expect(await client.exists('/only-one/inner')).toBeDefined();
+  expect((await new Schedules(client).get('running')).runs).toMatchObject([{ outcome: 'succeeded' }]);
+});
+
+it('does not wait for a job beyond drainTimeoutMs', async () => {
+  const work = gate();
+  @Injectable()
+  class Jobs {
+    @Scheduled(RARELY, { name: 'late' })
+    job(): Promise<void> {
+      return work.pass();
+    }
+  }
+  const warn = vi.fn();
+  const own = cluster.client({ drainTimeoutMs: 10, logger: { info: vi.fn(), warn } });
+  const app = await start({ client: own }, { providers: [Jobs] });
+  await runNow('late');
+  await expect.poll(() => work.pass).toHaveBeenCalled();
+  await app.close();
+  await expect
+    .poll(() => warn)
+    .toHaveBeenCalledWith(expect.anything(), expect.stringContaining('The job late is still'));
+  work.open();
+});
+
+it('lets an accepted request wait for its lock', async () => {
+  const [holder, server] = [gate(), gate()];
+  const holding = withLock(client, '/locks/accepted', holder.pass);
+  await expect.poll(() => holder.pass).toHaveBeenCalled();
+  const app = await start({ client }, { providers: [Payments, serverOf(server.pass)] });
+  const request = app.get(Payments).pay('accepted');
+  const closing = app.close();
+  await expect.poll(() => server.pass).toHaveBeenCalled();
+  holder.open();
+  expect([await request, await app.get(Payments).pay('later')]).toEqual(['accepted', 'later']);
+  server.open();
+  await Promise.all([closing, holding]);
+});
+
+it('ends without a server, although requests wait for locks', async () => {
+  @Injectable()
+  class Jobs {
+    @Scheduled(RARELY)
+    job(): void {}
+
+    @WhileLeading('nobody')
+    lead(): void {}
+  }
+  const pay = () =>
+    app
+      .get(Payments)
+      .pay('never')
+      .catch((error: unknown) => error);
+  const outcomes: unknown[] = [];
+  const server = serverOf(async () => outcomes.push(await request, await pay()));
+  const connect = (): never => {
+    throw new Error('down');
+  };
+  const options = { endpoints: ['server:1'], connect, drainTimeoutMs: 20 };
+  const app = await start(options, { providers: [Jobs, Payments, server] });
+  const request = pay();
+  await app.close();
+  expect(outcomes).toMatchObject([{ code: 'CLIENT_CLOSED' }, { code: 'CLIENT_CLOSED' }]);
+});
