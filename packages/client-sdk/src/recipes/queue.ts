@@ -4,7 +4,7 @@ import { decodeText } from '../engine/codec/data.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
-import { withSignal } from '../engine/work/work.js';
+import { SignalCarrier } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { holdForRecipe } from './lock-queue/contender.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
@@ -144,8 +144,7 @@ export class Queue {
   }
 }
 
-class ClaimedItem implements QueueItem {
-  declare readonly signal: AbortSignal;
+class ClaimedItem extends SignalCarrier implements QueueItem {
   readonly token: bigint;
   readonly data: Uint8Array | null;
   readonly #session: Session;
@@ -155,6 +154,7 @@ class ClaimedItem implements QueueItem {
   #acknowledged = false;
 
   constructor(session: Session, item: string, claim: OwnZnode, data: Uint8Array | null) {
+    super(() => this.#holding.signal);
     this.#session = session;
     this.#item = item;
     this.#claim = claim;
@@ -162,7 +162,6 @@ class ClaimedItem implements QueueItem {
     this.data = data;
     const follow = (callback: OnLoss) => new Removal(session, claim, claim.czxid).tell(callback);
     this.#holding = new SessionHolding(session, claim.czxid, () => this.#putBack(), follow);
-    withSignal(this, () => this.#holding.signal);
   }
 
   text(): string {

@@ -51,7 +51,6 @@ export type Outcome<T> =
 
 /** The adapters that wrap a recipe find the ownership under this key of its argument. */
 const OWNERSHIP: unique symbol = Symbol.for('zkl.ownership');
-const TAKE: unique symbol = Symbol('take');
 
 /** One run of an application's function. */
 export class Work {
@@ -70,8 +69,7 @@ export class Work {
 
   /** Builds the function's argument. Reading its `signal` takes it. */
   argument<F extends object>(fields: F): F & { readonly signal: AbortSignal } {
-    Object.defineProperty(fields, OWNERSHIP, { value: this.#ownership });
-    return withSignal(fields, () => this.#track().take());
+    return Object.assign(new Argument(() => this.#track().take(), this.#ownership), fields);
   }
 
   /** For an API whose argument is the signal itself. Only reading or listening to that takes it. */
@@ -144,18 +142,62 @@ export class Work {
   }
 }
 
-/** Whether the ownership that an argument stands for has ended. A shutdown does not end it. */
-export function hasEnded(argument: object): boolean {
-  return (argument as { readonly [OWNERSHIP]?: Ownership })[OWNERSHIP]?.ended !== undefined;
+/**
+ * An argument or a handle. Its `signal` is an own property, so that a copy has it. Making the copy
+ * therefore takes the signal, whereas serializing or inspecting the object does not.
+ */
+export class SignalCarrier {
+  declare readonly signal: AbortSignal;
+  readonly #take: () => AbortSignal;
+  /** All objects share one getter, because V8 makes an object slow that has a getter of its own. */
+  static readonly #signal: PropertyDescriptor = {
+    configurable: true,
+    enumerable: true,
+    get(this: SignalCarrier) {
+      return this.#take();
+    },
+  };
+
+  constructor(take: () => AbortSignal) {
+    this.#take = take;
+    Object.defineProperty(this, 'signal', SignalCarrier.#signal);
+  }
+
+  toJSON(): object {
+    return this.#fields((value) => (typeof value === 'bigint' ? String(value) : value));
+  }
+
+  [INSPECT](): object {
+    return this.#fields((value) => value);
+  }
+
+  #fields(convert: (value: unknown) => unknown): object {
+    const names = Object.keys(this).filter((name) => name !== 'signal');
+    return Object.fromEntries(names.map((name) => [name, convert(Reflect.get(this, name))]));
+  }
 }
 
-/**
- * Gives an argument or a handle its `signal`. It is an own property, so that a copy has it. Making
- * the copy therefore takes the signal, whereas serializing or inspecting the object does not.
- */
+class Argument extends SignalCarrier {
+  readonly #ownership: Ownership | undefined;
+
+  constructor(take: () => AbortSignal, ownership: Ownership | undefined) {
+    super(take);
+    this.#ownership = ownership;
+  }
+
+  get [OWNERSHIP](): Ownership | undefined {
+    return this.#ownership;
+  }
+}
+
+/** Whether the ownership that an argument stands for has ended. A shutdown does not end it. */
+export function hasEnded(argument: object): boolean {
+  return (argument as Partial<Argument>)[OWNERSHIP]?.ended !== undefined;
+}
+
+/** Builds a handle, or an adapter's argument, from its other fields. */
 export function withSignal<F extends object>(fields: F, take: () => AbortSignal): F & { readonly signal: AbortSignal } {
-  Object.defineProperty(fields, TAKE, { value: take });
-  return Object.defineProperties(fields, MEMBERS) as F & { readonly signal: AbortSignal };
+  return Object.assign(new SignalCarrier(take), fields);
 }
 
 /**
@@ -172,29 +214,3 @@ export function derivedSignal(sources: () => readonly AbortSignal[]): () => Abor
 function isAbortError(error: unknown, reason: unknown): boolean {
   return error === reason || isZklError(error, 'ABORTED') || (error as Error | undefined)?.name === 'AbortError';
 }
-
-function loggedFields(of: Readonly<Record<string, unknown>>, convert: (value: unknown) => unknown): object {
-  const names = Object.keys(of).filter((name) => name !== 'signal');
-  return Object.fromEntries(names.map((name) => [name, convert(of[name])]));
-}
-
-/** All objects share one getter, because V8 makes an object slow that has a getter of its own. */
-const MEMBERS: PropertyDescriptorMap = {
-  signal: {
-    configurable: true,
-    enumerable: true,
-    get(this: { readonly [TAKE]: () => AbortSignal }) {
-      return this[TAKE]();
-    },
-  },
-  toJSON: {
-    value(this: Readonly<Record<string, unknown>>) {
-      return loggedFields(this, (value) => (typeof value === 'bigint' ? String(value) : value));
-    },
-  },
-  [INSPECT]: {
-    value(this: Readonly<Record<string, unknown>>) {
-      return loggedFields(this, (value) => value);
-    },
-  },
-};

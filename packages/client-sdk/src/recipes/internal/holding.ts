@@ -1,7 +1,7 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { SignalUse } from '../../engine/work/signal-use.js';
-import { withSignal, type Ownership } from '../../engine/work/work.js';
+import { SignalCarrier, type Ownership } from '../../engine/work/work.js';
 import type { OnLoss } from './removal.js';
 import { drainOf } from './internals-of.js';
 
@@ -51,9 +51,7 @@ export interface Holding extends AsyncDisposable {
 const FOLLOW_AFTER_MS = 25;
 
 /** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
-export class SessionHolding implements Holding, Ownership {
-  /** For the holder of a handle. A function gets its signal from its `Work` instead. */
-  declare readonly signal: AbortSignal;
+export class SessionHolding extends SignalCarrier implements Holding, Ownership {
   readonly token: bigint;
   readonly #session: Session;
   readonly #giveBack: () => Promise<void>;
@@ -82,11 +80,12 @@ export class SessionHolding implements Holding, Ownership {
     follow?: (callback: OnLoss) => () => void,
     stop: AbortSignal = drainOf(session).workSignal(),
   ) {
+    // This is the signal of a handle. A function gets its signal from its `Work` instead.
+    super(() => this.#take());
     this.token = token;
     this.#session = session;
     this.#giveBack = giveBack;
     this.#stop = stop;
-    withSignal(this, () => this.#take());
     if (follow !== undefined) this.#followLater(follow);
   }
 
