@@ -70,6 +70,16 @@ it('a continuous backup can be loaded at any zxid, even within a block, or at a 
   for (const file of await filesOf('')) expect((await stat(file)).mode & 0o777).toBe(0o600);
 });
 
+it('a continuous backup hides a directory that it creates in a project from git', async () => {
+  const { client } = await start();
+  await writeFile(join(folder, 'package.json'), '{}');
+  folder = join(folder, 'backups');
+  await catchUp(client);
+  expect(await readFile(join(folder, '.gitignore'), 'utf8')).toMatch(/^\*$/m);
+  expect(await catchUp(client)).toEqual(['following']);
+  expect(await textIn(folder, '/a')).toBe('first');
+});
+
 it('a continuous backup refetches a truncated log, and starts a new backup after corruption', async () => {
   const { client } = await start();
   await catchUp(client);

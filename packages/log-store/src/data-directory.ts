@@ -15,6 +15,7 @@ import {
   snapshotZxidOf,
   TEMPORARY_SUFFIX,
 } from './base/format.js';
+import { finishGitIgnore, GIT_IGNORE_FILE, prepareGitIgnore } from './directory/git-ignore.js';
 import { createHardState, HARD_STATE_ZERO } from './directory/hard-state-file.js';
 import { LOST_DIRECTORY_ADVICE, readIdentity, writeIdentity, type FolderIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
@@ -73,6 +74,7 @@ async function lockAndOpen(directory: string, options: DataFolderOptions): Promi
     if (lock.weakness !== undefined) options.onUnguarded?.(weakLockWarning(directory, lock.weakness));
     await checkFiles(directory);
     await identify(directory, options);
+    await finishGitIgnore(directory);
     return new FileLogStore({ ...options, folder: directory, release: () => lock.release() });
   } catch (error) {
     await lock.release();
@@ -92,7 +94,7 @@ function weakLockWarning(directory: string, why: string): string {
 /** Creates the directory if it is missing, and checks that it is writable. */
 export async function prepareDirectory(directory: string): Promise<void> {
   try {
-    await makeDirectories(directory);
+    if (await makeDirectories(directory)) await prepareGitIgnore(directory);
     if (!(await stat(directory)).isDirectory()) throw notADirectory(directory);
     await checkDirectory(directory);
   } catch (error) {
@@ -112,17 +114,21 @@ export async function prepareDirectory(directory: string): Promise<void> {
 /**
  * Creates a directory and its parents. `mkdir` with `recursive` would never return on a file system
  * that responds with ENOENT to everything, such as /proc.
+ *
+ * @returns Whether this call has created the directory.
  */
-async function makeDirectories(directory: string): Promise<void> {
+async function makeDirectories(directory: string): Promise<boolean> {
   const above = dirname(directory);
-  if (await exists(directory)) return;
+  if (await exists(directory)) return false;
   if (above !== directory) await makeDirectories(above);
   // For a path below a file, Windows reports ENOENT where other systems report ENOTDIR.
   if (!(await stat(above)).isDirectory()) throw notADirectory(above);
   try {
     await mkdir(directory);
+    return true;
   } catch (error) {
     if (systemCodeOf(error) !== 'EEXIST') throw error;
+    return false;
   }
 }
 
@@ -186,7 +192,7 @@ export function checkIdentity(directory: string, found: FolderIdentity, { cluste
 
 /**
  * Rejects a directory without `meta` unless it is empty, apart from the files that an interrupted
- * initialization may have left.
+ * initialization or `rm -rf DIR/*` may have left.
  */
 export function refuseForeign(directory: string, names: readonly string[]): void {
   if (names.some((name) => sequenceOf(name) !== undefined || snapshotZxidOf(name) !== undefined)) {
@@ -195,7 +201,7 @@ export function refuseForeign(directory: string, names: readonly string[]): void
       `${directory} holds a zkl server's data, but its file ${META_FILE} is missing. ${LOST_DIRECTORY_ADVICE}`,
     );
   }
-  const ours = [LOCK_FILE, HARD_STATE_FILE, 'lost+found'];
+  const ours = [LOCK_FILE, HARD_STATE_FILE, GIT_IGNORE_FILE, 'lost+found'];
   const isOurs = (name: string): boolean =>
     ours.includes(name) || LOCK_SOCKET_NAME.test(name) || name.endsWith(TEMPORARY_SUFFIX);
   const foreign = names.find((name) => !isOurs(name));

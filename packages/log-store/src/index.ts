@@ -17,6 +17,7 @@ export {
   type InspectOptions,
 } from './inspect.js';
 export type { LogPosition } from './log/segment-file.js';
+export { finishGitIgnore, prepareGitIgnore } from './directory/git-ignore.js';
 export { lockFolder, type FolderLock } from './directory/directory-lock.js';
 export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';
 export { readStoppedFolder, type StoppedFolder } from './directory/stopped-directory.js';
