@@ -36,14 +36,14 @@ import { Listeners } from '../engine/shared/listeners.js';
  */
 const SESSIONS_CLOSE_MS = 1_000;
 
-/** The {@link Client} for Node.js and for browsers, which differ only in their channels. */
+/** The {@link Client} for browsers, and the base of that for Node.js. */
 export class ZklClient extends ZklCalls implements Client {
   readonly register: RegisterApi;
   readonly cluster: ClusterApi;
   readonly [INTERNALS]: Internals;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
-  readonly #sessions = new Set<ZklSession>();
+  protected readonly sessions = new Set<ZklSession>();
   readonly #presence: Presence;
   readonly #historyListeners: Listeners<[HistoryChange]>;
   /** The requested session timeouts whose shortening was reported. */
@@ -89,8 +89,8 @@ export class ZklClient extends ZklCalls implements Client {
   async session(options: SessionOptions = {}): Promise<Session> {
     (options as Revealing | null)?.[REVEAL]?.(this[INTERNALS]);
     if (!this.#mayOpenSessions) throw closedError();
-    const session = await openSession(this.caller, options, (ended) => this.#sessions.delete(ended));
-    if (this.#mayOpenSessions) this.#sessions.add(session);
+    const session = await openSession(this.caller, options, (ended) => this.sessions.delete(ended));
+    if (this.#mayOpenSessions) this.sessions.add(session);
     else session.abandon();
     if (this[INTERNALS].drain.isOverdue) session.allowExit();
     this.#reportShortened(session);
@@ -112,7 +112,7 @@ export class ZklClient extends ZklCalls implements Client {
   close(): Promise<void> {
     this.#presence.close();
     this.#asker?.end(undefined, true);
-    return this[INTERNALS].drain.close({ release: () => this.#release(), onOverdue: () => this.#onOverdue() });
+    return this[INTERNALS].drain.close({ release: () => this.release(), onOverdue: () => this.#onOverdue() });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -131,7 +131,7 @@ export class ZklClient extends ZklCalls implements Client {
   /** Handles a new cluster UUID. Sessions expire first, because their locks are already lost. */
   #onHistory(change: HistoryChange): void {
     this.#clusterAccess.seen.resetForNewCluster();
-    for (const session of [...this.#sessions]) session.onHistory(change.kind);
+    for (const session of [...this.sessions]) session.onHistory(change.kind);
     this.caller.onHistory(change.kind);
     this.#asker?.onHistory(change.kind);
     this.#historyListeners.emitSoon(change);
@@ -140,7 +140,7 @@ export class ZklClient extends ZklCalls implements Client {
   #pin(serverId: number | undefined): void {
     this.#clusterAccess.pin(serverId);
     this.caller.pipeline.reroute();
-    for (const session of this.#sessions) session.reroute();
+    for (const session of this.sessions) session.reroute();
   }
 
   /**
@@ -158,7 +158,7 @@ export class ZklClient extends ZklCalls implements Client {
     return this.#clusterAccess.read({ method, route, result: toServerInfo }, options);
   }
 
-  async #release(): Promise<void> {
+  protected async release(): Promise<void> {
     this.caller.end(undefined, true);
     await this.#closeSessions();
     this.#clusterAccess.close();
@@ -167,11 +167,11 @@ export class ZklClient extends ZklCalls implements Client {
   /** Lets the process exit, but keeps the sessions and calls that a late function may rely on. */
   #onOverdue(): void {
     this.caller.endWatches();
-    for (const session of this.#sessions) session.allowExit();
+    for (const session of this.sessions) session.allowExit();
   }
 
   async #closeSessions(): Promise<void> {
-    const sessions = [...this.#sessions];
+    const sessions = [...this.sessions];
     this.#mayOpenSessions = false;
     // A deadline for each call would not do: a session may already be closing with a longer one.
     const timer = setTimeout(() => {

@@ -2,6 +2,7 @@ import { checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { diagnosticsOf, internalsOf } from './internal/internals-of.js';
 import { describeAmbiguity } from './schedule/ambiguity.js';
+import { trackJob } from './schedule/duplicates.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
 import { Timetable } from './schedule/timetable.js';
@@ -63,7 +64,11 @@ export function schedule(
       `${settings.cron} ${settings.timeZone}`,
     );
   const onRun = internalsOf(client).observer?.onSchedule?.(settings.path, (ms) => new Timetable(settings).after(ms));
+  const untrack = trackJob(client, settings);
   const runner = new Runner(client, onRun ? { ...settings, fn: (run) => (onRun(), fn(run)) } : settings);
-  const close = (): Promise<void> => runner.close();
+  const close = (): Promise<void> => {
+    untrack();
+    return runner.close();
+  };
   return { ready: runner.ready, close, [Symbol.asyncDispose]: close };
 }

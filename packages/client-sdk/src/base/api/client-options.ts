@@ -16,6 +16,7 @@ export interface ClientLogFields {
    * - `still_running`: a function has not returned in time after its signal was aborted.
    * - `job_failed`: an attempt of a scheduled job has failed.
    * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers.
+   * - `duplicate_schedule`: this client already has a job of that name.
    * - `clock_skew`: a schedule found this machine's clock far from that of the leader.
    * - `timeout_shortened`: the cluster granted a shorter session timeout than was requested.
    * - `waits_for_itself`: this process waits for a lock that it holds, or runs a recipe twice.

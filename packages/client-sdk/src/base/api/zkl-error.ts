@@ -2,9 +2,11 @@ import type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './error-code.js
 
 /**
  * Marks a ZklError. A registered symbol is shared by all copies of this package in a process (ESM
- * and CommonJS, or two versions), whereas `instanceof` only recognises errors of one copy.
+ * and CommonJS, or two versions), whereas each copy has its own classes.
+ * The value is the code of the error's built-in subclass, or else `ZKL`.
  */
 const brand = Symbol.for('@zkl/client-sdk/ZklError');
+type Branded = { readonly [brand]?: string };
 const waitBrand = Symbol.for('@zkl/client-sdk/waitTimeout');
 
 /** The constructor argument of {@link ZklError}. */
@@ -67,14 +69,18 @@ export class ZklError extends Error {
     this.path = init.path;
     this.zxid = init.zxid;
     this.attempts = init.attempts ?? 0;
-    Object.defineProperty(this, brand, { value: true });
+  }
+
+  /** Also recognises the errors of another copy of this package, as a bundler may load two. */
+  static override [Symbol.hasInstance](value: unknown): boolean {
+    // An application's own subclass has no counterpart in the other copy.
+    return (isZklError(value) && (this === ZklError || classOf(value) === this)) || super[Symbol.hasInstance](value);
   }
 
   override get name(): string {
     // A minifier renames classes, so the name of a built-in subclass is derived from its code.
-    if (this.constructor === ZklError) return 'ZklError';
-    const [code] = [...classes].find(([, each]) => each === this.constructor) ?? [];
-    if (code === undefined) return this.constructor.name;
+    if (this.constructor !== classOf(this)) return this.constructor.name;
+    const code = (this as Branded)[brand]!;
     return `${code.toLowerCase().replace(/(?:^|_)(.)/g, (_, first: string) => first.toUpperCase())}Error`;
   }
 }
@@ -153,6 +159,13 @@ const classes: ReadonlyMap<string, typeof ZklError> = new Map<KnownErrorCode, ty
   ['ABORTED', AbortedError],
   ['CONNECTION_LOSS', ConnectionLossError],
 ]);
+for (const [value, { prototype }] of [['ZKL', ZklError] as const, ...classes])
+  Object.defineProperty(prototype, brand, { value });
+
+/** This copy's class for the built-in class that an error of any copy was derived from. */
+function classOf(error: ZklError): typeof ZklError {
+  return classes.get((error as Branded)[brand]!) ?? ZklError;
+}
 
 /** Creates an error of the subclass that belongs to the code. @internal */
 export function makeError(init: ZklErrorInit): ZklError {
@@ -173,8 +186,7 @@ export function recaptureStack(error: unknown, below: () => unknown): void {
 }
 
 /**
- * Checks whether a caught value is a {@link ZklError}. Unlike `instanceof`, it also recognises
- * errors from another copy of this package.
+ * Checks whether a caught value is a {@link ZklError}, of this or another copy of this package.
  */
 export function isZklError(error: unknown): error is ZklError;
 /** Checks whether a caught value is a {@link ZklError} with the given code. */

@@ -10,6 +10,7 @@ import {
   type SessionStreamEnd,
   type SessionStreamListener,
 } from './session-stream.js';
+import { StreamTurns } from './stream-turns.js';
 
 /**
  * The field numbers of `AttachRequest.operations` and `AttachResponse.replies`. Nearly every
@@ -52,6 +53,10 @@ export class AttachStream implements SessionStream {
   /** See {@link ChannelStream.defer}. */
   defer(callback: () => void): void {
     this.#stream.defer(callback);
+  }
+
+  createTurns(...callbacks: ConstructorParameters<typeof StreamTurns>): StreamTurns {
+    return new StreamTurns(...callbacks);
   }
 
   afterInput(callback: () => void): void {

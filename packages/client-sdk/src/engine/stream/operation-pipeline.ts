@@ -34,7 +34,7 @@ import { helloOf } from './make-hello.js';
 import type { StreamConnectionEvents, PipelineDependencies } from './pipeline-dependencies.js';
 import { WriteIdentity } from './write-identity.js';
 import { StreamWatches } from './stream-watches.js';
-import { StreamTurns, type Turn } from './stream-turns.js';
+import type { StreamTurns, Turn } from './stream-turns.js';
 import { ExchangeStream } from './exchange-stream.js';
 import { controlOperation, noOperation, Operation, type OperationBody, type ToResult } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
@@ -277,11 +277,11 @@ export class OperationPipeline implements StreamConnectionEvents {
   #flushLater(): void {
     if (this.#flushing) return;
     this.#flushing = true;
-    this.#connection.open?.defer(this.#flush);
+    this.#connection.open?.defer(this.flush);
   }
 
   /** Sends the queued operations, in one message unless they exceed the message size. */
-  readonly #flush = (): void => {
+  readonly flush = (): void => {
     this.#flushing = false;
     if (this.#moving && this.isOpen && this.isAnswered() && this.isWanted()) return this.#connection.move();
     let stream = this.#connection.open;
@@ -344,9 +344,11 @@ export class OperationPipeline implements StreamConnectionEvents {
     const sizes = sizesOf(welcome);
     this.#writer.sizes = this.#watchRequests === undefined ? sizes : { ...sizes, message: Infinity };
     this.#full = this.#moving = this.#flushing = false;
-    // An `Exchange` request ends with its last reply, so it could not carry a later one.
-    if (welcome.supportsAwaitTurn && !(this.#connection.open instanceof ExchangeStream)) {
-      this.#turns = new StreamTurns((operation, onReply) => this.#control(operation, onReply), this.#preferLeader);
+    if (welcome.supportsAwaitTurn) {
+      this.#turns = this.#connection.open?.createTurns?.(
+        (operation, onReply) => this.#control(operation, onReply),
+        this.#preferLeader,
+      );
     }
     for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
     this.#options.session?.onAttached(welcome.endsWithConnectionMs);
@@ -408,7 +410,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   onDrain(): void {
     this.#full = false;
     if (this.#watches.size > 0) this.#watchRequests?.onAnswered();
-    this.#flush();
+    this.flush();
   }
 
   onNothingApplied(): void {

@@ -9,6 +9,7 @@ import type {
 } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { StreamEnd } from '../../transport/channel/channel.js';
+import type { StreamTurns } from './stream-turns.js';
 
 /** The version of the binary layout of operations and replies that this client uses. */
 export const LAYOUT = 1;
@@ -47,6 +48,8 @@ export interface SessionStream {
   ping(number: number): void;
   /** Runs the callback at the end of this event loop iteration. */
   defer(callback: () => void): void;
+  /** Absent if the stream ends with its last reply, as an `Exchange` request does. */
+  createTurns?(...callbacks: ConstructorParameters<typeof StreamTurns>): StreamTurns;
   /**
    * Runs the callback after pending input is processed, which matters if the process was paused.
    */

@@ -63,6 +63,11 @@ export class Drain {
     return this.#closing.signal;
   }
 
+  /** Whether no task is running. */
+  get isIdle(): boolean {
+    return this.#tasks.size === 0;
+  }
+
   /** Whether `close` has stopped waiting for tasks that are still running. */
   get isOverdue(): boolean {
     return this.#state === 'overdue';

@@ -18,7 +18,8 @@
  * 5. When no task is left, the client closes its sessions and connections.
  *
  * The timeout limits only how long `close` waits. It never brings step 5 forward: a late task keeps
- * its lock, and can take others, until it returns or its process exits.
+ * its lock, and can take others, until it returns or its process exits. For an exit during these
+ * steps, see `transport/node/exit-guard.ts`.
  */
 import { isZklError } from '../../base/api/zkl-error.js';
 import { joinSignals } from '../../base/signals/join-signals.js';

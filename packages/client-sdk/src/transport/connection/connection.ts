@@ -8,6 +8,11 @@ export interface Connection {
   start(call: Call): void;
   /** Sends a transport-level ping. */
   ping(): void;
+  /** Collects what is written, until `uncork` or `flush`. */
+  cork(): void;
+  uncork(): void;
+  /** Hands what was written to the operating system now, because the process is exiting. */
+  flush(): void;
   /** Closes the connection. Calls in flight are lost. */
   destroy(cause?: Error): void;
 }

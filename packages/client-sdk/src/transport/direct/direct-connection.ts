@@ -145,10 +145,23 @@ export class DirectConnection implements Connection {
     this.#write(encodePing(FRAME_PING, 1));
   }
 
+  cork(): void {
+    if (this.#socket.writableCorked === 0) this.#socket.cork();
+  }
+
+  uncork(): void {
+    this.#socket.uncork();
+  }
+
+  flush(): void {
+    this.uncork();
+  }
+
   /** Closes the connection. Calls in flight are lost. */
   destroy(cause?: Error): void {
     this.#cause ??= cause;
     this.#giveUpAll();
+    this.uncork();
     this.#socket.destroy();
   }
 

@@ -1,4 +1,4 @@
-import { connect, type ClientHttp2Session } from 'node:http2';
+import { connect, constants, type ClientHttp2Session } from 'node:http2';
 import type { Duplex } from 'node:stream';
 import type { ChannelTarget } from '../channel/channel.js';
 import type { Call } from '../connection/call.js';
@@ -26,6 +26,8 @@ export class Http2Connection implements Connection {
   readonly #messageBytesMax: number;
   readonly #events: ConnectionEvents;
   readonly #pacer = new ResetPacer();
+  /** While corked, the calls that were cancelled. A reset is the only frame that is written at once. */
+  #cancelled: Http2Call[] | undefined;
 
   /** @param socket - May still be connecting. */
   constructor(socket: Duplex, target: ChannelTarget, events: ConnectionEvents, silenceMs = DRAINING_SILENCE_MS) {
@@ -63,9 +65,14 @@ export class Http2Connection implements Connection {
 
   start(call: Call): void {
     try {
-      call.begin(
-        new Http2Call(this.#session, call, this.#messageBytesMax, this.#pacer, () => this.#events.onTransfer()),
+      const writer = new Http2Call(this.#session, call, this.#messageBytesMax, this.#pacer, () =>
+        this.#events.onTransfer(),
       );
+      call.begin({
+        write: (message) => writer.write(message),
+        end: () => writer.end(),
+        giveUp: () => (this.#cancelled === undefined ? writer.giveUp() : void this.#cancelled.push(writer)),
+      });
     } catch (error) {
       // The session was destroyed in this event loop iteration, and has not emitted 'close' yet.
       queueMicrotask(() => call.fail('The connection was lost', error));
@@ -77,6 +84,29 @@ export class Http2Connection implements Connection {
     this.#session.ping((error) => {
       if (error === null) this.#events.onAlive();
     });
+  }
+
+  cork(): void {
+    this.#cancelled ??= [];
+  }
+
+  uncork(): void {
+    const cancelled = this.#cancelled ?? [];
+    this.#cancelled = undefined;
+    for (const writer of cancelled) writer.giveUp();
+  }
+
+  /**
+   * node:http2 has no flush, but writes all pending frames before it resets a stream. Resetting a
+   * call's own stream could make the server discard its last message, so this resets a spare one.
+   */
+  flush(): void {
+    try {
+      const spare = this.#session.request({ ':method': 'HEAD', ':path': '/' });
+      spare.on('error', () => undefined).close(constants.NGHTTP2_CANCEL);
+    } catch {
+      // The session accepts no more streams, and an exception would change the exit code.
+    }
   }
 
   destroy(cause?: Error): void {

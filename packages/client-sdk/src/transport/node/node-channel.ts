@@ -30,6 +30,8 @@ const GREETING_TIMEOUT_MS = 1_500;
 /** How long to use HTTP/2 before retrying a direct connection, in milliseconds. */
 const FOREIGN_FOR_MS = 10_000;
 
+type MakeConnection = (events: ConnectionEvents) => Connection;
+
 /**
  * A {@link Channel} that uses one connection at a time, and opens it on demand.
  *
@@ -39,7 +41,7 @@ const FOREIGN_FOR_MS = 10_000;
  */
 class NodeChannel implements Channel {
   readonly #token: ChannelTarget['token'];
-  readonly #makeConnection: (events: ConnectionEvents) => Connection;
+  readonly #makeConnection: MakeConnection;
   readonly #fallback: NodeChannel | undefined;
   /** All unfinished calls: those that wait for a connection, and those on any connection. */
   readonly #calls = new Set<Call>();
@@ -53,7 +55,7 @@ class NodeChannel implements Channel {
   #transferAtMs = 0;
 
   /** @param fallback - Takes over the calls if the peer does not speak this channel's protocol. */
-  constructor(target: ChannelTarget, makeConnection: (events: ConnectionEvents) => Connection, fallback?: NodeChannel) {
+  constructor(target: ChannelTarget, makeConnection: MakeConnection, fallback?: NodeChannel) {
     this.#token = target.token;
     this.#makeConnection = makeConnection;
     this.#fallback = fallback;
@@ -203,20 +205,38 @@ class NodeChannel implements Channel {
  *
  * @param dial - Opens the connection to a server. Default: TCP.
  * @param tls - The TLS configuration. Default: the defaults of Node.js.
+ * @param open - Is kept up to date with the open connections of all channels.
  */
-export function nodeChannels(dial?: Dial, tls = new ClientTls({})): OpenChannel {
+export function nodeChannels(dial?: Dial, tls = new ClientTls({}), open: Set<Connection> = new Set()): OpenChannel {
+  const listed =
+    (make: MakeConnection): MakeConnection =>
+    (events) => {
+      const onClosed: ConnectionEvents['onClosed'] = (isForeign, cause) => {
+        open.delete(connection);
+        events.onClosed(isForeign, cause);
+      };
+      const connection = make({ ...events, onClosed });
+      open.add(connection);
+      return connection;
+    };
   const dialDirect = dial ?? dialByName(makeSocket);
   const dialPlain = dial ?? dialByName(() => new Socket());
   return (target) => {
     const url = new URL(target.url);
     const plain = () => closeAtEnd(dialTo(dialPlain, url));
     if (url.protocol === 'https:')
-      return new NodeChannel(target, (events) => new TlsConnection(plain(), () => tls.to(hostOf(url)), target, events));
-    const http2 = new NodeChannel(target, (events) => new Http2Connection(plain(), target, events));
+      return new NodeChannel(
+        target,
+        listed((events) => new TlsConnection(plain(), () => tls.to(hostOf(url)), target, events)),
+      );
+    const http2 = new NodeChannel(
+      target,
+      listed((events) => new Http2Connection(plain(), target, events)),
+    );
     const { messageBytesMax } = target;
     return new NodeChannel(
       target,
-      (events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events),
+      listed((events) => new DirectConnection(dialTo(dialDirect, url), messageBytesMax, events)),
       http2,
     );
   };

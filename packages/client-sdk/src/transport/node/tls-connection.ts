@@ -51,6 +51,18 @@ export class TlsConnection implements Connection {
     this.#within?.ping();
   }
 
+  cork(): void {
+    this.#within?.cork();
+  }
+
+  uncork(): void {
+    this.#within?.uncork();
+  }
+
+  flush(): void {
+    this.#within?.flush();
+  }
+
   destroy(cause?: Error): void {
     (this.#within ?? this.#socket).destroy(cause);
   }

@@ -1,0 +1,36 @@
+import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
+import { attach } from '../engine/stream/attach-stream.js';
+import type { OpenChannel } from '../transport/channel/channel.js';
+import type { ExitGuard } from '../transport/node/exit-guard.js';
+import { INTERNALS } from './internals.js';
+import { ZklClient } from './zkl-client.js';
+
+/** The client for Node.js, whose process can exit before `close` has finished. */
+export class NodeClient extends ZklClient {
+  readonly #exitGuard: ExitGuard;
+  #disarm: (() => void) | undefined;
+
+  constructor(options: ResolvedOptions, open: OpenChannel, exitGuard: ExitGuard) {
+    super(options, open, attach);
+    this.#exitGuard = exitGuard;
+  }
+
+  override close(): Promise<void> {
+    this.#disarm ??= this.#exitGuard.arm(() => this.#onExit());
+    return super.close();
+  }
+
+  protected override async release(): Promise<void> {
+    await super.release();
+    this.#disarm?.();
+  }
+
+  /**
+   * While a function is running, the sessions are left to expire, because its file writes and
+   * worker threads continue until the process is gone.
+   */
+  #onExit(): void {
+    if (this[INTERNALS].drain.isIdle) for (const session of this.sessions) void session.close();
+    for (const each of [this, ...this.sessions]) each[INTERNALS].caller?.pipeline.flush();
+  }
+}

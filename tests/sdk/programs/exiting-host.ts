@@ -1,0 +1,23 @@
+/** Closes its client on SIGTERM, and exits in the same event loop iteration, as Next.js does. */
+import { setTimeout as sleep } from 'node:timers/promises';
+import { createClient, Lock, schedule, withLock } from '@zkl/client-sdk';
+
+const [options, name, work] = process.argv.slice(2) as [string, string, 'job' | 'locks'];
+const client = createClient({ ...(JSON.parse(options) as { endpoints: string[] }), discover: false });
+process.once('SIGTERM', () => {
+  void client.close();
+  process.exit(143);
+});
+// The signal must not arrive in the iteration of the client's last write.
+const announce = (): unknown => setTimeout(() => console.log(JSON.stringify({ event: 'running' })), 20);
+
+await client.exists('/');
+if (work === 'job') {
+  await new Lock(await client.session(), `/${name}`).acquire();
+  schedule(client, name, { cron: '* * * * * *' }, ({ signal }) => (announce(), sleep(600_000, null, { signal })));
+} else {
+  await new Lock(await client.session(), `/${name}`).acquire();
+  withLock(client, `/${name}`, () => undefined).catch(() => undefined);
+  while ((await client.exists(`/${name}`))?.numChildren !== 2) await sleep(10);
+  announce();
+}
