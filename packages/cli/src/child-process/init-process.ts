@@ -19,7 +19,8 @@ exit $code`;
 /**
  * Process 1 of a container inherits every process whose parent has exited. Node.js waits only for
  * its own children, so these would stay as zombies until no process id is left. As process 1, this
- * function therefore replaces the process with a shell that starts `zkl` again, and does not return.
+ * function therefore replaces the process with a shell that starts `zkl` again, and does not
+ * return.
  *
  * @returns A warning if it is process 1 and cannot do that.
  */

@@ -2,22 +2,13 @@
 import { posix } from 'node:path';
 import { Schedules } from '@zkl/client-sdk';
 import type { TestCluster } from '../test-cluster.js';
-import { WALL_START_MS, type Scheduler } from './scheduler.js';
+import { WALL_START_MS, type Scheduler, type SeenJob } from './scheduler.js';
 
 /** As long as a job for midnight waits after the usual start. */
 const LEAD_MS = 30_000;
 /** The wall clock must stay in the past: see `WALL_START_MS`. */
 const WALL_END_MS = Date.UTC(2025, 0, 1);
 const RETRY_MS = 1_000;
-
-/** A job that a process has scheduled. */
-export interface SeenJob {
-  /** The virtual time of its first instance. */
-  readonly sinceMs: number;
-  /** Its first time after a time of the wall clock, or Infinity. */
-  readonly after: (wallMs: number) => number;
-  hasRun: boolean;
-}
 
 /** How a run reaches its jobs. */
 export interface JobPlan {

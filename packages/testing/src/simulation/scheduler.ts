@@ -6,7 +6,6 @@ import type { ClientInterceptor } from '@zkl/client-sdk/internal';
 import { TestClusterError } from '../errors.js';
 import { EventQueue, Machine, Random, UNITS_PER_MS, VirtualProcess } from '../virtual-time/index.js';
 import { isAssertion } from './is-assertion.js';
-import type { SeenJob } from './scheduled-jobs.js';
 import { placeOf, shorten, type Site, type TraceEvent } from './trace.js';
 import { expectProgress } from './watchdog.js';
 
@@ -23,6 +22,15 @@ export function runningApplication(): ScheduledProcess | undefined {
   const { process, serving, isRemote = false } = context.getStore() ?? {};
   if (isRemote) return serving?.world;
   return process === process?.scheduler.world ? undefined : process;
+}
+
+/** A job that a process has scheduled. */
+export interface SeenJob {
+  /** The virtual time of its first instance. */
+  readonly sinceMs: number;
+  /** Its first time after a time of the wall clock, or Infinity. */
+  readonly after: (wallMs: number) => number;
+  hasRun: boolean;
 }
 
 /** Real work for which virtual time stands still. */

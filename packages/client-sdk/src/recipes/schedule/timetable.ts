@@ -13,7 +13,9 @@ const LENGTH_MAX = 1_000;
  */
 export class Timetable {
   readonly #cron: { nextRun(after: Date): Date | null };
-  /** The zone of fixed times. `#cron` then gives wall times, because croner loses or repeats some. */
+  /**
+   * The zone of fixed times. `#cron` then gives wall times, because croner loses or repeats some.
+   */
   readonly #wallZone: string | undefined;
 
   /** @throws {@link BadArgumentsError} if the expression or the zone is invalid. */
