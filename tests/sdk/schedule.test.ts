@@ -130,17 +130,18 @@ it('a second pause holds the attempts of a run that was requested during the fir
   expect(work).toHaveBeenCalledOnce();
 });
 
-it('spreads jobs over instances that start one after another', async () => {
+it('spreads jobs over instances that start one after another', { tags: 'slow' }, async () => {
   const names = Array.from({ length: 60 }, (_, index) => `job-${index}`);
   const ran: string[] = [];
   for (const name of ['a', 'b', 'c']) {
     const client = fixture.client({ name });
     await Promise.all(names.map((job) => schedule(client, job, { cron: RARELY }, () => ran.push(name)).ready));
   }
-  for (const count of [60, 120]) {
+  for (const count of [60, 120, 180]) {
     await Promise.all(names.map((job) => jobs.runNow(job)));
     await until(() => ran.length === count);
-    for (const name of ['a', 'b', 'c']) expect(ran.slice(-60).filter((each) => each === name).length).toBeLessThan(40);
+    for (const name of ['a', 'b', 'c'])
+      expect(ran.slice(-60).filter((each) => each === name).length).toBeGreaterThan(4);
   }
 });
 

@@ -17,7 +17,7 @@ import { newRecord } from './job-record.js';
 import { INSTANCES, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
 import { plan } from './plan.js';
 import type { JobSettings } from './settings.js';
-import { chooseInstance, instanceSetOf, mayMove } from './spread.js';
+import { planMove } from './spread.js';
 import { isSkewed, Turn, type Reading } from './turn.js';
 
 /** The delay after an error that only an operator can resolve doubles within these limits. */
@@ -112,10 +112,11 @@ export class Runner {
       const stored = turn.recordOf(reading, settings);
       const { record, wakeAt } = plan(stored, reading, settings);
       const staleMs = reading.nowMs + turn.session.timeoutMs - settings.catchUpMs;
-      const instanceSet = mayMove(stored, record, staleMs) ? instanceSetOf(reading.instances) : stored.instanceSet;
+      const move = planMove(stored, record, reading.instances, staleMs);
+      const { instanceSet } = move ?? stored;
       // The chosen instance may be missing from the queue, so each instance passes only once.
-      const isNew = instanceSet !== stored.instanceSet && instanceSet !== this.#passedFor;
-      if (isNew && chooseInstance(reading.instances) !== own.czxid) {
+      const passAt = move && move.czxid !== own.czxid && instanceSet !== this.#passedFor ? move.atMs : Infinity;
+      if (passAt <= reading.nowMs) {
         this.#passedFor = instanceSet;
         return untilAborted(turn.entry.leave(), signal);
       }
@@ -129,7 +130,7 @@ export class Runner {
         await untilAborted(turn.commit(reading, record), signal);
         continue;
       }
-      await turn.wait(reading, wakeAt, signal);
+      await turn.wait(reading, Math.min(wakeAt, passAt), signal);
       this.#onHealthy();
       // An instance with a correct clock needs no polling, and can undo a wrong plan.
       if (this.#isSkewed) return untilAborted(turn.entry.leave(), signal);

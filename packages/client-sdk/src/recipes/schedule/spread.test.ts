@@ -1,9 +1,11 @@
 import { expect, it } from 'vitest';
 import { newRecord } from './job-record.js';
 import type { JobInstance } from './job-znodes.js';
-import { chooseInstance, instanceSetOf, mayMove } from './spread.js';
+import { planMove } from './spread.js';
 
+const IDLE = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), nextAt: 100_000 };
 const instance = (czxid: number) => ({ stat: { czxid: (1n << 32n) + BigInt(czxid) } }) as JobInstance;
+const moveAmong = (instances: JobInstance[]) => planMove(IDLE, IDLE, instances, 0)!;
 
 it.each([
   ['one after another', (job: number, index: number) => index * 6_000 + job],
@@ -12,7 +14,7 @@ it.each([
   const moves = new Map<string, number>();
   for (let job = 0; job < 2_000; job += 1) {
     const all = [0, 1, 2].map((index) => instance(czxidOf(job, index)));
-    const choose = (among: JobInstance[]) => all.findIndex(({ stat }) => stat.czxid === chooseInstance(among));
+    const choose = (among: JobInstance[]) => all.findIndex(({ stat }) => stat.czxid === moveAmong(among).czxid);
     const move = `${choose(all)} to ${choose(all.toSpliced(choose(all), 1))}`;
     moves.set(move, (moves.get(move) ?? 0) + 1);
   }
@@ -20,17 +22,16 @@ it.each([
   expect(Math.max(...moves.values())).toBeLessThan((2_000 / 6) * 1.2);
 });
 
-it('every start and every end of an instance changes the set', () => {
-  const sets = [[1, 2], [1], [1, 3], [3], [3, 4]].map((czxids) => instanceSetOf(czxids.map(instance)));
+it('a job moves once after each start or end of an instance, a minute before its time', () => {
+  const sets = [[1, 2], [1], [1, 3], [3], [3, 4]].map((czxids) => moveAmong(czxids.map(instance)).instanceSet);
   expect(new Set(sets).size).toBe(5);
+  const { instanceSet, atMs } = moveAmong([instance(1)]);
+  expect([atMs, planMove({ ...IDLE, instanceSet }, IDLE, [instance(1)], 0)]).toEqual([40_000, undefined]);
 });
 
 it('neither a failed attempt nor a run that could become too late moves', () => {
-  const idle = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), nextAt: 100 };
-  const failed = { ...idle, current: { scheduledAt: 50, attempts: 1, retryAt: 60 } };
-  expect([mayMove(idle, idle, 100), mayMove(idle, idle, 101), mayMove(failed, failed, 0)]).toEqual([
-    true,
-    false,
-    false,
-  ]);
+  const failed = { ...IDLE, current: { scheduledAt: 50, attempts: 1, retryAt: 60 } };
+  expect(planMove(failed, failed, [instance(1)], 0)).toBeUndefined();
+  expect(planMove(IDLE, IDLE, [instance(1)], 100_000)).toBeDefined();
+  expect(planMove(IDLE, IDLE, [instance(1)], 100_001)).toBeUndefined();
 });

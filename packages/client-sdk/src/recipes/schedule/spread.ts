@@ -8,30 +8,44 @@ import { hashText } from '../internal/hash-text.js';
 import type { JobRecord } from './job-record.js';
 import type { JobInstance } from './job-znodes.js';
 
-/** Identifies a set of instances. A new instance has a higher czxid than all earlier ones. */
-export function instanceSetOf(instances: readonly JobInstance[]): string {
-  return `${instances.length}-${instances.at(-1)?.stat.czxid}`;
-}
-
 /**
- * The czxid of the instance with the highest hash. A new instance wins only its share of the jobs,
- * and the jobs of a lost one are divided among all others.
+ * A job moves this long before its time. A deploy therefore moves no idle job, and the session of a
+ * frozen instance can expire in time.
  */
-export function chooseInstance(instances: readonly JobInstance[]): bigint | undefined {
-  const score = ({ stat }: JobInstance): number => hashText(`${stat.czxid} spread`);
-  return instances.toSorted((a, b) => score(b) - score(a))[0]?.stat.czxid;
+const LEAD_MS = 60_000;
+
+/** Where a job's next attempt belongs. */
+export interface Move {
+  /** Identifies the instances among which the hash has chosen. */
+  readonly instanceSet: string;
+  /** That of the chosen instance. */
+  readonly czxid: bigint;
+  /** When other instances pass their turn on. */
+  readonly atMs: number;
 }
 
 /**
- * Whether the next attempt may move to another instance.
+ * Undefined if the instances continue to take turns.
  *
  * @param stored - The record as it was read.
  * @param planned - The same with its next step.
  * @param staleMs - A run that is scheduled before this time would be too late if the turn went to a
  *   frozen instance, which keeps it until its session expires.
  */
-export function mayMove(stored: JobRecord, planned: JobRecord, staleMs: number): boolean {
+export function planMove(
+  stored: JobRecord,
+  planned: JobRecord,
+  instances: readonly JobInstance[],
+  staleMs: number,
+): Move | undefined {
+  // A new instance has a higher czxid than all earlier ones, so each change gives another text.
+  const instanceSet = `${instances.length}-${instances.at(-1)?.stat.czxid}`;
+  const scheduledAt = planned.current?.scheduledAt ?? planned.nextAt ?? Infinity;
   // The hash could pick the instance whose attempt has just failed.
-  if (stored.current?.retryAt !== undefined) return false;
-  return (planned.current?.scheduledAt ?? planned.nextAt ?? Infinity) >= staleMs;
+  const hasFailed = stored.current?.retryAt !== undefined;
+  if (instanceSet === stored.instanceSet || hasFailed || scheduledAt < staleMs) return undefined;
+  // Each choice must be independent of the earlier ones, which have shaped the order of the queue.
+  // With rendezvous hashing, the newest instance would get two thirds of every third run.
+  const { stat } = instances[(hashText(`${instanceSet} spread`) >>> 8) % instances.length]!;
+  return { instanceSet, czxid: stat.czxid, atMs: scheduledAt - LEAD_MS };
 }
