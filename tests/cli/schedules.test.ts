@@ -91,6 +91,7 @@ test('retry repeats a failed time, with the grant write and an audit line, and r
   expect((await command('reader', 'retry', 'bills')).stderr).toContain('NO_AUTH');
   expect((await command('app', 'retry', 'bills', '2020-01-30T03:00')).stderr).toContain('invalid time');
   expect((await command('app', 'retry', 'bills', '2020-01-29T03:00Z')).stderr).toContain(`${earlier}, ${later}`);
+  expect((await command('app', 'retry', 'bills', earlier)).stdout).toContain(`name it afterwards: ${later}`);
   expect((await command('app', 'retry', 'bills', earlier, '--json')).json()).toEqual([
     expect.objectContaining({ name: 'bills', scheduledAt: new Date(earlier).toISOString() }),
   ]);

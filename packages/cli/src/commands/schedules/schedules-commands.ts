@@ -114,7 +114,7 @@ async function run(...[schedules, [name = ''], options]: Parameters<Action>): Re
   await schedules.runNow(name, options);
   const text = `requested a run of ${showName(name)}: it starts as soon as an instance can run it`;
   if (job?.problems.some(({ kind }) => kind === 'failed') !== true) return { text };
-  const time = showTime(job.runs.find(({ outcome, reason }) => outcome === 'failed' || reason === 'late')?.scheduledAt);
+  const time = showTime(failedTimes(job)[0]);
   return {
     text: `${text}\nIt does not repeat the run that has failed. For that, use \`schedules retry NAME ${time}\`.`,
   };
@@ -127,11 +127,23 @@ async function retry(...[schedules, [name = '', time], options]: Parameters<Acti
       `invalid time: ${showName(time)}`,
       'Copy one from `schedules NAME`, such as 2026-01-31T03:00:00Z.',
     );
+  const failed = failedTimes(await schedules.get(name, options));
   const repeated = await schedules.retry(name, { ...options, scheduledAt: time === undefined ? time : new Date(time) });
-  return {
-    text: `requested a retry of ${showName(name)} for ${showTime(repeated)}: it starts as soon as an instance can run it`,
-    scheduledAt: repeated.toISOString(),
-  };
+  const lines = [
+    `requested a retry of ${showName(name)} for ${showTime(repeated)}: it starts as soon as an instance can run it`,
+  ];
+  const others = failed.filter((each) => each.getTime() !== repeated.getTime());
+  // One success clears the problem, so nothing else would remind the operator of these.
+  if (others.length > 0)
+    lines.push(`These times have failed too. To repeat one, name it afterwards: ${others.map(showTime).join(', ')}`);
+  return { text: lines.join('\n'), scheduledAt: repeated.toISOString() };
+}
+
+/** The times whose latest outcome is a failure, newest first. */
+function failedTimes({ runs }: JobStatus): Date[] {
+  const latest = new Map(runs.toReversed().map((each) => [each.scheduledAt.getTime(), each]));
+  const failed = [...latest.values()].filter(({ outcome, reason }) => outcome === 'failed' || reason === 'late');
+  return failed.map(({ scheduledAt }) => scheduledAt).reverse();
 }
 
 async function schedulesOf({ connection }: Context, options: OptionValues<[typeof pathOption]>): Promise<Schedules> {

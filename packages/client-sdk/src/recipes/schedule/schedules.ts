@@ -189,6 +189,7 @@ export class Schedules {
   #missing(name: string): ZklError {
     const message = `There is no job ${show(name)} under ${this.path}`;
     const path = jobPath(this.path, name);
-    return makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint: 'Check its name and its path' });
+    const hint = 'Check its path and its name, which includes any subfolder, as in billing/invoices';
+    return makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint });
   }
 }
