@@ -9,8 +9,8 @@ const options = JSON.parse(process.argv[2] ?? '') as ReplicaOptions;
 const report = (message: FromReplica): boolean | undefined => process.send?.(message);
 
 const replica = await startReplica(options, (number) => report({ invoice: String(number) }));
-process.once('SIGTERM', () => {
-  void replica.stop().then(() => process.exit());
-});
+for (const signal of ['SIGTERM', 'SIGINT']) {
+  process.on(signal, () => void replica.stop().then(() => process.exit()));
+}
 while (!replica.isReady()) await pause(10);
 report({ isReady: true });

@@ -143,7 +143,13 @@ export const PROGRAMS: Scenarios = {
   ...page('recipes', 'new Queue', async (sim, start) => {
     const [producer, sent] = [sim.cluster.client(), new Set<unknown>()];
     let queued = 0;
-    start(sim, { isService: true, fetch: async (_, { headers }) => sent.add(headers['idempotency-key']).size });
+    let requests = 0;
+    const fetch: Options['fetch'] = async (_, { headers }) => {
+      if ((requests += 1) === 2) return { ok: false, status: 503 };
+      sent.add(headers['idempotency-key']);
+      return { ok: true };
+    };
+    start(sim, { isService: true, fetch });
     const produce = () => enqueue(producer, '/mails', JSON.stringify({ id: (queued += 1) }));
     const unsure: unknown[] = [];
     const timer = setInterval(() => void produce().catch((error: unknown) => unsure.push(error)), 2_000);

@@ -20,7 +20,7 @@ export function postEntry(
   { account, key, amount, overdraft }: Posting,
   wait: { timeoutMs: number } | { signal: AbortSignal },
 ): Promise<Entry> {
-  // This short function takes no signal, so a shutdown lets it finish.
+  // This short function ignores its signal, so a shutdown lets it finish.
   async function post({ token }: Held): Promise<Entry> {
     const before = await fenceAndReadBalance(account, token);
     const earlier = await findEntry(account, key);

@@ -42,7 +42,10 @@ const UNLESS_CLOSING: Revealing = { [REVEAL]: ({ drain }) => drain.closing.throw
  * import { zklCoordinator } from '@zkl/node-cron';
  *
  * cron.setRunCoordinator(zklCoordinator(createClient('zkl://127.0.0.1:7001')));
- * const run = () => fetch('https://example.org/backup');
+ * async function run() {
+ *   const response = await fetch('https://example.org/backup', { method: 'POST' });
+ *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
+ * }
  * cron.schedule('0 3 * * *', run, { name: 'backup', distributed: true });
  * ```
  */

@@ -38,7 +38,8 @@ type Routine<T> = (signal: RedlockAbortSignal) => Promise<T>;
  *
  * const redlock = new Redlock([createClient('zkl://127.0.0.1:7001')]);
  * await redlock.using(['invoices'], 5_000, async (signal) => {
- *   await fetch('https://example.org/invoices', { signal });
+ *   const response = await fetch('https://example.org/invoices', { signal });
+ *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * });
  * ```
  */

@@ -42,7 +42,7 @@ const KEEP_MS = 3_600_000;
  * await using client = createClient('zkl://127.0.0.1:7001');
  * const today = new Date().toISOString().slice(0, 10);
  * const isMine = await claim(client, `/reports/${today}`, { keepMs: 86_400_000 });
- * if (isMine) await fetch('https://example.org/report');
+ * if (isMine) console.log(`the report for ${today} is made here`);
  * ```
  */
 export async function claim(calls: Pick<Calls, 'create'>, path: string, options: ClaimOptions = {}): Promise<boolean> {

@@ -66,11 +66,15 @@ export interface LeaderTermsOptions extends LeaderElectionOptions {
  *
  * @example
  * ```ts
+ * import { setTimeout as sleep } from 'node:timers/promises';
  * import { createClient, leaderTerms } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * for await (const term of leaderTerms(client, '/workers/leader', { data: '10.0.0.1:80' })) {
- *   while (!term.signal.aborted) await fetch('https://example.org/next', { signal: term.signal });
+ *   while (!term.signal.aborted) {
+ *     console.log(`leading with token ${term.token}`);
+ *     await sleep(1_000);
+ *   }
  * }
  * ```
  */

@@ -50,7 +50,8 @@ export interface LockOptions {
  * await using session = await client.session();
  * await using held = await new Lock(session, '/locks/report').acquire({ timeoutMs: 5_000 });
  * const headers = { token: String(held.token) };
- * await fetch('https://example.org/report', { signal: held.signal, headers });
+ * const response = await fetch('https://example.org/report', { signal: held.signal, headers });
+ * if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * ```
  */
 export class Lock {

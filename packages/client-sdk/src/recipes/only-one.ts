@@ -53,7 +53,10 @@ export interface OnlyOneOptions {
  * import { createClient, onlyOne } from '@zkl/client-sdk';
  *
  * const client = createClient('zkl://127.0.0.1:7001');
- * const run = () => fetch('https://example.org/backup');
+ * async function run() {
+ *   const response = await fetch('https://example.org/backup', { method: 'POST' });
+ *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
+ * }
  * const backup = onlyOne(client, 'backup', { quietMs: 54_000 }, run);
  * setInterval(() => backup().catch(console.error), 60_000);
  * ```

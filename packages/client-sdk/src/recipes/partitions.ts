@@ -106,7 +106,10 @@ export interface PartitionsOptions<P> {
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * await withPartitions(client, '/orders', 16, async ({ partition, signal }) => {
- *   while (!signal.aborted) await fetch(`https://example.org/poll/${partition}`, { signal });
+ *   for (;;) {
+ *     const response = await fetch(`https://example.org/poll/${partition}`, { signal });
+ *     if (!response.ok) throw new Error(`HTTP ${response.status}`);
+ *   }
  * });
  * ```
  */

@@ -51,8 +51,8 @@ const KEEP_MS = 7 * 86_400_000;
  * @param key - The name of the job, without a slash.
  * @param slot - The time slot, such as `2026-01-31` or the number of the hour, without a slash.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted when another process may
- *   take over the job, or a closing client has waited half of its `drainTimeoutMs`. If `fn` uses
- *   the signal and returns after that, it may have stopped early, so no success is recorded.
+ *   take over the job, or a closing client has waited half of its `drainTimeoutMs`. Return only
+ *   when the work is done; to stop early, throw.
  * @throws any error of `fn`; {@link ZklError} `SESSION_EXPIRED` or `LOCK_LOST` if the success could
  *   not be recorded; and the common errors.
  *
@@ -62,8 +62,11 @@ const KEEP_MS = 7 * 86_400_000;
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * const today = new Date().toISOString().slice(0, 10);
- * const request = { method: 'POST', headers: { 'idempotency-key': `invoices-${today}` } };
- * await runOnce(client, 'invoices', today, () => fetch('https://example.org/invoices', request));
+ * await runOnce(client, 'invoices', today, async () => {
+ *   const headers = { 'idempotency-key': `invoices-${today}` };
+ *   const response = await fetch('https://example.org/invoices', { method: 'POST', headers });
+ *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
+ * });
  * ```
  */
 export async function runOnce<T>(

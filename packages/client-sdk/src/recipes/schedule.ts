@@ -34,7 +34,7 @@ export interface ScheduledJob extends AsyncDisposable {
  * result is recorded, so derive an idempotency key from `scheduledAt`.
  *
  * @param name - The name of the job, without a slash.
- * @param fn - If it throws, or took its signal and returns after the abort, it is tried again.
+ * @param fn - Return only when the work is done; to stop early, throw. It is then tried again.
  * @throws {@link BadArgumentsError} for an invalid name, expression, zone or option.
  *
  * @example
@@ -42,9 +42,11 @@ export interface ScheduledJob extends AsyncDisposable {
  * import { createClient, schedule } from '@zkl/client-sdk';
  *
  * const client = createClient('zkl://127.0.0.1:7001');
- * schedule(client, 'invoices', { cron: '0 3 * * *' }, ({ scheduledAt, signal }) => {
+ * schedule(client, 'invoices', { cron: '0 3 * * *' }, async ({ scheduledAt, signal }) => {
  *   const headers = { 'idempotency-key': `invoices-${scheduledAt.toISOString()}` };
- *   return fetch('https://example.org/invoices', { method: 'POST', headers, signal });
+ *   const request = { method: 'POST', headers, signal };
+ *   const response = await fetch('https://example.org/invoices', request);
+ *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * });
  * ```
  */

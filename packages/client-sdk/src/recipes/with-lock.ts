@@ -61,11 +61,11 @@ export function withLock<T>(
  *
  * @param path - The path of the lock. A `Lock` with the same path is the same lock.
  * @param fn - Receives the fencing `token`, and a `signal` that is aborted if the lock is lost or
- *   the client is closing.
+ *   the client is closing. Return only when the work is done; to stop early, throw.
  * @param options - `signal` and `timeoutMs` limit the wait for the lock, not the function.
  * @returns The result of the function.
  * @throws {@link ZklError} `LOCK_LOST` after the function has finished, if the lock was lost
- *   meanwhile, or if the function took a signal that was then aborted. Its `cause` is the
+ *   meanwhile, or if a shutdown may have stopped the function early. Its `cause` is the
  *   function's error, or else the reason. While the lock is held, the function's own errors are
  *   thrown as they are. If the wait is aborted: the signal's reason, or a `DOMException` named
  *   `TimeoutError`, which has a `cause` if the cluster was unavailable. In Node.js,
@@ -77,7 +77,10 @@ export function withLock<T>(
  * import { createClient, withLock } from '@zkl/client-sdk';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
- * const run = ({ signal }: { signal: AbortSignal }) => fetch('https://example.org/', { signal });
+ * async function run({ signal }: { signal: AbortSignal }) {
+ *   const response = await fetch('https://example.org/report', { method: 'POST', signal });
+ *   if (!response.ok) throw new Error(`HTTP ${response.status}`);
+ * }
  * await withLock(client, '/locks/report', run, { timeoutMs: 30_000 });
  * ```
  */

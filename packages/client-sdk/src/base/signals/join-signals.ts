@@ -28,7 +28,8 @@ export const dispose: typeof Symbol.dispose = Symbol.dispose ?? (Symbol.for('Sym
  *
  * const stop = new AbortController();
  * using either = joinSignals([stop.signal], 5_000);
- * await fetch('https://example.org/', { signal: either.signal });
+ * const response = await fetch('https://example.org/', { signal: either.signal });
+ * if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * ```
  */
 export function joinSignals(signals: Iterable<AbortSignal | undefined>, timeoutMs?: number): JoinedSignal {

@@ -54,7 +54,8 @@ export type SessionState = 'connected' | 'suspended' | 'expired' | 'closed';
  * await using client = createClient('zkl://127.0.0.1:7001');
  * await using session = await client.session({ timeoutMs: 5_000 });
  * await session.create('/workers/me', 'here', { mode: 'ephemeral' });
- * await fetch('https://example.org/work', { signal: session.signal });
+ * const response = await fetch('https://example.org/work', { signal: session.signal });
+ * if (!response.ok) throw new Error(`HTTP ${response.status}`);
  * ```
  */
 export interface Session extends Calls, AsyncDisposable {
