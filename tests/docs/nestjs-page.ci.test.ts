@@ -1,4 +1,6 @@
-/** Runs the unit test that the README of the NestJS adapter prints, against the provider it prints. */
+/**
+ * Runs the unit test that the README of the NestJS adapter prints, against the provider it prints.
+ */
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
