@@ -9,7 +9,9 @@ import type { JobInstance } from './job-znodes.js';
 const RESTART_MS_MAX = 600_000;
 
 /** An expression, and the names of the clients that have scheduled a job with it. */
-export interface JobExpression extends Expression {
+export interface JobExpression {
+  readonly cron: string;
+  readonly timeZone: string;
   readonly instances: readonly string[];
 }
 
