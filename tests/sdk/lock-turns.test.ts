@@ -34,6 +34,10 @@ async function spiedSession(owner = client, hidden?: string) {
   const target = await owner.session();
   await roundTrip(target);
   const calls: (string | symbol)[] = [];
+  // Recipes ask for turns through the session's internals, which bypass the proxy.
+  const internals = target as unknown as { awaitTurn(): unknown };
+  const awaitTurn = internals.awaitTurn.bind(target);
+  internals.awaitTurn = () => (hidden === 'awaitTurn' ? undefined : (calls.push('awaitTurn'), awaitTurn()));
   const session: Session = new Proxy(target, {
     get(_, name) {
       if (name === hidden) return undefined;
