@@ -9,7 +9,7 @@ process.once('SIGTERM', () => {
   process.exit(143);
 });
 // The signal must not arrive in the iteration of the client's last write.
-const announce = (): unknown => setTimeout(() => console.log(JSON.stringify({ event: 'running' })), 20);
+const announce = (): unknown => setTimeout(() => process.stdout.write('{"event":"running"}\n'), 20);
 
 await client.exists('/');
 if (work === 'job') {

@@ -26,7 +26,9 @@ export class Http2Connection implements Connection {
   readonly #messageBytesMax: number;
   readonly #events: ConnectionEvents;
   readonly #pacer = new ResetPacer();
-  /** While corked, the calls that were cancelled. A reset is the only frame that is written at once. */
+  /**
+   * While corked, the calls that were cancelled. A reset is the only frame that is written at once.
+   */
   #cancelled: Http2Call[] | undefined;
 
   /** @param socket - May still be connecting. */
