@@ -20,7 +20,7 @@ it('concurrent updates of one znode by one client make one attempt each, in any 
   onTestFinished(() => timers.mockRestore());
   await client.create('/turns', '0');
   await using live = await liveValue(client, '/turns', { schema: z.number(), default: 0 });
-  const add = vi.fn((value = 0) => value + 1);
+  const add = vi.fn((value: number = 0) => value + 1);
   const ways = [
     () => live.update(add),
     () => client.node('/turns', z.number()).update(add),
