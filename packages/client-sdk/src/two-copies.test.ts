@@ -49,7 +49,7 @@ it('reports a second schedule of a job on one client, and nothing else', async (
   other.schedule(client, 'report', { cron }, vi.fn());
   await Promise.resolve();
   expect(reports).toEqual([
-    expect.stringMatching(/^\/schedules\/mails .*await globalThis\.zkl\?\.close\(\)/),
+    expect.stringMatching(/^\/schedules\/mails .*void globalThis\.zkl\?\.close\(\)/),
     expect.stringMatching(/^\/schedules\/report /),
   ]);
 });

@@ -21,7 +21,7 @@ export function trackJob(client: object, { name, path }: JobSettings): () => voi
   if (!drain.closing.aborted && [...jobs].some((job) => job.path === path))
     diagnostics.report(
       { event: 'duplicate_schedule', path },
-      `This client already schedules the job ${name}, so the old and the new function take turns. Give each job its own name. After a hot reload, close the old client before you create one: await globalThis.zkl?.close()`,
+      `This client already schedules the job ${name}, so the old and the new function take turns. Give each job its own name. After a hot reload, close the old client before you create one: void globalThis.zkl?.close()`,
     );
   const own = { path };
   all.set(drain, jobs.add(own));
