@@ -123,8 +123,8 @@ describe.concurrent('the wall clocks of servers', () => {
     await znodes.create({ path: '/soon', mode: CreateMode.TTL, ttlMs: 1_500n });
     clock.offsetMs = afterMs;
     const { stat } = await znodes.create({ path: '/stamped' });
-    // Timestamps follow the current wall clock, but never decrease.
-    const expectedMs = Date.now() + Math.max(beforeMs, afterMs);
+    // Timestamps follow the current wall clock, also when it goes back.
+    const expectedMs = Date.now() + afterMs;
     expect(Math.abs(Number(stat!.ctime) - expectedMs)).toBeLessThan(60_000);
     await until('the short one to go', async () => !(await isThere(znodes, '/soon')));
     expect(await isThere(znodes, '/week')).toBe(true);
