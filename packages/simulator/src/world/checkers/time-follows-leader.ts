@@ -1,5 +1,5 @@
 import { endOf, formatZxid } from '@zkl/consensus';
-import { LEVEL_OF_CLOCK_STEPS } from '@zkl/wire';
+import { LEVEL_OF_CLOCK_STEPS } from '@zkl/wire/internal';
 import type { WorldChecker, WorldView } from '../checker.js';
 
 /** From feature level 6 on, writes get the time of the leader's clock, also after it went back. */
