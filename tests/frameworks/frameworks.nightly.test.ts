@@ -184,6 +184,10 @@ describe.each(FRAMEWORKS)('$name', { tags: ['signals'], timeout: COMPILE_MS }, (
         return instance.output.includes(ZKL_ENDPOINTS) || delay(100, false);
       };
       await until('the warning about the server', hasWarned, COMPILE_MS);
+      // Express refuses this request, because it does not listen before it has its flags.
+      let isRefused = false;
+      void instance.send('GET', '/').then(() => (isRefused = true));
+      await until('a request that waits for the flags', () => isRefused || instance.pending > 0);
       await expect(instance.pressCtrlC()).resolves.toBeUndefined();
     });
   });

@@ -13,6 +13,7 @@ import {
 } from '@zkl/client-sdk/internal';
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
+import { closeIfUnreachable } from './close-if-unreachable.js';
 
 /** A lock that is held. */
 interface Lock {
@@ -59,6 +60,7 @@ export class LockedCalls implements OnApplicationShutdown {
     this.#stopping = stopping;
     this.#ownClient = isOwn ? client : undefined;
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
+    if (isOwn && stopping !== undefined) onAbort(stopping, () => void closeIfUnreachable(client));
   }
 
   onApplicationShutdown(): Promise<void> {

@@ -4,6 +4,7 @@ import { NestFactory } from '@nestjs/core';
 import { Schedules, withLock, type Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
+import { ZKL_CLIENT } from './client.js';
 import { Locked, OnlyOne, Scheduled, WhileLeading, ZklModule, type ZklModuleOptions } from './index.js';
 
 const RARELY = '0 0 29 2 *';
@@ -137,6 +138,17 @@ it('lets an accepted request wait for its lock', async () => {
   expect([await request, await app.get(Payments).pay('later')]).toEqual(['accepted', 'later']);
   server.open();
   await Promise.all([closing, holding]);
+});
+
+it('ends without a server, although a request waits in a recipe of the injected client', async () => {
+  const connect = (): never => {
+    throw new Error('down');
+  };
+  const options = { endpoints: ['server:1'], connect, timeoutMs: 50 };
+  const app = await start(options, { providers: [serverOf(() => request)] });
+  const request = withLock(app.get<Client>(ZKL_CLIENT), '/locks/never', () => 'ran').catch((error: unknown) => error);
+  await app.close();
+  expect(await request).toMatchObject({ code: 'CLIENT_CLOSED' });
 });
 
 it('ends without a server, although requests wait for locks', async () => {
