@@ -31,7 +31,7 @@ beforeEach(async () => {
   const [setTimer, clearTimer] = [setTimeout, clearTimeout];
   vi.spyOn(globalThis, 'setTimeout').mockImplementation(((fn: () => void, ms: number, ...rest: []) => {
     const timer = setTimer(fn, ms, ...rest);
-    if (ms === TIMEOUT_MS && /self-wait\.ts|duplicate-runs\.ts/.test(new Error().stack!)) timers.set(timer, fn);
+    if (ms === TIMEOUT_MS && /checkLater|trackRun/.test(new Error().stack!)) timers.set(timer, fn);
     return timer;
   }) as never);
   vi.spyOn(globalThis, 'clearTimeout').mockImplementation(
