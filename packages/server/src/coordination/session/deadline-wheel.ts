@@ -48,6 +48,15 @@ export class DeadlineWheel<T extends Due> {
     return due;
   }
 
+  /** Discards the items for which `dead` returns true, without waiting for their ticks. */
+  discard(dead: (item: T) => boolean): void {
+    for (const [tick, bucket] of this.#buckets) {
+      const alive = bucket.filter((item) => !dead(item));
+      if (alive.length > 0) this.#buckets.set(tick, alive);
+      else this.#buckets.delete(tick);
+    }
+  }
+
   clear(): void {
     this.#buckets.clear();
   }

@@ -80,6 +80,8 @@ export class WatchHub {
   readonly #view = new ChangeView();
   readonly #all = new Set<Watcher>();
   readonly #progress = new DeadlineWheel<Watcher>();
+  /** The watchers removed since the last `discard` of `#progress`. */
+  #removedCount = 0;
   #timer: NodeJS.Timeout | undefined;
   #workDue = false;
   #pumping = false;
@@ -171,10 +173,15 @@ export class WatchHub {
     this.#near.remove(watcher);
     this.#far.remove(watcher);
     this.#resets.remove(watcher);
+    // Until its tick, a removed watcher would keep its whole stream in memory.
+    this.#removedCount += 1;
+    if (this.#removedCount > this.#all.size) {
+      this.#progress.discard(hasEnded);
+      this.#removedCount = 0;
+    }
     if (this.#all.size > 0) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
-    this.#progress.clear();
   }
 
   /** Closes all watches, and reports this error to their clients. */
