@@ -23,6 +23,8 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/kubernetes/pod-address.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
   'packages/cli/src/transfer/read-backup.ts': "passes an option's text to the parser of zxids or of --until",
+  'packages/cli/src/child-process/init-process.ts': 'JSON that it has passed to itself',
+  'packages/server/src/metrics/count-jobs.ts': "TextDecoder, which takes any bytes; the job's record has a target",
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/cli/src/output/job-tables.ts': 'JSON that it has just written itself',
   'packages/client-sdk/src/client/typed-znode/read-back.ts': 'JSON that an edit has just written',

@@ -278,6 +278,8 @@ export const WORK_TABLE: Readonly<Record<keyof typeof TABLE, WorkRow>> = {
           break;
         }
         await until(() => ended.aborted);
+        // The stack of each logged error refers to its term, and only this test's logger keeps it.
+        fixture.lines.length = 0;
       };
     }),
   },
