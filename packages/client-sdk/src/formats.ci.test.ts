@@ -52,7 +52,8 @@ it('works as ESM and as CommonJS, also both in one process', async () => {
   }
   await using client = cjs.createClient({ endpoints: cluster.endpoints });
   const error: unknown = await client.get('/none').catch((thrown: unknown) => thrown);
-  expect(error).not.toBeInstanceOf(esm.NoNodeError);
+  expect(cjs.NoNodeError).not.toBe(esm.NoNodeError);
+  expect(error).toBeInstanceOf(esm.NoNodeError);
   expect(esm.isZklError(error, 'NO_NODE')).toBe(true);
 });
 
