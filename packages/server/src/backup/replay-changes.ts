@@ -18,8 +18,10 @@ const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
 export interface ChangeVisitor {
   /** The state from which the following changes start: at first, and again after each gap. */
   readonly onState: (state: ZnodeStateMachine) => void;
-  /** The view is valid only during the call. `isInRange` is false up to `since`. */
-  readonly onChange: (change: ChangeView, timeMs: number, isInRange: boolean) => void;
+  /** The view is valid only during the call. */
+  readonly onChange: (change: ChangeView, timeMs: number) => void;
+  /** Receives the changes up to `since`. Default: `onChange`. */
+  readonly onEarlierChange?: (change: ChangeView, timeMs: number) => void;
   /** The changes after `from`, up to and including `to`, are unknown. */
   readonly onGap: (from: Moment, to: Moment) => void;
 }
@@ -65,8 +67,11 @@ export async function replayChanges(
     const onApplied = (state: ZnodeStateMachine): void => {
       let position = history.positionAfter(reached.zxid);
       if (position === undefined) return skipTo(state);
-      while (history.read(position++, view))
-        visitor.onChange(view, state.lastWriteMs, isInRange(view.zxid, backup.chain));
+      while (history.read(position++, view)) {
+        if (visitor.onEarlierChange === undefined || isInRange(view.zxid, backup.chain))
+          visitor.onChange(view, state.lastWriteMs);
+        else visitor.onEarlierChange(view, state.lastWriteMs);
+      }
       reached = momentOf(state);
     };
     const onLoaded = (state: ZnodeStateMachine): void => {

@@ -1,4 +1,4 @@
-import type { Moment } from '@zkl/server/backup';
+import type { ChangeVisitor, Moment } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
 import type { Context } from '../../framework/context.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
@@ -39,6 +39,16 @@ export async function showBackupHistory(context: Context, path: string, options:
     for (const line of lines) show(context, line, options);
     earlier.clear();
   };
+  /** Passes on the changes of the znodes that were asked for. */
+  const forLines =
+    (onLine: (line: Line) => void): ChangeVisitor['onChange'] =>
+    (view, timeMs) => {
+      signal.throwIfAborted();
+      if (view.path !== stored && !(options.recursive === true && isBelow(view.path, stored))) return;
+      const changed = toAbsolute(path, toRelative(stored, view.path));
+      const { type: change, zxid, caller, data } = view;
+      onLine({ change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null });
+    };
   const { from, to, warnings } = await replayChanges(options.from, since, {
     onState: (state) => {
       if (state.get(stored).kind === 'error') return;
@@ -48,19 +58,15 @@ export async function showBackupHistory(context: Context, path: string, options:
         if (options.recursive !== true) break;
       }
     },
-    onChange: (view, timeMs, isInRange) => {
-      signal.throwIfAborted();
-      if (view.path !== stored && !(options.recursive === true && isBelow(view.path, stored))) return;
-      const changed = toAbsolute(path, toRelative(stored, view.path));
-      const { type: change, zxid, caller, data } = view;
-      const line = { change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null };
-      if (isInRange) {
-        showEarlier();
-        show(context, line, options);
-        counts.changes += 1;
-      } else if (change === 'deleted' && changed !== path) earlier.delete(changed);
-      else earlier.set(changed, line);
-    },
+    onEarlierChange: forLines((line) => {
+      if (line.change === 'deleted' && line.path !== path) earlier.delete(line.path);
+      else earlier.set(line.path, line);
+    }),
+    onChange: forLines((line) => {
+      showEarlier();
+      show(context, line, options);
+      counts.changes += 1;
+    }),
     onGap: (after, through) => {
       showEarlier();
       counts.gaps += 1;
