@@ -1,9 +1,10 @@
 import { Global, Module, type DynamicModule } from '@nestjs/common';
-import { DiscoveryModule, DiscoveryService } from '@nestjs/core';
+import { DiscoveryModule, DiscoveryService, HttpAdapterHost } from '@nestjs/core';
 import type { Client } from '@zkl/client-sdk';
 import { BackgroundWork } from './background-work.js';
 import { ZKL_CLIENT } from './client.js';
 import { ClusterHealth } from './health.js';
+import { KeepAlive } from './keep-alive.js';
 import { LockedCalls } from './locked-calls.js';
 import { clientFor, configurable, hasClient, type ZklModuleOptions } from './options.js';
 
@@ -42,6 +43,11 @@ Module({
       inject: [options, ZKL_CLIENT, BackgroundWork],
       useFactory: (given: ZklModuleOptions, client: Client, { stopping }: BackgroundWork) =>
         new LockedCalls(client, !hasClient(given), stopping),
+    },
+    {
+      provide: KeepAlive,
+      inject: [{ token: HttpAdapterHost, optional: true }],
+      useFactory: (host?: HttpAdapterHost) => new KeepAlive(host),
     },
     { provide: ClusterHealth, inject: [ZKL_CLIENT], useFactory: (client: Client) => new ClusterHealth(client) },
   ],

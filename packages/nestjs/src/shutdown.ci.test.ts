@@ -1,6 +1,9 @@
 /** An application's shutdown: what stops at once, what may finish, and what limits it. */
+import { once } from 'node:events';
+import { createServer, get, type IncomingMessage } from 'node:http';
+import type { AddressInfo } from 'node:net';
 import { Injectable, Module, type ModuleMetadata } from '@nestjs/common';
-import { NestFactory } from '@nestjs/core';
+import { HttpAdapterHost, NestFactory } from '@nestjs/core';
 import { Schedules, withLock, type Client } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster } from '@zkl/testing';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
@@ -175,4 +178,21 @@ it('ends without a server, although requests wait for locks', async () => {
   const request = pay();
   await app.close();
   expect(outcomes).toMatchObject([{ code: 'CLIENT_CLOSED' }, { code: 'CLIENT_CLOSED' }]);
+});
+
+it('ends a keep-alive connection that is still in use', async () => {
+  const server = createServer((_, response) => response.end()).listen(0, '127.0.0.1');
+  await once(server, 'listening');
+  const connectionHeader = async () => {
+    const { port } = server.address() as AddressInfo;
+    const [response] = (await once(get({ host: '127.0.0.1', port }), 'response')) as [IncomingMessage];
+    return response.resume().headers.connection;
+  };
+  const app = await start({ client }, {});
+  app.get(HttpAdapterHost).httpAdapter = { getHttpServer: () => server } as never;
+  const before = await connectionHeader();
+  await app.close();
+  const after = await connectionHeader();
+  server.close();
+  expect([before, after]).toEqual(['keep-alive', 'close']);
 });
