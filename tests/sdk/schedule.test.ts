@@ -145,6 +145,30 @@ it('spreads jobs over instances that start one after another', { tags: 'slow' },
   }
 });
 
+it('rejoins the queue before it passes its turn on, so that no instance can overtake it', async () => {
+  const client = fixture.client();
+  const session = await client.session();
+  const data = JSON.stringify({ name: 'other', cron: RARELY, timeZone: 'UTC' });
+  // The hash picks the other instance for every second job.
+  for (let index = 0; ; index += 1) {
+    const path = `/schedules/job-${index}`;
+    const fn = vi.fn();
+    await schedule(client, `job-${index}`, { cron: RARELY }, fn).ready;
+    await session.create(`${path}/instances/instance-`, data, { mode: 'ephemeralSequential' });
+    const { stat } = await session.create(`${path}/runners/lock-`, 'other', { mode: 'ephemeralSequential' });
+    const queue = client.watch(`${path}/runners`, {
+      scope: 'subtree',
+      types: ['created', 'deleted'],
+      from: stat.czxid,
+    });
+    await jobs.runNow(`job-${index}`);
+    const first = await queue[Symbol.asyncIterator]().next();
+    if (fn.mock.calls.length > 0) continue;
+    expect(first).toMatchObject({ value: { type: 'created' } });
+    return;
+  }
+});
+
 it('runs a job although the chosen instance never joins its queue', async () => {
   const { client } = await start('a', vi.fn());
   const session = await client.session();

@@ -47,6 +47,8 @@ export interface JobZnodes {
   readonly instances: readonly JobInstance[];
   /** The fencing token of the first runner. */
   readonly token: bigint | undefined;
+  /** The length of the queue. */
+  readonly runnerCount: number;
   readonly pausedAt: number | undefined;
   /** The mzxid of the znode `paused`, which each call of `pause` changes. */
   readonly pauseId: string | undefined;
@@ -90,13 +92,14 @@ export async function readJob(
   const [own = [], instances = [], runners = []] = pages.map((each) =>
     each.kind === 'failed' ? [] : each.page.children,
   );
-  const [paused, request] = [PAUSED, RUN_NOW].map((child) => own.find(({ name }) => name === child));
+  const [queue, paused, request] = [RUNNERS, PAUSED, RUN_NOW].map((child) => own.find(({ name }) => name === child));
   return {
     zxid,
     text: job.node.text(),
     stat: job.node.stat,
     instances: instances.flatMap(toInstance),
     token: runners[0]?.stat?.czxid,
+    runnerCount: queue?.stat?.numChildren ?? 0,
     pausedAt: paused?.stat && startOfPause(paused.data ?? null, paused.stat),
     pauseId: paused?.stat?.mzxid.toString(),
     pauses: own.flatMap(toPause),

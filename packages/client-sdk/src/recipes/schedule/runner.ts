@@ -91,19 +91,25 @@ export class Runner {
     }
     const own = await untilAborted(this.#registration.znode, signal);
     const terms = { folder: `${path}/${RUNNERS}`, isParentRequired: true, prefix: LOCK_ENTRY_PREFIX, data: instance };
-    const entry = await Contender.join(session, terms, signal, true);
+    let entry = await Contender.join(session, terms, signal, true);
     this.#ready.resolve();
     try {
-      if (!(await entry.untilFree(signal))) throw lostError(path);
-      await this.#serve(new Turn(session, entry, path, instance), own, signal);
+      for (;;) {
+        if (!(await entry.untilFree(signal))) throw lostError(path);
+        const turn = new Turn(session, entry, path, instance);
+        if ((await this.#serve(turn, own, signal)) === 'ran') return;
+        // Rejoin before leaving, so that the next instance cannot pass too and rejoin ahead.
+        entry = await Contender.join(session, terms, signal, true);
+        await untilAborted(turn.entry.leave(), signal);
+      }
     } catch (error) {
       entry.leave().catch(() => undefined);
       throw error;
     }
   }
 
-  /** Keeps the record up to date until an attempt is due, and runs that. */
-  async #serve(turn: Turn, own: OwnZnode, signal: AbortSignal): Promise<void> {
+  /** Keeps the record up to date until an attempt is due, and runs that or passes the turn on. */
+  async #serve(turn: Turn, own: OwnZnode, signal: AbortSignal): Promise<'ran' | 'passed'> {
     const settings = this.#settings;
     for (;;) {
       const reading = await turn.read(signal);
@@ -112,28 +118,29 @@ export class Runner {
       const stored = turn.recordOf(reading, settings);
       const { record, wakeAt } = plan(stored, reading, settings);
       const staleMs = reading.nowMs + turn.session.timeoutMs - settings.catchUpMs;
-      const move = planMove(stored, record, reading.instances, staleMs);
+      const move = planMove(stored, record, reading, staleMs);
       const { instanceSet } = move ?? stored;
       // The chosen instance may be missing from the queue, so each instance passes only once.
       const passAt = move && move.czxid !== own.czxid && instanceSet !== this.#passedFor ? move.atMs : Infinity;
       if (passAt <= reading.nowMs) {
         this.#passedFor = instanceSet;
-        return untilAborted(turn.entry.leave(), signal);
+        return 'passed';
       }
       if (wakeAt === undefined) {
         const attempt = new Attempt(turn, settings, signal);
         this.#task = attempt.task;
         await attempt.run(reading, { ...record, instanceSet });
-        return this.#onHealthy();
+        this.#onHealthy();
+        return 'ran';
       }
       if (JSON.stringify(record) !== reading.text || reading.pauses.length > 0) {
         await untilAborted(turn.commit(reading, record), signal);
         continue;
       }
-      await turn.wait(reading, Math.min(wakeAt, passAt), signal);
+      await turn.wait(reading, Math.min(wakeAt, passAt), move?.awaitsRunner ?? false, signal);
       this.#onHealthy();
       // An instance with a correct clock needs no polling, and can undo a wrong plan.
-      if (this.#isSkewed) return untilAborted(turn.entry.leave(), signal);
+      if (this.#isSkewed) return 'passed';
     }
   }
 

@@ -5,7 +5,8 @@ import { planMove } from './spread.js';
 
 const IDLE = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), nextAt: 100_000 };
 const instance = (czxid: number) => ({ stat: { czxid: (1n << 32n) + BigInt(czxid) } }) as JobInstance;
-const moveAmong = (instances: JobInstance[]) => planMove(IDLE, IDLE, instances, 0)!;
+const queued = (instances: JobInstance[]) => ({ instances, runnerCount: instances.length });
+const moveAmong = (instances: JobInstance[]) => planMove(IDLE, IDLE, queued(instances), 0)!;
 
 it.each([
   ['one after another', (job: number, index: number) => index * 6_000 + job],
@@ -26,12 +27,17 @@ it('a job moves once after each start or end of an instance, a minute before its
   const sets = [[1, 2], [1], [1, 3], [3], [3, 4]].map((czxids) => moveAmong(czxids.map(instance)).instanceSet);
   expect(new Set(sets).size).toBe(5);
   const { instanceSet, atMs } = moveAmong([instance(1)]);
-  expect([atMs, planMove({ ...IDLE, instanceSet }, IDLE, [instance(1)], 0)]).toEqual([40_000, undefined]);
+  expect([atMs, planMove({ ...IDLE, instanceSet }, IDLE, queued([instance(1)]), 0)]).toEqual([40_000, undefined]);
 });
 
 it('neither a failed attempt nor a run that could become too late moves', () => {
   const failed = { ...IDLE, current: { scheduledAt: 50, attempts: 1, retryAt: 60 } };
-  expect(planMove(failed, failed, [instance(1)], 0)).toBeUndefined();
-  expect(planMove(IDLE, IDLE, [instance(1)], 100_000)).toBeDefined();
-  expect(planMove(IDLE, IDLE, [instance(1)], 100_001)).toBeUndefined();
+  expect(planMove(failed, failed, queued([instance(1)]), 0)).toBeUndefined();
+  expect(planMove(IDLE, IDLE, queued([instance(1)]), 100_000)).toBeDefined();
+  expect(planMove(IDLE, IDLE, queued([instance(1)]), 100_001)).toBeUndefined();
+});
+
+it('a move waits for an instance that has not joined the queue, until the job is due', () => {
+  const move = planMove(IDLE, IDLE, { instances: [instance(1), instance(2)], runnerCount: 1 }, 0);
+  expect(move).toMatchObject({ atMs: IDLE.nextAt, awaitsRunner: true });
 });

@@ -3,10 +3,13 @@
  * the instances' starts, and the jobs would move from instance to instance together. So whenever a
  * job's instances have changed, a hash picks the one for its next attempt. From there they take
  * turns again, which keeps the jobs spread and costs no further write.
+ *
+ * A move only rotates the queue. If it could also reorder it, the faster processes would overtake
+ * the others in all queues, and get most jobs of a later time.
  */
 import { hashText } from '../internal/hash-text.js';
 import type { JobRecord } from './job-record.js';
-import type { JobInstance } from './job-znodes.js';
+import type { JobZnodes } from './job-znodes.js';
 
 /**
  * A job moves this long before its time. A deploy therefore moves no idle job, and the session of a
@@ -22,6 +25,8 @@ export interface Move {
   readonly czxid: bigint;
   /** When other instances pass their turn on. */
   readonly atMs: number;
+  /** An instance has yet to join the queue. The move waits for it, at most until the job is due. */
+  readonly awaitsRunner: boolean;
 }
 
 /**
@@ -35,7 +40,7 @@ export interface Move {
 export function planMove(
   stored: JobRecord,
   planned: JobRecord,
-  instances: readonly JobInstance[],
+  { instances, runnerCount }: Pick<JobZnodes, 'instances' | 'runnerCount'>,
   staleMs: number,
 ): Move | undefined {
   // A new instance has a higher czxid than all earlier ones, so each change gives another text.
@@ -47,5 +52,6 @@ export function planMove(
   // Each choice must be independent of the earlier ones, which have shaped the order of the queue.
   // With rendezvous hashing, the newest instance would get two thirds of every third run.
   const { stat } = instances[(hashText(`${instanceSet} spread`) >>> 8) % instances.length]!;
-  return { instanceSet, czxid: stat.czxid, atMs: scheduledAt - LEAD_MS };
+  const awaitsRunner = runnerCount < instances.length;
+  return { instanceSet, czxid: stat.czxid, atMs: scheduledAt - (awaitsRunner ? 0 : LEAD_MS), awaitsRunner };
 }

@@ -90,12 +90,19 @@ export class Turn {
     }
   }
 
-  /** Waits until the time `wakeAt` of the leader's clock, a change of the job, or the signal. */
-  async wait(reading: Reading, wakeAt: number, signal: AbortSignal): Promise<void> {
+  /**
+   * Waits until the time `wakeAt` of the leader's clock, a change of the job, or the signal.
+   *
+   * @param awaitsRunner - A new queue entry counts as a change.
+   */
+  async wait(reading: Reading, wakeAt: number, awaitsRunner: boolean, signal: AbortSignal): Promise<void> {
     const done = new AbortController();
     using either = joinSignals([signal, this.session.signal, done.signal]);
     try {
-      await Promise.race([this.#untilChange(reading.zxid, either.signal), this.#until(reading, wakeAt, either.signal)]);
+      await Promise.race([
+        this.#untilChange(reading.zxid, awaitsRunner, either.signal),
+        this.#until(reading, wakeAt, either.signal),
+      ]);
     } finally {
       done.abort();
     }
@@ -106,11 +113,12 @@ export class Turn {
     return this.session.transaction().when(path, { czxid }).set(this.#path, JSON.stringify(record));
   }
 
-  async #untilChange(from: bigint, signal: AbortSignal): Promise<void> {
+  async #untilChange(from: bigint, awaitsRunner: boolean, signal: AbortSignal): Promise<void> {
     const queue = `${this.#path}/${RUNNERS}/`;
     for await (const event of this.session.watch(this.#path, { scope: 'subtree', from, signal })) {
       if (event.type === 'reset' || !event.path.startsWith(queue)) return;
       if (event.type === 'deleted' && event.path === this.entry.path) return;
+      if (event.type === 'created' && awaitsRunner) return;
     }
   }
 
