@@ -12,7 +12,7 @@ import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/stream/idle-stream.js';
 import { Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
-import { until } from '../support/until.js';
+import { NEVER_MS, until } from '../support/until.js';
 import { failure } from './support.js';
 
 /** Returns the data of a watch event as text. */
@@ -110,6 +110,26 @@ describe('a watch', () => {
     for (const line of log.filter((each) => each.startsWith('reply'))) {
       expect(log.indexOf(line.replace('reply', 'event'))).toBeLessThan(log.indexOf(line));
     }
+  });
+
+  it('a watch that resumes is current as soon as it has caught up', async () => {
+    const { zxid } = await client.create('/resumed');
+    await client.set('/resumed', 'missed');
+    const watch = client.watch('/resumed', { from: zxid });
+    await watch.ready();
+    // A reply follows the events of all earlier changes.
+    await client.exists('/resumed');
+    expect(watch.isCurrent).toBe(true);
+    watch.close();
+  });
+
+  it('a write that is never answered does not block the reads of a client with an idle watch', async () => {
+    await using proxy = await TcpProxy.start(cluster.endpoints[0]!);
+    await using watcher = createClient({ endpoints: [proxy.address], discover: false, attemptTimeoutMs: NEVER_MS });
+    await watcher.watch('/idle').ready();
+    proxy.onBytes = (bytes) => (bytes.includes('/unanswered') ? Buffer.alloc(0) : bytes);
+    expect((await failure(watcher.create('/unanswered', '', { timeoutMs: 100 }))).code).toBe('TIMEOUT');
+    expect((await watcher.get('/')).stat).toBeDefined();
   });
 
   it('a client that only watches detects a silently dead connection and reconnects', async ({ onTestFinished }) => {

@@ -4,6 +4,8 @@ import type { ClientOptions } from '../base/api/client-options.js';
 import { resolveOptions } from '../engine/shared/resolve-options.js';
 import { attach } from '../engine/stream/attach-stream.js';
 import type { Client } from './api/client.js';
+import { INTERNALS } from './internals.js';
+import { pollMembersWhileIdle } from './poll-members.js';
 import { refuseEarlierRecipes } from './refuse-earlier-recipes.js';
 import { ZklClient } from './zkl-client.js';
 
@@ -26,5 +28,7 @@ export function createClientOver(
 ): Client {
   const resolved = resolveOptions(options, { discover: true, noClusterNames: NOT_ON_TCP });
   refuseEarlierRecipes();
-  return new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, attach);
+  const client = new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, attach);
+  pollMembersWhileIdle(client[INTERNALS].caller!);
+  return client;
 }

@@ -3,6 +3,7 @@ import { attach } from '../engine/stream/attach-stream.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ExitGuard } from '../transport/node/exit-guard.js';
 import { INTERNALS } from './internals.js';
+import { pollMembersWhileIdle } from './poll-members.js';
 import { ZklClient } from './zkl-client.js';
 
 /** The client for Node.js, whose process can exit before `close` has finished. */
@@ -13,6 +14,7 @@ export class NodeClient extends ZklClient {
   constructor(options: ResolvedOptions, open: OpenChannel, exitGuard: ExitGuard) {
     super(options, open, attach);
     this.#exitGuard = exitGuard;
+    pollMembersWhileIdle(this.caller);
   }
 
   override close(): Promise<void> {

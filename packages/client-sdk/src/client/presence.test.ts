@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 
 /** A cluster that answers, or refuses with a code, or (undefined) is silent. */
 function start() {
-  const cluster = { answer: 'yes' as string | undefined, asked: 0, isLed: false };
+  const cluster = { answer: 'yes' as string | undefined, asked: 0, isLed: false, isTransferring: false };
   const ask = (): Promise<unknown> => {
     cluster.asked += 1;
     const { answer } = cluster;
@@ -22,7 +22,12 @@ function start() {
     });
     return new Promise((_, reject) => setTimeout(() => reject(error), answer === undefined ? 5_000 : 10));
   };
-  const presence = new Presence(ask, () => cluster.isLed, new Diagnostics(false, 1, undefined));
+  const presence = new Presence(
+    ask,
+    () => cluster.isLed,
+    () => cluster.isTransferring,
+    new Diagnostics(false, 1, undefined),
+  );
   return { cluster, presence };
 }
 
@@ -43,6 +48,21 @@ it('is connected at the first look when calls were answered before, until a ques
   expect(first.value).toBe('connected');
   await vi.advanceTimersByTimeAsync(1_100);
   expect(presence.state).toBe('suspended');
+  presence.close();
+});
+
+it('is connected for as long as its polls time out behind a transfer', async () => {
+  const { cluster, presence } = start();
+  Object.assign(cluster, { answer: undefined, isTransferring: true });
+  const states: ClientState[] = [];
+  presence.subscribe((state) => states.push(state));
+  await vi.advanceTimersByTimeAsync(30_000);
+  expect(states).not.toContain('suspended');
+  for (const isTransferring of [false, true]) {
+    cluster.isTransferring = isTransferring;
+    await vi.advanceTimersByTimeAsync(2_300);
+    expect(presence.state).toBe(isTransferring ? 'connected' : 'suspended');
+  }
   presence.close();
 });
 

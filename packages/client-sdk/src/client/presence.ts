@@ -11,6 +11,8 @@ const ASK_EVERY_MS = 2_000;
  * faster.
  */
 const LATE_MS = 1_000;
+/** A poll on a younger stream is being retried, so a transfer is not why it is late. */
+const STREAM_AGE_MS = 500;
 /** The delay between a failed poll and the next, in milliseconds. */
 const RETRY_MS = 250;
 
@@ -22,6 +24,7 @@ const RETRY_MS = 250;
 export class Presence {
   readonly #ask: () => Promise<unknown>;
   readonly #isLed: () => boolean;
+  readonly #isTransferring: (ageMs: number) => boolean;
   readonly #feed: StateFeed<ClientState>;
   /** Keeps the process alive for a listener that waits for the result of the first poll. */
   readonly #hold = new ProcessHold();
@@ -31,11 +34,18 @@ export class Presence {
   /**
    * @param ask - Resolves once a majority has responded, and rejects on timeout.
    * @param isLed - Whether earlier calls have found a leader that is believed to be healthy.
+   * @param isTransferring - Whether the poll's stream is this old, and waits behind a transfer.
    */
-  constructor(ask: () => Promise<unknown>, isLed: () => boolean, diagnostics: Diagnostics) {
+  constructor(
+    ask: () => Promise<unknown>,
+    isLed: () => boolean,
+    isTransferring: (ageMs: number) => boolean,
+    diagnostics: Diagnostics,
+  ) {
     this.#feed = new StateFeed<ClientState>('connecting', diagnostics);
     this.#ask = ask;
     this.#isLed = isLed;
+    this.#isTransferring = isTransferring;
   }
 
   get state(): ClientState {
@@ -79,13 +89,20 @@ export class Presence {
   }
 
   async #look(): Promise<void> {
-    const late = backgroundTimeout(() => this.#feed.set('suspended'), LATE_MS);
+    // A server without a leader closes its streams, so a transfer cannot hide an outage for long.
+    let isBehindTransfer = false;
+    const onLate = (): void => {
+      isBehindTransfer = this.#isTransferring(STREAM_AGE_MS);
+      late = backgroundTimeout(onLate, LATE_MS);
+      this.#feed.set(isBehindTransfer ? 'connected' : 'suspended');
+    };
+    let late = backgroundTimeout(onLate, LATE_MS);
     const state = await this.#ask().then(() => 'connected' as const, stateOf);
     clearTimeout(late);
     this.#hold.set(false);
     // The client was closed during the poll.
     if (this.#feed.state === 'closed') return;
-    if (state !== undefined) this.#feed.set(state);
+    if (state !== undefined && !isBehindTransfer) this.#feed.set(state);
     this.#timer = backgroundTimeout(() => void this.#look(), state === 'connected' ? ASK_EVERY_MS : RETRY_MS);
   }
 }

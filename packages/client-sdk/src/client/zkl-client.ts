@@ -66,6 +66,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.#presence = new Presence(
       () => this.#askMajority({ timeoutMs }),
       () => this.#clusterAccess.router.leaderId !== 0,
+      (ageMs) => this.#asker!.pipeline.isTransferring(ageMs),
       options.diagnostics,
     );
   }

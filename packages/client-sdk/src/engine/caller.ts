@@ -54,6 +54,11 @@ export class Caller {
     return this.#isClosed;
   }
 
+  /** Whether a call, a watch or a session needs a stream. */
+  get isInUse(): boolean {
+    return this.#pipeline.isWanted() || this.#watchPipeline?.isWanted() === true;
+  }
+
   get hasSession(): boolean {
     return this.#session !== undefined;
   }

@@ -284,6 +284,7 @@ const registry = /*@__PURE__*/ describeOutline({
       endsWithConnectionMs: 13,
       tokenHoldsMs: 13,
       supportsAwaitTurn: 8,
+      clockMs: 1,
     },
     WatchBatch: {
       watchIds: [1,13,"repeated"],
@@ -291,6 +292,7 @@ const registry = /*@__PURE__*/ describeOutline({
       events: [3,"WatchEvent","repeated"],
       snapshot: "SnapshotPart",
       failure: "ErrorDetail",
+      clockMs: 1,
     },
     ErrorDetail: {
       code: 9,

@@ -53,8 +53,9 @@ export interface Mirror extends AsyncDisposable {
   readonly zxid: bigint;
   /**
    * Whether the mirror is being updated. If false, it shows the last known state: the client is
-   * reconnecting, no server has a leader, or the mirror has stopped. The client needs a few seconds
-   * to notice a lost quorum, and up to 17 s to notice a connection that died silently.
+   * reconnecting or has fallen behind, no server has a leader, or the mirror has stopped. The
+   * client needs a few seconds to notice a lost quorum, and up to 17 s to notice a connection that
+   * is too slow or died silently.
    */
   readonly isCurrent: boolean;
   /** The number of znodes, including the root of the subtree. */

@@ -147,7 +147,8 @@ export interface Watch extends AsyncIterable<WatchEvent> {
   readonly zxid: bigint;
   /**
    * Whether a server is reporting changes to this watch now. False before it is registered, while
-   * the client reconnects, while its buffer is full, and after it has stopped.
+   * the client reconnects, while it may lack a change that is 17 s old, while its buffer is full,
+   * and after it has stopped. A watch with `from` must first catch up, and so must its server.
    */
   readonly isCurrent: boolean;
   /**

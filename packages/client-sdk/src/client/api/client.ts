@@ -18,7 +18,7 @@ import type { Session, SessionOptions } from './session.js';
  * The availability of the cluster, as seen by the client.
  *
  * - `connecting`: no server has responded yet.
- * - `connected`: a majority of the servers is responding.
+ * - `connected`: a majority of the servers is responding, or a slow transfer is making progress.
  * - `suspended`: no majority has responded for at least a second. Calls wait until their deadlines.
  *   Watches and sessions resume when the cluster is available again.
  * - `closed`: `close` was called. This state is final.

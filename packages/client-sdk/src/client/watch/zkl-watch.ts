@@ -134,7 +134,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   }
 
   get isCurrent(): boolean {
-    return this.wire?.stands === true && this.#pipeline?.isOpen === true;
+    return this.#pipeline?.isCurrent(this) === true;
   }
 
   ready(options: ReadyOptions = {}): Promise<bigint> {

@@ -78,6 +78,33 @@ describe('a client of a cluster whose members change', () => {
     await untilKnown(client, 1, 2);
   });
 
+  it.each(['frozen', 'stopped'])('learns of new members while it is idle and its server is %s', async (fault) => {
+    cluster.list = listOf(1n, 1, 2);
+    const client = open();
+    await client.register.read();
+    await untilKnown(client, 1, 2);
+    if (fault === 'stopped') await cluster.server(1).stop();
+    else cluster.server(1).faults.before = () => new Promise(() => undefined);
+    cluster.list = listOf(5n, 1, 2, 3);
+    // Skip only to shortly before the poll, whose requests would time out during a jump.
+    await vi.advanceTimersByTimeAsync(7_000);
+    await untilKnown(client, 1, 2, 3);
+  });
+
+  it('does not switch to a new cluster UUID while it is idle', async () => {
+    cluster.history = new Uint8Array(16).fill(1);
+    const client = open();
+    await client.cluster.statusAll();
+    await client.register.read();
+    const onHistory = vi.fn<() => void>();
+    client.onHistory(onHistory);
+    cluster.history = new Uint8Array(16).fill(2);
+    const server = cluster.server(1);
+    const before = server.requests;
+    while (server.requests < before + 3) await vi.advanceTimersByTimeAsync(100);
+    expect(onHistory).not.toHaveBeenCalled();
+  });
+
   it('repeats a request for the members that failed', async () => {
     const client = open();
     await client.cluster.statusAll();

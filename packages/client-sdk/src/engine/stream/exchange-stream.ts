@@ -161,7 +161,7 @@ export class ExchangeStream implements SessionStream {
   #onWelcome(welcome: AttachWelcome): void {
     if (!this.#isOpen) this.#welcome = welcome;
     else if (welcome.header === undefined) this.#end(garbled('The handshake has no header'));
-    else this.#listener.onMet(welcome.header);
+    else this.#listener.onMet(welcome.header, welcome.clockMs);
   }
 
   #onRequestEnd(end: StreamEnd): void {

@@ -2,7 +2,7 @@
 // This directory achieves that by numbering each write, pipelining all operations on one session
 // stream, and resending the unanswered ones on the next stream.
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
-import type { ErrorResult, RefusedReply, Reply, StreamOperation } from '@zkl/wire';
+import { compareZxids, type ErrorResult, type RefusedReply, type Reply, type StreamOperation } from '@zkl/wire';
 import {
   garbledError,
   isOfAnyServer,
@@ -44,13 +44,14 @@ import { WatchRequests } from './watch-requests.js';
 import type { StreamWatch } from './wire-watch.js';
 import { sizesOf, valueError } from './write-sizes.js';
 import type { Rounds } from '../cluster/rounds.js';
-import { ProcessHold } from '../../base/process-hold.js';
+import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
  * fraction of its timeout for the next attempt, so that a short call still gets a few attempts.
  */
 const PAUSE_SHARE_MAX = 1 / 4;
+const UNBLOCK_RETRY_MS = 100;
 
 /**
  * Sends the operations of one client or session on one session stream, pipelined and in order. If
@@ -126,6 +127,16 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Whether a stream is currently open. */
   get isOpen(): boolean {
     return this.#connection.open !== undefined;
+  }
+
+  /** See {@link Watch.isCurrent}. */
+  isCurrent(watch: StreamWatch): boolean {
+    return this.isOpen && this.#watches.isCurrent(watch);
+  }
+
+  /** See {@link StreamConnection.isTransferring}. */
+  isTransferring(ageMs = 0): boolean {
+    return this.#connection.isTransferring(ageMs);
   }
 
   /** The most recent failure that prevented a working stream. */
@@ -353,6 +364,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     for (const operation of this.#queue.tooLate(performance.now())) this.#onDue(operation);
     this.#options.session?.onAttached(welcome.endsWithConnectionMs);
     this.#putWatches();
+  }
+
+  onClock(clockMs: number): void {
+    this.#watches.onClock(clockMs);
   }
 
   onEvents(batches: readonly WatchBatch[]): void {
@@ -598,14 +613,25 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (operation.inFlight) {
       // The server may be a follower that has stopped applying writes.
       this.#options.router.preference.preferInThisEpoch();
-      // Replace the stream if this operation could block it: a read that waits for a zxid that may
-      // never come, or abandoned writes while there is no quorum.
-      const isStuck = operation.body.kind === 'read' && operation.body.atLeast !== undefined;
-      if (this.#callers.count === 0 || (isStuck && this.#queue.inFlight.first === operation)) this.#connection.move();
-      return;
+      return this.#unblock(operation, this.#callers.count === 0);
     }
     if (operation.requestId === 0) this.#queue.remove(operation);
     else this.#forgetGivenUp();
+  }
+
+  /**
+   * Replaces the stream if an abandoned operation could block it: a read that waits for a zxid, or
+   * the last pending call, which may wait for a quorum. That is put off while watches are
+   * downloading, because they would have to start again, and the reply is probably behind them.
+   */
+  #unblock(operation: Operation, wasLast: boolean): void {
+    const atLeast = operation.body.kind === 'read' && operation.body.atLeast;
+    if (!this.isOpen || !operation.inFlight || !(wasLast || atLeast)) return;
+    // Events may flow for ever, so a zxid that may never come waits only for snapshots.
+    const mayNeverCome = atLeast && compareZxids(atLeast, this.#options.seen.zxid) > 0;
+    const isDownloading = this.#watches.isLoading || (this.#watches.size > 0 && !mayNeverCome && this.isTransferring());
+    if (!isDownloading && (wasLast || this.#queue.inFlight.first === operation)) this.#connection.move();
+    else backgroundTimeout(() => this.afterInput(() => this.#unblock(operation, wasLast)), UNBLOCK_RETRY_MS);
   }
 
   /**

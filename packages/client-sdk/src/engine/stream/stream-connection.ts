@@ -26,6 +26,8 @@ import { backgroundTimeout } from '../../base/process-hold.js';
 
 /** The minimum time between moves to a leader, in milliseconds: servers may name different ones. */
 const MOVE_PAUSE_MS = 1_000;
+/** The longest pause within one transfer, in milliseconds. */
+const TRANSFER_GAP_MS = 1_000;
 
 /**
  * Keeps one session stream open while it is needed. It chooses the server, fails over if that
@@ -39,6 +41,7 @@ export class StreamConnection {
   #stream: SessionStream | undefined;
   #endpoint: Endpoint | undefined;
   #everOpen = false;
+  #openingAtMs = 0;
   /** After a server's shutdown even an idle client reconnects, to learn of further new members. */
   #followsMembers = false;
   /** The value of `Histories.changes` when the stream was opened. */
@@ -79,6 +82,12 @@ export class StreamConnection {
   get isWellPlaced(): boolean {
     if (this.#dependencies.route().kind === 'server') return this.#endpoint?.serverId === this.pinned;
     return performance.now() - this.#movedAtMs < MOVE_PAUSE_MS || !shouldMoveToLeader(this.#dependencies, this.origin);
+  }
+
+  /** Whether the stream is at least `ageMs` old, and large messages move on its connection. */
+  isTransferring(ageMs: number): boolean {
+    const nowMs = performance.now();
+    return nowMs - this.#openingAtMs >= ageMs && this.#endpoint?.transferredSince(nowMs - TRANSFER_GAP_MS) === true;
   }
 
   /** Records a newer epoch seen in a reply, which means that there was an election. */
@@ -236,6 +245,7 @@ export class StreamConnection {
     const { byRequests } = this.#dependencies;
     if (!byRequests && !canStream(channel)) return this.#events.onUnsupported();
     this.#state = 'opening';
+    this.#openingAtMs = performance.now();
     this.#changes = this.#dependencies.histories.changes;
     this.#endpoint = endpoint;
     this.#bypass = new HeartbeatBypass(endpoint, this.#events);
@@ -253,9 +263,11 @@ export class StreamConnection {
     return {
       onWelcome: (welcome) => {
         endpoint.answered();
+        this.#events.onClock(welcome.clockMs);
         this.#onWelcome(endpoint, welcome);
       },
-      onMet: (header) => {
+      onMet: (header, clockMs) => {
+        this.#events.onClock(clockMs);
         endpoint.answered();
         if (!this.#dependencies.histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
         this.origin = { serverId: header.serverId, leaderId: header.leaderId };

@@ -1,7 +1,7 @@
 import { create } from '@bufbuild/protobuf';
 import { ChangeType, WatchBatchSchema, type WatchBatch } from '@zkl/protocol';
 import type { Reply } from '@zkl/wire';
-import { describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { makeError } from '../../base/api/zkl-error.js';
 import { StreamWatches } from './stream-watches.js';
 import type { StreamWatch } from './wire-watch.js';
@@ -65,6 +65,64 @@ function batch(zxid: bigint, ...watchIds: number[]): WatchBatch {
 function failure(retryable: boolean, ...watchIds: number[]): WatchBatch {
   return create(WatchBatchSchema, { watchIds, failure: { code: 'THROTTLED', retryable } });
 }
+
+describe('whether a watch is current', () => {
+  const SERVER_START_MS = 5_000_000;
+  beforeEach(() => void vi.useFakeTimers());
+  afterEach(() => void vi.useRealTimers());
+
+  function startOne(clockMs = SERVER_START_MS) {
+    const { watches, watch, stand } = start();
+    watches.onClock(clockMs);
+    const added = watch('a', '/a');
+    stand(1);
+    const progress = (sentAfterMs: number): void =>
+      watches.tell([create(WatchBatchSchema, { watchIds: [1], zxid: 1n, clockMs: clockMs + sentAfterMs })]);
+    return { watches, stand, progress, isCurrent: () => watches.isCurrent(added) };
+  }
+
+  it('depends on when its progress was sent, and not on what arrives', () => {
+    const { watches, progress, isCurrent } = startOne();
+    vi.advanceTimersByTime(16_999);
+    expect(isCurrent()).toBe(true);
+    vi.advanceTimersByTime(1);
+    watches.tell([batch(2n, 1)]);
+    expect(isCurrent()).toBe(false);
+    vi.advanceTimersByTime(13_000);
+    progress(10_000);
+    expect(isCurrent()).toBe(false);
+    progress(20_000);
+    expect(isCurrent()).toBe(true);
+  });
+
+  it('is not restored by a new stream until the watch has caught up', () => {
+    const { watches, stand, progress, isCurrent } = startOne();
+    vi.advanceTimersByTime(60_000);
+    watches.onClock(SERVER_START_MS);
+    watches.putAll();
+    stand(9);
+    expect(isCurrent()).toBe(false);
+    progress(0);
+    expect(isCurrent()).toBe(true);
+  });
+
+  it.each([0.995, 1.005])("is right after a day with the server's clock at rate %d", (rate) => {
+    const { progress, isCurrent } = startOne();
+    for (let ms = 10_000; ms <= 86_400_000; ms += 10_000) {
+      vi.advanceTimersByTime(10_000);
+      progress(ms * rate);
+    }
+    expect(isCurrent()).toBe(true);
+    vi.advanceTimersByTime(17_000);
+    expect(isCurrent()).toBe(false);
+  });
+
+  it('needs only the registration if the server sends no clock', () => {
+    const { isCurrent } = startOne(0);
+    vi.advanceTimersByTime(60_000);
+    expect(isCurrent()).toBe(true);
+  });
+});
 
 describe('the watches of a pipeline', () => {
   it('become one on the stream when one batch names them, and all are told on', () => {

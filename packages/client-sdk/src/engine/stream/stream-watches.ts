@@ -6,6 +6,14 @@ import type { ZklError } from '../../base/api/zkl-error.js';
 import { SharedBatch } from './shared-batch.js';
 import { WireWatch, type StreamWatch } from './wire-watch.js';
 
+/**
+ * The longest that a current watch may lag, in milliseconds. A server sends a progress notification
+ * every 10 s to a watch that has caught up, and a dead connection is noticed after this time too.
+ */
+const LAG_MS_MAX = 17_000;
+/** How much faster than a server's clock the client's may run, without that adding up to a lag. */
+const CLOCK_RATE_MAX = 1.01;
+
 /** What the watches need from their pipeline. */
 export interface StreamWatchesDependencies {
   /** Queues a control operation. Does nothing if no stream is open. */
@@ -25,6 +33,10 @@ export class StreamWatches {
   /** The number of registrations per key. If all keys differ, there is nothing to merge. */
   readonly #keys = new Map<string, number>();
   #nextId = 1;
+  /** The last reading of the server's clock; 0 before release 0.7, which hides any lag. */
+  #clockMs = 0;
+  /** The latest `performance.now()` time at which the server can have taken that reading. */
+  #clockAtMs = 0;
 
   constructor(dependencies: StreamWatchesDependencies) {
     this.#dependencies = dependencies;
@@ -33,6 +45,27 @@ export class StreamWatches {
   /** The number of registrations, each of which may serve many watches. */
   get size(): number {
     return this.#wires.size;
+  }
+
+  /** Whether the server is sending a snapshot, which a new stream would have to start again. */
+  get isLoading(): boolean {
+    return [...this.#wires.values()].some((wire) => wire.stands && wire.isLoading);
+  }
+
+  isCurrent({ wire }: StreamWatch): boolean {
+    return wire?.stands === true && (this.#clockMs === 0 || performance.now() - wire.completeAtMs < LAG_MS_MAX);
+  }
+
+  /** Takes the clock reading in a server's welcome as the reference for its later readings. */
+  onClock(clockMs: number): void {
+    this.#clockMs = clockMs;
+    this.#clockAtMs = performance.now();
+  }
+
+  #toLocalTime(clockMs: number): number {
+    this.#clockAtMs = Math.min(performance.now(), this.#clockAtMs + (clockMs - this.#clockMs) * CLOCK_RATE_MAX);
+    this.#clockMs = clockMs;
+    return this.#clockAtMs;
   }
 
   /** Registers a watch under a new id, on this stream and every later one until it is removed. */
@@ -61,13 +94,14 @@ export class StreamWatches {
 
   tell(batches: readonly WatchBatch[]): void {
     for (const batch of batches) {
-      const { watchIds, failure } = batch;
+      const { watchIds, failure, clockMs } = batch;
       if (failure !== undefined) {
         for (const id of watchIds) this.#fail(id, failure);
         continue;
       }
       const shared = new SharedBatch(batch);
-      for (const id of watchIds) this.#wires.get(id)?.tell(shared);
+      const sentAtMs = clockMs > 0 ? this.#toLocalTime(clockMs) : undefined;
+      for (const id of watchIds) this.#wires.get(id)?.tell(shared, sentAtMs);
       if (watchIds.length > 1 && this.#wires.size > this.#keys.size) this.#share(watchIds);
     }
   }

@@ -39,6 +39,10 @@ export class WireWatch {
   readonly #run = new ListenerGroup();
   /** The server has confirmed the registration on the current stream. */
   stands = false;
+  /** A snapshot was requested or has begun, and its last part has not arrived. */
+  isLoading = false;
+  /** Every change that the server had applied by this `performance.now()` time has arrived. */
+  completeAtMs = -Infinity;
 
   constructor(id: number, watch: StreamWatch) {
     this.id = id;
@@ -57,7 +61,11 @@ export class WireWatch {
     this.#run.dissolve();
     for (const watch of this.#watches) watch.onCut();
     const [any] = this.#watches;
-    return any?.request();
+    const request = any?.request();
+    this.isLoading = request?.withSnapshot === true;
+    // A watch without a position has no earlier changes to catch up on.
+    if (request?.from === undefined) this.completeAtMs = performance.now();
+    return request;
   }
 
   onStanding(at: bigint): void {
@@ -65,7 +73,10 @@ export class WireWatch {
     for (const watch of this.#watches) watch.onStanding(at);
   }
 
-  tell(batch: SharedBatch): void {
+  /** @param sentAtMs - Set for a progress notification: when the server sent it. */
+  tell(batch: SharedBatch, sentAtMs = this.completeAtMs): void {
+    this.completeAtMs = sentAtMs;
+    this.isLoading = batch.batch.snapshot?.last === false;
     if (this.#run.size > 0) this.#tellRun(batch);
     if (this.singly.size === 0) return;
     for (const watch of this.singly) {

@@ -73,6 +73,7 @@ export interface StreamWelcome {
   readonly endsWithConnectionMs: number;
   readonly tokenHoldsMs: number;
   readonly supportsAwaitTurn: boolean;
+  readonly clockMs: number;
 }
 
 /**
@@ -228,6 +229,7 @@ export class StreamOutput implements WatchSink {
 
   progress(watcher: Watcher, zxid: Zxid): void {
     const notification = progressToProto(zxid, [watcher.id]);
+    notification.clockMs = performance.now();
     const last = this.#events.at(-1);
     // Merge notifications for the same zxid: watches opened together are all due at the same time.
     if (last === this.#lastProgress && last?.message.zxid === notification.zxid) last.ids.push(watcher.id);

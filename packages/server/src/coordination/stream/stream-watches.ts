@@ -92,6 +92,8 @@ export class StreamWatches {
     }
     this.#watchers.set(watcher.id, watcher);
     if (watcher.state !== 'synced') this.#behind.add(watcher);
+    // The client regards a resumed watch as current only once it has caught up.
+    if (start?.from !== undefined && !this.hasUnconfirmed) hub.requestProgress(watcher);
     this.#watchesCaughtUp = false;
     return reply;
   }

@@ -33,7 +33,7 @@ export class CatchUp {
     this.#source = source;
     this.#events = events;
     this.#dispatcher = new ChangeDispatcher(source, {
-      onDelivered: (watcher, changes) => events.onDelivered(watcher, changes),
+      onDelivered: (changes) => events.onDelivered(changes),
       onFull: (watcher, position) => {
         this.#leave(watcher);
         watcher.cursor = position;

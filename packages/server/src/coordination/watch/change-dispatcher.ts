@@ -11,7 +11,7 @@ const STEP = 256;
 /** Callbacks from a `ChangeDispatcher` to its owner. */
 export interface ChangeDispatcherEvents {
   /** Called for each batch of events sent to a watch, with the number of changes in it. */
-  onDelivered(watcher: Watcher, changes: number): void;
+  onDelivered(changes: number): void;
   /**
    * The watch was removed from the index because its client is not reading. It has received all
    * changes before `position`.
@@ -91,7 +91,7 @@ export class ChangeDispatcher {
         this.index.delete(watcher);
         this.#events.onFull(watcher, this.position);
       } else if (compareZxid(zxid, watcher.after) > 0) {
-        this.#events.onDelivered(watcher, 1 + moreHits.length);
+        this.#events.onDelivered(1 + moreHits.length);
         watcher.sink.events(watcher, this.#shared.batch(hit, moreHits, watcher.flags));
       }
     }

@@ -11,8 +11,6 @@ const SERVED_MIN = 64;
 export interface ResetsEvents {
   /** A snapshot has been assigned to the watch. */
   onStarted(watcher: Watcher): void;
-  /** A part of its snapshot is being sent to the watch. */
-  onPieceSent(watcher: Watcher): void;
   /** The whole snapshot has been sent. The watch continues at `position` in the change history. */
   onDone(watcher: Watcher, position: number): void;
   /** The snapshot could not be built: it is too large, or the znodes change too quickly. */
@@ -113,7 +111,6 @@ export class Resets {
     }
     while (watcher.sink.writable) {
       const piece = this.#snapshots.nextPiece(watcher);
-      this.#events.onPieceSent(watcher);
       watcher.sink.snapshot(watcher, piece);
       if (piece.last) {
         const { position } = shared.snapshot;

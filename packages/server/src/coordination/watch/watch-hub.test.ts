@@ -1,4 +1,4 @@
-import { afterEach, describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { until } from '../../testing/peer-cluster.js';
 import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
 import type { Watcher } from './watcher.js';
@@ -320,6 +320,23 @@ describe('the watch hub', () => {
     await turns();
     expect(sink.log).toEqual(['reset requested 0: ']);
     expect(sink.pieces[0]).toMatchObject({ first: true, last: true });
+  });
+
+  it('marks progress on time, although events flow and timers are late', ({ onTestFinished }) => {
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    const clock = vi.spyOn(performance, 'now').mockReturnValue(0);
+    onTestFinished(() => {
+      clock.mockRestore();
+      vi.useRealTimers();
+    });
+    const tree = new TestTree();
+    const { sink } = start(tree, 'subtree', '/', { progressIntervalMs: 10_000 });
+    for (let second = 1; second <= 25; second += 1) {
+      tree.create(`/n${second}`);
+      clock.mockReturnValue(second * 1_000);
+      vi.advanceTimersToNextTimer();
+    }
+    expect(sink.log.filter((line) => line.startsWith('mark'))).toEqual(['mark 10', 'mark 20']);
   });
 
   it('marks progress when asked and when nothing happens, never ahead of an event and never backwards', async () => {

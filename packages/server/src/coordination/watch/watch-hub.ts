@@ -91,9 +91,8 @@ export class WatchHub {
     this.#tree = tree;
     this.#isLost = isLost;
     this.#snapshots = new SharedSnapshots(source, tree, limits);
-    const onDelivered = (watcher: Watcher, changes: number): void => {
+    const onDelivered = (changes: number): void => {
       this.counts.events += changes;
-      this.#renew(watcher);
     };
     this.#live = new ChangeDispatcher(source, {
       onDelivered,
@@ -108,7 +107,6 @@ export class WatchHub {
     this.#far = new CatchUp(source, catchUpHost);
     this.#resets = new Resets(this.#snapshots, {
       onStarted: () => (this.counts.resets += 1),
-      onPieceSent: (watcher) => this.#renew(watcher),
       onDone: (watcher, position) => {
         watcher.after = ZXID_ZERO;
         this.#catchUpFrom(watcher, position);
@@ -158,7 +156,7 @@ export class WatchHub {
       watcher.state = 'synced';
       this.#live.index.add(watcher);
     }
-    this.#timer ??= setInterval(() => this.#onTick(), PROGRESS_TICK_MS);
+    this.#timer ??= this.#startTimer();
     this.#renew(watcher);
     this.#progress.add(watcher);
     return watcher;
@@ -328,11 +326,18 @@ export class WatchHub {
     if (watcher.progressPending) watcher.progressPending = !this.#sendProgress(watcher);
   }
 
-  #onTick(): void {
+  /** Ticks follow the clock, or a busy server's late timers would make watches look outdated. */
+  #startTimer(): NodeJS.Timeout {
+    const originMs = performance.now() - this.#progress.tick * PROGRESS_TICK_MS;
+    const onTick = (): void => this.#onTick(Math.round((performance.now() - originMs) / PROGRESS_TICK_MS));
+    return setInterval(onTick, PROGRESS_TICK_MS);
+  }
+
+  #onTick(tick: number): void {
     this.pump();
     this.#resets.retry();
     if (!this.#resets.isIdle) this.#work();
-    for (const watcher of this.#progress.advance(this.#progress.tick + 1, hasEnded)) {
+    for (const watcher of this.#progress.advance(tick, hasEnded)) {
       watcher.progressPending = !this.#sendProgress(watcher);
       this.#renew(watcher);
       this.#progress.add(watcher);

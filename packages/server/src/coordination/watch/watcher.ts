@@ -70,7 +70,7 @@ export class Watcher implements Due {
   readonly sink: WatchSink;
   /** The watch id that the client chose, or 0 for a single-watch RPC. */
   readonly id: number;
-  /** The interval between progress notifications of an idle watch, in ticks of the hub's timer. */
+  /** The interval between progress notifications, in ticks of the hub's timer. */
   readonly progressTicks: number;
   /** Called once, when the hub removes this watch for any reason. */
   readonly onRemoved: (() => void) | undefined;

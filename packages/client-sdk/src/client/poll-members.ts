@@ -1,0 +1,58 @@
+import { backgroundTimeout } from '../base/process-hold.js';
+import { onAbort } from '../base/signals/on-abort.js';
+import type { Caller } from '../engine/caller.js';
+import type { ClusterAccess } from '../engine/cluster-access.js';
+import type { Endpoint } from '../engine/cluster/endpoint.js';
+import { historyText } from '../engine/cluster/told-history.js';
+
+/** How long a client hears from no server before it asks for the members, in milliseconds. */
+const QUIET_MS = 8_000;
+/** That time doubles after each poll that fails, up to this limit. */
+const QUIET_MS_MAX = 64_000;
+
+/**
+ * Keeps an idle client's member list up to date, until the client is closed. Servers announce new
+ * members on their streams, but an idle client does not notice that its server has frozen, and does
+ * not replace a lost stream. By its next call, all the servers that it knows could be gone.
+ */
+export function pollMembersWhileIdle(caller: Caller): void {
+  const { options, router } = caller.clusterAccess;
+  if (!options.discover) return;
+  const { closing } = options.drain;
+  let quietMs = QUIET_MS;
+  let timer = backgroundTimeout(() => void check(), quietMs);
+  onAbort(closing, () => clearTimeout(timer));
+
+  async function check(): Promise<void> {
+    const endpoints = [...router.endpoints].sort((a, b) => b.heardAtMs - a.heardAtMs);
+    const leftMs = endpoints[0]!.heardAtMs + quietMs - performance.now();
+    // A stream that is in use checks its own server, and a client that was never used stays silent.
+    if (leftMs <= 0 && router.epoch > 0 && !caller.isInUse) {
+      quietMs = (await poll(caller.clusterAccess, endpoints)) ? QUIET_MS : Math.min(2 * quietMs, QUIET_MS_MAX);
+    }
+    if (!closing.aborted) timer = backgroundTimeout(() => void check(), leftMs > 0 ? Math.ceil(leftMs) : quietMs);
+  }
+}
+
+/** Asks one server after the other, until one has a leader. Returns false if none has. */
+async function poll({ options, router, histories }: ClusterAccess, endpoints: readonly Endpoint[]): Promise<boolean> {
+  for (const endpoint of endpoints) {
+    // An earlier response may have removed the endpoint, and a request would reopen its connection.
+    if (!router.endpoints.includes(endpoint) || endpoint.isAvoided) continue;
+    const result = await histories.ask(endpoint);
+    if (options.drain.closing.aborted) break;
+    if (result.kind === 'refused' && result.detail !== undefined) {
+      const { code } = result.detail;
+      options.tokens?.onRefused(code);
+      // The other servers would refuse too.
+      if (code === 'NO_AUTH' || code === 'CREDENTIALS_REFUSED') break;
+    }
+    if (result.kind !== 'answer') continue;
+    const list = result.message;
+    // Another cluster UUID is left for the next call to find, so that a write fails because of it.
+    if (historyText(list.history) !== historyText(histories.id) || !histories.admits(endpoint, list)) continue;
+    router.learnMembers(list);
+    if (list.leaderId !== 0) return true;
+  }
+  return false;
+}
