@@ -69,8 +69,14 @@ export const GROUPS: Readonly<Record<string, Group>> = {
   },
   'slow-servers': {
     directory: 'packages/consensus/src/core',
-    sources: ['disk-health.ts', 'lag-detector.ts', 'leader-yield.ts'],
-    tests: ['lag-detector.test.ts', 'leader-yield.test.ts', 'slow-disks.test.ts', 'learner.test.ts'],
+    sources: ['disk-health.ts', 'lag-detector.ts', 'leader-yield.ts', 'proposal-window.ts'],
+    tests: [
+      'lag-detector.test.ts',
+      'leader-yield.test.ts',
+      'proposal-window.test.ts',
+      'slow-disks.test.ts',
+      'learner.test.ts',
+    ],
   },
   'write-window': {
     directory: 'packages/server/src/coordination/request',

@@ -474,6 +474,17 @@ const LIVENESS = [
   if (planted('leader-yields-to-slow-disks')) return true;`,
   },
   {
+    file: 'core/leader-yield.ts',
+    text: `ctx.disk.unwrittenBytes >= ctx.options.inflightBytes`,
+    planted: `(!planted('unwritten-log-is-unlimited') && ctx.disk.unwrittenBytes >= ctx.options.inflightBytes)`,
+  },
+  {
+    file: 'core/proposal-window.ts',
+    text: `  get freeBytes(): number {`,
+    planted: `  get freeBytes(): number {
+    if (planted('leader-proposes-everything')) return Infinity;`,
+  },
+  {
     file: 'core/attempt-timeouts.ts',
     text: `  get promiseTicks(): number {`,
     planted: `  get promiseTicks(): number {

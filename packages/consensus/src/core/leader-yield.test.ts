@@ -7,7 +7,7 @@ import { DEFAULT_TICKS } from './timing.js';
 const SECOND = 40;
 
 /** A leader whose writes wait before the log: it sends the next block only after each ack. */
-function leaderWith(mbits: number[], { pauseTicks = 6, blockBytes = 125_000 } = {}) {
+function leaderWith(mbits: number[], { pauseTicks = 6, blockBytes = 125_000, lateAckTicks = 0 } = {}) {
   const ctx = createContext({}, { ticks: DEFAULT_TICKS, appendBytes: 1 << 20 });
   const learners = mbits.map((mbit, index) => {
     const clock = { now: 0, ticks: ctx.ticks };
@@ -20,6 +20,7 @@ function leaderWith(mbits: number[], { pauseTicks = 6, blockBytes = 125_000 } = 
       run(pauseTicks);
       learner.link.onSent(zxidOf(5, counter), blockBytes);
       run((SECOND * blockBytes) / (mbit * 125_000));
+      if (counter % 2 === 0) run(lateAckTicks);
       learner.link.onAck(zxidOf(5, counter));
     }
     return [learner.id, learner] as const;
@@ -50,5 +51,13 @@ it('a leader steps down for slow links at most once in ten minutes', () => {
 });
 
 it('a leader stays if its links are fast enough, but a large block is only partly delivered', () => {
-  expect(hasSlowLinks(leaderWith([1.2, 1.2], { blockBytes: 1_000_000 }))).toBe(false);
+  expect(hasSlowLinks(leaderWith([3.7, 3.7], { blockBytes: 1_500_000 }))).toBe(false);
+});
+
+it('a leader steps down if large values saturate links of half the supported bandwidth', () => {
+  expect(hasSlowLinks(leaderWith([2.5, 2.5], { blockBytes: 1_000_000 }))).toBe(true);
+});
+
+it('a leader stays if its links are fast enough, but acks wait behind forwarded writes', () => {
+  expect(hasSlowLinks(leaderWith([5, 5], { blockBytes: 1_000_000, lateAckTicks: 3 * SECOND }))).toBe(false);
 });

@@ -5,6 +5,7 @@
 
 import type { CoreContext } from './core-context.js';
 import type { LearnerProgress } from './learner-progress.js';
+import { slowAppendTicksOf } from './timing.js';
 import { compareZxid } from './zxid.js';
 
 /**
@@ -14,6 +15,8 @@ import { compareZxid } from './zxid.js';
 const QUICK_ACK_TIMEOUTS = 1 / 4;
 /** If all links are slow, each server tries only once in this many synchronization timeouts. */
 const SLOW_LINKS_RETRY_TIMEOUTS = 300;
+/** A larger limit for blocks does not make a link slow. */
+const APPEND_BYTES_MAX = 1 << 20;
 
 /**
  * Whether a leader should step down although the others commit without its failed disk. If they are
@@ -42,15 +45,15 @@ export function blocksQuorum(ctx: CoreContext): boolean {
 }
 
 /**
- * Whether writes pile up behind links that do not deliver one full Append in the time that a
- * request may take. Pings still pass, so the followers cannot notice it.
+ * Whether writes pile up behind links that are slower than a cluster needs, so that another
+ * server's are probably better. Pings still pass, so the followers cannot notice it.
  */
 export function hasSlowLinks(ctx: CoreContext): boolean {
   const { id, now, ticks, quorums, learners, options, slowLinksAt } = ctx;
   if (now - slowLinksAt < SLOW_LINKS_RETRY_TIMEOUTS * ticks.sync) return false;
+  const bytesPerTickMin = Math.min(options.appendBytes, APPEND_BYTES_MAX) / slowAppendTicksOf(ticks);
   const counts = (peer: number): boolean => learners.get(peer)?.counts === true;
-  const isFast = (peer: number): boolean =>
-    counts(peer) && learners.get(peer)!.link.capacityBytes >= options.appendBytes;
+  const isFast = (peer: number): boolean => counts(peer) && learners.get(peer)!.link.bytesPerTick >= bytesPerTickMin;
   return !quorums.isQuorum((peer) => peer === id || isFast(peer)) && quorums.isQuorum(counts);
 }
 

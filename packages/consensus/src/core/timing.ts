@@ -27,6 +27,11 @@ export interface Ticks {
    */
   readonly stall?: number | undefined;
   /**
+   * A leader's link counts as slow if a full Append takes longer than this. Never less than its
+   * default, 1.2 times the longer of `election` and `sync`.
+   */
+  readonly slowAppend?: number | undefined;
+  /**
    * How long an election waits for a better vote after a quorum agrees, if a reachable server has
    * not voted yet.
    */
@@ -45,6 +50,11 @@ export interface TickClock {
 /** The value of `Ticks.stall` that is in effect. */
 export function stallTicksOf({ election, stall = 0 }: Ticks): number {
   return Math.max(stall, 2.4 * election);
+}
+
+/** The value of `Ticks.slowAppend` that is in effect. */
+export function slowAppendTicksOf({ election, sync, slowAppend = 0 }: Ticks): number {
+  return Math.max(slowAppend, 1.2 * Math.max(election, sync));
 }
 
 /**

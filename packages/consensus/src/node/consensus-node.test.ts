@@ -168,6 +168,36 @@ async function allEqual(all: Iterable<Member>, length: number, timeoutMs = 60_00
   expect(new Set(lists).size).toBe(1);
 }
 
+describe('a burst that a quorum cannot take at once', () => {
+  async function burst() {
+    cluster = new Cluster(3);
+    await cluster.startAll();
+    const { id, member } = await cluster.leader();
+    await write(member, 'first');
+    const start = () => Promise.all(Array.from({ length: 4 }, () => write(member, 'x'.repeat(600_000))));
+    return { id, start };
+  }
+
+  it('is applied in order, without waiting for a tick', async () => {
+    const { start } = await burst();
+    cluster.isTicking = false;
+    expect(await start()).toEqual([2, 3, 4, 5].map((result) => ({ kind: 'applied', result })));
+  });
+
+  it('is refused from the first write without a zxid, if the leader loses its quorum', async () => {
+    const { id, start } = await burst();
+    cluster.isTicking = false;
+    for (const [peer, { node }] of cluster.members) if (peer !== id) await node.stop({ graceful: false });
+    const outcomes = start();
+    await vi.waitFor(() => {
+      const { lastLogged, committed } = cluster.members.get(id)!.node.status;
+      expect(lastLogged).not.toEqual(committed);
+    });
+    cluster.isTicking = true;
+    expect((await outcomes).map(({ kind }) => kind)).toEqual(['unknown', 'refused', 'refused', 'refused']);
+  });
+});
+
 describe.each([1, 2, 3, 5])('a cluster of %i servers', (size) => {
   it('elects a leader, and applies all writes in the same order on every server', async () => {
     cluster = new Cluster(size);

@@ -40,7 +40,8 @@ type Lifecycle = 'new' | 'running' | 'stopping' | 'stopped' | 'failed';
  * in an order that is safe.
  *
  * Inputs are queued, and processed together in one turn. All writes that are waiting at that moment
- * are proposed as one batch, so batching needs no timer and adds no delay.
+ * are proposed as one batch, so batching needs no timer and adds no delay. Only those that the
+ * links or disks cannot take yet wait for a later turn.
  *
  * Callbacks run inside a turn and must not throw.
  */
@@ -443,6 +444,7 @@ export class ConsensusNode<R> {
     try {
       this.#stepAll(this.#core!);
       this.#handOut(this.#core!.takeReady());
+      if (this.#writes.count > 0 && this.#core!.proposableBytes > 0) this.#schedule();
       if (isTick) this.#snapshots.takeIfDue();
     } catch (error) {
       this.#fail(asError(error));
@@ -470,7 +472,8 @@ export class ConsensusNode<R> {
   #proposeAll(core: ConsensusCore): void {
     const timeMs = this.#options.clock.wallMs();
     if (core.beginsHistory) this.#proposeFirst(core, timeMs);
-    for (const { dones, payload, bytes } of this.#writes.take(this.#limits.blockBytesMax)) {
+    if (this.#writes.count === 0) return;
+    for (const { dones, payload, bytes } of this.#writes.take(this.#limits.blockBytesMax, core.proposableBytes)) {
       const ticket = this.#pending.add(dones, bytes);
       core.step({ kind: 'propose', ticket, count: dones.length, payload, timeMs });
     }

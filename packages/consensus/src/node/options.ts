@@ -140,6 +140,8 @@ export function ticksOf(timing: TimingOptions): Ticks {
     sync: ticks(timing.syncTimeoutMs, 8),
     // A healthy disk can stall for a second, however short the election timeout is.
     stall: ticks(1_200, 1),
+    // That is 3.5 Mbit/s. A supported link has 5, but its measured rate includes the round trip.
+    slowAppend: ticks(2_400, 1),
     settle: ticks(timing.settleMs, 1),
     resendMin: 2,
     resendMax: 16,

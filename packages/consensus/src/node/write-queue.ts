@@ -9,7 +9,7 @@ export interface WriteBatch<R> {
   readonly bytes: number;
 }
 
-/** The writes that are waiting to be proposed on the next run of the core. */
+/** The writes that are waiting to be proposed in a later turn, oldest first. */
 export class WriteQueue<R> {
   #operations: Uint8Array[] = [];
   #dones: Done<R>[] = [];
@@ -30,36 +30,39 @@ export class WriteQueue<R> {
   }
 
   /**
-   * Removes all queued writes, in batches of at most `maxBytes`. A larger write gets its own batch.
+   * Removes the oldest writes until they reach `totalBytes`, in batches of at most `maxBytes`. A
+   * larger write gets its own batch.
    */
-  take(maxBytes: number): WriteBatch<R>[] {
+  take(maxBytes: number, totalBytes: number): WriteBatch<R>[] {
     const batches: WriteBatch<R>[] = [];
     const operations = this.#operations;
-    for (let from = 0; from < operations.length;) {
+    let from = 0;
+    for (let freeBytes = totalBytes; from < operations.length && freeBytes > 0;) {
       let bytes = operations[from]!.byteLength;
       let to = from + 1;
-      while (to < operations.length && bytes + operations[to]!.byteLength <= maxBytes) {
+      while (to < operations.length && bytes < freeBytes && bytes + operations[to]!.byteLength <= maxBytes) {
         bytes += operations[to]!.byteLength;
         to++;
       }
       const payload = joinOperations(operations.slice(from, to), bytes);
       batches.push({ dones: this.#dones.slice(from, to), payload, bytes });
       from = to;
+      freeBytes -= bytes;
+      this.#bytes -= bytes;
     }
-    this.#clear();
+    if (from > 0) {
+      this.#operations = operations.slice(from);
+      this.#dones = this.#dones.slice(from);
+    }
     return batches;
   }
 
   /** Rejects all queued writes because the node is stopping. They are certainly not applied. */
   refuseAll(): void {
     const dones = this.#dones;
-    this.#clear();
-    for (const done of dones) done({ kind: 'refused', reason: 'leaving' });
-  }
-
-  #clear(): void {
     this.#operations = [];
     this.#dones = [];
     this.#bytes = 0;
+    for (const done of dones) done({ kind: 'refused', reason: 'leaving' });
   }
 }

@@ -13,6 +13,8 @@ import { isServingLeader, type Workload } from './workload.js';
 
 /** A disk counts as failed only if it is more than this many times slower than the others. */
 const TOLERATED_DISK_RATIO = 6;
+const FLOOD_WRITES = 20;
+const WRITES_PER_LIMIT = 4;
 
 type OwnParts = 'electionTimeout' | 'crash' | 'restart' | 'slowDownDisk' | 'breakDisk';
 
@@ -70,9 +72,9 @@ export class CoreLiveness {
     this.#faults.stop();
   }
 
-  #runScene(scene: Scene): Events {
+  *#runScene(scene: Scene): Events {
     const { servers, network, settings, committed, workload } = this.#context;
-    return new Scenes({
+    yield* new Scenes({
       ...this.#injection,
       bandwidths: network.bandwidths,
       syncTimeouts: settings.ticks.sync / settings.ticks.election,
@@ -82,6 +84,9 @@ export class CoreLiveness {
         for (let made = 0; made < count; made++) workload.proposeAt(leader, bytes);
         return () => committed.blocks.slice(before).filter(({ payload }) => payload.length === bytes).length >= count;
       },
+      flood: (bytes) => {
+        for (const server of servers) for (let made = 0; made < FLOOD_WRITES; made++) workload.proposeAt(server, bytes);
+      },
       epoch: () => Math.max(...servers.map(({ disk }) => disk.current)),
       reads: () => workload.readsServed,
       committed: () => committed.length,
@@ -89,6 +94,25 @@ export class CoreLiveness {
         core?.status.serving === true && !core.withdrawn ? committed.positionOf(core.committed) : undefined,
       describe: () => this.#context.describe(),
     }).run(scene);
+    if (scene === 'stallAmongSlowDisks') yield* this.#exceedUnwrittenLimit();
+  }
+
+  /** The usual writes are too small to reach the limit of a leader that stays without its disk. */
+  *#exceedUnwrittenLimit(): Events {
+    const context = this.#context;
+    const { servers, settings, committed, workload } = context;
+    const leader = servers.find(({ diskFault }) => diskFault !== undefined)!;
+    const bytes = settings.inflightBytes / WRITES_PER_LIMIT;
+    for (let made = 0; made < 2 * WRITES_PER_LIMIT; made++) {
+      workload.proposeAt(leader, bytes);
+      yield* context.runFor(2 * leader.diskSettings.flushMin);
+    }
+    const unwritten = committed.blocks.filter(({ payload }) => payload.length === bytes).length;
+    if (unwritten > WRITES_PER_LIMIT + 1)
+      throw new Violation(
+        'no-queue-grows',
+        `${unwritten * bytes} bytes wait for the leader's disk: ${context.describe()}`,
+      );
   }
 
   /**

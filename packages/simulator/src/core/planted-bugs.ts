@@ -1,4 +1,4 @@
-import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
+import { PLANTED_BACKLOG_BUGS, PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { NO_FAULTS, type FaultWeights, type Settings } from './settings.js';
 
@@ -216,4 +216,5 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   memberBug('empty-server-bootstraps', 1, 200, GROWN_FROM_ONE),
   memberBug('join-without-member-list', 1, 200, NO_MEMBER_LIST),
   ...PLANTED_LIVENESS_BUGS,
+  ...PLANTED_BACKLOG_BUGS,
 ];

@@ -12,6 +12,8 @@ export interface WorkloadContext {
 }
 
 const PAYLOADS = [0, 16, 64, 256].map((size) => new Uint8Array(size));
+/** Shared by all large writes, because allocating each would dominate the time of a scene. */
+const LARGEST_PAYLOAD = new Uint8Array(4 << 20);
 
 const WAITING_MAX = 150;
 
@@ -66,7 +68,7 @@ export class Workload {
   proposeAt(server: CoreServer, bytes?: number): void {
     const { random, queue } = this.#context;
     const count = random.between(1, 4);
-    const payload = bytes === undefined ? random.pick(PAYLOADS) : new Uint8Array(bytes);
+    const payload = bytes === undefined ? random.pick(PAYLOADS) : LARGEST_PAYLOAD.subarray(0, bytes);
     server.input({ kind: 'propose', ticket: ++this.#ticket, count, payload, timeMs: queue.now });
   }
 

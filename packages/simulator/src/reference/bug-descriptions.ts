@@ -14,6 +14,8 @@ const LIVENESS_DESCRIPTIONS: BugDescriptions = {
 };
 
 export const CORE_DESCRIPTIONS: BugDescriptions = {
+  'leader-proposes-everything': 'A leader gives each write a zxid at once, however slow its links are.',
+  'unwritten-log-is-unlimited': 'Among slow disks, a leader with a hung disk collects blocks without a limit.',
   ...LIVENESS_DESCRIPTIONS,
   'vote-with-committed': 'An election compares the last applied zxid instead of the last logged one.',
   'ack-before-durable': 'A block is acknowledged before it is flushed.',

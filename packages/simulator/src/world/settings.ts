@@ -352,7 +352,10 @@ function drawMixed(seed: number, servers: number | undefined): Partial<WorldSett
 /** What the liveness mode changes. A short first phase leaves it most of the CPU time. */
 function drawWorldLiveness(seed: number, bounds: WorldBounds, options: DrawWorldOptions): Partial<WorldSettings> {
   const random = new Random(seed, 5_003);
-  const liveness = options.override?.liveness ?? drawLiveness(seed);
+  const drawn = drawLiveness(seed);
+  // A flood takes many seconds of CPU time at this level, so only a nightly test asks for one.
+  const scene = drawn.scene === 'electionInFlood' ? 'largeWrites' : drawn.scene;
+  const liveness = options.override?.liveness ?? { ...drawn, scene };
   const size = random.pick(LIVENESS_SIZES);
   const electionTimeoutMs = random.pick([300, 500, 500]);
   const inflightBytes = random.pick([500, 2_000, 1 << 24]);
@@ -383,6 +386,7 @@ function drawWorldLiveness(seed: number, bounds: WorldBounds, options: DrawWorld
       : { segmentBytes: 4_096, bounds: { ...bounds, server: { ...bounds.server, node: { inflightBytes } } } }),
     ...(liveness.scene !== undefined && { bounds: USUAL_BOUNDS, snapshotEveryBytes: 1 << 22, attemptTimeoutMs: 2_000 }),
     ...(liveness.scene === 'congestedLeader' && { blockBytesMax: 1 << 20 }),
+    ...(liveness.scene === 'electionInFlood' && { blockBytesMax: 1 << 20, snapshotEveryBytes: 1 << 26 }),
     ...(liveness.scene === 'stallAmongSlowDisks' && { segmentBytes: 1 << 18 }),
   };
 }

@@ -37,3 +37,9 @@ export const PLANTED_LIVENESS_BUGS: readonly LivenessBug[] = [
   bug('bad-disk-is-silent', ['withdrawal-keeps-reads'], { scene: 'badDiskAndOutage' }),
   bug('leader-yields-to-slow-disks', ['withdrawal-keeps-reads'], { scene: 'stallAmongSlowDisks' }),
 ];
+
+/** These need megabytes of writes, which are cheap only at the core level. */
+export const PLANTED_BACKLOG_BUGS: readonly LivenessBug[] = [
+  bug('leader-proposes-everything', ['election-is-short'], { scene: 'electionInFlood' }),
+  bug('unwritten-log-is-unlimited', ['no-queue-grows'], { scene: 'stallAmongSlowDisks' }),
+];

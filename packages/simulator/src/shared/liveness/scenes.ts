@@ -14,6 +14,8 @@ export interface SceneContext<V extends FaultyServer> extends PermanentFaultCont
   readonly syncTimeouts: number;
   /** Starts writes. The result tells whether all of them have been committed. */
   write(count: number, bytes: number): () => boolean;
+  /** Starts writes of this size through all servers, more than a slow link carries in a scene. */
+  flood(bytes: number): void;
   epoch(): number;
   /** The number of linearizable reads that have been served. */
   reads(): number;
@@ -27,6 +29,7 @@ export interface SceneContext<V extends FaultyServer> extends PermanentFaultCont
 }
 
 const LARGE_BYTES = 70_000;
+const LARGEST_BYTES = 1_000_000;
 
 /**
  * Scenes whose properties hold at every moment, and not only after a recovery. Each starts in a
@@ -106,6 +109,27 @@ export class Scenes<V extends FaultyServer> {
       yield* this.#runFor(syncTimeouts / 4);
     }
     this.#require(this.#leader() !== leader, 'slow-leader-is-replaced', 'writes keep piling up on the leader');
+  }
+
+  /** The largest values saturate all links, of 5 to 10 Mbit/s by default. An election follows. */
+  *electionInFlood(): Events {
+    const context = this.#context;
+    const { random, servers, network, syncTimeouts } = context;
+    const rate = this.#rateOf(LARGEST_BYTES, syncTimeouts * random.pick([0.4, 0.6, 0.8, 0.8]));
+    context.bandwidths.limit((link) => (Math.max(...link) <= servers.length ? rate : Infinity));
+    context.flood(LARGEST_BYTES);
+    yield* this.#runFor(syncTimeouts * (2 + 3 * random.fraction()));
+    if (random.chance(0.3)) context.restart(this.#leader());
+    else {
+      const links = servers.flatMap((from) =>
+        servers.filter((to) => to !== from).map((to) => [from.id, to.id] as const),
+      );
+      context.trace.line(0, 'all connections between servers break');
+      network.cut(links, true);
+      yield* this.#runFor(0.2 + random.fraction());
+      network.heal(links);
+    }
+    yield* this.#expectReads('election-is-short', 8 * syncTimeouts + 6, 3 * syncTimeouts + 6);
   }
 
   /** One disk fails. Later so many followers stop that the leader's quorum needs that server. */

@@ -22,6 +22,7 @@ export const SCENES = [
   'slowFollower',
   'slowLeader',
   'congestedLeader',
+  'electionInFlood',
   'badDiskAndOutage',
   'stallAmongSlowDisks',
 ] as const;

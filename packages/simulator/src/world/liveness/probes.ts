@@ -60,6 +60,12 @@ export function transferValues(client: WorldClient, count: number, bytes: number
   return () => left === 0;
 }
 
+/** Writes one large value after the other. */
+export function startFlood(client: WorldClient, bytes: number): void {
+  const value = new Uint8Array(bytes);
+  repeat(client, 100, async () => void (await client.client.put(LARGE, value, { timeoutMs: 60_000 })));
+}
+
 /** Mirrors what the writer writes, on a connection without calls that could reveal a fault. */
 export function startWatcher(client: WorldClient, pauseMs: number): Watcher {
   const watcher: Watcher = { name: client.name };

@@ -12,6 +12,7 @@ import type { WorldServer } from '../server.js';
 import type { WorldSettings } from '../settings.js';
 import {
   startContender,
+  startFlood,
   startReader,
   startWatcher,
   startWriter,
@@ -99,6 +100,9 @@ export class WorldLiveness {
       bandwidths: network.bandwidths,
       syncTimeouts: DEFAULT_TIMING.syncTimeoutMs / settings.electionTimeoutMs,
       write: (count, bytes) => transferValues(client, count, bytes),
+      flood: (bytes) => {
+        for (const { id } of [...servers, ...servers]) startFlood(this.#makeClient(id), bytes);
+      },
       epoch: () => Math.max(...servers.map(({ status }) => status?.epoch ?? 0)),
       reads: startReader(this.#makeClient(), settings.electionTimeoutMs / 2),
       committed: () => this.#writer.zxid,
