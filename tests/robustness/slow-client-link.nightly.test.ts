@@ -25,7 +25,8 @@ test.for(['direct', 'HTTP/2', 'fetch'])(
     filter.onBytes = (bytes) => {
       uploadedBytes += bytes.length;
       // The client falls back to HTTP/2 if the server does not understand its first bytes.
-      return transport === 'HTTP/2' && bytes.equals(CALL_MAGIC) ? Buffer.alloc(bytes.length, 0xff) : bytes;
+      const isFirst = bytes.subarray(0, CALL_MAGIC.length).equals(CALL_MAGIC);
+      return transport === 'HTTP/2' && isFirst ? Buffer.alloc(bytes.length, 0xff) : bytes;
     };
     const paths = [new Path(new Random(1)), new Path(new Random(1))] as const;
     for (const path of paths) path.set(LINK);

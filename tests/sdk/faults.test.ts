@@ -344,6 +344,8 @@ describe('a write whose response is lost', () => {
 
   it('opening or closing a session is applied once and returns its original result if the response is lost', async () => {
     const sessions = (): number => cluster.server(leader).status().sessions;
+    // Establish the stream on which sessions are opened before responses are dropped.
+    await (await lossy.session()).close();
     const before = sessions();
     const { answer: opened, zxid: openedAt } = await loseReply(() => lossy.session({ timeoutMs: NEVER_MS }));
     expect(opened.id).toBe(openedAt);

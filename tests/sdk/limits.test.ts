@@ -11,7 +11,8 @@ let server: ZklServer;
 const clients: Client[] = [];
 
 beforeAll(async () => {
-  ({ server } = await startServer(cleanup, { limits: { connectionsMax: 2, sessionsMax: 1 } }));
+  // The first client has a session, and so takes two of the connections.
+  ({ server } = await startServer(cleanup, { limits: { connectionsMax: 3, sessionsMax: 1 } }));
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 

@@ -11,6 +11,7 @@ import { decodeText } from '../../../packages/client-sdk/src/engine/codec/data.j
 import { encodeEdit, jsonCodec } from '../../../packages/client-sdk/src/client/typed-znode/codec.js';
 import { AttachStream } from '../../../packages/client-sdk/src/engine/stream/attach-stream.js';
 import { ExchangeStream } from '../../../packages/client-sdk/src/engine/stream/exchange-stream.js';
+import { STREAMING } from '../../../packages/client-sdk/src/engine/streaming.js';
 import type { SessionStreamListener } from '../../../packages/client-sdk/src/engine/stream/session-stream.js';
 import { SharedBatch } from '../../../packages/client-sdk/src/engine/stream/shared-batch.js';
 import { WatchBatches } from '../../../packages/client-sdk/src/client/watch/watch-batches.js';
@@ -215,13 +216,18 @@ const exchanged: FuzzTarget = {
     script.isExchange = true;
     const user = { hello: () => ({}), isAnswered: () => true, stays: () => false };
     return runStream(input, script, (listener) => {
-      const stream = new ExchangeStream(script.channel, user, {
-        ...listener,
-        onWelcome: (told) => {
-          listener.onWelcome(told);
-          stream.sendOperations(new Uint8Array([1]));
+      const stream = new ExchangeStream(
+        script.channel,
+        user,
+        {
+          ...listener,
+          onWelcome: (told) => {
+            listener.onWelcome(told);
+            stream.sendOperations(new Uint8Array([1]));
+          },
         },
-      });
+        STREAMING,
+      );
     });
   },
 };

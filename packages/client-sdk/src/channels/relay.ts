@@ -68,10 +68,10 @@ export class Relay {
     const attempt = (): void => {
       const endpoint = this.#pick(tried);
       if (endpoint === undefined) return listener.onEnd('lost');
-      if (performance.now() - endpoint.heardAtMs > SILENCE_MS) endpoint.channel.probe(PING_TIMEOUT_MS);
-      stream = endpoint.channel.openStream!(method, {
+      if (performance.now() - endpoint.first.heardAtMs > SILENCE_MS) endpoint.first.channel.probe(PING_TIMEOUT_MS);
+      stream = endpoint.first.channel.openStream!(method, {
         onMessage: (message) => {
-          endpoint.answered();
+          endpoint.first.answered();
           listener.onMessage(message);
         },
         onDrain: () => undefined,

@@ -2,7 +2,7 @@ import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ClientBounds } from '../base/options/client-bounds.js';
 import type { ClientOptions } from '../base/api/client-options.js';
 import { resolveOptions } from '../engine/shared/resolve-options.js';
-import { attach } from '../engine/stream/attach-stream.js';
+import { STREAMING } from '../engine/streaming.js';
 import type { Client } from './api/client.js';
 import { INTERNALS } from './internals.js';
 import { pollMembersWhileIdle } from './poll-members.js';
@@ -28,7 +28,7 @@ export function createClientOver(
 ): Client {
   const resolved = resolveOptions(options, { discover: true, noClusterNames: NOT_ON_TCP });
   refuseEarlierRecipes();
-  const client = new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, attach);
+  const client = new ZklClient({ ...resolved, bounds: { ...resolved.bounds, ...bounds } }, open, STREAMING);
   pollMembersWhileIdle(client[INTERNALS].caller!);
   return client;
 }

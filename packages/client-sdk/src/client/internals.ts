@@ -1,5 +1,6 @@
 import { badArguments } from '../base/options/validate.js';
 import type { Caller } from '../engine/caller.js';
+import type { ClientStreams } from '../engine/client-streams.js';
 import type { ClientObserver } from '../engine/shared/client-observer.js';
 import type { Diagnostics } from '../engine/shared/diagnostics.js';
 import type { Turn } from '../engine/stream/stream-turns.js';
@@ -38,6 +39,8 @@ export interface Internals {
 export interface SessionInternals {
   /** See `OperationPipeline.awaitTurn`. */
   awaitTurn(): Turn | undefined;
+  /** Undefined in browsers. */
+  readonly streams?: ClientStreams | undefined;
   /** An idle session lets the process exit, and its outages are not reported. */
   setIdle(isIdle: boolean): void;
   /**
@@ -53,9 +56,15 @@ export interface Revealing {
   readonly [REVEAL]?: (internals: Internals) => void;
 }
 
-export function createInternals(caller: Caller, session?: SessionInternals): Internals {
+/** @param alsoStalledBy - The reason why a call that does not use `caller` makes no progress. */
+export function createInternals(
+  caller: Caller,
+  session?: SessionInternals,
+  alsoStalledBy?: Internals['stalledBy'],
+): Internals {
   const { options } = caller.clusterAccess;
-  const stalledBy = (lateMs: number): unknown => caller.stalledBy(lateMs) ?? options.diagnostics.retriedError;
+  const stalledBy = (lateMs: number): unknown =>
+    alsoStalledBy?.(lateMs) ?? caller.stalledBy(lateMs) ?? options.diagnostics.retriedError;
   return { ...options, release: RELEASE, caller, session, stalledBy };
 }
 

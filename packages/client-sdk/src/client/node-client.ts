@@ -1,5 +1,5 @@
 import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
-import { attach } from '../engine/stream/attach-stream.js';
+import { STREAMING } from '../engine/streaming.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ExitGuard } from '../transport/node/exit-guard.js';
 import { INTERNALS } from './internals.js';
@@ -12,7 +12,7 @@ export class NodeClient extends ZklClient {
   #disarm: (() => void) | undefined;
 
   constructor(options: ResolvedOptions, open: OpenChannel, exitGuard: ExitGuard) {
-    super(options, open, attach);
+    super(options, open, STREAMING);
     this.#exitGuard = exitGuard;
     pollMembersWhileIdle(this.caller);
   }

@@ -22,7 +22,7 @@ import type { ConnectOptions } from '../base/api/call-options.js';
 import type { ServerInfo } from '../base/api/cluster-results.js';
 import { Cluster } from './calls/cluster.js';
 import { ClusterAccess } from '../engine/cluster-access.js';
-import type { Attach } from '../engine/stream/attach-stream.js';
+import type { Streaming } from '../engine/streaming.js';
 import { createInternals, INTERNALS, REVEAL, type Internals, type Revealing } from './internals.js';
 import { Presence } from './presence.js';
 import { Register } from './calls/register.js';
@@ -50,15 +50,19 @@ export class ZklClient extends ZklCalls implements Client {
   readonly #shortenedMs = new Set<number>();
   /** The caller that polls the cluster's availability. */
   #asker: Caller | undefined;
+  /** The caller that opens sessions. Behind the client's data, they could expire before use. */
+  #opener: Caller | undefined;
   #mayOpenSessions = true;
 
-  constructor(options: ResolvedOptions, open: OpenChannel, attach: Attach | undefined) {
+  constructor(options: ResolvedOptions, open: OpenChannel, streaming: Streaming | undefined) {
     super();
     this.#historyListeners = new Listeners(options.diagnostics, 'onHistory');
-    this.#clusterAccess = new ClusterAccess(options, open, attach);
+    this.#clusterAccess = new ClusterAccess(options, open, streaming);
     this.#clusterAccess.histories.onChange = (change) => this.#onHistory(change);
-    this.caller = new Caller(this.#clusterAccess);
-    this[INTERNALS] = createInternals(this.caller);
+    this.caller = new Caller(this.#clusterAccess, 'data');
+    this[INTERNALS] = createInternals(this.caller, undefined, (lateMs) =>
+      this.#opener?.pipeline.isWanted() === true ? this.#opener.stalledBy(lateMs) : undefined,
+    );
     this.register = new Register(this.caller);
     this.cluster = new Cluster(this.#clusterAccess);
     // Long enough to fail over from one silent server to another.
@@ -90,7 +94,8 @@ export class ZklClient extends ZklCalls implements Client {
   async session(options: SessionOptions = {}): Promise<Session> {
     (options as Revealing | null)?.[REVEAL]?.(this[INTERNALS]);
     if (!this.#mayOpenSessions) throw closedError();
-    const session = await openSession(this.caller, options, (ended) => this.sessions.delete(ended));
+    this.#opener ??= new Caller(this.#clusterAccess, 'sessions');
+    const session = await openSession(this.#opener, this.caller, options, (ended) => this.sessions.delete(ended));
     if (this.#mayOpenSessions) this.sessions.add(session);
     else session.abandon();
     if (this[INTERNALS].drain.isOverdue) session.allowExit();
@@ -134,6 +139,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.#clusterAccess.seen.resetForNewCluster();
     for (const session of [...this.sessions]) session.onHistory(change.kind);
     this.caller.onHistory(change.kind);
+    this.#opener?.onHistory(change.kind);
     this.#asker?.onHistory(change.kind);
     this.#historyListeners.emitSoon(change);
   }
@@ -141,6 +147,7 @@ export class ZklClient extends ZklCalls implements Client {
   #pin(serverId: number | undefined): void {
     this.#clusterAccess.pin(serverId);
     this.caller.pipeline.reroute();
+    this.#opener?.pipeline.reroute();
     for (const session of this.sessions) session.reroute();
   }
 
@@ -150,7 +157,7 @@ export class ZklClient extends ZklCalls implements Client {
    */
   #askMajority(options: CallOptions): Promise<void> {
     const path = this.caller.rooted('/');
-    this.#asker ??= new Caller(this.#clusterAccess, undefined, true);
+    this.#asker ??= new Caller(this.#clusterAccess, 'data', undefined, true);
     return this.#asker.read({ kind: 'exists', path }, undefined, () => undefined, options);
   }
 
@@ -161,6 +168,7 @@ export class ZklClient extends ZklCalls implements Client {
 
   protected async release(): Promise<void> {
     this.caller.end(undefined, true);
+    this.#opener?.end(undefined, true);
     await this.#closeSessions();
     this.#clusterAccess.close();
   }

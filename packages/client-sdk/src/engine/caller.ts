@@ -4,6 +4,7 @@ import type { ZklError } from '../base/api/zkl-error.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { zxid } from '../base/options/validate.js';
 import type { HistoryChange } from './cluster/histories.js';
+import type { Traffic } from './cluster/connection-pair.js';
 import { OperationPipeline } from './stream/operation-pipeline.js';
 import { endedError } from './stream/operation-errors.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
@@ -17,6 +18,7 @@ import { problemError } from './shared/diagnostics.js';
 export class Caller {
   readonly clusterAccess: ClusterAccess;
   readonly #session: PipelineSession | undefined;
+  readonly #traffic: Traffic;
   readonly #isBackground: boolean;
   #pipeline: OperationPipeline;
   #watchPipeline: OperationPipeline | undefined;
@@ -24,9 +26,15 @@ export class Caller {
   #isClosed = false;
 
   /** @param isBackground - The owner decides whether the process stays alive, not the calls. */
-  constructor(clusterAccess: ClusterAccess, session?: PipelineSession, isBackground = session !== undefined) {
+  constructor(
+    clusterAccess: ClusterAccess,
+    traffic: Traffic,
+    session?: PipelineSession,
+    isBackground = session !== undefined,
+  ) {
     this.#isBackground = isBackground;
     this.clusterAccess = clusterAccess;
+    this.#traffic = traffic;
     this.#session = session;
     this.#pipeline = this.#openPipeline();
   }
@@ -149,6 +157,7 @@ export class Caller {
     const dependencies = this.clusterAccess.pipelineDependencies(
       isForWatches ? undefined : this.#session,
       isForWatches,
+      this.#traffic,
     );
     return new OperationPipeline({ ...dependencies, isBackground: this.#isBackground });
   }

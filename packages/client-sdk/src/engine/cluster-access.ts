@@ -19,11 +19,13 @@ import { Discovery } from './cluster/discovery.js';
 import type { Endpoint } from './cluster/endpoint.js';
 import { Histories } from './cluster/histories.js';
 import { Router, type Route } from './cluster/router.js';
+import type { Traffic } from './cluster/connection-pair.js';
 import { toZxid } from '../base/zxid.js';
-import type { Attach } from './stream/attach-stream.js';
+import type { Streaming } from './streaming.js';
 import type { PipelineDependencies } from './stream/pipeline-dependencies.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
 import { SeenZxid } from './stream/seen-zxid.js';
+import type { SharedWindow } from './stream/shared-window.js';
 
 /**
  * The state that all pipelines of a client share. It also runs the calls about the cluster itself,
@@ -33,9 +35,10 @@ export class ClusterAccess {
   readonly options: ResolvedOptions;
   readonly router: Router;
   readonly histories: Histories;
-  readonly #attach: Attach | undefined;
+  readonly streaming: Streaming | undefined;
   readonly #discovery: Discovery;
   readonly #calls = new Set<CallContext>();
+  readonly #sessionsWindow: SharedWindow | undefined;
   #pinned: number | undefined;
   readonly seen = new SeenZxid();
   /**
@@ -45,14 +48,16 @@ export class ClusterAccess {
   byRequests: boolean;
   #closed = false;
 
-  constructor(options: ResolvedOptions, open: OpenChannel, attach: Attach | undefined) {
-    this.#attach = attach;
+  constructor(options: ResolvedOptions, open: OpenChannel, streaming: Streaming | undefined) {
+    this.streaming = streaming;
+    this.#sessionsWindow = streaming && new streaming.SharedWindow();
     this.options = options;
     const { endpoints, messageBytesMax, leaderAfterCalls, tokens } = options;
     this.router = new Router({
       endpoints,
       messageBytesMax,
       leaderAfterCalls,
+      ConnectionPair: streaming?.ConnectionPair,
       open: (target) => open({ ...target, token: tokens && (() => tokens.tokenFor(target.url)) }),
     });
     this.histories = new Histories(this.router);
@@ -69,12 +74,17 @@ export class ClusterAccess {
   }
 
   /** The shared state and callbacks for a new pipeline. */
-  pipelineDependencies(session: PipelineSession | undefined, isForWatches: boolean): PipelineDependencies {
+  pipelineDependencies(
+    session: PipelineSession | undefined,
+    isForWatches: boolean,
+    traffic: Traffic,
+  ): PipelineDependencies {
     if (session !== undefined) this.router.preference.preferAlways();
     return {
-      attach: this.#attach,
+      streaming: this.streaming,
       byRequests: this.byRequests,
       isForWatches,
+      traffic,
       onUnsupported: () => {
         this.byRequests = true;
       },
@@ -83,6 +93,7 @@ export class ClusterAccess {
       histories: this.histories,
       seen: this.seen,
       session,
+      window: session && this.#sessionsWindow,
       route: () => this.route,
       onView: (endpoint, view) => this.#onView(endpoint, view),
       learnMembers: () => this.learnMembers({}),

@@ -89,7 +89,7 @@ export async function acquireLease(
       return { ...terms, waitMs };
     };
     return clusterAccess.read(
-      { ...REPEATABLE, method: acquire, path, request, result: (reply) => ({ reply, sentAtMs }) },
+      { ...REPEATABLE, method: acquire, traffic: 'sessions', path, request, result: (reply) => ({ reply, sentAtMs }) },
       { timeoutMs: Math.min(TIMEOUT_MS_MAX, timeoutMs + waitMs) },
     );
   };
@@ -145,7 +145,7 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
   };
   try {
     const { token, validMs } = await callerOf(client).clusterAccess.read(
-      { isNew: true, method: renew, request, result: (reply) => reply },
+      { isNew: true, method: renew, traffic: 'sessions', request, result: (reply) => reply },
       options,
     );
     return { acquired: true, lease, token, validUntilMs: sentAtMs + validMs };
@@ -167,7 +167,7 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkLease('releaseLease', lease, options);
   await callerOf(client).clusterAccess.read(
-    { ...REPEATABLE, method: release, request: () => ({ lease }), result: () => undefined },
+    { ...REPEATABLE, method: release, traffic: 'sessions', request: () => ({ lease }), result: () => undefined },
     options,
   );
 }

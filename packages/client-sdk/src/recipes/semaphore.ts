@@ -1,6 +1,7 @@
 import { badArguments } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
+import { internalsOf } from './internal/internals-of.js';
 import { Contender, holdForRecipe } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { PATIENTLY } from './internal/own-znode.js';
@@ -45,6 +46,7 @@ export class Semaphore {
     const first = await holdForRecipe(this.#session, `${this.path}/queue`, signal);
     try {
       await this.#untilFree(signal);
+      await internalsOf(this.#session).session?.streams?.untilWatchesCatchUp(signal);
       return (await Contender.join(this.#session, terms, signal)).hold();
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);

@@ -130,7 +130,7 @@ export type WatchStep =
  *
  * On a streaming connection (the default in Node.js), an event arrives before any response to the
  * same client that reflects the change. In browsers and with `stream: false`, the response may
- * arrive first.
+ * arrive first. Each session counts as a client of its own here.
  *
  * A watch has a single consumer: a `for await` loop, `forEach` or `steps`. It starts when it is
  * first consumed, or when `ready` is called. Leaving the loop stops it.

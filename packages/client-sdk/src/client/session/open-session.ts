@@ -14,13 +14,14 @@ const SECRET_BYTES = 32;
  * to prove that it owns the session. The cluster stores only its hash.
  */
 export async function openSession(
-  caller: Caller,
+  opener: Caller,
+  clientCaller: Caller,
   options: SessionOptions,
   onEnd: (session: ZklSession) => void,
 ): Promise<ZklSession> {
   checkCallOptions('session', options, ['endsWithConnection']);
   const endsWithConnection = flag('endsWithConnection', options.endsWithConnection, false);
-  const { sessionTimeoutMs } = caller.clusterAccess.options;
+  const { sessionTimeoutMs } = opener.clusterAccess.options;
   const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, SESSION_TIMEOUT_MS_MAX, sessionTimeoutMs);
   const secret = globalThis.crypto.getRandomValues(new Uint8Array(SECRET_BYTES));
   const secretHash = new Uint8Array(await globalThis.crypto.subtle.digest('SHA-256', secret));
@@ -28,8 +29,8 @@ export async function openSession(
   const clock = new SteadyClock();
   const sentAtMs = clock.nowMs();
   const command = { kind: 'sessionOpen', timeoutMs, secretHash } as const;
-  const opened = await caller.write(command, undefined, SECRET_BYTES, toOpened, { signal: options.signal });
-  const session = new ZklSession(caller.clusterAccess, {
+  const opened = await opener.write(command, undefined, SECRET_BYTES, toOpened, { signal: options.signal });
+  const session = new ZklSession(opener.clusterAccess, {
     id: opened.session,
     secret,
     timeoutMs: opened.timeoutMs,
@@ -39,6 +40,8 @@ export async function openSession(
     endsWithConnection,
     onEnd: () => onEnd(session),
   });
+  const { streaming } = opener.clusterAccess;
+  session.streams = streaming && new streaming.ClientStreams(session, opener, clientCaller);
   return session;
 }
 

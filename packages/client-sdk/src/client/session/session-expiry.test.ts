@@ -3,7 +3,7 @@ import { AttachResponseSchema, Outcome } from '@zkl/protocol';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { ClusterAccess } from '../../engine/cluster-access.js';
 import { resolveOptions } from '../../engine/shared/resolve-options.js';
-import { attach } from '../../engine/stream/attach-stream.js';
+import { STREAMING } from '../../engine/streaming.js';
 import type { Channel, StreamListener } from '../../transport/channel/channel.js';
 import type { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';
@@ -56,7 +56,7 @@ async function start({ endsWithConnection = false, isTransferring = false } = {}
   const server = new ManualServer();
   if (isTransferring) server.transferAtMs = Infinity;
   const options = resolveOptions({ endpoints: ['127.0.0.1:1'], logger: false }, { discover: false });
-  const clusterAccess = new ClusterAccess(options, server.open, attach);
+  const clusterAccess = new ClusterAccess(options, server.open, STREAMING);
   let sleptMs = 0;
   const clock = { nowMs: () => 60_000 + performance.now() + sleptMs } as SteadyClock;
   const session = new ZklSession(clusterAccess, {
@@ -203,24 +203,12 @@ describe('with endsWithConnection, a lost connection', () => {
   });
 });
 
-it.each([
-  ['is extended from the time of a heartbeat during a transfer', { isTransferring: true }, 200],
-  ['is not extended without a transfer', {}, 2_800],
-  ['is not extended if it ends with its connection', { isTransferring: true, endsWithConnection: true }, 2_800],
-])('a session whose handshake is waiting %s', async (_, options, usedMs) => {
-  const { server, session } = await start(options);
-  await vi.advanceTimersByTimeAsync(TIMEOUT_MS / 4 + 200);
-  server.respond?.();
-  expect(session.remainingMs).toBe(TRUSTED_MS - usedMs);
-});
-
-it('a session whose handshake never completes is extended for one minute', async () => {
+it('a session whose handshake never completes expires on time, even during a transfer', async () => {
   const { server, session } = await start({ isTransferring: true });
   let seconds = 0;
   for (; session.state === 'suspended' && seconds < 100; seconds += 1) {
     await vi.advanceTimersByTimeAsync(1_000);
     server.respond?.();
   }
-  // The last heartbeat is sent after 57.5 s.
-  expect([session.state, seconds]).toEqual(['expired', (57_500 + TRUSTED_MS) / 1_000]);
+  expect([session.state, seconds]).toEqual(['expired', TIMEOUT_MS / 1_000]);
 });

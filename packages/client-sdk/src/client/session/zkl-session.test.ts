@@ -1,5 +1,5 @@
 import { afterEach, describe, expect, it, vi } from 'vitest';
-import { attach } from '../../engine/stream/attach-stream.js';
+import { STREAMING } from '../../engine/streaming.js';
 import { ClusterAccess } from '../../engine/cluster-access.js';
 import { resolveOptions } from '../../engine/shared/resolve-options.js';
 import { StreamServer } from '../../testing/stream-server.js';
@@ -17,7 +17,7 @@ afterEach(() => {
 async function start() {
   const server = new StreamServer();
   const options = resolveOptions({ endpoints: ['127.0.0.1:1'], discover: false }, { discover: false });
-  const clusterAccess = new ClusterAccess(options, server.open, attach);
+  const clusterAccess = new ClusterAccess(options, server.open, STREAMING);
   const clock = new SteadyClock();
   const session = new ZklSession(clusterAccess, {
     id: { epoch: 1, counter: 1 },

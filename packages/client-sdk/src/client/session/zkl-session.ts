@@ -9,6 +9,7 @@
 import { SessionService } from '@zkl/protocol/lean';
 import type { SessionId } from '@zkl/wire';
 import { Caller } from '../../engine/caller.js';
+import type { ClientStreams } from '../../engine/client-streams.js';
 import type { ClusterAccess } from '../../engine/cluster-access.js';
 import { ZklCalls } from '../calls/zkl-calls.js';
 import { toBigint } from '../../base/zxid.js';
@@ -38,9 +39,6 @@ const LOOK_MS = 1_000;
 /** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
 const ENDS_WITH_CONNECTION_MS = 2_000;
 
-/** A session without a stream cannot release its locks, so its heartbeats stop after this long. */
-const WITHOUT_STREAM_MS_MAX = 60_000;
-
 /** The part of its timeout that a session must have left when a function starts under a lock. */
 const FRESH_SHARE = 0.9;
 /** How long the start of that function can be delayed for a heartbeat, in milliseconds. */
@@ -66,6 +64,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   readonly timeoutMs: number;
   readonly requestedTimeoutMs: number;
   readonly [INTERNALS]: Internals;
+  streams: ClientStreams | undefined;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
   readonly #clock: SteadyClock;
@@ -82,8 +81,6 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   #blocked: { readonly forMs: number; readonly untilMs: number } | undefined;
   #attachment = 0n;
   #attachingSinceMs = 0;
-  /** When the session was opened, or last sent a heartbeat on a stream. */
-  #usableAtMs: number;
   /** How long the session is trusted after losing its stream; 0 means until its timeout. */
   #endsWithConnectionMs = 0;
   #pingTimer: ReturnType<typeof setTimeout> | undefined;
@@ -99,9 +96,8 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this.requestedTimeoutMs = init.requestedTimeoutMs ?? init.timeoutMs;
     this.#onEnd = init.onEnd;
     this.#clock = init.clock;
-    this.#usableAtMs = init.sentAtMs;
     this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
-    this.caller = new Caller(clusterAccess, this.#pipelineSession(init));
+    this.caller = new Caller(clusterAccess, 'sessions', this.#pipelineSession(init));
     this[INTERNALS] = createInternals(this.caller, this);
     this.#armExpiry();
     this.#armPing();
@@ -140,7 +136,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     const [sentAtMs, attachment] = [this.#clock.nowMs(), this.#attachment];
     const request = () => keepAliveOf(this.caller.pipeline.hello(attachment))!;
     await this.#clusterAccess.askLeader(
-      { method: SessionService.method.keepAlive, request, result: () => undefined },
+      { method: SessionService.method.keepAlive, traffic: 'sessions', request, result: () => undefined },
       { signal: this.signal, timeoutMs: REFRESH_MS },
     );
     // With `endsWithConnection`, the loss of the stream overrides an earlier heartbeat.
@@ -213,10 +209,11 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     return this.#feed.state === 'expired' || this.#feed.state === 'closed';
   }
 
-  #pipelineSession({ id, secret, endsWithConnection }: ZklSessionInit): PipelineSession {
+  #pipelineSession({ id, secret, timeoutMs, endsWithConnection }: ZklSessionInit): PipelineSession {
     return {
       id,
       secret,
+      timeoutMs,
       endsWithConnection,
       nextAttachment: () => {
         this.#attachingSinceMs = this.#clock.nowMs();
@@ -250,7 +247,6 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
         return true;
       },
       onUnsupported: () => this.caller.turnToRequests(),
-      silenceMs: () => this.timeoutMs / 3,
       isWaiting: () => this.#expiry.isWaiting,
       isIdle: () => this.#isIdle,
     };
@@ -270,16 +266,8 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     const { pipeline } = this.caller;
     if (this.#isOver) return;
     this.#armPing();
-    const sentAtMs = this.#clock.nowMs();
-    if (pipeline.isOpen) {
-      this.#usableAtMs = sentAtMs;
-      pipeline.ping(this.#expiry.sent(sentAtMs));
-      return;
-    }
-    // With `endsWithConnection`, the server may yet notice a lost stream, and end the session.
-    if (this.#endsWithConnectionMs === 0 && sentAtMs - this.#usableAtMs < WITHOUT_STREAM_MS_MAX)
-      pipeline.pingWhileOpening(() => this.#expiry.attached(sentAtMs));
-    pipeline.want();
+    if (pipeline.isOpen) pipeline.ping(this.#expiry.sent(this.#clock.nowMs()));
+    else pipeline.want();
   };
 
   #close(options: CallOptions): Promise<void> {

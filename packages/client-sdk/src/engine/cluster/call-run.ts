@@ -137,17 +137,24 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   }
 
   async #attempt(endpoint: Endpoint): Promise<Failure | UnaryResult<T>> {
-    const { method, request } = this.#question;
+    const { method, request, traffic = 'data' } = this.#question;
+    const isForMembers = method.name === ClusterService.method.listMembers.name;
+    const connection = endpoint.connectionFor(isForMembers ? undefined : traffic);
     const startedAtMs = performance.now();
-    const liveness = new Liveness(endpoint, this.#attemptTimeoutMs);
+    const liveness = new Liveness(connection, this.#attemptTimeoutMs);
     const timeoutMs = toldTimeoutMs(this.#context.remainingMs);
     this.#history.attempts += 1;
     const waited = await this.#context.wait<UnaryResult<MessageShape<O>>>(
       liveness.lookEveryMs,
-      (resolve) => endpoint.channel.unary(method, create(method.input, request?.()), timeoutMs, resolve),
+      (resolve) => connection.channel.unary(method, create(method.input, request?.()), timeoutMs, resolve),
       () => this.#mayGoOn(endpoint, liveness.look()),
     );
-    if (waited.kind === 'result') return this.#onResult(endpoint, waited.value);
+    if (waited.kind === 'result') {
+      const result = waited.value;
+      if (result.kind !== 'lost') connection.answered();
+      const isRepeated = result.kind === 'refused' && endpoint.pair?.onRefused(connection, result.detail?.code);
+      return isRepeated ? this.#attempt(endpoint) : this.#onResult(endpoint, result);
+    }
     if (waited.kind === 'elapsed' && this.#context.remainingMs > 0) return { kind: 'slow' };
     // An attempt that had too little time proves nothing, so keep the earlier failure as the cause.
     if (this.#rounds.problem === undefined || performance.now() - startedAtMs >= FAIR_ATTEMPT_MS) {
@@ -167,7 +174,6 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   }
 
   #onResult(endpoint: Endpoint, result: UnaryResult<MessageShape<O>>): UnaryResult<T> {
-    if (result.kind !== 'lost') endpoint.answered();
     if (result.kind === 'refused') this.#options.tokens?.onRefused(result.detail?.code);
     if (result.kind !== 'answer') {
       if (this.#question.isNew !== true || !isUnknownMethod(result)) return explained(result);

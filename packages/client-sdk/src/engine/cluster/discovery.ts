@@ -88,7 +88,7 @@ export class Discovery {
     void this.#histories.ask(endpoint, ASK_TIMEOUT_MS).then((result) => {
       this.#asking = undefined;
       if (this.#closed || result.kind !== 'answer') return;
-      endpoint.answered();
+      endpoint.first.answered();
       if (!this.#histories.admits(endpoint, result.message)) return;
       this.#router.learn(endpoint, result.message);
       for (const tell of told) tell();

@@ -1,6 +1,8 @@
-import type { Channel, ChannelTarget, OpenChannel } from '../../transport/channel/channel.js';
+import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.js';
 import { backoffMs } from '../../base/backoff.js';
 import type { EndpointAddress } from '../../base/options/endpoint-address.js';
+import type { ConnectionPair, Traffic } from './connection-pair.js';
+import { ServerConnection } from './server-connection.js';
 
 /**
  * How long the verification of a server without a cluster UUID stays valid after its last response,
@@ -8,7 +10,7 @@ import type { EndpointAddress } from '../../base/options/endpoint-address.js';
  */
 const NAME_HOLDS_MS = 1_000;
 
-/** One server address, with its connection and its recent health. */
+/** One server address, with its connections and its recent health. */
 export class Endpoint {
   readonly address: string;
   readonly url: string;
@@ -16,14 +18,11 @@ export class Endpoint {
   readonly isTold: boolean;
   /** An SRV name, which may resolve to a different server for each connection. */
   readonly isClusterName: boolean;
-  readonly #open: OpenChannel;
-  readonly #messageBytesMax: number;
-  #channel: Channel | undefined;
-  #side: { readonly channel: Channel; borrowers: number } | undefined;
+  readonly first: ServerConnection;
+  /** Undefined in browsers, which manage their connections themselves. */
+  readonly pair: ConnectionPair | undefined;
   #serverId: number | undefined;
   #shared = false;
-  /** When the last response to any request arrived, on the `performance.now()` clock. */
-  #answeredAtMs = 0;
   #failures = 0;
   #retryAtMs = 0;
   #avoidedUntilMs = 0;
@@ -34,13 +33,15 @@ export class Endpoint {
     open: OpenChannel,
     messageBytesMax: ChannelTarget['messageBytesMax'],
     isTold = false,
+    Pair?: typeof ConnectionPair,
   ) {
     this.address = where.address;
     this.url = where.url;
     this.isTold = isTold;
     this.isClusterName = where.isClusterName === true;
-    this.#open = open;
-    this.#messageBytesMax = messageBytesMax;
+    const openChannel = () => open({ url: where.url, messageBytesMax });
+    this.first = new ServerConnection(openChannel);
+    this.pair = Pair && new Pair(this.first, new ServerConnection(openChannel));
   }
 
   /**
@@ -62,7 +63,11 @@ export class Endpoint {
    */
   get isProven(): boolean {
     if (!this.isTold || this.#proof === 'byHistory') return true;
-    return this.#proof === 'byName' && this.answeredSince(performance.now() - NAME_HOLDS_MS);
+    const sinceMs = performance.now() - NAME_HOLDS_MS;
+    return (
+      this.#proof === 'byName' &&
+      (this.first.answeredSince(sinceMs) || this.first.other?.answeredSince(sinceMs) === true)
+    );
   }
 
   /** A different cluster was found at this address recently. */
@@ -70,49 +75,9 @@ export class Endpoint {
     return performance.now() < this.#avoidedUntilMs;
   }
 
-  get channel(): Channel {
-    this.#channel ??= this.#openChannel();
-    return this.#channel;
-  }
-
-  /** A second connection, for calls that must not wait behind the data on the first. */
-  borrowSideChannel(): Channel {
-    this.#side ??= { channel: this.#openChannel(), borrowers: 0 };
-    this.#side.borrowers += 1;
-    return this.#side.channel;
-  }
-
-  /** Closes the second connection once all its borrowers have returned it. */
-  returnSideChannel(): void {
-    if (this.#side === undefined || --this.#side.borrowers > 0) return;
-    this.#side.channel.close();
-    this.#side = undefined;
-  }
-
-  #openChannel(): Channel {
-    return this.#open({ url: this.url, messageBytesMax: this.#messageBytesMax });
-  }
-
-  /**
-   * Whether the server has answered any request since that time, or a large message has made
-   * progress. It is then busy and not dead.
-   */
-  answeredSince(timeMs: number): boolean {
-    return this.#answeredAtMs >= timeMs || this.transferredSince(timeMs);
-  }
-
-  transferredSince(timeMs: number): boolean {
-    return (this.#channel?.transferAtMs ?? 0) >= timeMs;
-  }
-
-  /** When the last response or pong arrived, on the `performance.now()` clock. */
-  get heardAtMs(): number {
-    return Math.max(this.#answeredAtMs, this.#channel?.aliveAtMs ?? 0);
-  }
-
-  /** Records that some response arrived, even an error. */
-  answered(): void {
-    this.#answeredAtMs = performance.now();
+  /** See {@link ConnectionPair.connectionFor}. */
+  connectionFor(traffic?: Traffic): ServerConnection {
+    return this.pair?.connectionFor(traffic) ?? this.first;
   }
 
   healthyAt(nowMs: number): boolean {
@@ -153,7 +118,7 @@ export class Endpoint {
   proved(byHistory: boolean): void {
     this.#proof = byHistory ? 'byHistory' : 'byName';
     this.#avoidedUntilMs = 0;
-    this.answered();
+    this.first.answered();
   }
 
   /** Avoids the endpoint for `ms` milliseconds, because a different cluster was found there. */
@@ -179,7 +144,7 @@ export class Endpoint {
   }
 
   close(): void {
-    this.#channel?.close();
-    this.#channel = undefined;
+    this.first.close();
+    this.first.other?.close();
   }
 }

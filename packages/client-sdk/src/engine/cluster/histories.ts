@@ -210,7 +210,7 @@ export class Histories {
       this.#questions.add(giveUp);
       const request = create(ListMembersRequestSchema);
       const { listMembers } = ClusterService.method;
-      const cancel = endpoint.channel.unary(listMembers, request, timeoutMs, end);
+      const cancel = endpoint.first.channel.unary(listMembers, request, timeoutMs, end);
     });
   }
 }

@@ -1,6 +1,6 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import type { Channel } from '../../transport/channel/channel.js';
-import { Endpoint } from './endpoint.js';
+import { ServerConnection } from './server-connection.js';
 import { Liveness } from './liveness.js';
 
 beforeEach(() => {
@@ -10,7 +10,7 @@ beforeEach(() => {
 afterEach(() => void vi.useRealTimers());
 
 /** Checks a server that responds to no request until it is dead. Times count from the start. */
-function observe(silenceMs: number, answersPings: boolean) {
+function observe(silenceMs: number, answersPings: boolean, other?: ServerConnection) {
   const startMs = performance.now();
   const elapsedMs = (): number => performance.now() - startMs;
   const pingsAtMs: number[] = [];
@@ -22,8 +22,9 @@ function observe(silenceMs: number, answersPings: boolean) {
       if (answersPings) this.aliveAtMs = performance.now();
     },
   };
-  const where = { address: 'server:1', url: 'http://server:1' };
-  const liveness = new Liveness(new Endpoint(where, () => channel as unknown as Channel, 1_000), silenceMs);
+  const connection = new ServerConnection(() => channel as unknown as Channel);
+  connection.other = other;
+  const liveness = new Liveness(connection, silenceMs);
   for (let looks = 0; looks < 1_000; looks++) {
     vi.advanceTimersByTime(Math.ceil(liveness.lookEveryMs));
     const health = liveness.look();
@@ -55,4 +56,11 @@ it.each([1_000, 1_500, 2_000, 4_000])('reports an isolated leader before a sessi
   // A session sends a keepalive after a quarter of its timeout, and limits silence to a third.
   const { suspectAtMs } = observe(timeoutMs / 3, true);
   expect(timeoutMs / 4 + suspectAtMs[0]!).toBeLessThan(0.8 * timeoutMs);
+});
+
+it("a transfer on the client's other connection doubles the wait, but does not delay asking for the leader", () => {
+  const alone = observe(2_000, false);
+  const beside = observe(2_000, false, { transferredSince: () => true } as unknown as ServerConnection);
+  expect(beside).toMatchObject({ pingsAtMs: [3_000], deadAtMs: 4_000 });
+  expect(beside.suspectAtMs[0]).toBe(alone.suspectAtMs[0]);
 });

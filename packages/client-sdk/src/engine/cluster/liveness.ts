@@ -1,4 +1,4 @@
-import type { Endpoint } from './endpoint.js';
+import type { ServerConnection } from './server-connection.js';
 
 /** The maximum number of periods to wait for a server that answers pings but no requests. */
 const QUIET_PERIODS_MAX = 8;
@@ -26,6 +26,11 @@ const UNANSWERED_PERIODS = 3;
  * this many it is reported only once in as many checks, because each report costs a request.
  */
 const REPORT_LOOKS = 3;
+/**
+ * The periods of silence that a transfer on the client's other connection excuses. Both share the
+ * queues of routers, in which a new handshake would wait even longer than the response.
+ */
+const EXCUSED_PERIODS = 3;
 
 /** `suspect`: the server is silent but not yet considered dead, and others should be asked now. */
 export type Health = 'well' | 'suspect' | 'dead';
@@ -37,19 +42,20 @@ export type Health = 'well' | 'suspect' | 'dead';
  * response it gets more time.
  */
 export class Liveness {
-  readonly #endpoint: Endpoint;
+  readonly #connection: ServerConnection;
   readonly #periodMs: number;
   readonly #looksPerPeriod: number;
   #silentSinceMs = performance.now();
   #quietPeriods = 0;
   #lookedAtMs = this.#silentSinceMs;
+  #isProbed = false;
   #looks = 0;
   #quietLooks = 0;
   #unansweredLooks = 0;
 
   /** @param silenceMs - A server is declared dead after 1 to 1.5 times this much silence. */
-  constructor(endpoint: Endpoint, silenceMs: number) {
-    this.#endpoint = endpoint;
+  constructor(connection: ServerConnection, silenceMs: number) {
+    this.#connection = connection;
     this.#periodMs = silenceMs / 2;
     this.#looksPerPeriod = Number.isFinite(silenceMs) ? Math.ceil(this.#periodMs / LOOK_MS) : 1;
   }
@@ -61,30 +67,38 @@ export class Liveness {
 
   /** Checks the server's activity since the previous call. */
   look(): Health {
-    const { channel } = this.#endpoint;
-    const answered = this.#endpoint.answeredSince(this.#lookedAtMs);
+    const { channel } = this.#connection;
+    const answered = this.#connection.answeredSince(this.#lookedAtMs);
     this.#quietLooks = answered || channel.aliveAtMs >= this.#lookedAtMs ? 0 : this.#quietLooks + 1;
     this.#unansweredLooks = answered ? 0 : this.#unansweredLooks + 1;
     this.#lookedAtMs = performance.now();
     this.#looks += 1;
     if (this.#looks % this.#looksPerPeriod === 0 && !this.#mayGoOn()) return 'dead';
-    if (this.#quietLooks === PROBE_LOOKS) channel.probe(2 * this.#periodMs);
+    if (this.#quietLooks === PROBE_LOOKS && !this.#isExcused) channel.probe(2 * this.#periodMs);
     const limit = Math.min(UNANSWERED_LOOKS, Math.max(SUSPECT_LOOKS, UNANSWERED_PERIODS * this.#looksPerPeriod));
     const overdue = Math.max(this.#quietLooks - SUSPECT_LOOKS, this.#unansweredLooks - limit);
     return overdue >= 0 && (overdue < REPORT_LOOKS || overdue % REPORT_LOOKS === 0) ? 'suspect' : 'well';
   }
 
+  get #isExcused(): boolean {
+    const sinceMs = Math.max(1, performance.now() - this.#periodMs);
+    return this.#quietPeriods < EXCUSED_PERIODS && this.#connection.other?.transferredSince(sinceMs) === true;
+  }
+
   /** Whether to wait for another period. A dead server is detected within two periods. */
   #mayGoOn(): boolean {
-    const { channel } = this.#endpoint;
-    if (this.#endpoint.answeredSince(this.#silentSinceMs)) {
+    const { channel } = this.#connection;
+    if (this.#connection.answeredSince(this.#silentSinceMs)) {
       this.#silentSinceMs = performance.now();
       this.#quietPeriods = 0;
+      this.#isProbed = false;
       return true;
     }
     this.#quietPeriods += 1;
+    if (this.#isExcused) return true;
     const alive = channel.aliveAtMs >= this.#silentSinceMs;
-    if (this.#quietPeriods > 1 && (!alive || this.#quietPeriods >= QUIET_PERIODS_MAX)) return false;
+    if (this.#isProbed && (!alive || this.#quietPeriods >= QUIET_PERIODS_MAX)) return false;
+    this.#isProbed = true;
     channel.probe(this.#periodMs);
     return true;
   }

@@ -2,6 +2,7 @@ import type { DescMessage, MessageInitShape, MessageShape } from '@bufbuild/prot
 import type { ResponseHeader } from '@zkl/protocol/lean';
 import type { UnaryMethod } from '../../transport/channel/channel.js';
 import type { ClusterView, Route } from './router.js';
+import type { Traffic } from './connection-pair.js';
 import type { ToldHistory } from './told-history.js';
 
 /** A reply that could be decoded but is invalid. The application sees it as `PROTOCOL`. */
@@ -17,6 +18,8 @@ export interface ReplyView extends ClusterView, Omit<ToldHistory, 'serverId' | '
 export interface Question<I extends DescMessage, O extends DescMessage, T> {
   /** Default: any server. */
   readonly route?: Route;
+  /** Default: `data`. */
+  readonly traffic?: Traffic;
   readonly method: UnaryMethod<I, O>;
   /** Servers of earlier releases do not support the method. Default: false. */
   readonly isNew?: boolean;

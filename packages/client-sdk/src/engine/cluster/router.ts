@@ -1,6 +1,7 @@
 import type { MemberEndpoint } from '@zkl/protocol/lean';
 import type { ChannelTarget, OpenChannel } from '../../transport/channel/channel.js';
 import { parseEndpoint, type EndpointAddress } from '../../base/options/endpoint-address.js';
+import type { ConnectionPair } from './connection-pair.js';
 import { Endpoint } from './endpoint.js';
 import { LeaderPreference } from './leader-preference.js';
 
@@ -33,6 +34,7 @@ type ListedMember = Pick<MemberEndpoint, 'serverId' | 'address'>;
 export interface RouterOptions extends Pick<ChannelTarget, 'messageBytesMax'> {
   readonly endpoints: readonly EndpointAddress[];
   readonly open: OpenChannel;
+  readonly ConnectionPair?: typeof ConnectionPair | undefined;
   readonly leaderAfterCalls: number;
 }
 
@@ -90,7 +92,7 @@ export class Router {
 
   /** @param isTold - The endpoint was discovered, not configured. */
   openEndpoint(where: EndpointAddress, isTold = false): Endpoint {
-    return new Endpoint(where, this.#options.open, this.#options.messageBytesMax, isTold);
+    return new Endpoint(where, this.#options.open, this.#options.messageBytesMax, isTold, this.#options.ConnectionPair);
   }
 
   /**

@@ -2,7 +2,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import { AttachRequestSchema, AttachResponseSchema, SessionService } from '@zkl/protocol/lean';
 import { decodeReplies, encodeBytesField, ERROR_CODES_EDITION, onlyBytesField } from '@zkl/wire';
 import { decodeAnswer, garbled } from '../../transport/channel/call-results.js';
-import type { ChannelStream, StreamingChannel } from '../../transport/channel/channel.js';
+import { canStream, type Channel, type ChannelStream, type StreamingChannel } from '../../transport/channel/channel.js';
 import {
   LAYOUT,
   type Hello,
@@ -19,10 +19,14 @@ import { StreamTurns } from './stream-turns.js';
 const OPERATIONS_FIELD = 2;
 const REPLIES_FIELD = 3;
 
-/** Entries that can stream pass this to the client, so that bundles for browsers omit this file. */
-export type Attach = (channel: StreamingChannel, hello: Hello, listener: SessionStreamListener) => SessionStream;
-
-export const attach: Attach = (channel, hello, listener) => new AttachStream(channel, hello, listener);
+/** Opens an `Attach` stream, if the channel supports bidirectional streams. */
+export function attach(
+  channel: Channel,
+  hello: () => Hello,
+  listener: SessionStreamListener,
+): SessionStream | undefined {
+  return canStream(channel) ? new AttachStream(channel, hello(), listener) : undefined;
+}
 
 /** A session stream that runs on one bidirectional `SessionService.Attach` call. */
 export class AttachStream implements SessionStream {
@@ -40,6 +44,7 @@ export class AttachStream implements SessionStream {
     });
     const first = { ...hello, layout: LAYOUT, codes: ERROR_CODES_EDITION };
     this.#stream.send(toBinary(AttachRequestSchema, create(AttachRequestSchema, { hello: first })));
+    if (hello.session === undefined) this.#stream.sendEarly?.();
   }
 
   sendOperations(operations: Uint8Array): boolean {

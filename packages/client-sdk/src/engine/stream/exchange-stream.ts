@@ -1,6 +1,5 @@
-import { create, toBinary, type DescMethodBiDiStreaming } from '@bufbuild/protobuf';
+import { create } from '@bufbuild/protobuf';
 import {
-  AttachResponseSchema,
   ExchangeRequestSchema,
   SessionService,
   type AttachResponse,
@@ -8,8 +7,9 @@ import {
   type ExchangeRequest,
 } from '@zkl/protocol/lean';
 import { decodeReplies, ERROR_CODES_EDITION } from '@zkl/wire';
-import { decodeAnswer, garbled } from '../../transport/channel/call-results.js';
+import { garbled } from '../../transport/channel/call-results.js';
 import type { Channel, StreamEnd } from '../../transport/channel/channel.js';
+import type { Streaming } from '../streaming.js';
 import { keepAliveOf } from './keep-alive-request.js';
 import {
   LAYOUT,
@@ -46,6 +46,7 @@ export class ExchangeStream implements SessionStream {
   readonly #channel: Channel;
   readonly #dependencies: ExchangeDependencies;
   readonly #listener: SessionStreamListener;
+  readonly #streaming: Streaming | undefined;
   #hello: Hello;
   /** The welcome of the first request. It is reported when that request has finished. */
   #welcome: AttachWelcome | undefined;
@@ -56,7 +57,13 @@ export class ExchangeStream implements SessionStream {
   #isStaying = false;
   #isOver = false;
 
-  constructor(channel: Channel, dependencies: ExchangeDependencies, listener: SessionStreamListener) {
+  constructor(
+    channel: Channel,
+    dependencies: ExchangeDependencies,
+    listener: SessionStreamListener,
+    streaming: Streaming | undefined,
+  ) {
+    this.#streaming = streaming;
     this.#channel = channel;
     this.#dependencies = dependencies;
     this.#listener = listener;
@@ -119,25 +126,11 @@ export class ExchangeStream implements SessionStream {
     const { exchange } = SessionService.method;
     const onResponse = (response: AttachResponse): void => this.#onResponse(response);
     const onEnd = (end: StreamEnd): void => this.#onRequestEnd(end);
-    if (this.#channel.serverStream !== undefined)
-      return this.#channel.serverStream(exchange, request, onResponse, onEnd);
-    if (this.#channel.openStream === undefined) {
-      queueMicrotask(() => onEnd({ kind: 'unimplemented' }));
-      return () => undefined;
-    }
-    // Use a bidirectional stream, and send a single message on it.
-    const stream = this.#channel.openStream(exchange as unknown as DescMethodBiDiStreaming, {
-      onMessage: (message) => {
-        const response = decodeAnswer(AttachResponseSchema, message);
-        if (response.kind === 'answer') onResponse(response.message);
-        else this.#end(response);
-      },
-      onDrain: () => undefined,
-      onEnd,
-    });
-    stream.send(toBinary(ExchangeRequestSchema, request));
-    stream.end?.();
-    return () => stream.close();
+    // The channel of browsers, which have no `streaming`, has `serverStream`.
+    return (
+      this.#channel.serverStream?.(exchange, request, onResponse, onEnd) ??
+      this.#streaming!.exchangeOverStream(this.#channel, request, onResponse, onEnd)
+    );
   }
 
   #onResponse({ welcome, leader, events, replies, goodbye }: AttachResponse): void {

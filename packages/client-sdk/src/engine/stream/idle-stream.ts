@@ -1,4 +1,4 @@
-import type { Endpoint } from '../cluster/endpoint.js';
+import type { ServerConnection } from '../cluster/server-connection.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 
 /** In milliseconds. Only tests change these. */
@@ -17,13 +17,13 @@ export const IDLE_DELAYS = {
  * gateway drops it, and a client that only listens would never notice.
  */
 export class IdleStream {
-  readonly #endpoint: Endpoint;
+  readonly #connection: ServerConnection;
   readonly #isListening: () => boolean;
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   /** @param isListening - Whether the stream is currently needed. */
-  constructor(endpoint: Endpoint, isListening: () => boolean) {
-    this.#endpoint = endpoint;
+  constructor(connection: ServerConnection, isListening: () => boolean) {
+    this.#connection = connection;
     this.#isListening = isListening;
     this.#lookIn(IDLE_DELAYS.quietMs);
   }
@@ -37,10 +37,10 @@ export class IdleStream {
   }
 
   #look(): void {
-    const quietMs = performance.now() - this.#endpoint.heardAtMs;
+    const quietMs = performance.now() - this.#connection.heardAtMs;
     if (quietMs < IDLE_DELAYS.quietMs) return this.#lookIn(IDLE_DELAYS.quietMs - quietMs);
     // The connection ends when there is no answer, and the stream with it.
-    if (this.#isListening()) this.#endpoint.channel.probe(IDLE_DELAYS.patienceMs);
+    if (this.#isListening()) this.#connection.channel.probe(IDLE_DELAYS.patienceMs);
     return this.#lookIn(IDLE_DELAYS.quietMs);
   }
 }

@@ -108,7 +108,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#connection = new StreamConnection(options, this);
     const { isForWatches } = options;
     // All watches must fit into one request, so the limit on reads in flight does not apply.
-    this.#queue = new OperationQueue({ ...options.options, ...(isForWatches && { readsInFlightMax: Infinity }) });
+    const limits = { ...options.options, ...(isForWatches && { readsInFlightMax: Infinity }) };
+    this.#queue = options.window?.createQueue(limits, () => this.#flushLater()) ?? new OperationQueue(limits);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
     this.#writer = new OperationWriter({
       identity: this.#identity,
@@ -202,6 +203,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#holdForWatches();
   }
 
+  get hasWatches(): boolean {
+    return this.#watches.size > 0;
+  }
+
   readonly #preferLeader = (): void => preferLeaderForWatch(this.#options, () => this.reroute());
 
   /** Unregisters a watch. */
@@ -214,10 +219,6 @@ export class OperationPipeline implements StreamConnectionEvents {
   ping(number: number): boolean {
     this.#connection.ping(number);
     return this.isOpen;
-  }
-
-  pingWhileOpening(onConfirmed: () => void): void {
-    this.#connection.pingWhileOpening(onConfirmed);
   }
 
   /**
@@ -497,8 +498,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   silenceMs(): number {
-    const { attemptTimeoutMs } = this.#options.options;
-    return Math.min(attemptTimeoutMs, this.#options.session?.silenceMs() ?? attemptTimeoutMs);
+    const { options, session } = this.#options;
+    return Math.min(options.attemptTimeoutMs, (session?.timeoutMs ?? Infinity) / 3);
   }
 
   #onServed(replies?: readonly Reply[]): void {

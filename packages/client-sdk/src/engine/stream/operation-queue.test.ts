@@ -1,6 +1,7 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Operation } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
+import { SharedWindow } from './shared-window.js';
 
 const LIMITS = {
   writesInFlightMax: 10,
@@ -13,12 +14,12 @@ const LIMITS = {
   },
 };
 
-function write(path: string): Operation {
+function write(path: string, bytes = 10): Operation {
   const nothing = () => undefined;
   return new Operation(
     { kind: 'write', command: { kind: 'delete', path, version: -1 } as never },
     path,
-    10,
+    bytes,
     nothing,
     nothing,
     nothing,
@@ -57,4 +58,25 @@ describe('writes that were sent, and wait to be sent again', () => {
     expect(queue.goesAgain(second)).toBe(false);
     expect(queue.removeGivenUp()).toBe(true);
   });
+});
+
+it.for(['onAnswered', 'onDown', 'takeAll'] as const)('sessions take turns with large writes, after %s', (end) => {
+  const window = new SharedWindow();
+  const sessionWith = (bytes: number) => {
+    const retry = vi.fn();
+    const queue = window.createQueue(LIMITS, retry);
+    queue.add(write('/a', bytes));
+    return { queue, retry };
+  };
+  const [first, second, third] = [sessionWith(1_000_000), sessionWith(1_000_000), sessionWith(100_000)];
+  const sent = first.queue.nextToSend()!;
+  first.queue.onSent(sent);
+  expect([second.queue.nextToSend(), third.queue.nextToSend()]).toEqual([undefined, undefined]);
+  expect(sessionWith(100).queue.nextToSend()).toBeDefined();
+
+  first.queue[end](sent);
+  expect(second.retry).toHaveBeenCalled();
+  second.queue.onSent(second.queue.nextToSend()!);
+  expect(third.retry).toHaveBeenCalled();
+  expect(third.queue.nextToSend()).toBeDefined();
 });

@@ -1,4 +1,4 @@
-import type { Attach } from './attach-stream.js';
+import type { Streaming } from '../streaming.js';
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
 import type { Reply } from '@zkl/wire';
 import type { Failure } from '../../transport/errors/call-failure.js';
@@ -6,9 +6,11 @@ import type { ResolvedOptions } from '../shared/resolve-options.js';
 import type { Endpoint } from '../cluster/endpoint.js';
 import type { Histories } from '../cluster/histories.js';
 import type { ClusterView, Route, Router } from '../cluster/router.js';
+import type { Traffic } from '../cluster/connection-pair.js';
 import type { ExchangeDependencies } from './exchange-stream.js';
 import type { PipelineSession } from './pipeline-session.js';
 import type { SeenZxid } from './seen-zxid.js';
+import type { SharedWindow } from './shared-window.js';
 import type { Rounds } from '../cluster/rounds.js';
 
 /** The client state that a stream connection needs. */
@@ -18,7 +20,8 @@ export interface StreamConnectionDependencies {
   readonly histories: Histories;
   /** Whether to send individual requests, because streams are disabled or unsupported. */
   readonly byRequests: boolean;
-  readonly attach: Attach | undefined;
+  readonly traffic: Traffic;
+  readonly streaming: Streaming | undefined;
   /** The destination: the pinned server, or else the leader or any server. */
   readonly route: () => Route;
   /** Records what a server reported about the cluster. */
@@ -35,6 +38,7 @@ export interface StreamConnectionDependencies {
 /** The client state that a pipeline needs in addition. */
 export interface PipelineDependencies extends StreamConnectionDependencies {
   readonly seen: SeenZxid;
+  readonly window: SharedWindow | undefined;
   readonly session: PipelineSession | undefined;
   /** With individual requests: whether this is the separate pipeline that carries only watches. */
   readonly isForWatches: boolean;

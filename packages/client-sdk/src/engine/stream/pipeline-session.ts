@@ -4,6 +4,7 @@ import type { SessionId } from '@zkl/wire';
 export interface PipelineSession {
   readonly id: SessionId;
   readonly secret: Uint8Array;
+  readonly timeoutMs: number;
   readonly endsWithConnection: boolean;
   /** Returns the number of the next stream that is opened for the session: 1, 2, 3, ... */
   nextAttachment(): bigint;
@@ -27,8 +28,6 @@ export interface PipelineSession {
   onRefused(code: string): boolean;
   /** Bidirectional streams do not reach the servers. */
   onUnsupported(): void;
-  /** How long a server may be silent before another one is tried, in milliseconds. */
-  silenceMs(): number;
   /** Whether a pong is awaited. */
   isWaiting(): boolean;
   /** Nobody waits for an idle session, so its outage is not reported. */

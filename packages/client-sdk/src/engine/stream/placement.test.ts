@@ -5,7 +5,7 @@ import { SteadyClock } from '../../client/session/steady-clock.js';
 import { ZklSession } from '../../client/session/zkl-session.js';
 import { StreamServer } from '../../testing/stream-server.js';
 import type { OpenChannel } from '../../transport/channel/channel.js';
-import { attach } from './attach-stream.js';
+import { STREAMING } from '../streaming.js';
 import { ClusterAccess } from '../cluster-access.js';
 import { resolveOptions } from '../shared/resolve-options.js';
 
@@ -33,7 +33,11 @@ it.each([100, 1_100])('a session that loses the leader attaches to a follower th
       },
     };
   };
-  const access = new ClusterAccess(resolveOptions({ endpoints: ['127.0.0.1:1'] }, { discover: false }), open, attach);
+  const access = new ClusterAccess(
+    resolveOptions({ endpoints: ['127.0.0.1:1'] }, { discover: false }),
+    open,
+    STREAMING,
+  );
   const clock = new SteadyClock();
   const session = new ZklSession(access, {
     id: { epoch: 1, counter: 1 },

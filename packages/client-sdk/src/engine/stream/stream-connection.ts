@@ -8,13 +8,13 @@ import {
   type Problem,
 } from '../../transport/errors/call-failure.js';
 import { Liveness } from '../cluster/liveness.js';
-import { canStream, type Refusal } from '../../transport/channel/channel.js';
+import type { Refusal } from '../../transport/channel/channel.js';
 import { Rounds } from '../cluster/rounds.js';
 import { Pause } from '../cluster/pause.js';
 import type { Endpoint } from '../cluster/endpoint.js';
+import type { ServerConnection } from '../cluster/server-connection.js';
 import type { TokenAnswer } from '../../transport/credentials/token-source.js';
 import { ExchangeStream } from './exchange-stream.js';
-import { HeartbeatBypass } from './heartbeat-bypass.js';
 import { IdleStream } from './idle-stream.js';
 import { whyNotLetIn } from './operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
@@ -40,6 +40,8 @@ export class StreamConnection {
   #state: 'idle' | 'finding' | 'opening' | 'open' | 'pausing' | 'closed' = 'idle';
   #stream: SessionStream | undefined;
   #endpoint: Endpoint | undefined;
+  /** The connection of the current or last stream. */
+  #connection!: ServerConnection;
   #everOpen = false;
   #openingAtMs = 0;
   /** After a server's shutdown even an idle client reconnects, to learn of further new members. */
@@ -57,7 +59,6 @@ export class StreamConnection {
   #token: TokenAnswer | undefined;
   #stopRenewal: (() => void) | undefined;
   #idle: IdleStream | undefined;
-  #bypass: HeartbeatBypass | undefined;
   /** The stream's server and the current leader, which can change while the stream is open. */
   origin: Origin = { serverId: 0, leaderId: 0 };
 
@@ -87,7 +88,11 @@ export class StreamConnection {
   /** Whether the stream is at least `ageMs` old, and large messages move on its connection. */
   isTransferring(ageMs: number): boolean {
     const nowMs = performance.now();
-    return nowMs - this.#openingAtMs >= ageMs && this.#endpoint?.transferredSince(nowMs - TRANSFER_GAP_MS) === true;
+    return (
+      nowMs - this.#openingAtMs >= ageMs &&
+      this.#endpoint !== undefined &&
+      this.#connection.transferredSince(nowMs - TRANSFER_GAP_MS)
+    );
   }
 
   /** Records a newer epoch seen in a reply, which means that there was an election. */
@@ -150,28 +155,21 @@ export class StreamConnection {
   /** Sends a session heartbeat, if the stream is open. */
   ping(number: number): void {
     if (this.open === undefined) return;
-    this.#bypass?.onPing(number);
     this.open.ping(number);
     this.armSilence();
-  }
-
-  /** Sends a session heartbeat without the stream, if its handshake waits behind a transfer. */
-  pingWhileOpening(onConfirmed: () => void): void {
-    if (this.#state === 'opening') this.#bypass?.sendIfTransferring(onConfirmed);
   }
 
   /** Starts checking whether the server is alive, for as long as a response is awaited. */
   armSilence(): void {
     const endpoint = this.#endpoint;
     if (this.#silenceTimer !== undefined || endpoint === undefined || !this.#isWaiting()) return;
-    const liveness = new Liveness(endpoint, this.#events.silenceMs());
+    const liveness = new Liveness(this.#connection, this.#events.silenceMs());
     const look = (): void => {
       this.#silenceTimer = undefined;
       if (this.#endpoint !== endpoint || !this.#isWaiting()) return;
       const health = liveness.look();
       if (health === 'dead') return this.#onSilent(endpoint);
       arm();
-      this.#bypass?.check();
       if (health === 'suspect') this.#onSuspect(endpoint);
     };
     const arm = (): void => {
@@ -241,34 +239,32 @@ export class StreamConnection {
   }
 
   #openAt(endpoint: Endpoint): void {
-    const { channel } = endpoint;
-    const { byRequests } = this.#dependencies;
-    if (!byRequests && !canStream(channel)) return this.#events.onUnsupported();
+    const connection = endpoint.connectionFor(this.#dependencies.traffic);
+    const { channel } = connection;
+    const { byRequests, streaming } = this.#dependencies;
+    if (!byRequests && channel.openStream === undefined) return this.#events.onUnsupported();
     this.#state = 'opening';
     this.#openingAtMs = performance.now();
     this.#changes = this.#dependencies.histories.changes;
     this.#endpoint = endpoint;
-    this.#bypass = new HeartbeatBypass(endpoint, this.#events);
+    this.#connection = connection;
     this.#token = this.#dependencies.options.tokens?.tokenFor(endpoint.url);
     const listener = this.#listenTo(endpoint);
-    const { attach } = this.#dependencies;
-    this.#stream =
-      byRequests || attach === undefined || !canStream(channel)
-        ? new ExchangeStream(channel, this.#events, listener)
-        : attach(channel, this.#events.hello(), listener);
+    const attached = byRequests ? undefined : streaming?.attach(channel, () => this.#events.hello(), listener);
+    this.#stream = attached ?? new ExchangeStream(channel, this.#events, listener, streaming);
     this.armSilence();
   }
 
   #listenTo(endpoint: Endpoint): SessionStreamListener {
     return {
       onWelcome: (welcome) => {
-        endpoint.answered();
+        this.#connection.answered();
         this.#events.onClock(welcome.clockMs);
         this.#onWelcome(endpoint, welcome);
       },
       onMet: (header, clockMs) => {
         this.#events.onClock(clockMs);
-        endpoint.answered();
+        this.#connection.answered();
         if (!this.#dependencies.histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
         this.origin = { serverId: header.serverId, leaderId: header.leaderId };
         this.#dependencies.onView(endpoint, header);
@@ -280,16 +276,15 @@ export class StreamConnection {
         this.#dependencies.onView(endpoint, { serverId, leaderId, epoch, membersZxid, sentMembers: members });
       },
       onEvents: (batches) => {
-        endpoint.answered();
+        this.#connection.answered();
         this.#events.onEvents(batches);
       },
       onReplies: (replies) => {
-        endpoint.answered();
+        this.#connection.answered();
         this.#events.onReplies(replies);
       },
       onPong: (number) => {
-        endpoint.answered();
-        this.#bypass?.onPong(number);
+        this.#connection.answered();
         this.#events.onPong(number);
       },
       onDrain: () => this.#events.onDrain(),
@@ -323,7 +318,7 @@ export class StreamConnection {
       const { tokens } = this.#dependencies.options;
       this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
-    this.#idle = new IdleStream(endpoint, () => this.#events.isWanted());
+    this.#idle = new IdleStream(this.#connection, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);
     if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
     this.#followsMembers = false;
@@ -340,7 +335,7 @@ export class StreamConnection {
     if (kind === 'server' || (kind === 'any' && this.#state === 'opening' && this.#everOpen)) return;
     const askedAtMs = performance.now();
     this.#dependencies.askAnother(endpoint, () => {
-      if (this.#endpoint !== endpoint || !this.#isWaiting() || endpoint.answeredSince(askedAtMs)) return;
+      if (this.#endpoint !== endpoint || !this.#isWaiting() || this.#connection.answeredSince(askedAtMs)) return;
       if (this.#dependencies.router.isLedByOtherThan(endpoint)) this.#onSilent(endpoint);
     });
   }
@@ -374,6 +369,7 @@ export class StreamConnection {
 
   #onServerRefused(endpoint: Endpoint, refusal: Refusal): void {
     const { detail } = refusal;
+    if (endpoint.pair?.onRefused(this.#connection, detail?.code)) return this.#connectIfWanted();
     this.#dependencies.options.tokens?.onRefused(detail?.code);
     if (detail?.rolledBack === true) this.#dependencies.histories.onRollback(this.#changes);
     if (detail?.code === 'OTHER_HISTORY') return this.#onOtherHistory(endpoint, refusal);
@@ -423,7 +419,6 @@ export class StreamConnection {
     clearTimeout(this.#silenceTimer);
     this.#silenceTimer = undefined;
     this.#idle?.stop();
-    this.#bypass?.reset();
     this.#stopRenewal?.();
     this.#events.onDown(isServed);
   }

@@ -4,6 +4,7 @@ import { toBigint } from '../../base/zxid.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
+import { internalsOf } from '../internal/internals-of.js';
 import { observedHolding, observedWait } from './observed-locks.js';
 import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { Removal, type OnLoss } from '../internal/removal.js';
@@ -137,6 +138,12 @@ export class Contender implements OwnZnode {
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
+    if (!(await this.#untilUnblocked(signal))) return false;
+    await internalsOf(this.#session).session?.streams?.untilWatchesCatchUp(signal);
+    return true;
+  }
+
+  async #untilUnblocked(signal: AbortSignal | undefined): Promise<boolean> {
     const { folder, holder } = this.#terms;
     using _ = this.#isFirst || holder === undefined ? undefined : trackWait(this.#session, folder);
     if (!this.#isFirst && this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
@@ -308,7 +315,10 @@ export async function holdIfFree(
   if (contender === undefined) return undefined;
   let holding: SessionHolding | undefined;
   try {
-    if (await untilAborted(contender.isFree(), signal)) holding = contender.hold();
+    if (await untilAborted(contender.isFree(), signal)) {
+      await internalsOf(session).session?.streams?.untilWatchesCatchUp(signal);
+      holding = contender.hold();
+    }
   } finally {
     if (holding === undefined) await untilAborted(contender.leave(), signal);
   }

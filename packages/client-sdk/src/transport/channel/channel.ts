@@ -74,6 +74,11 @@ export interface ChannelStream {
    */
   send(message: Uint8Array): boolean;
   /**
+   * Lets the messages sent so far leave before the server's greeting, which saves a round trip. They
+   * must have no effect and no secret: any program may receive them, and they count as not sent.
+   */
+  sendEarly?: (() => void) | undefined;
+  /**
    * Half-closes the stream: no more messages are sent, but responses still arrive. Absent for
    * transports that do not need it.
    */

@@ -30,6 +30,8 @@ export class Call implements ChannelStream {
   isOver = false;
   /** Notifies the channel when `isOver` is set. */
   onOver: (() => void) | undefined;
+  /** Set by the channel if the call may leave before the greeting. */
+  sendEarly: (() => void) | undefined;
   readonly #listener: StreamListener;
   #writer: CallWriter | undefined;
   #early: Uint8Array[] = [];
@@ -48,9 +50,15 @@ export class Call implements ChannelStream {
     return this.#writer !== undefined;
   }
 
-  begin(writer: CallWriter): void {
+  /** The messages that wait for a connection. */
+  get queued(): readonly Uint8Array[] {
+    return this.#early;
+  }
+
+  /** @param sent - How many of the queued messages this connection has already sent. */
+  begin(writer: CallWriter, sent = 0): void {
     this.#writer = writer;
-    for (const message of this.#early.splice(0)) this.send(message);
+    for (const message of this.#early.splice(0).slice(sent)) this.send(message);
     if (this.#hasSaidAll) this.end();
   }
 

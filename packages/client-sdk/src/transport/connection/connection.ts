@@ -6,6 +6,8 @@ export interface Connection {
   open?(): void;
   /** Starts a call. Allowed only after `onReady`. */
   start(call: Call): void;
+  /** Sends a call's queued messages before `onReady`. The call must still be started after it. */
+  sendEarly?(call: Call): void;
   /** Sends a transport-level ping. */
   ping(): void;
   /** Collects what is written, until `uncork` or `flush`. */

@@ -45,6 +45,8 @@ export class DirectConnection implements Connection {
   readonly #pacer = new ResetPacer();
   /** The part of the server's greeting that has arrived so far. */
   #greeting: Uint8Array = new Uint8Array(0);
+  /** The call that was sent before the greeting, until the greeting has arrived. */
+  #early: { readonly call: Call; readonly id: number; readonly messages: number } | undefined;
   #isReady = false;
   #isConnected = false;
   #isOver = false;
@@ -79,11 +81,23 @@ export class DirectConnection implements Connection {
 
   start(call: Call): void {
     if (call.token !== undefined && call.token !== this.#token) this.#authenticate(call.token);
-    const id = this.#nextId();
+    const early = this.#early?.call === call ? this.#early : undefined;
+    const id = early?.id ?? this.#sendStart(call);
     this.#calls.set(id, call);
-    this.#outgoing = id;
-    this.#write(encodeCallStart({ id, timeoutMs: call.timeoutMs, path: call.path }));
-    call.begin({ write: (message) => this.#send(id, message), giveUp: () => this.#giveUp(id) });
+    call.begin({ write: (message) => this.#send(id, message), giveUp: () => this.#giveUp(id) }, early?.messages);
+  }
+
+  sendEarly(call: Call): void {
+    if (this.#isReady || this.#early !== undefined) return;
+    const id = this.#sendStart(call);
+    for (const message of call.queued) this.#send(id, message);
+    this.#early = { call, id, messages: call.queued.length };
+  }
+
+  #sendStart({ timeoutMs, path }: Call): number {
+    const id = (this.#outgoing = this.#nextId());
+    this.#write(encodeCallStart({ id, timeoutMs, path }));
+    return id;
   }
 
   /**
@@ -216,7 +230,9 @@ export class DirectConnection implements Connection {
     if (length < CALL_GREETING.byteLength) return undefined;
     this.#isReady = true;
     this.#greeting = new Uint8Array(0);
+    if (this.#early?.call.isOver === true) this.#write(encodeClose(this.#early.id, true));
     this.#events.onReady();
+    this.#early = undefined;
     return bytes.subarray(length);
   }
 

@@ -35,8 +35,8 @@ type MakeConnection = (events: ConnectionEvents) => Connection;
 /**
  * A {@link Channel} that uses one connection at a time, and opens it on demand.
  *
- * No request is sent before the server's greeting has arrived. A failure before then (connection
- * refused, wrong protocol, a hanging server) is therefore known to have had no effect. A
+ * No request with an effect is sent before the server's greeting has arrived. A failure before then
+ * (connection refused, wrong protocol, a hanging server) is therefore known to have had none. A
  * connection never keeps the process alive: see `process-hold.ts`.
  */
 class NodeChannel implements Channel {
@@ -86,6 +86,8 @@ class NodeChannel implements Channel {
   openStream(method: DescMethodBiDiStreaming, listener: StreamListener): ChannelStream {
     const call = new Call(method, listener);
     this.#startWithToken(call);
+    // A call that waits for its token is not listed yet, nor is one that the fallback has taken.
+    if (this.#calls.has(call)) call.sendEarly = () => this.#connection?.sendEarly?.(call);
     return call;
   }
 

@@ -38,6 +38,10 @@ export class OperationQueue {
     return next?.kind === 'other' && next.operationClass === CLASS_READ && next.barrier === 0;
   }
 
+  get hasWrite(): boolean {
+    return this.#operations.some((one) => one?.kind === 'write');
+  }
+
   /** The number of client messages that have an operation in the queue. */
   get messages(): number {
     return this.#messages;

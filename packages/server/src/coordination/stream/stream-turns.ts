@@ -27,6 +27,10 @@ export class StreamTurns {
     return this.#waiters.size + this.#due.length;
   }
 
+  get hasDue(): boolean {
+    return this.#due.length > 0;
+  }
+
   /**
    * Registers a waiter, if `join` is the result of joining a queue that was not empty: a
    * transaction of an `exists` and a `create`. Returns whether a `turn` reply will follow.

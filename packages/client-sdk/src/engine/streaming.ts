@@ -1,0 +1,19 @@
+import { ClientStreams } from './client-streams.js';
+import { ConnectionPair } from './cluster/connection-pair.js';
+import { attach } from './stream/attach-stream.js';
+import { exchangeOverStream } from './stream/exchange-over-stream.js';
+import { SharedWindow } from './stream/shared-window.js';
+
+/**
+ * The parts that only a client with sockets of its own needs. Its entry passes them in, so that
+ * bundles for browsers omit them.
+ */
+export interface Streaming {
+  readonly attach: typeof attach;
+  readonly exchangeOverStream: typeof exchangeOverStream;
+  readonly ClientStreams: typeof ClientStreams;
+  readonly ConnectionPair: typeof ConnectionPair;
+  readonly SharedWindow: typeof SharedWindow;
+}
+
+export const STREAMING: Streaming = { attach, exchangeOverStream, ClientStreams, ConnectionPair, SharedWindow };
