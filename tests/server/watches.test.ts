@@ -195,7 +195,7 @@ describe('watches on one server', () => {
       const memoryBefore = process.memoryUsage().arrayBuffers;
       for (let i = 0; i < writes; i += 50) {
         await Promise.all(Array.from({ length: 50 }, () => znodes.set({ path: '/big', data: value })));
-        await until('the fast watch to receive all events', () => quick.batches.length === 50);
+        await until('the fast watch to receive all events', () => quick.events.length === 50);
         // Discard the received batches, so that they do not count toward the memory measured below.
         quick.batches.length = 0;
       }
