@@ -56,14 +56,15 @@ function cutsOf({ operation }: CrashPoint): number[] {
 }
 
 function fatesOf(point: CrashPoint): CrashFate[] {
-  const both = (under: CrashFate['under']): CrashFate[] =>
-    [true, false].map((keepsUnsynced) => ({ keepsUnsynced, under }));
+  const scopes = point.inFlight.length > 1 ? [false, true] : [false];
+  const variants = (under: CrashFate['under']): CrashFate[] =>
+    scopes.flatMap((tearsAll) => [true, false].map((keepsUnsynced) => ({ keepsUnsynced, under, tearsAll })));
   const { kind, position = 0, bytes = 0 } = point.operation;
-  if (kind !== 'write') return both(undefined);
+  if (kind !== 'write') return variants(undefined);
   const sectors = Math.floor((position + bytes - 1) / SECTOR_BYTES) - Math.floor(position / SECTOR_BYTES) + 1;
   return [
-    ...cutsOf(point).flatMap((count) => both({ kind: 'bytes', count })),
-    ...Array.from({ length: sectors }, (_, missing) => both({ kind: 'sectors', missing })).flat(),
+    ...cutsOf(point).flatMap((count) => variants({ kind: 'bytes', count })),
+    ...Array.from({ length: sectors }, (_, missing) => variants({ kind: 'sectors', missing })).flat(),
   ];
 }
 

@@ -68,6 +68,20 @@ describe('a crash', () => {
     }
   });
 
+  it('that tears all writes in flight together leaves the state before or after the step', async () => {
+    const points = (await trace(scenario())).filter(({ inFlight }) => inFlight.length > 1);
+    expect(points.length).toBeGreaterThan(0);
+    for (const point of points) {
+      const shortestBytes = Math.min(...point.inFlight.map(({ bytes = 0 }) => bytes));
+      for (const share of [0.1, 0.5, 0.9]) {
+        const under = { kind: 'bytes', count: Math.floor(shortestBytes * share) } as const;
+        const device = point.device.fork({});
+        device.crashAt(point.operation.path, { keepsUnsynced: true, under, tearsAll: true });
+        await check(device, point, `${point.inFlight.length} writes torn after ${under.count} bytes`);
+      }
+    }
+  });
+
   it('of the process, at any operation, leaves the state before or after the step', { tags: 'variant' }, async () => {
     for (const [at, point] of (await trace(scenario())).entries()) {
       const device = point.device.fork({});

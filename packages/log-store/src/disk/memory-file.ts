@@ -30,6 +30,8 @@ export interface CrashFate {
     | { readonly kind: 'bytes'; readonly count: number }
     | { readonly kind: 'sectors'; readonly missing: number }
     | undefined;
+  /** Whether `under` applies to all writes in progress, in all files. Default: to one write. */
+  readonly tearsAll?: boolean | undefined;
 }
 
 export interface HandleOptions {
@@ -155,10 +157,11 @@ export class MemoryFile {
    * Simulates a power failure like `crash`, but with an outcome that is specified instead of
    * random.
    */
-  crashAt({ keepsUnsynced, under }: CrashFate, isHit: boolean): void {
+  crashAt({ keepsUnsynced, under, tearsAll = false }: CrashFate, isHit: boolean): void {
     const last = this.#pending.findLast(({ kind, isInProgress }) => kind === 'write' && isInProgress);
     for (const pending of this.#pending) {
-      if (isHit && pending === last && pending.kind === 'write' && under !== undefined) this.#cut(pending, under);
+      const isTorn = tearsAll ? pending.isInProgress : isHit && pending === last;
+      if (isTorn && pending.kind === 'write' && under !== undefined) this.#cut(pending, under);
       else if (!keepsUnsynced) continue;
       else if (pending.kind === 'truncate') this.#durable.truncate(pending.size);
       else this.#durable.write(pending.position, pending.bytes);

@@ -88,6 +88,8 @@ async function* asStream(chunks: readonly Uint8Array[]): AsyncGenerator<Uint8Arr
 export interface CrashPoint {
   readonly device: MemoryDisk;
   readonly operation: DiskOperation;
+  /** The writes that have started and not completed. */
+  readonly inFlight: readonly DiskOperation[];
   readonly allowed: readonly State[];
 }
 
@@ -96,10 +98,18 @@ export async function trace(steps: readonly Step[]): Promise<CrashPoint[]> {
   const points: CrashPoint[] = [];
   let allowed: readonly State[] = [EMPTY];
   const quiet = new Set(['read', 'list', 'size', 'close']);
+  const writes = new Set<DiskOperation>();
+  const record = (operation: DiskOperation): void =>
+    void points.push({ device: device.fork({}), operation, inFlight: [...writes], allowed });
   const device: MemoryDisk = new MemoryDisk({
-    fault: (operation) => {
-      if (!quiet.has(operation.kind)) points.push({ device: device.fork({}), operation, allowed });
-      return undefined;
+    schedule: (operation, run) => {
+      if (operation.kind === 'write') writes.add(operation);
+      // As on a real disk, the store first starts every operation that does not wait for this one.
+      setImmediate(() => {
+        if (!quiet.has(operation.kind)) record(operation);
+        writes.delete(operation);
+        run();
+      });
     },
   });
   const store = storeOn(device);
@@ -110,7 +120,7 @@ export async function trace(steps: readonly Step[]): Promise<CrashPoint[]> {
     await perform(store, step);
     state = allowed.at(-1) as State;
     allowed = [state];
-    points.push({ device: device.fork({}), operation: { kind: 'close', path: 'after the step' }, allowed });
+    record({ kind: 'close', path: 'after the step' });
   }
   return points;
 }
