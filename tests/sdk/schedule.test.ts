@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from 'node:async_hooks';
 import { once } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { schedule, Schedules, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk';
@@ -197,6 +198,23 @@ it('shows a run that ignores its timeout as overdue, and records it despite comm
   expect(await untilOutcome('succeeded')).toMatchObject({ isPaused: true, isRequested: false, nextAt: undefined });
   await jobs.resume('job');
   expect((await jobs.get('job')).nextAt?.toISOString()).toContain('-02-29T00:00');
+});
+
+it("takes both ends of a pause from the cluster's clock, and not from the operator's", async () => {
+  await (await start('a', vi.fn())).client.close();
+  // The server runs in this process, so the clock is wrong only within the operator's calls.
+  const [errorMs, trueMs] = [new AsyncLocalStorage<number>(), Date.now];
+  using _ = vi.spyOn(Date, 'now').mockImplementation(() => trueMs() + (errorMs.getStore() ?? 0));
+  const startMs = trueMs();
+  await errorMs.run(-3_600_000, () => jobs.pause('job'));
+  await errorMs.run(3_600_000, () => jobs.resume('job'));
+  errorMs.disable();
+  const reader = fixture.client();
+  const { children } = await reader.listChildren('/schedules/job');
+  const stored = await reader.get(children.find(({ name }) => name.startsWith('resumed-'))!.path);
+  const pause = JSON.parse(stored.text()) as { from: number; until: number };
+  const times = [startMs, pause.from, pause.until, trueMs()];
+  expect(times).toEqual(times.toSorted((a, b) => a - b));
 });
 
 it('follows the expression of a deploy, and of its rollback', async () => {
