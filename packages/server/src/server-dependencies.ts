@@ -1,5 +1,5 @@
 import { isIP, type Socket } from 'node:net';
-import { systemClock, type Clock, type LogStore, type ServerId, type StateMachine } from '@zkl/consensus';
+import { systemClock, type Clock, type LogStore, type ServerId, type StateMachine, type Zxid } from '@zkl/consensus';
 import { openDataFolder, readServerId } from '@zkl/log-store';
 import type { Result, ZnodeStateMachine } from '@zkl/state-machine';
 import type { Telemetry } from '@zkl/wire';
@@ -59,6 +59,8 @@ export interface ServerDependencies {
   readonly aroundWitness?: ((witness: WitnessUse) => WitnessUse) | undefined;
   /** Receives the dispatcher of RPCs, so that the simulator can make calls without HTTP/2. */
   readonly onCalls?: ((calls: RpcCalls) => void) | undefined;
+  /** Receives the leader's session deadlines, which the simulator compares with the holders'. */
+  readonly onDeadlines?: ((expiresInMs: (session: Zxid) => number | undefined) => void) | undefined;
   /** Receives what `/readyz` responds from, for a server without an admin port. */
   readonly onAdmin?: ((admin: AdminSource) => void) | undefined;
   /**

@@ -38,6 +38,8 @@ export interface WorldChecker extends ZooKeeperChecker {
   onRestored?(server: WorldServer, state: ZnodeStateMachine): void;
   /** The end of a session has been committed. */
   onSessionEnded?(session: SessionLifetime): void;
+  /** Called at short intervals, in a world with a focus. */
+  onSample?(): void;
   onCall?(call: CallRecord): void;
   onStep?(watch: WatchRecord, step: WatchStep): void;
   onHeld?(hold: HoldRecord): void;

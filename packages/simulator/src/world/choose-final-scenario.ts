@@ -7,6 +7,7 @@ import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
 import { rollBack } from './rollback.js';
 import type { WorldSettings } from './settings.js';
+import { contendWithSlowClient } from './slow-client.js';
 import { cutOffWatch } from './stale-watch.js';
 
 /** With storage limits below this sum, a few dozen writes purge the log. */
@@ -18,6 +19,7 @@ const PURGED_SOON_BYTES = 20_000;
  */
 export function chooseFinalScenario(settings: WorldSettings): ((scenario: ScenarioContext) => Events) | undefined {
   const { reusesEpoch, finalScenario, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } = settings;
+  if (settings.focus !== undefined) return settings.focus === 'slowClient' ? contendWithSlowClient : undefined;
   if (upgrades || settings.members !== undefined) return undefined;
   // A server that catches up from a snapshot cannot see the end of the old epoch.
   const rollback = logRetainedBytes >= 1 << 20 ? settings.rollback : undefined;

@@ -35,7 +35,7 @@ export interface WorldClientContext {
   readonly history: WorldHistory;
   /** The ids of the sessions that the simulated operator has ended by force. */
   readonly forced: ReadonlySet<number>;
-  /** Replaces the hooks of the client's channels, to imitate the SDK of an earlier release. */
+  /** Replaces the hooks of the client's channels, to imitate an earlier SDK or a proxy. */
   readonly makeHooks?: (() => ChannelHooks) | undefined;
   /** The only server that the client may use. By default the seed decides if there is one. */
   readonly pinnedTo?: number | undefined;
@@ -213,19 +213,29 @@ export class WorldClient {
 
   /** Registers a session with the checkers, which can then ask whether it has expired. */
   recordSession(session: Session): void {
-    this.context.onSession({ client: this, id: Number(session.id), isOver: () => this.isSessionOver(session) });
+    this.context.onSession({
+      client: this,
+      id: Number(session.id),
+      kind: this.isUnary ? 'unary' : 'stream',
+      remainingMs: () => this.#remainingMsOf(session),
+      isOver: () => this.isSessionOver(session),
+    });
   }
 
   /** Whether the client would find the session expired if it checked its clock now. */
   isSessionOver(session: Session): boolean {
+    return this.#remainingMsOf(session) === 0;
+  }
+
+  #remainingMsOf(session: Session): number {
     const { process } = this;
     const { machine } = this.context;
-    if (!process.isAlive) return true;
+    if (!process.isAlive) return 0;
     const before = machine.running;
     machine.running = process;
     const { remainingMs } = session;
     machine.running = before;
-    return remainingMs === 0;
+    return remainingMs / process.clockRate;
   }
 
   log(text: string): void {

@@ -24,6 +24,7 @@ import type { MemberLists } from './members/member-lists.js';
 import type { WorldMemberSettings } from './members/settings.js';
 import { WorldMembers } from './members/world-members.js';
 import { WorldNetwork } from './network.js';
+import { repeatSessionCalls } from './repeated-calls.js';
 import { WorldReleases } from './upgrades.js';
 import type { WorldServerEvents } from './server-context.js';
 import { WorldServer } from './server.js';
@@ -35,6 +36,7 @@ import { ZooKeeperClient } from './zookeeper/client.js';
 
 /** The polling interval while a simulation waits, for example until a client may start. */
 const STEP_MS = 100;
+const SAMPLE_MS = 20;
 /** How long a client may take to fetch a member list after it is notified of it. */
 const DISCOVERY_MS = 600;
 /** How long a client that only watches may take to notice a connection that died silently. */
@@ -96,6 +98,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       committed,
       forced: this.forced,
       history: this.history,
+      makeHooks: settings.focus && (() => repeatSessionCalls(machine, this.servers, settings.sessionTimeoutMs)),
       seeds: () => this.#present.map(({ id }) => id),
       serverAt: (party) => this.servers[party - 1]?.run,
       onCall: (call) => this.#onCall(call),
@@ -218,6 +221,7 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     this.#operatorErrors.start();
     this.#releases.start();
     plantInLeader(settings.plantedBugs, this.#machine, this.servers, this.committed);
+    if (settings.focus !== undefined) this.#sample();
     const slots = settings.clients + (settings.zookeeper?.clients ?? 0);
     for (let slot = 0; slot < slots; slot++) this.#startClient(slot);
     const sessionOperator =
@@ -256,6 +260,11 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
     if (settings.liveness !== undefined) return yield* this.#runLiveness(settings.liveness);
     const scenario = chooseFinalScenario(settings);
     if (scenario !== undefined) yield* this.#runFinalScenario(scenario);
+  }
+
+  #sample(): void {
+    this.each((checker) => checker.onSample?.());
+    this.#machine.after(SAMPLE_MS * UNITS_PER_MS, () => this.#sample());
   }
 
   /** Creates a virtual process for the restore of a backup, which reads the clock. */

@@ -5,6 +5,8 @@ export interface LeaseSettings {
   readonly ttlMs: number;
   readonly waitMsMax: number;
   readonly holdMsMax: number;
+  /** The share of renewals that another one follows. Default: 0.4. */
+  readonly renewRate?: number;
   /** The share of attempts whose request is lost, and also of those whose response is. */
   readonly lossRate: number;
   /** The share of attempts with a duplicate, which is up to `duplicateMsMax` earlier or later. */

@@ -9,7 +9,8 @@ import { ALL_WORLD_CHECKERS } from './checkers/all-checkers.js';
 import { PLANTED_WORLD_BUGS } from './planted-bugs.js';
 import { USUAL_BOUNDS } from './bounds.js';
 import type { CallRecord } from './records.js';
-import { drawWorldSettings, type WorldSettings } from './settings.js';
+import { drawWithFocus } from './focus.js';
+import type { WorldSettings } from './settings.js';
 import { WorldCluster } from './cluster.js';
 
 interface WorldOutcome extends Outcome {
@@ -32,7 +33,7 @@ export const WORLD_LEVEL: Level<WorldSettings, WorldCluster, WorldOutcome> = {
   hasPromises: true,
   seeds: 100,
   plantedBugs: PLANTED_WORLD_BUGS,
-  drawSettings: drawWorldSettings,
+  drawSettings: drawWithFocus,
   milderSettings,
   prepare: (settings, print) => new WorldCluster(settings, ALL_WORLD_CHECKERS, print),
   outcomeOf: ({ committed, calls, history, counts, simulatedSeconds }) => ({

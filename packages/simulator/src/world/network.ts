@@ -12,6 +12,14 @@ export interface WorldNetworkSettings {
   readonly latencySpread: number;
   /** Of the links of servers and of clients. Default: unlimited. */
   readonly bandwidths?: BandwidthSettings | undefined;
+  /** Replaces `bandwidths` with a limit on the links of clients alone. */
+  readonly clientBytesPerTick?: number;
+  /**
+   * From the time `from`, each direction of a connection has up to `unitsMax` of additional latency
+   * for a `share` of the time. It changes about once per `unitsMax`. At `stallRate` of the
+   * changes, the connection first stalls for two or three times as long. Default: no delays.
+   */
+  readonly delays?: Readonly<{ from: number; share: number; stallRate: number; unitsMax: number }>;
   /** The longest time until one end of a connection notices that the other is gone. */
   readonly noticeMax: number;
   /** The probability that the bytes of one socket write arrive in several pieces. */
@@ -40,6 +48,7 @@ export interface WireEnd {
 /** One direction of a connection. Its messages arrive in order. */
 interface Direction {
   lastArrival: number;
+  delay?: Readonly<{ units: number; until: number }>;
   readonly unsent: SendQueue;
 }
 
@@ -185,6 +194,9 @@ export class WorldNetwork {
     this.#machine = machine;
     this.#random = machine.random;
     this.bandwidths = new Bandwidths(machine.queue, settings.bandwidths);
+    const { clientBytesPerTick } = settings;
+    if (clientBytesPerTick !== undefined)
+      this.bandwidths.limit((link) => (Math.max(...link) < CLIENTS_FROM ? Infinity : clientBytesPerTick));
     this.settings = settings;
   }
 
@@ -278,12 +290,24 @@ export class WorldNetwork {
   #propagate(from: Party, to: Party, direction: Direction, arrive: () => void): void {
     const path = this.#path(from, to);
     const depart = (): void => {
-      const at = Math.max(direction.lastArrival, this.#machine.queue.now + this.latency());
+      const at = Math.max(direction.lastArrival, this.#machine.queue.now + this.latency() + this.#delayOf(direction));
       direction.lastArrival = at;
       this.#machine.after(at - this.#machine.queue.now, arrive);
     };
     if (path.isBlocked) path.held.push(depart);
     else depart();
+  }
+
+  #delayOf(direction: Direction): number {
+    const { delays } = this.settings;
+    const { now } = this.#machine.queue;
+    if (delays === undefined || now < delays.from) return 0;
+    if (direction.delay === undefined || now >= direction.delay.until) {
+      const units = this.#random.chance(delays.share) ? this.#random.below(delays.unitsMax) : 0;
+      direction.delay = { units, until: now + this.#random.below(2 * delays.unitsMax) };
+      if (this.#random.chance(delays.stallRate)) return delays.unitsMax * (2 + this.#random.below(2));
+    }
+    return direction.delay.units;
   }
 
   #path(from: Party, to: Party): Path {

@@ -3,7 +3,7 @@ import { PLANTED_LIVENESS_BUGS } from '../shared/liveness/planted-bugs.js';
 import type { PlantedBug } from '../shared/planted-bug.js';
 import { USUAL_BOUNDS } from './bounds.js';
 import { FIRST_RELEASE } from './releases.js';
-import { WORLD_WEIGHTS_MAX, type WorldFaultWeights, type WorldSettings } from './settings.js';
+import { only, type WorldSettings } from './settings.js';
 import type { ZooKeeperSettings } from './zookeeper/settings.js';
 
 /** A deliberate bug in sessions, watches, retries, transactions or recipes. */
@@ -44,15 +44,6 @@ function zookeeperBug(
   const zookeeper = { ...ZOOKEEPER_WORKLOAD, ...workload };
   const world = { servers: 3, clients: 1, thinkMs: 300, watches: 0, safetyMs: 2_000, zookeeper, ...override };
   return { ...bug(name, 20, by, world, from), zookeeper: true };
-}
-
-/** Fault weights that enable only these kinds of faults. */
-function only(...kinds: (keyof WorldFaultWeights)[]): WorldFaultWeights {
-  const weights = Object.keys(WORLD_WEIGHTS_MAX).map((kind) => [
-    kind,
-    kinds.includes(kind as keyof WorldFaultWeights) ? 1 : 0,
-  ]);
-  return Object.fromEntries(weights) as WorldFaultWeights;
 }
 
 /** Settings that keep a simulation short. */

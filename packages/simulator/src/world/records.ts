@@ -95,6 +95,10 @@ export interface WorkerRecord {
 export interface SessionRecord {
   readonly client: RecordedClient;
   readonly id: number;
+  /** How the client extends the session. */
+  readonly kind: 'stream' | 'unary' | 'lease' | 'zookeeper';
+  /** For how much true time the client relies on the session without another confirmation. */
+  readonly remainingMs: () => number;
   /** Whether the client would find the session expired if it checked now. */
   readonly isOver: () => boolean;
 }

@@ -1,3 +1,4 @@
+import type { Zxid } from '@zkl/consensus';
 import type { RpcCalls, ServerOptions, ZklServer } from '@zkl/server/testing';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { VirtualProcess } from '@zkl/testing/virtual-time';
@@ -12,6 +13,7 @@ export class ServerProcess implements CallServer {
   rpcCalls: RpcCalls | undefined;
   server: ZklServer | undefined;
   admin: { whyNotReady(): string | undefined } | undefined;
+  expiresInMs: ((session: Zxid) => number | undefined) | undefined;
   state: ZnodeStateMachine | undefined;
   witness: { readonly isWitness: boolean | undefined } | undefined;
   /** Whether the server's id has been in a committed member list while this process ran. */
@@ -26,6 +28,12 @@ export class ServerProcess implements CallServer {
     this.number = number;
     this.bufferedBytesMax = streamBytesMax;
     this.knowsClusterUuid = release !== FIRST_RELEASE;
+  }
+
+  /** The true time until this server may expire a session. Undefined unless it leads and has it. */
+  remainingMsOf(sessionId: number): number | undefined {
+    const ownMs = this.expiresInMs?.({ epoch: Math.floor(sessionId / 2 ** 32), counter: sessionId % 2 ** 32 });
+    return ownMs === undefined ? undefined : ownMs / this.process.clockRate;
   }
 }
 

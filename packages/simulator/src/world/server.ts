@@ -273,6 +273,7 @@ export class WorldServer {
       ...(settings.levels ? {} : { levelMax: 0 }),
       onCalls: (rpcCalls) => (run.rpcCalls = plantInEndpoint(settings.plantedBugs, rpcCalls)),
       onAdmin: (admin) => (run.admin = admin),
+      onDeadlines: (expiresInMs) => (run.expiresInMs = expiresInMs),
       aroundWitness: (witness) => (run.witness = plantInWitness(settings.plantedBugs, witness)),
       aroundState: (machine, state) => this.#observe(run, machine, (run.state = state)),
       ...networkOf({ id: this.id, process: run.process, network, bounds: settings.bounds }, () => {

@@ -89,12 +89,16 @@ export interface RollbackSettings {
   readonly idleMs: number;
 }
 
+/** The property on which a world concentrates. See `focus.ts`. */
+export type WorldFocus = 'deadlines' | 'slowClient';
+
 /**
  * All settings of a simulation of whole servers and clients. Times are in units of virtual time,
  * unless a name ends in `Ms`.
  */
 export interface WorldSettings {
   readonly seed: number;
+  readonly focus?: WorldFocus;
   /** The number of initial members. */
   readonly servers: number;
   /** The settings for membership changes. Undefined if the members never change. */
@@ -391,7 +395,7 @@ function drawWorldLiveness(seed: number, bounds: WorldBounds, options: DrawWorld
   };
 }
 
-export const WORLD_WEIGHTS_MAX: WorldFaultWeights = {
+const WORLD_WEIGHTS_MAX: WorldFaultWeights = {
   kill: 3,
   powerLoss: 2,
   powerLossAll: 1,
@@ -417,6 +421,15 @@ export const WORLD_WEIGHTS_MAX: WorldFaultWeights = {
   clientOneWay: 3,
   expire: 2,
 };
+
+/** Fault weights that enable only these kinds of faults. */
+export function only(...kinds: (keyof WorldFaultWeights)[]): WorldFaultWeights {
+  const weights = Object.keys(WORLD_WEIGHTS_MAX).map((kind) => [
+    kind,
+    kinds.includes(kind as keyof WorldFaultWeights) ? 1 : 0,
+  ]);
+  return Object.fromEntries(weights) as WorldFaultWeights;
+}
 
 /** Draws the fault weights. Half of the simulations concentrate on one to three kinds of faults. */
 function drawFaults(random: Random): WorldFaultWeights {

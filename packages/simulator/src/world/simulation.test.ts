@@ -1,5 +1,8 @@
+import { expect, inject, it } from 'vitest';
+import { describeAgain } from '../shared/report.js';
 import { testLevel } from '../testing/test-level.js';
-import { WORLD_LEVEL } from './level.js';
+import { seedsOf } from './focus.js';
+import { runWorldSeed, WORLD_LEVEL } from './level.js';
 
 testLevel(WORLD_LEVEL, {
   twice: [14, 22],
@@ -8,4 +11,26 @@ testLevel(WORLD_LEVEL, {
   reached: ['write done', 'linearizable done', 'local done', 'watch events', 'held'],
   committedMin: 20,
   operationsMin: 20,
+});
+
+/** Expects the seeds to pass, and returns the kinds of events that they have reached. */
+async function pass(seeds: readonly number[]): Promise<string[]> {
+  const reached: string[] = [];
+  for (const seed of seeds) {
+    const { failure, counts } = await runWorldSeed(seed);
+    expect(failure, describeAgain('world', seed)).toBeUndefined();
+    reached.push(...counts.keys());
+  }
+  return reached;
+}
+
+it("a holder's deadline is never later than the leader's, if messages are late, lost or repeated", async () => {
+  const reached = await pass(seedsOf('deadlines', inject('isShortRun') ? 3 : 6));
+  for (const kind of ['stream', 'unary', 'lease', 'zookeeper']) expect(reached).toContain(`deadline compared: ${kind}`);
+  expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
+});
+
+it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
+  const reached = await pass(seedsOf('slowClient', 3));
+  for (const role of ['waits', 'releases', 'dies']) expect(reached).toContain(`slow client ${role}`);
 });

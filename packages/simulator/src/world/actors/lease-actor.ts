@@ -9,6 +9,7 @@ import { LOCK } from './session-actor.js';
 
 const { acquire, renew, release } = LockService.method;
 const ATTEMPTS_MAX = 6;
+const RENEW_RATE = 0.4;
 
 interface Answer<T> {
   readonly reply: T;
@@ -19,12 +20,12 @@ interface Answer<T> {
  * Uses `LockService` without the SDK, as a program in another language does, and contends with the
  * SDK's locks. Each attempt goes to a random server, and may be lost or duplicated.
  */
-export async function leaseActor(client: WorldClient, settings: LeaseSettings): Promise<void> {
+export async function leaseActor(client: WorldClient, settings: LeaseSettings, path: string = LOCK): Promise<void> {
   const { random, stopping } = client;
   const calls = new UnreliableCalls(client, settings);
   while (!stopping.signal.aborted) {
     const request = {
-      path: LOCK,
+      path,
       id: client.newValue().padEnd(22, '.'),
       ttlMs: settings.ttlMs,
       waitMs: random.chance(0.3) ? 0 : random.between(1, settings.waitMsMax),
@@ -32,7 +33,7 @@ export async function leaseActor(client: WorldClient, settings: LeaseSettings): 
     };
     let answer = await calls.repeat(acquire, request);
     while (answer?.reply.acquired === false && random.chance(0.7)) answer = await calls.repeat(acquire, request);
-    if (answer?.reply.acquired === true) await hold(client, settings, calls, answer);
+    if (answer?.reply.acquired === true) await hold(client, settings, calls, path, answer);
     else if (answer?.reply.lease) await calls.repeat(release, { lease: answer.reply.lease });
     await client.sleep(random.between(1, settings.holdMsMax));
   }
@@ -43,19 +44,21 @@ async function hold(
   client: WorldClient,
   settings: LeaseSettings,
   calls: UnreliableCalls,
+  path: string,
   { reply, sentAtMs }: Answer<AcquireResponse>,
 ): Promise<void> {
-  const { context, random } = client;
+  const { context, random, process } = client;
   const { lease } = reply;
   const token = Number(reply.token);
   let endMs = sentAtMs + reply.validMs;
-  const isOver = (): boolean => !client.process.isAlive || client.process.sinceBootMs() >= endMs;
+  const remainingMs = (): number => (process.isAlive ? (endMs - process.sinceBootMs()) / process.clockRate : 0);
+  const isOver = (): boolean => remainingMs() <= 0;
   const entry = context.committed.changes.findLast(({ czxid, owner }) => czxid === token && owner > 0)!;
   const sessionId = entry.owner;
   client.log(`holds a lease with token 0x${token.toString(16)} for ${reply.validMs} ms`);
   context.count('lease held');
-  context.onSession({ client, id: sessionId, isOver });
-  context.onHeld({ client, path: LOCK, token, sessionId, isOver });
+  context.onSession({ client, id: sessionId, kind: 'lease', remainingMs, isOver });
+  context.onHeld({ client, path, token, sessionId, isOver });
   do {
     await client.sleep(random.below(settings.holdMsMax));
     const wasLost = context.committed.changes.some(
@@ -65,7 +68,7 @@ async function hold(
     if (renewed === undefined) break;
     if (wasLost) context.violate('one-holder', `${client.name} has renewed a lease whose entry was deleted before`);
     endMs = renewed.sentAtMs + renewed.reply.validMs;
-  } while (random.chance(0.4));
+  } while (random.chance(client.stopping.signal.aborted ? RENEW_RATE : (settings.renewRate ?? RENEW_RATE)));
   // Some holders rely on the lease to its very end, and never release it.
   if (random.chance(0.1)) return client.sleep(settings.ttlMs);
   endMs = -Infinity;

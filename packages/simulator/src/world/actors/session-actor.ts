@@ -17,7 +17,7 @@ const CALLS_MAX = 30;
 export async function sessionActor(client: WorldClient): Promise<void> {
   const { settings } = client.context;
   for (let opened = 0; opened < SESSIONS_MAX && !client.stopping.signal.aborted; opened++) {
-    const session = await open(client);
+    const session = await openSession(client, settings.sessionTimeoutMs);
     if (session === undefined) continue;
     await useSession(client, session);
     await session.close();
@@ -26,9 +26,10 @@ export async function sessionActor(client: WorldClient): Promise<void> {
   }
 }
 
-async function open(client: WorldClient): Promise<Session | undefined> {
+/** Resolves with undefined, after a pause, if the cluster opens no session. */
+export async function openSession(client: WorldClient, timeoutMs: number): Promise<Session | undefined> {
   try {
-    const session = await client.client.session({ timeoutMs: client.context.settings.sessionTimeoutMs });
+    const session = await client.client.session({ timeoutMs });
     client.recordSession(session);
     client.log(`has session 0x${session.id.toString(16)}`);
     return session;

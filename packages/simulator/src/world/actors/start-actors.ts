@@ -1,5 +1,6 @@
 import type { WorldClient } from '../client.js';
 import { makeCall } from './call.js';
+import { holderActor } from './holder-actor.js';
 import { leaseActor } from './lease-actor.js';
 import { mirrorActor } from './mirror-actor.js';
 import { parentsActor } from './parents-actor.js';
@@ -13,6 +14,7 @@ import { callsActor, prepare, sequentialPlan } from './calls-actor.js';
 export function startActors(client: WorldClient): void {
   const { settings } = client.context;
   client.act('begin', async () => {
+    if (settings.focus === 'deadlines') return startHolders(client);
     await prepare(client);
     for (let n = 1; n <= settings.actors; n++)
       client.act(`calls ${n}`, () => callsActor(client, client.client, 'client'));
@@ -34,6 +36,22 @@ export function startActors(client: WorldClient): void {
       client.background(`watch ${n}`, () => watchActor(client, calls, stream));
     }
   });
+}
+
+/** Few of the renewals are at a critical step when a connection stalls, so there must be many. */
+const OWN_LEASES = 5;
+
+/** Sessions, leases that are renewed all the time, and one that first waits for its lock. */
+function startHolders(client: WorldClient): Promise<void> {
+  const { leases, sessionTimeoutMs } = client.context.settings;
+  for (const timeoutMs of [sessionTimeoutMs, Math.floor(sessionTimeoutMs / 2)])
+    client.act(`holder for ${timeoutMs} ms`, () => holderActor(client, timeoutMs));
+  if (leases !== undefined) {
+    for (let n = 1; n <= OWN_LEASES; n++)
+      client.act(`lease ${n}`, () => leaseActor(client, leases, `/locks/${client.name}-${n}`));
+    client.act('contended lease', () => leaseActor(client, { ...leases, renewRate: 0 }));
+  }
+  return prepare(client);
 }
 
 /** Checks liveness: after all faults have ended, every client must be able to write. */

@@ -8,6 +8,7 @@ import { equalReplicas } from './equal-replicas.js';
 import { eventsComeFirst } from './events-come-first.js';
 import { exactlyOnce } from './exactly-once.js';
 import { historyHolds } from './history-holds.js';
+import { holderDeadline } from './holder-deadline.js';
 import { memberChanges } from './member-changes.js';
 import { mirrorIsState } from './mirror-is-state.js';
 import { oneHolder } from './one-holder.js';
@@ -35,6 +36,7 @@ export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   eventsComeFirst,
   ephemeralsLiveWithSessions,
   clientKnowsFirst,
+  holderDeadline,
   sessionsEndInTime,
   oneHolder,
   partitionsAreShared,

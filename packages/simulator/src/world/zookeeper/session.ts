@@ -75,16 +75,20 @@ export class ZooKeeperSession {
     return this.#established !== undefined && !this.#isClosing && isAlive && !this.#mayHaveTimedOut;
   }
 
+  get #mayHaveTimedOut(): boolean {
+    return this.#remainingMs <= 0;
+  }
+
   /**
    * The Java client trusts its session for two thirds of the timeout after any input. No server can
    * make up for input that is delayed on its way, or for clock drift, so the time counts from the
    * server's write, and excludes the drift.
    */
-  get #mayHaveTimedOut(): boolean {
+  get #remainingMs(): number {
     const { context, settings } = this.#client;
     const { skew } = context.settings;
     const trustedMs = settings.sessionTimeoutMs * (1 / (1 + skew) - 1 / (3 * (1 - skew)));
-    return context.machine.queue.now >= this.#inputSentAt + trustedMs * UNITS_PER_MS;
+    return (this.#inputSentAt + trustedMs * UNITS_PER_MS - context.machine.queue.now) / UNITS_PER_MS;
   }
 
   /** Waits for a connection. Resolves to false if the session has ended. */
@@ -162,6 +166,8 @@ export class ZooKeeperSession {
     const session = (this.record ??= {
       client,
       id: keyOf(response.session),
+      kind: 'zookeeper',
+      remainingMs: () => (this.isTrusted ? this.#remainingMs : 0),
       isOver: () => !this.isTrusted,
       mayHaveTimedOut: () => this.#mayHaveTimedOut,
       isDenied: (path) => isDenied(client.user, path),
