@@ -1,9 +1,25 @@
+import type { Query, Reply } from '@zkl/wire';
+import type { ReadCallOptions } from '../base/api/call-options.js';
 import { backgroundTimeout } from '../base/process-hold.js';
 import { onAbort } from '../base/signals/on-abort.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { toBigint } from '../base/zxid.js';
-import type { Caller } from './caller.js';
 import { toExistsResult } from './codec/results.js';
+import type { Origin } from './shared/operation.js';
+import type { SeenZxid } from './stream/seen-zxid.js';
+
+/** The part of the class `Caller` that is used here. Importing it would make a cycle. */
+interface Caller {
+  readonly pipeline: { readonly isOpen: boolean; readonly hasWatches: boolean };
+  readonly clusterAccess: { readonly seen: SeenZxid };
+  rooted(path: string): string;
+  read<T>(
+    query: Query,
+    path: string | undefined,
+    toResult: (reply: Reply, origin: Origin) => T,
+    options: ReadCallOptions,
+  ): Promise<T>;
+}
 
 interface Session {
   readonly state: string;
@@ -25,8 +41,8 @@ export class ClientStreams {
   }
 
   /**
-   * Reads which paths do not exist during the handshake of the session's stream, which saves a round
-   * trip. Returns undefined if the session has to read them itself.
+   * Reads which paths do not exist during the handshake of the session's stream, which saves a
+   * round trip. Returns undefined if the session has to read them itself.
    */
   async findMissing(paths: readonly string[]): Promise<string[] | undefined> {
     const opener = this.#opener;
@@ -39,9 +55,9 @@ export class ClientStreams {
   }
 
   /**
-   * Waits until the client's watches show what the previous holder of a lock wrote. They use another
-   * connection than the session, so the grant can overtake their events. Other clients wait for the
-   * lock meanwhile, which is why this ends after a quarter of the session timeout.
+   * Waits until the client's watches show what the previous holder of a lock wrote. They use
+   * another connection than the session, so the grant can overtake their events. Other clients wait
+   * for the lock meanwhile, which is why this ends after a quarter of the session timeout.
    */
   async untilWatchesCatchUp(signal: AbortSignal | undefined): Promise<void> {
     const { pipeline, clusterAccess } = this.#client;

@@ -74,8 +74,8 @@ export interface ChannelStream {
    */
   send(message: Uint8Array): boolean;
   /**
-   * Lets the messages sent so far leave before the server's greeting, which saves a round trip. They
-   * must have no effect and no secret: any program may receive them, and they count as not sent.
+   * Lets the messages sent so far leave before the server's greeting, which saves a round trip.
+   * They must have no effect and no secret: any program may receive them, and they count as unsent.
    */
   sendEarly?: (() => void) | undefined;
   /**
