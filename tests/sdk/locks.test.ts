@@ -127,6 +127,25 @@ describe("manual deletion of a recipe's znodes", () => {
     expect((await client.get('/own/me')).text()).toBe('two');
   });
 
+  it.each(['persistent', 'ephemeral'] as const)(
+    "PersistentEphemeral waits for another client's %s znode, and does not replace it",
+    async (mode) => {
+      const path = `/occupied-${mode}`;
+      await a.create(path, 'theirs', { mode });
+      const { stat } = await client.get(path);
+      await using waiting = new PersistentEphemeral(client, path, 'mine');
+      // These take the same steps later, so `waiting` has had its turn when they are ready.
+      for (const name of ['first', 'second']) {
+        await using later = new PersistentEphemeral(client, `${path}-${name}`, '');
+        await later.ready;
+      }
+      expect((await client.get(path)).stat).toEqual(stat);
+      await a.delete(path);
+      await waiting.ready;
+      expect((await client.get(path)).text()).toBe('mine');
+    },
+  );
+
   it('runOnce does not record a job as done if its lock was deleted while it ran', async () => {
     const lost = runOnce(a, 'taken', 1, () => client.deleteRecursive('/run-once/taken'));
     await expect(lost).rejects.toThrow();

@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
 import { acquireLockSocket } from './lock-socket.js';
 import { lockFolder } from './directory-lock.js';
 
@@ -107,6 +107,17 @@ describe('the lock on a data directory', () => {
       expect(await readdir(directory)).toEqual([]);
     },
   );
+
+  it('on macOS, where an older release binds no socket, is held by its lock file', { tags: 'posix' }, async () => {
+    const lock = await lockFolder(directory);
+    const named = JSON.parse(await readFile(join(directory, 'lock'), 'utf8')) as object;
+    await lock.release();
+    await writeFile(join(directory, 'lock'), JSON.stringify({ ...named, host: undefined }));
+    const { platform } = process;
+    onTestFinished(() => void Object.defineProperty(process, 'platform', { value: platform }));
+    Object.defineProperty(process, 'platform', { value: 'darwin' });
+    await expect(lockFolder(directory)).rejects.toMatchObject({ code: 'FOLDER_IN_USE' });
+  });
 
   // An older release names no host, and only /proc shows that its PID was reused.
   it('ignores the stale lock file of an older release whose PID is in use again', { tags: 'linux' }, async () => {

@@ -177,3 +177,18 @@ it('a transaction that is truncated at any byte fails with MARSHALLING_ERROR', (
   }
   expect(isThere(feeder, '/a')).toBe(false);
 });
+
+it.each([
+  ['check', check],
+  ['set', set],
+  ['delete', remove],
+])('a %s with an older or newer version undoes its transaction', (_, step) => {
+  const commits = (expectedVersion: number): boolean => {
+    const feeder = new Feeder();
+    feeder.create('/guard');
+    feeder.set('/guard', 'version 1');
+    feeder.transact({ then: [create('/written'), step('/guard', expectedVersion)] });
+    return isThere(feeder, '/written');
+  };
+  expect([-1, 0, 1, 2].filter(commits)).toEqual([-1, 1]);
+});

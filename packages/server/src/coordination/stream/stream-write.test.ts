@@ -1,5 +1,7 @@
 import { asCaller, ResultEncoder, type Result } from '@zkl/wire';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
+import { OperationReplier, type ReplierStream } from './operation-replier.js';
+import type { SessionStreamDependencies } from './stream-dependencies.js';
 import { StreamWrite } from './stream-write.js';
 import { testOwners } from '../../testing/test-owners.js';
 
@@ -19,4 +21,14 @@ it('knows when an id went to another caller between two attempts of a write', ()
   expect(verdictOf(new ResultEncoder().encode(forgotten), true)).toBe(true);
   expect(verdictOf(forgotten, false)).toBe(false);
   expect(verdictOf({ ...forgotten, code: 'NO_NODE' }, true)).toBe(false);
+});
+
+it('a write that has lost its id closes the stream, because a reply would call it rejected', () => {
+  const onCallerChanged = vi.fn<() => void>();
+  const replier = new OperationReplier(
+    {} as SessionStreamDependencies,
+    { onCallerChanged } as unknown as ReplierStream,
+  );
+  expect(replier.tryReply({ kind: 'write', state: 'done', hasLostWriteId: true } as StreamWrite)).toBe(false);
+  expect(onCallerChanged).toHaveBeenCalledOnce();
 });

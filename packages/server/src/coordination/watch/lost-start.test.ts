@@ -18,3 +18,14 @@ it('resets a watch from a zxid that the log has skipped, or skips later', async 
   expect([waiting.log, late.log]).toEqual([['reset historyGone 1: /a'], ['reset historyGone 1: /a']]);
   expect(intact.log).toEqual(['1 set /a']);
 });
+
+it('fails a watch that is catching up when its zxid turns out to be lost', () => {
+  const tree = new TestTree();
+  const sink = new RecordingSink();
+  tree.create('/a');
+  const watcher = tree.watch(sink, 'node', '/a', { from: { epoch: 1, counter: 5 } });
+  watcher.state = 'behind';
+  tree.nextEpoch();
+  tree.set('/a', 'x');
+  expect([sink.log, watcher.state]).toEqual([['failed NOT_SYNCED'], 'ended']);
+});

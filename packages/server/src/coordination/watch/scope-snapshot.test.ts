@@ -23,3 +23,24 @@ it('lists a parent before its child if both are recreated, the child with the sa
   snapshot.gather(Number.POSITIVE_INFINITY);
   expect(snapshot.entries.map(({ path }) => path)).toEqual(['/a', '/a/b']);
 });
+
+// A watch is authorized for its scope, so an entry from outside would bypass the policy.
+it.each(['node', 'children', 'subtree'] as const)(
+  'a snapshot of the scope %s that writes interrupt equals one that is taken after them',
+  (scope) => {
+    const tree = new TestTree();
+    for (const path of ['/a', '/a/set', '/a/gone', '/secret']) tree.create(path);
+    const spec = { scope, path: '/a', types: ALL_TYPES, withData: true, withStat: true, withPrevious: false };
+    const begin = (): ScopeSnapshot => new ScopeSnapshot(spec, tree.history, tree.state, 1 << 20);
+    const finish = (snapshot: ScopeSnapshot): Map<string, unknown> => {
+      snapshot.gather(Number.POSITIVE_INFINITY);
+      return new Map(snapshot.entries.map((entry) => [entry.path, entry]));
+    };
+    const interrupted = begin();
+    if (scope !== 'node') interrupted.gather(Number.NEGATIVE_INFINITY);
+    for (const path of ['/ab', '/a/new', '/a/new/deep', '/secret/new']) tree.create(path);
+    for (const path of ['/', '/a', '/a/set', '/secret']) tree.set(path, 'changed');
+    tree.delete('/a/gone');
+    expect(finish(interrupted)).toEqual(finish(begin()));
+  },
+);

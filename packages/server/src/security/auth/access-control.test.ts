@@ -136,6 +136,7 @@ it('skips private, shared, weak, broken and unsuitable keys', () => {
     [{ ...good, alg: 'ES256' }, '"alg"'],
     [{ ...good, use: 'x509-svid' }, '"use"'],
     [{ ...good, key_ops: ['encrypt'] }, '"key_ops"'],
+    [{ ...good, key_ops: 'never-verify' }, '"key_ops"'],
   ] as const) {
     const { keys, warning } = parse(key, good);
     expect(keys).toEqual(parse(good).keys);
