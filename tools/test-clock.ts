@@ -7,12 +7,10 @@
  * or waiting for a CPU does not count. It replaces the global timers, `Date` and `performance`, but
  * not `node:timers/promises`.
  */
-import { isMainThread } from 'node:worker_threads';
 import { afterAll, beforeAll, vi } from 'vitest';
 
-// Tests name files by their paths from the root, wherever vitest was started. Stryker runs them in
-// threads, which cannot change the directory.
-if (isMainThread) process.chdir(`${import.meta.dirname}/..`);
+// Tests name files by their paths from the root, wherever vitest was started.
+process.chdir(`${import.meta.dirname}/..`);
 // Nx sets this, and the programs under test would inherit it.
 delete process.env['FORCE_COLOR'];
 

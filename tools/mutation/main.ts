@@ -1,77 +1,115 @@
 /**
- * `npx nx mutate tools GROUP...` runs Stryker on groups of `groups.ts`, and lists the mutants that
- * no test noticed. See docs/internals/testing.md.
+ * `npx nx mutate tools` tries a seeded sample of small changes to the sources, and lists those that
+ * no test notices. See docs/internals/testing.md.
  */
-import { existsSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
-import { spawnSync } from 'node:child_process';
-import { join, posix } from 'node:path';
-import { parseArgs } from 'node:util';
-import { installOnDemand } from '../install-on-demand.js';
-import { GROUPS, type Group } from './groups.js';
-import { printSummary, readReport, survivorRanges } from './report.js';
+import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
+import { dirname } from 'node:path';
+import { Command, InvalidArgumentError } from 'commander';
+import { findMutants, hashOf, instrument, shuffle } from './mutants.js';
+import { printResult, printSummary, type Result } from './report.js';
+import { DEFAULT_PATHS, findSources, findTests } from './scope.js';
+import { TestWorker, type PassedTest } from './test-worker.js';
+import { chooseTests, tryMutant, type Candidate, type Verdict } from './trial.js';
 
-const STRYKER = join(import.meta.dirname, 'stryker');
-const REPORTS = 'reports/mutation';
+/** Samples among the first this many mutants of a seed share one measurement of coverage. */
+const INSTRUMENTED_MIN = 500;
+const COVERAGE_TIMEOUT_MS = 20_000;
 
-/** What remains are conditions, comparisons, logical and arithmetic operators, and blocks. */
-const EXCLUDED_MUTATIONS = [
-  'ArrayDeclaration',
-  'ArrowFunction',
-  'BooleanLiteral',
-  'MethodExpression',
-  'ObjectLiteral',
-  'OptionalChaining',
-  'Regex',
-  'StringLiteral',
-];
-
-function runStryker(name: string, group: Group, onlySurvivors: boolean): void {
-  const toPath = (file: string): string => posix.join(group.directory, file);
-  const files = [...group.sources, ...group.tests].map((file) => toPath(file).replace(/:.*/, ''));
-  const missing = files.find((file) => !existsSync(file));
-  if (missing !== undefined) throw new Error(`${missing} does not exist: correct the group ${name}.`);
-
-  const report = `${REPORTS}/${name}.json`;
-  if (!onlySurvivors) rmSync(report, { force: true });
-  const options = {
-    mutate: onlySurvivors ? survivorRanges(readReport(report)) : group.sources.map(toPath),
-    mutator: { excludedMutations: EXCLUDED_MUTATIONS },
-    ignoreStatic: true,
-    // The sandbox holds only the group. `vitest.config.ts` takes the rest from the repository.
-    ignorePatterns: ['**', ...files.map((file) => `!/${file}`)],
-    symlinkNodeModules: false,
-    disableTypeChecks: false,
-    tempDirName: `.temp/mutation-${name}`,
-    cleanTempDir: 'always',
-    testRunner: 'vitest',
-    vitest: { configFile: join(import.meta.dirname, 'vitest.config.ts'), related: false },
-    concurrency: 1,
-    // A timeout counts as a detected mutant, so a busy machine must not cause one.
-    timeoutMS: 15_000,
-    // The report keeps the results of the mutants that this run leaves out.
-    incremental: true,
-    incrementalFile: report,
-    force: true,
-    reporters: ['progress-append-only'],
-  };
-  if (options.mutate.length > 0) {
-    const config = `${REPORTS}/${name}.config.json`;
-    writeFileSync(config, JSON.stringify(options));
-    const program = join(STRYKER, 'node_modules/@stryker-mutator/core/bin/stryker.js');
-    const { status } = spawnSync(process.execPath, [program, 'run', config], { stdio: 'inherit' });
-    if (status !== 0) process.exit(1);
-  }
-  printSummary(readReport(report));
+function wholeNumber(text: string): number {
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
+  return Number(text);
 }
 
-const { values, positionals: names } = parseArgs({
-  allowPositionals: true,
-  options: { survivors: { type: 'boolean', default: false } },
+const command = new Command('npx nx mutate tools --')
+  .argument('[paths...]', 'source files or directories, from the root', DEFAULT_PATHS)
+  .option('--seed <number>', 'decides the order of the mutants', wholeNumber, 1)
+  .option('--count <number>', 'how many mutants to try', wholeNumber, 300)
+  .option('--from <number>', 'the first mutant to try', wholeNumber, 0)
+  .option('--budget <ms>', 'test time for each mutant', wholeNumber, 2_000)
+  .option('--only <numbers>', 'of the sample, try only these, such as 3,17', (text) => text.split(',').map(wholeNumber))
+  .option('--tests <paths...>', 'run these test files or directories, whatever their tier')
+  .parse();
+const [paths] = command.processedArgs as [string[]];
+const options = command.opts<{
+  seed: number;
+  count: number;
+  from: number;
+  budget: number;
+  only?: number[];
+  tests?: string[];
+}>();
+const unknown = paths.find((path) => findSources([path]).length === 0);
+if (unknown !== undefined) command.error(`${unknown} has no source files. Give a path such as packages/wire/src.`);
+const testFiles = findTests(paths, options.tests);
+if (testFiles.length === 0) command.error('--tests names no test file that can run in a shared process.');
+
+const sources = new Map(findSources(paths).map((path) => [path, readFileSync(path, 'utf8')]));
+const all = [...sources].flatMap(([path, source]) => findMutants(path, source));
+const end = options.from + options.count;
+const drawn = shuffle(all, options.seed).slice(0, Math.max(end, INSTRUMENTED_MIN));
+const numbered = all.map((mutant) => [mutant, drawn.indexOf(mutant)] as const).filter(([, id]) => id >= 0);
+const directory = `reports/mutation/${hashOf([[...sources], drawn]).slice(0, 12)}`;
+console.log(`${sources.size} files have ${all.length} mutants. The results are kept in ${directory}.`);
+
+function load(name: string): unknown {
+  const path = `${directory}/${name}.json`;
+  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
+}
+
+function save(name: string, value: unknown): void {
+  const path = `${directory}/${name}.json`;
+  mkdirSync(dirname(path), { recursive: true });
+  writeFileSync(`${path}.new`, JSON.stringify(value));
+  renameSync(`${path}.new`, path);
+}
+
+const worker = await TestWorker.create((pathname) => {
+  const own = numbered.filter(([{ path }]) => pathname.endsWith(`/${path}`));
+  return own[0] && instrument(sources.get(own[0][0].path)!, own);
 });
-if (names.length === 0 || names.some((name) => !Object.hasOwn(GROUPS, name))) {
-  console.error(`Usage: npx nx mutate tools GROUP... [--survivors]\nGroups: ${Object.keys(GROUPS).join(', ')}`);
-  process.exit(2);
+
+/** Runs a file without a mutant, to learn which mutants each of its tests reaches. */
+async function measure(file: string): Promise<Candidate[]> {
+  const version = hashOf([file, readFileSync(file, 'utf8')]).slice(0, 12);
+  let tests = load(`coverage/${version}`) as PassedTest[] | undefined;
+  if (tests === undefined) {
+    const { passed, failure } = await worker.run({ file }, COVERAGE_TIMEOUT_MS);
+    console.log(`${file}: ${passed.length} tests`);
+    if (failure !== undefined) {
+      console.log(`  Left out, because it fails without a mutant: ${failure.test ?? 'the file'}`);
+      await worker.reset();
+    }
+    tests = passed;
+    if (failure === undefined || tests.length > 0) save(`coverage/${version}`, tests);
+  }
+  return tests.map((test, index) => ({ ...test, file, key: `${version}:${index}` }));
 }
-installOnDemand('Stryker', STRYKER);
-mkdirSync(REPORTS, { recursive: true });
-for (const name of names) runStryker(name, GROUPS[name]!, values.survivors);
+
+/** Continues the trial of a mutant with the tests that no earlier run has tried. */
+async function judge(id: number, tests: readonly Candidate[]): Promise<Result> {
+  const mutant = drawn[id]!;
+  const reaching = tests.filter(({ mutants }) => mutants.includes(id));
+  let verdict = (load(`mutants/${id}`) ?? { tried: [] }) as Verdict;
+  const isUntried = ({ key }: Candidate): boolean => !verdict.tried.includes(key);
+  if (verdict.killedBy === undefined) {
+    const files = chooseTests(mutant.path, reaching, options.budget).map((file) => file.filter(isUntried));
+    const next = await tryMutant(worker, id, files);
+    verdict = { ...next, tried: [...verdict.tried, ...next.tried] };
+    save(`mutants/${id}`, verdict);
+  }
+  return { ...verdict, id, mutant, reaching: reaching.length, untried: reaching.filter(isUntried).length };
+}
+
+const tests: Candidate[] = [];
+for (const file of testFiles) tests.push(...(await measure(file)));
+const results: Result[] = [];
+for (let id = options.from; id < Math.min(end, drawn.length); id++) {
+  if (options.only?.includes(id) === false) continue;
+  const result = await judge(id, tests);
+  printResult(result);
+  results.push(result);
+}
+printSummary(paths, results);
+await worker.reset();
+// Vitest takes each killed process for a failure, and sets the exit code.
+process.exit(0);

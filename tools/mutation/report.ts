@@ -1,56 +1,37 @@
-/** Reads the JSON report of a Stryker run. */
-import { existsSync, readFileSync } from 'node:fs';
+/** Prints the results of a run. */
+import type { Mutant } from './mutants.js';
+import type { Verdict } from './trial.js';
 
-/** Lines and columns count from 1. */
-interface Position {
-  readonly line: number;
-  readonly column: number;
+export interface Result extends Verdict {
+  readonly id: number;
+  readonly mutant: Mutant;
+  /** How many tests reach the mutant, and how many of those did not fit into the budget. */
+  readonly reaching: number;
+  readonly untried: number;
 }
 
-interface Mutant {
-  readonly status: string;
-  readonly replacement: string;
-  readonly location: { readonly start: Position; readonly end: Position };
+function statusOf({ killedBy, reaching, untried }: Result): string {
+  if (killedBy !== undefined) return `${killedBy.isTimeout ? 'hangs' : 'fails'} ${killedBy.file}`;
+  return reaching === 0 ? 'NOT REACHED' : `SURVIVED ${reaching - untried} of ${reaching} tests`;
 }
 
-interface Report {
-  readonly files: Readonly<Record<string, { readonly source: string; readonly mutants: readonly Mutant[] }>>;
+export function printResult(result: Result): void {
+  const { path, line, change } = result.mutant;
+  console.log(`${result.id} ${path}:${line}  ${change}  (${statusOf(result)})`);
 }
 
-const isSurvivor = ({ status }: Mutant): boolean => status === 'Survived' || status === 'NoCoverage';
-
-export function readReport(path: string): Report {
-  if (!existsSync(path)) throw new Error(`${path} does not exist: run the group without --survivors first.`);
-  return JSON.parse(readFileSync(path, 'utf8')) as Report;
-}
-
-/** The survivors' positions for Stryker's `mutate` option. A changed file is mutated as a whole. */
-export function survivorRanges(report: Report): string[] {
-  const format = ({ line, column }: Position): string => `${line}:${column - 1}`;
-  return Object.entries(report.files).flatMap(([path, { source, mutants }]) => {
-    if (readFileSync(path, 'utf8') !== source) return [path];
-    return mutants
-      .filter(isSurvivor)
-      .map(({ location }) => `${path}:${format(location.start)}-${format(location.end)}`);
-  });
-}
-
-/** Prints the counts of each file, and one line for each survivor. */
-export function printSummary(report: Report): void {
-  for (const [path, { source, mutants }] of Object.entries(report.files)) {
-    const count = mutants.filter(({ status }) => status !== 'Ignored').length;
-    const timeouts = mutants.filter(({ status }) => status === 'Timeout').length;
-    const survivors = mutants.filter(isSurvivor).sort((a, b) => a.location.start.line - b.location.start.line);
-    console.log(`${path}: ${count} mutants, ${count - survivors.length} killed (${timeouts} by timeout)`);
-    const lines = source.split('\n');
-    for (const { location, replacement, status } of survivors) {
-      const { start, end } = location;
-      const original = lines[start.line - 1]!.slice(
-        start.column - 1,
-        end.line === start.line ? end.column - 1 : undefined,
-      );
-      const note = status === 'NoCoverage' ? ' (not reached)' : '';
-      console.log(`  ${start.line}: ${original}  ->  ${replacement.replace(/\s+/g, ' ')}${note}`);
-    }
-  }
+export function printSummary(paths: readonly string[], results: readonly Result[]): void {
+  const row = (path: string): Record<string, number> => {
+    const own = results.filter(({ mutant }) => mutant.path.startsWith(path));
+    const left = own.filter(({ killedBy }) => killedBy === undefined);
+    return {
+      mutants: own.length,
+      killed: own.length - left.length,
+      'by timeout': own.filter(({ killedBy }) => killedBy?.isTimeout).length,
+      survived: left.filter(({ reaching, untried }) => reaching > 0 && untried === 0).length,
+      'over budget': left.filter(({ untried }) => untried > 0).length,
+      'not reached': left.filter(({ reaching }) => reaching === 0).length,
+    };
+  };
+  console.table({ ...Object.fromEntries(paths.map((path) => [path, row(path)])), all: row('') });
 }

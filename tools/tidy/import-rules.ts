@@ -51,8 +51,8 @@ function isDeclared(name: string, path: string, owner: Workspace, root: Workspac
   const isHelper = isTest(path) || isTestHelper(path) || BUNDLED.test(path);
   const isSource = folder.startsWith('packages/') && path.startsWith(`${folder}/src/`) && !isHelper;
   if (name === '@zkl/dev-tools') return !isSource;
-  // `tests` declares it for all workspaces, so that an installation from git does not download it.
-  if (name === 'vitest' && !isSource) return true;
+  // `tests` declares them for all workspaces, so that an installation from git leaves them out.
+  if ((name === 'vitest' || name === '@vitest/runner') && !isSource) return true;
   const declared = isSource
     ? [manifest.dependencies, manifest.peerDependencies, manifest.private ? manifest.devDependencies : undefined]
     : [manifest.dependencies, manifest.peerDependencies, manifest.devDependencies, root?.manifest.devDependencies];

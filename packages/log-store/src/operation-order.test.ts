@@ -24,8 +24,7 @@ it('a file or directory is synced only after the changes to it have completed', 
       const { kind, path } = operation;
       if (kind === 'syncFolder') unsyncedNames.clear();
       for (const other of pending)
-        if (mustFollow(operation, other))
-          overlaps.push(`${kind} during ${other.kind} of ${path}`);
+        if (mustFollow(operation, other)) overlaps.push(`${kind} during ${other.kind} of ${path}`);
       pending.add(operation);
       setImmediate(() => {
         pending.delete(operation);
