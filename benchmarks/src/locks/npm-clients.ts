@@ -7,6 +7,8 @@ import { run } from '../compare/peers/packages.js';
 import type { Surroundings } from './contestant.js';
 
 const CACHE = fileURLToPath(new URL('../../node_modules/.cache/peers/clients/', import.meta.url));
+/** For `createRequire` in another process, which then finds the installed clients. */
+export const CLIENTS_BASE: string = join(CACHE, 'from.js');
 
 /**
  * The module of a client that the repository does not depend on: installed once into a folder of
@@ -14,11 +16,15 @@ const CACHE = fileURLToPath(new URL('../../node_modules/.cache/peers/clients/', 
  *
  * @returns Undefined when it cannot be had, which is said.
  */
-export async function npmClient<T>(name: string, version: string, surroundings: Surroundings): Promise<T | undefined> {
+export async function npmClient<T>(
+  name: string,
+  version: string,
+  surroundings: Pick<Surroundings, 'say' | 'mayInstall'>,
+): Promise<T | undefined> {
   const { say, mayInstall } = surroundings;
   const load = (): T | undefined => {
     // Asked for before it is there, a module stays unknown to this process.
-    const from = existsSync(join(CACHE, 'node_modules', name)) ? join(CACHE, 'from.js') : import.meta.url;
+    const from = existsSync(join(CACHE, 'node_modules', name)) ? CLIENTS_BASE : import.meta.url;
     try {
       return createRequire(from)(name) as T;
     } catch (error) {

@@ -1,13 +1,9 @@
-import { mkdir } from 'node:fs/promises';
-import { join } from 'node:path';
-import { freePort } from '../../../tests/support/ports.js';
 import { findProgram } from '../compare/peers/packages.js';
-import { endProcess, startProcess } from '../compare/systems/process.js';
+import { startRedis } from '../stores/redis-server.js';
 import type { Contestant, Surroundings } from './contestant.js';
 import { npmClient } from './npm-clients.js';
 
 interface RedisClient {
-  on(event: 'error', listener: () => void): void;
   disconnect(): void;
 }
 type Ioredis = new (port: number, host: string) => RedisClient;
@@ -22,24 +18,16 @@ const DURATION_MS = 30_000;
 
 /** redlock on one Redis: with its settings as they come, or with every write on the disk. */
 export async function redisLocks(surroundings: Surroundings, isDurable: boolean): Promise<Contestant | undefined> {
-  const { say, folder, cleanup } = surroundings;
-  const command = findProgram('redis-server');
-  if (command === undefined) return void say('redis-server is not installed: left out');
+  const { say, cleanup } = surroundings;
+  if (findProgram('redis-server') === undefined) return void say('redis-server is not installed: left out');
   const Redis = await npmClient<Ioredis>('ioredis', '5.9.2', surroundings);
   const redlock = await npmClient<RedlockModule>('redlock', '5.0.0-beta.2', surroundings);
   if (Redis === undefined || redlock === undefined) return undefined;
   const name = isDurable ? 'redlock, appendfsync always' : 'redlock, Redis as it comes';
-  const port = await freePort();
-  const data = join(folder, `redis-${port}`);
-  await mkdir(data);
   const durable = isDurable ? ['--appendonly', 'yes', '--appendfsync', 'always'] : [];
-  const args = ['--port', `${port}`, '--bind', '127.0.0.1', '--dir', data, ...durable];
-  const server = startProcess({ command, args }, `${data}.log`, 'log');
-  cleanup.defer(() => endProcess(server));
+  const { port } = await startRedis(durable, surroundings);
   const client = new Redis(port, '127.0.0.1');
   cleanup.defer(() => client.disconnect());
-  // It connects again until the server is there.
-  client.on('error', () => undefined);
   // Who waits for a lock asks for it again and again.
   const locks = new redlock.default([client], { retryCount: -1 });
   const take = async (resource: string): Promise<unknown> => (await locks.acquire([resource], DURATION_MS)).release();
