@@ -1,8 +1,6 @@
+import { KIND_SET } from './result-codec.js';
 import type { Zxid } from './stat.js';
 import { STAT_BYTES } from './stat-codec.js';
-
-/** What a set's result begins with: see result-codec. */
-export const SET_RESULT_KIND = 2;
 
 /**
  * The number of uint32 words in the result of a set, after its kind byte: the zxid, then the stat
@@ -23,7 +21,7 @@ const LITTLE_ENDIAN = /* @__PURE__ */ (() => new Uint8Array(new Uint32Array([1])
 export function packSetResult(words: Int32Array, target: Int32Array, at: number): void {
   // The kind is one byte: each word begins in the last bytes of one, and ends in the first byte of
   // the next.
-  let carry = SET_RESULT_KIND;
+  let carry = KIND_SET;
   for (let i = 0; i < SET_RESULT_WORDS; i++) {
     const word = words[i]!;
     target[at + i] = carry | (word << 8);
@@ -38,7 +36,7 @@ export function packSetResult(words: Int32Array, target: Int32Array, at: number)
  * undefined. It does not decode the rest.
  */
 export function zxidOfSetResult(bytes: Uint8Array): Zxid | undefined {
-  if (bytes.length !== SET_RESULT_BYTES || bytes[0] !== SET_RESULT_KIND) return undefined;
+  if (bytes.length !== SET_RESULT_BYTES || bytes[0] !== KIND_SET) return undefined;
   return { epoch: uint32At(bytes, 1), counter: uint32At(bytes, 5) };
 }
 

@@ -1,5 +1,4 @@
 import { fromBinary } from '@bufbuild/protobuf';
-import { base64Decode } from '@bufbuild/protobuf/wire';
 import { ErrorDetailSchema, type ErrorDetail } from '@zkl/protocol/lean';
 import { ENDED, garbled, lost } from './call-results.js';
 import type { Failed, Refusal } from './channel.js';
@@ -72,12 +71,17 @@ function findDetail(details: unknown): ErrorDetail | undefined {
     if (!isRecord(detail) || detail['type'] !== ErrorDetailSchema.typeName) continue;
     if (typeof detail['value'] !== 'string') return undefined;
     try {
-      return fromBinary(ErrorDetailSchema, base64Decode(detail['value']));
+      return fromBinary(ErrorDetailSchema, fromBase64(detail['value']));
     } catch {
       return undefined;
     }
   }
   return undefined;
+}
+
+/** Accepts both alphabets. The protobuf library's decoder would enlarge bundles for browsers. */
+function fromBase64(text: string): Uint8Array {
+  return Uint8Array.from(atob(text.replaceAll('-', '+').replaceAll('_', '/')), (char) => char.charCodeAt(0));
 }
 
 function isRecord(value: unknown): value is Record<string, unknown> {
