@@ -107,22 +107,13 @@ export class FileLogStore implements LogStore {
     await disk.makeFolder(directory);
     const setAside = await finishSettingAside(disk, directory);
     if (setAside !== undefined) onNotice(setAside);
-    const cache = this.#cache;
+    // The cache starts empty, because the scan overwrites the bytes of the blocks that it reports.
     const scan = await scanDirectory(disk, directory, this.#map, {
-      onBlock: (block) => {
-        cache.push(block);
-        this.#marks.push(block);
-      },
-      onTruncate: (to) => {
-        cache.truncate(to);
-        this.#marks.truncate(to);
-      },
+      onBlock: (block) => this.#marks.push(block),
+      onTruncate: (to) => this.#marks.truncate(to),
     });
     const recovery = await recoverDirectory(disk, directory, scan, this.#map);
-    if (this.#map.runs.length === 0) {
-      cache.clear();
-      this.#marks.clear();
-    }
+    if (this.#map.runs.length === 0) this.#marks.clear();
     const writer = await LogWriter.start(this.#settings, recovery);
     const hardState = await HardStateFile.open(disk, directory, recovery.hardState);
     const snapshots = new SnapshotStore(disk, directory, random, scan.snapshots);

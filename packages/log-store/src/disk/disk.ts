@@ -50,16 +50,23 @@ export interface DiskFile {
   close(): Promise<void>;
 }
 
-/** Reads a whole file, padded with zeros to at least `minimumBytes`. */
+/**
+ * Reads a whole file, padded with zeros to at least `minimumBytes`.
+ *
+ * @param reusable - Is overwritten and holds the result, if it is large enough.
+ */
 export async function readWholeFile(
   disk: Disk,
   path: string,
   minimumBytes = 0,
+  reusable?: ArrayBufferLike,
 ): Promise<{ bytes: Uint8Array; size: number }> {
   const file = await disk.open(path, 'read');
   try {
     const size = await file.size();
-    const bytes = new Uint8Array(Math.max(size, minimumBytes));
+    const length = Math.max(size, minimumBytes);
+    const fits = reusable !== undefined && reusable.byteLength >= length;
+    const bytes = fits ? new Uint8Array(reusable, 0, length).fill(0) : new Uint8Array(length);
     const read = await file.read(bytes.subarray(0, size), 0);
     return { bytes, size: read };
   } finally {

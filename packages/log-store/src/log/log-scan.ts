@@ -79,6 +79,7 @@ export interface Truncation {
 
 /** Receives each block and each truncation that the scan finds, in log order. */
 export interface ScanListener {
+  /** The block's `payload` and `record` are valid only during the call. */
   onBlock(block: Block): void;
   onTruncate(to: Zxid): void;
 }
@@ -109,6 +110,8 @@ class Scanner {
   #started = false;
   #committed: Zxid = ZXID_ZERO;
   #epochMax = 0;
+  /** Holds one segment after another. V8 would free a buffer for each too late for a small server. */
+  #buffer: ArrayBufferLike | undefined;
 
   constructor(map: LogMap, listener: ScanListener) {
     this.#map = map;
@@ -127,7 +130,7 @@ class Scanner {
     }
     // Pad a truncated file with zeros, like its unused space, so that the scan can read past its
     // end.
-    const { bytes } = await readWholeFile(disk, path, Math.min(header.sizeBytes, size + PAD_BYTES_MAX));
+    const { bytes } = await readWholeFile(disk, path, Math.min(header.sizeBytes, size + PAD_BYTES_MAX), this.#buffer);
     // Compare the two reads of the header. A misdirected read that returns zeros instead of frames
     // would otherwise look like an empty segment (node simulation, seeds 60369 and 30891).
     if (bytes.subarray(0, head.byteLength).some((byte, at) => byte !== head[at])) {
@@ -147,6 +150,8 @@ class Scanner {
     file.end = scan.end;
     const open = size >= header.sizeBytes && isBlank(bytes, scan.end, bytes.byteLength);
     const { lastFrameAt, frames, tail } = scan;
+    // The blocks salvaged from a broken frame are views of the buffer, and outlive the scan.
+    this.#buffer = tail.kind !== 'clean' && tail.blocks.length > 0 ? undefined : bytes.buffer;
     this.#add({ name, sequence, file, open, lastFrameAt, frames, ...tally.result(), tail });
   }
 
