@@ -241,3 +241,15 @@ it.each(['its logger', 'a process warning'])("reports a failure in a server's cl
     .poll((): unknown => calls.flat(), { timeout: 10_000 })
     .toContainEqual(expect.stringContaining('odd value'));
 });
+
+it.each([
+  { limitMib: 128, warnings: 1 },
+  { limitMib: 256, warnings: 0 },
+])('logs $warnings warnings about a memory limit of $limitMib MiB', async ({ limitMib, warnings }) => {
+  const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(limitMib * 1024 * 1024);
+  onTestFinished(() => limit.mockRestore());
+  const logger = { info: vi.fn(), warn: vi.fn() };
+  await start({ logger });
+  const lines = logger.warn.mock.calls.map((call) => JSON.stringify(call));
+  expect(lines.filter((line) => line.includes(`only ${limitMib} MiB of memory`))).toHaveLength(warnings);
+});

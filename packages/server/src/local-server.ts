@@ -14,6 +14,7 @@ import { ServerError } from './base/server-error.js';
 import { toServerError } from './base/to-server-error.js';
 import { WatchedFiles } from './base/watched-files.js';
 import type { Logger } from './base/logger.js';
+import { warnIfMemoryLow } from './options/memory.js';
 import { optionWarnings } from './options/option-warnings.js';
 import { parseAddress, type MemberAddress, type Members } from './options/members.js';
 import { withServerId, type ServerOptions } from './options/resolve-options.js';
@@ -92,6 +93,7 @@ export class LocalServer implements ServerBackend {
     for (const { key, warning } of optionWarnings(options)) {
       bound.warn({ event: 'option_doubtful', option: key }, `${key}: ${warning}`);
     }
+    warnIfMemoryLow(bound);
     const files = new WatchedFiles(bound, dependencies.reloadEveryMs);
     try {
       const openStore = () => openStoreOf(dependencies, options, bound);

@@ -1,5 +1,6 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
+import type { Logger } from '../base/logger.js';
 
 const MIB = 1024 * 1024;
 
@@ -14,6 +15,9 @@ const OWN_BYTES = 200 * MIB;
  */
 const DATA_SHARE = 0.7;
 const DATA_BYTES_MIN = 16 * MIB;
+
+/** The least memory in which a server with little data can restart, whatever the age of its log. */
+const MEMORY_BYTES_MIN = 256 * MIB;
 
 /** How long the memory limit is cached. The cgroup limit can change while the server runs. */
 const CACHE_MS = 10_000;
@@ -31,6 +35,16 @@ export function dataBytesByMemory(): () => number {
     }
     return cached.dataBytes;
   };
+}
+
+/** A new server runs in half the minimum, so a limit that is too low would show only days later. */
+export function warnIfMemoryLow(logger: Logger): void {
+  const bytes = memoryBytes();
+  if (bytes >= MEMORY_BYTES_MIN) return;
+  logger.warn(
+    { event: 'memory_low', memoryBytes: bytes, memoryBytesMin: MEMORY_BYTES_MIN },
+    `this process has only ${Math.floor(bytes / MIB)} MiB of memory, and may be killed under load or when it restarts with a longer log: give it at least ${MEMORY_BYTES_MIN / MIB} MiB`,
+  );
 }
 
 /** The memory of the machine, or the cgroup (v1 or v2) limit of this process if that is lower. */
