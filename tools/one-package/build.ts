@@ -21,5 +21,8 @@ if (!process.argv.includes('--no-types')) await makeTypes(library, sourcesOf(pac
 
 const { dependencies = {} } = readManifest('.');
 const peers = library.flatMap((entry) => entry.peers);
-const missing = [...(await code)].filter((name) => !(name in dependencies) && !peers.includes(name));
+// The command line loads some dependencies with `require` on first use, which esbuild does not see.
+const ofCli = Object.keys(readManifest('packages/cli').dependencies ?? {}).filter((name) => !name.startsWith('@zkl/'));
+const needed = new Set([...(await code), ...ofCli]);
+const missing = [...needed].filter((name) => !(name in dependencies) && !peers.includes(name));
 if (missing.length > 0) throw new Error(`add to the dependencies of the root's package.json: ${missing.join(', ')}`);

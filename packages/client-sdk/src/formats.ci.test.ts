@@ -1,4 +1,4 @@
-import { lazyCroner } from '@zkl/dev-tools/tsup';
+import { lazyCroner } from '@zkl/dev-tools/client-bundle';
 import { build } from 'esbuild';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';

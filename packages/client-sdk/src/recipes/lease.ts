@@ -46,7 +46,6 @@ export interface RefusedLease {
   readonly holder: { readonly token: bigint; readonly data: string } | undefined;
 }
 
-const { acquire, renew, release } = LockService.method;
 const REPEATABLE = { isNew: true, write: 'idempotent' } as const;
 
 /**
@@ -89,7 +88,14 @@ export async function acquireLease(
       return { ...terms, waitMs };
     };
     return clusterAccess.read(
-      { ...REPEATABLE, method: acquire, traffic: 'sessions', path, request, result: (reply) => ({ reply, sentAtMs }) },
+      {
+        ...REPEATABLE,
+        method: LockService.method.acquire,
+        traffic: 'sessions',
+        path,
+        request,
+        result: (reply) => ({ reply, sentAtMs }),
+      },
       { timeoutMs: Math.min(TIMEOUT_MS_MAX, timeoutMs + waitMs) },
     );
   };
@@ -145,7 +151,7 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
   };
   try {
     const { token, validMs } = await callerOf(client).clusterAccess.read(
-      { isNew: true, method: renew, traffic: 'sessions', request, result: (reply) => reply },
+      { isNew: true, method: LockService.method.renew, traffic: 'sessions', request, result: (reply) => reply },
       options,
     );
     return { acquired: true, lease, token, validUntilMs: sentAtMs + validMs };
@@ -167,7 +173,13 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkLease('releaseLease', lease, options);
   await callerOf(client).clusterAccess.read(
-    { ...REPEATABLE, method: release, traffic: 'sessions', request: () => ({ lease }), result: () => undefined },
+    {
+      ...REPEATABLE,
+      method: LockService.method.release,
+      traffic: 'sessions',
+      request: () => ({ lease }),
+      result: () => undefined,
+    },
     options,
   );
 }

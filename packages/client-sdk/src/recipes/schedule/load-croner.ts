@@ -1,7 +1,7 @@
 import { Cron, CronDate, CronPattern } from 'croner';
 
 /**
- * The published builds replace this file (see `lazyCroner` in `@zkl/dev-tools/tsup`), so that
+ * The published builds replace this file (see `lazyCroner` in `@zkl/dev-tools`), so that
  * croner is evaluated at the first call. `import()` would not do: `schedule` throws synchronously.
  */
 export function loadCroner(): {

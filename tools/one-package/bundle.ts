@@ -1,0 +1,73 @@
+import { join, posix, relative, sep } from 'node:path';
+import { fileURLToPath } from 'node:url';
+import { build, type BuildOptions, type Plugin } from 'esbuild';
+import { lazyCroner, markPure, oneSharedChunk } from '@zkl/dev-tools/client-bundle';
+import { PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
+import { linkHelperFiles, withoutChildProgram } from '../../packages/server/build/helper-files.js';
+import { nameInOne, type Entry } from './entries.js';
+
+export const TARGET = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;
+
+const ROOT = fileURLToPath(new URL('../..', import.meta.url));
+export const CLIENT_SOURCES = 'packages/client-sdk/src';
+/** Stands for `dist/esm` in an import of the client, until the importing file's path is known. */
+const CLIENT_PREFIX = 'zkl:client/';
+
+/** An ES module of the package. */
+export interface BundledFile {
+  /** Relative to the repository's root, with forward slashes on every system. */
+  readonly path: string;
+  readonly code: string;
+  /** The `path` of each file, or the specifier of each external module, that it imports. */
+  readonly imports: readonly string[];
+}
+
+const externalPackages: Plugin = {
+  name: 'external packages',
+  setup: (hooks) =>
+    hooks.onResolve({ filter: /^[^./]/ }, ({ path, kind }) => {
+      if (path.startsWith('@zkl/client-sdk')) return { path: `${CLIENT_PREFIX}${nameInOne(path)}.js`, external: true };
+      return kind === 'entry-point' || path.startsWith('@zkl/') ? undefined : { path, external: true };
+    }),
+};
+
+/**
+ * Bundles the entry points, without writing anything. The client is bundled apart, as in its own
+ * package: chunks that it shared with the server would make its import load a hundred files.
+ */
+export async function bundle(entries: readonly Entry[]): Promise<readonly BundledFile[]> {
+  const client = entries.filter(({ source }) => source.startsWith(CLIENT_SOURCES));
+  const others = entries.filter((entry) => !client.includes(entry));
+  const [ofClient, ofOthers] = await Promise.all([
+    bundleWith(client, 'client-[hash]', [lazyCroner, oneSharedChunk(join(ROOT, CLIENT_SOURCES))]),
+    // The chunks of both formats are two levels below `dist`.
+    bundleWith(others, '[hash]', [prebuiltConsole(`../../${PREBUILT_FILE}`), withoutChildProgram, externalPackages]),
+  ]);
+  return [...ofClient.map((file) => ({ ...file, code: markPure(file.code) })), ...ofOthers];
+}
+
+async function bundleWith(entries: readonly Entry[], chunkName: string, plugins: Plugin[]): Promise<BundledFile[]> {
+  const { metafile, outputFiles } = await build({
+    ...TARGET,
+    absWorkingDir: ROOT,
+    entryPoints: Object.fromEntries(entries.map(({ name, source }) => [name, source])),
+    outdir: 'dist/esm',
+    chunkNames: `chunks/${chunkName}`,
+    bundle: true,
+    splitting: true,
+    format: 'esm',
+    conditions: ['@zkl/source'],
+    plugins,
+    metafile: true,
+    write: false,
+  });
+  return outputFiles.map((file) => {
+    const path = relative(ROOT, file.path).replaceAll(sep, '/');
+    const toRoot = posix.relative(posix.dirname(path), 'dist/esm') || '.';
+    const code = linkHelperFiles(file.text, path).replaceAll(CLIENT_PREFIX, `${toRoot}/`);
+    const imports = metafile.outputs[path]!.imports.map((imported) =>
+      imported.path.replace(CLIENT_PREFIX, 'dist/esm/'),
+    );
+    return { path, code, imports };
+  });
+}
