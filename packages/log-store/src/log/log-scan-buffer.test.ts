@@ -5,7 +5,7 @@ import { MemoryDisk } from '../disk/memory-disk.js';
 import { inspectFolder } from '../inspect.js';
 import { DIRECTORY, openAndRead, readBlocks, storeOn } from '../testing/test-store.js';
 
-/** Writes several segments, in frames of two blocks. The last segment has less data than the rest. */
+/** Writes several segments, in frames of two blocks. The last one is not full. */
 async function writeLog(): Promise<{ device: MemoryDisk; written: ComparableBlock[] }> {
   const device = new MemoryDisk();
   const store = storeOn(device);

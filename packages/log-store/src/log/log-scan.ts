@@ -110,7 +110,7 @@ class Scanner {
   #started = false;
   #committed: Zxid = ZXID_ZERO;
   #epochMax = 0;
-  /** Holds one segment after another. V8 would free a buffer for each too late for a small server. */
+  /** Holds one segment after another. Separate buffers would add up until V8 frees them. */
   #buffer: ArrayBufferLike | undefined;
 
   constructor(map: LogMap, listener: ScanListener) {
