@@ -13,5 +13,6 @@ interface Builtins {
 export function loadBuiltin<Name extends keyof Builtins>(name: Name): Builtins[Name] {
   // Node.js 21 and 22.0 to 22.2 lack `getBuiltinModule`. `createRequire` is not imported by name,
   // because webpack would then replace the call.
-  return (process.getBuiltinModule?.(name) ?? Module.createRequire(process.execPath)(name)) as Builtins[Name];
+  const loaded: unknown = process.getBuiltinModule?.(name) ?? Module.createRequire(process.execPath)(name);
+  return loaded as Builtins[Name];
 }
