@@ -48,3 +48,9 @@ test('only the seed decides the order', () => {
   expect(shuffle(mutants.toReversed(), 1)).toEqual(shuffle(mutants, 1));
   expect(shuffle(mutants, 2)).not.toEqual(shuffle(mutants, 1));
 });
+
+test('the operands of && and || keep their values while their mutants are off', () => {
+  const source = "(() => [undefined && 1, 1 && 0, 'a' || 'b', '' || 'b'])()";
+  const numbered = findMutants('example.ts', source).map((mutant, id) => [mutant, id] as const);
+  expect(runInNewContext(instrument(source, numbered), { isMutantOn: () => false })).toEqual([undefined, 0, 'a', 'b']);
+});

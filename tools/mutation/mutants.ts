@@ -21,8 +21,8 @@ type Change = Pick<Mutant, 'before' | 'after' | 'operator'> & { readonly to: str
 
 // An expression reads its switch only if the mutant would change its value. The tests that read a
 // switch are then the only ones that can notice the mutant, and far fewer than those of its line.
-const TRUE: Change = { to: 'true', before: '((', after: ') || SWITCH)' };
-const FALSE: Change = { to: 'false', before: '((', after: ') && !SWITCH)' };
+const TRUE: Change = { to: 'true', before: '((a) => !a && SWITCH ? true : a)(', after: ')' };
+const FALSE: Change = { to: 'false', before: '((a) => a && SWITCH ? false : a)(', after: ')' };
 const REMOVED: Change = { to: 'removed', before: 'if (SWITCH); else ', after: '' };
 const NOT_AWAITED: Change = { to: 'not awaited', before: '((a) => SWITCH ? undefined : a)(', after: ')' };
 
