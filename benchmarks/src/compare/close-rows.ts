@@ -1,6 +1,7 @@
 import { pageLines, type PageLine } from './report/page-lines.js';
 import {
   bestOfPeers,
+  includesOne,
   isHigherBetter,
   ratioToEarlier,
   ratioToPeers,
@@ -31,13 +32,13 @@ export function systemsToRepeat(results: Results, rows: readonly string[]): Syst
 
 function isCloseToPeers(results: Results, { row, metric }: PageLine): boolean {
   const ratio = ratioToPeers(results, row, metric);
-  if (ratio === undefined || isDecided(ratio, metric)) return false;
-  return factorOf(ratio) < CLOSE_FACTOR || verdictOf(ratio, metric) === 'tie';
+  if (ratio === undefined || isDecided(ratio)) return false;
+  return factorOf(ratio) < CLOSE_FACTOR || includesOne(ratio);
 }
 
 function mayHaveChanged(results: Results, { row, metric }: PageLine): boolean {
   const ratio = ratioToEarlier(results, row, metric);
-  if (ratio === undefined || isDecided(ratio, metric)) return false;
+  if (ratio === undefined || isDecided(ratio)) return false;
   const gain = isHigherBetter(metric) ? ratio.median : 1 / ratio.median;
   return verdictOf(ratio, metric) === 'worse' || (factorOf(ratio) > CHANGED_FACTOR && gain < CLOSE_FACTOR);
 }
@@ -49,8 +50,8 @@ function wasEverBetterPeer({ rounds }: Results, { row, metric }: PageLine, peer:
   });
 }
 
-function isDecided(ratio: Spread, metric: string): boolean {
-  return ratio.count >= DECIDING_ROUNDS && verdictOf(ratio, metric) !== 'tie';
+function isDecided(ratio: Spread): boolean {
+  return ratio.count >= DECIDING_ROUNDS && !includesOne(ratio);
 }
 
 function factorOf({ median }: Spread): number {

@@ -3,6 +3,7 @@ import { fileURLToPath } from 'node:url';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { isInHistory } from '../../../tests/upgrade/release-source.js';
 import { compare } from './compare.js';
+import type { PeerOptions } from './peers/find-peers.js';
 import { summaryTable } from './report/tables.js';
 import { writeReport } from './report/write-report.js';
 import type { Results } from './results.js';
@@ -10,7 +11,7 @@ import { defaultNames, otherNames } from './rows/all-groups.js';
 import { fullSettings, quickSettings, type Settings } from './settings.js';
 import { PRODUCTS, type SystemName } from './systems/system.js';
 
-interface Flags {
+interface Flags extends PeerOptions {
   readonly rows?: readonly string[];
   readonly systems?: readonly SystemName[];
   readonly beside?: string;
@@ -23,7 +24,6 @@ interface Flags {
   readonly kills?: number;
   readonly znodes?: number;
   readonly quick: boolean;
-  readonly install: boolean;
   readonly output: string;
   readonly report?: string | true;
 }
@@ -41,6 +41,8 @@ export function compareCommand(): Command {
       listOf([...defaultNames, ...otherNames]),
     )
     .option('--systems <list>', `of ${PRODUCTS.join(', ')} (default: all that are available)`, listOf(PRODUCTS))
+    .option('--etcd <program>', "etcd's server (default: the one on PATH, or Debian's)")
+    .option('--zookeeper <class-path>', "ZooKeeper's jars, such as 'lib/*' (default: Debian's)")
     .option('--beside <commit>', 'measure the servers and the SDK of this commit, too', knownCommit)
     .addOption(
       new Option('--resume <json>', 'continue this run, with its settings, into a new file').conflicts([
@@ -71,20 +73,37 @@ export function compareCommand(): Command {
         inRepository('docs/benchmarks.md'),
       ),
     )
-    .action(async ({ rows, systems, install, output, report, quick, resume, beside: commit, ...flags }: Flags) => {
-      const chosen = Object.entries(flags).filter(([, value]) => value !== undefined);
-      const resumed = resume === undefined ? undefined : await readRun(resume);
-      const beside = commit ?? resumed?.versions['earlier'];
-      const settings: Settings = {
-        ...(quick ? quickSettings : fullSettings),
-        ...resumed?.settings,
-        ...Object.fromEntries(chosen),
-      };
-      const page = typeof report === 'string' ? report : undefined;
-      const ok = await compare({ settings, rows, systems, beside, resumed, install, output, report: page }, print);
-      // An interrupted turn may still poll its stopped servers, which would delay the exit.
-      if (!ok) process.exit(1);
-    });
+    .action(
+      async ({
+        rows,
+        systems,
+        install,
+        etcd,
+        zookeeper,
+        output,
+        report,
+        quick,
+        resume,
+        beside: commit,
+        ...flags
+      }: Flags) => {
+        const chosen = Object.entries(flags).filter(([, value]) => value !== undefined);
+        const resumed = resume === undefined ? undefined : await readRun(resume);
+        const beside = commit ?? resumed?.versions['earlier'];
+        const settings: Settings = {
+          ...(quick ? quickSettings : fullSettings),
+          ...resumed?.settings,
+          ...Object.fromEntries(chosen),
+        };
+        const page = typeof report === 'string' ? report : undefined;
+        const ok = await compare(
+          { settings, rows, systems, beside, resumed, install, etcd, zookeeper, output, report: page },
+          print,
+        );
+        // An interrupted turn may still poll its stopped servers, which would delay the exit.
+        if (!ok) process.exit(1);
+      },
+    );
 }
 
 /** `bench report`. */

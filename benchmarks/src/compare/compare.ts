@@ -4,7 +4,7 @@ import type { Bench, WarmServers } from './bench.js';
 import { Kept } from './kept.js';
 import { currentLoad, describeMachine } from './machine.js';
 import type { Say } from './peers/packages.js';
-import { findPeers } from './peers/find-peers.js';
+import { findPeers, type PeerOptions } from './peers/find-peers.js';
 import { elapsedMinutes, planTurns, type Turn } from './plan.js';
 import { formatNumber, summaryTable, terminalTable } from './report/tables.js';
 import { writeReport } from './report/write-report.js';
@@ -16,7 +16,7 @@ import { productOf, type SystemName } from './systems/system.js';
 import { Toolbox } from './toolbox.js';
 
 /** Options of `bench compare`. */
-export interface CompareOptions {
+export interface CompareOptions extends PeerOptions {
   readonly settings: Settings;
   /** Default: the rows that the page shows. */
   readonly rows: readonly string[] | undefined;
@@ -25,7 +25,6 @@ export interface CompareOptions {
   readonly beside: string | undefined;
   /** A run to continue. */
   readonly resumed: Results | undefined;
-  readonly install: boolean;
   /** The directory for the JSON file. */
   readonly output: string;
   /** The Markdown page to update, if any. */
@@ -44,6 +43,8 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
     const { settings, beside, resumed } = options;
     const loadBefore = currentLoad();
     const peers = await findPeers(say, options);
+    const versions = { etcd: peers.etcd?.version ?? 'absent', zookeeper: peers.zookeeper?.version ?? 'absent' };
+    if (resumed !== undefined) requireSamePeers(resumed, versions);
     await using toolbox = await Toolbox.build(peers, beside);
     await using warm = new Kept<WarmServers>();
     await using filled = new Kept<Cluster>();
@@ -61,11 +62,7 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
       endedAt: new Date().toISOString(),
       command: resumed?.command ?? `npm run bench -- ${process.argv.slice(2).join(' ')}`,
       machine: describeMachine(loadBefore),
-      versions: {
-        etcd: peers.etcd?.version ?? 'absent',
-        zookeeper: peers.zookeeper?.version ?? 'absent',
-        ...(beside !== undefined && { earlier: beside }),
-      },
+      versions: { ...versions, ...(beside !== undefined && { earlier: beside }) },
       settings,
       rounds,
       finished,
@@ -89,6 +86,14 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
     return failures.length === 0 && !stop.signal.aborted;
   } finally {
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal);
+  }
+}
+
+/** Otherwise one table would mix two versions of a peer, under the name of the second. */
+function requireSamePeers(resumed: Results, versions: Results['versions']): void {
+  for (const [peer, version] of Object.entries(versions)) {
+    const before = resumed.versions[peer];
+    if (before !== version) throw new Error(`That run had ${peer} ${before}, not ${version}. Select it with --${peer}`);
   }
 }
 

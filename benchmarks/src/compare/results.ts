@@ -67,10 +67,16 @@ export function ratioToEarlier(results: Results, row: string, metric: string): S
   return ratioOf(results.rounds.map((round) => [round[row]?.zkl?.[metric], round[row]?.earlier?.[metric]]));
 }
 
+/** A range that includes 1 shows a tie only if both of its ends are within this factor of 1. */
+export const TIE_FACTOR = 1.25;
+
+export const includesOne = ({ min, max }: Spread): boolean => min <= 1 && max >= 1;
+
 /** A single round has no range, and so no verdict. */
-export function verdictOf({ min, max, count }: Spread, metric: string): 'better' | 'tie' | 'worse' | undefined {
+export function verdictOf(ratio: Spread, metric: string): 'better' | 'tie' | 'undecided' | 'worse' | undefined {
+  const { min, max, count } = ratio;
   if (count < 2) return undefined;
-  if (min <= 1 && max >= 1) return 'tie';
+  if (includesOne(ratio)) return Math.max(max, 1 / min) <= TIE_FACTOR ? 'tie' : 'undecided';
   const isHigher = min > 1;
   return isHigher === isHigherBetter(metric) ? 'better' : 'worse';
 }

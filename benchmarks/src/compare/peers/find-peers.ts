@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, readFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { JavaHome } from '../systems/zookeeper.js';
 import type { Launch } from '../systems/system.js';
@@ -15,6 +15,15 @@ export interface Peers {
   readonly grpcLoad: Launch | undefined;
 }
 
+/** Which peers to use. */
+export interface PeerOptions {
+  readonly install: boolean;
+  /** The server's program. Default: the one on `PATH`, or Debian's. */
+  readonly etcd?: string | undefined;
+  /** The class path of the server and the client. Default: Debian's. */
+  readonly zookeeper?: string | undefined;
+}
+
 const FOREIGN = fileURLToPath(new URL('../../../foreign/', import.meta.url));
 const CACHE = fileURLToPath(new URL('../../../node_modules/.cache/peers/', import.meta.url));
 const ZOOKEEPER_JAR = '/usr/share/java/zookeeper.jar';
@@ -25,28 +34,42 @@ const GRPC_GO = join(GO_SOURCES, 'src/google.golang.org/grpc');
 /**
  * Finds the peers and what their generators are built with, and installs from Debian's packages
  * what is missing. What cannot be had is said, and left out.
+ *
+ * @throws Error if a peer does not report its version.
  */
-export async function findPeers(say: Say, options: { readonly install: boolean }): Promise<Peers> {
-  const missing = missingPackages();
+export async function findPeers(say: Say, options: PeerOptions): Promise<Peers> {
+  const missing = missingPackages(options);
   const reason = options.install ? whyNoPackages() : 'it was told not to install anything';
   const mayInstall = reason === undefined;
   if (missing.length > 0) attempt(say, mayInstall, reason, missing.join(', '), () => installPackages(missing, say));
-  const etcd = await findEtcd(options.install, say);
+  const etcd = options.etcd ?? (await findEtcd(options.install, say));
   const grpcLoad = await buildGrpcLoad(say);
-  const zookeeper = await buildZooKeeperLoad(say);
+  const zookeeper = await buildZooKeeperLoad(say, options.zookeeper);
   if (etcd === undefined || grpcLoad === undefined) say('etcd is left out');
   if (zookeeper === undefined) say('ZooKeeper is left out');
-  const version = etcd === undefined ? '' : (/etcd Version: (\S+)/.exec(run(etcd, ['--version']).words)?.[1] ?? '');
   return {
-    etcd: etcd === undefined || grpcLoad === undefined ? undefined : { server: etcd, version },
+    etcd: etcd === undefined || grpcLoad === undefined ? undefined : { server: etcd, version: etcdVersion(etcd) },
     zookeeper,
     grpcLoad,
   };
 }
 
-function missingPackages(): Package[] {
+/** @throws Error if the program is not etcd's server. */
+export function etcdVersion(program: string): string {
+  return askVersion(program, ['--version'], /etcd Version: (\S+)/);
+}
+
+function askVersion(program: string, args: readonly string[], pattern: RegExp): string {
+  const { words } = run(program, args);
+  const version = pattern.exec(words)?.[1];
+  if (version === undefined)
+    throw new Error(`"${program} ${args.join(' ')}" did not print the peer's version: ${words}`);
+  return version;
+}
+
+function missingPackages({ zookeeper }: PeerOptions): Package[] {
   const missing: Package[] = [];
-  if (!existsSync(ZOOKEEPER_JAR)) missing.push('libzookeeper-java');
+  if (zookeeper === undefined && !existsSync(ZOOKEEPER_JAR)) missing.push('libzookeeper-java');
   if (findProgram('java') === undefined || findProgram('javac') === undefined) missing.push('default-jdk-headless');
   if (findProgram('go') === undefined) missing.push('golang-go');
   if (!existsSync(GRPC_GO)) missing.push('golang-google-grpc-dev');
@@ -81,10 +104,11 @@ function installedEtcd(): string | undefined {
 /** Where a build of these sources belongs: another one for other sources. */
 async function buildFolder(
   name: string,
+  libraryVersion = '',
 ): Promise<{ readonly sources: string; readonly folder: string; readonly files: string[] }> {
   const sources = join(FOREIGN, name);
   const files = (await readdir(sources)).sort();
-  const hash = createHash('sha256');
+  const hash = createHash('sha256').update(libraryVersion);
   for (const file of files) hash.update(await readFile(join(sources, file)));
   const folder = join(CACHE, `${name}-${hash.digest('hex').slice(0, 12)}`);
   await mkdir(folder, { recursive: true });
@@ -110,21 +134,24 @@ export async function buildGrpcLoad(say: Say): Promise<Launch | undefined> {
 }
 
 /** Compiles the generator on ZooKeeper's client. Undefined without a JDK or ZooKeeper's jar. */
-export async function buildZooKeeperLoad(say: Say): Promise<Peers['zookeeper']> {
+export async function buildZooKeeperLoad(say: Say, givenClassPath?: string): Promise<Peers['zookeeper']> {
   const [java, javac] = [findProgram('java'), findProgram('javac')];
-  if (java === undefined || javac === undefined || !existsSync(ZOOKEEPER_JAR)) return undefined;
-  const { sources, folder, files } = await buildFolder('zookeeper-load');
+  if (java === undefined || javac === undefined) return undefined;
+  if (givenClassPath === undefined && !existsSync(ZOOKEEPER_JAR)) return undefined;
+  // Debian's jar names those that it needs. The compiler runs in another directory.
+  const jars = givenClassPath?.split(delimiter) ?? [ZOOKEEPER_JAR, NO_LOGGER_JAR];
+  const classPath = jars.map((path) => resolve(path)).join(delimiter);
+  const versionArgs = ['-cp', classPath, 'org.apache.zookeeper.version.VersionInfoMain'];
+  const version = askVersion(java, versionArgs, /ZooKeeper, version (\S+)/);
+  const { sources, folder, files } = await buildFolder('zookeeper-load', version);
   if (!existsSync(join(folder, 'Load.class'))) {
     say('building the generator on the client of ZooKeeper (once)');
-    const flags = ['-proc:none', '-implicit:none', '-cp', ZOOKEEPER_JAR, '-d', folder];
+    const flags = ['-proc:none', '-implicit:none', '-cp', classPath, '-d', folder];
     const built = run(javac, [...flags, ...files], sources);
     if (!built.ok) {
       say(`the generator on the client of ZooKeeper did not build: ${built.words}`);
       return undefined;
     }
   }
-  // The jar names those that it needs.
-  const classPath = `${ZOOKEEPER_JAR}:${NO_LOGGER_JAR}`;
-  const version = run('dpkg-query', ['-W', '-f', '${Version}', 'libzookeeper-java']).words;
   return { java, classPath, version, load: { command: java, args: ['-cp', `${folder}:${classPath}`, 'Load'] } };
 }

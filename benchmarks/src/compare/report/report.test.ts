@@ -59,7 +59,7 @@ test('the page shows medians, and the terminal also shows secondary metrics', ()
     '| Memory of a server with 1,000,000 znodes of 256 bytes (MB) | 754 | 1,510 |  | 0.50 | 1 |',
   ]);
   expect(terminalTable(results)).toMatch(
-    /^writes-256 p99 +2.0 \(1.0 to 3.0\) +4.0 .* 5.0 .* 0.50 \(0.50 to 2.00\), tie +3$/m,
+    /^writes-256 p99 +2.0 \(1.0 to 3.0\) +4.0 .* 5.0 .* 0.50 \(0.50 to 2.00\), undecided +3$/m,
   );
 });
 
@@ -113,6 +113,11 @@ test('one outlier makes a tie of six rounds, but not of seven', () => {
   expect(pageTable(watchesRun([7, 8, 8, 8, 8, 9, 12]))).toContain('| 0.80 (0.80 to 0.90), better | 7 |');
 });
 
+test('a wide range that includes 1 is undecided', () => {
+  expect(pageTable(watchesRun([9, 70, 150]))).toContain('| 7.00 (0.90 to 15.00), undecided | 3 |');
+  expect(pageTable(watchesRun([5, 10, 11]))).toContain('| 1.00 (0.50 to 1.10), undecided | 3 |');
+});
+
 test('the summary compares with the earlier commit', () => {
   expect(summaryTable(watchesRun([5, 6, 7], 4))).toMatch(/zkl ÷ v1 .*\n.* 4.0 +1.50 \(1.25 to 1.75\), worse +3$/m);
 });
@@ -123,6 +128,7 @@ test.each([
   ['a close row', watchesRun([9, 9, 9, 9]), ['zkl', 'zookeeper']],
   ['a close row that won five rounds', watchesRun([9, 9, 9, 9, 9]), []],
   ['a tie of five rounds', watchesRun([9, 9, 9, 9, 11]), ['zookeeper', 'zkl']],
+  ['an undecided row', watchesRun([9, 70, 70, 70, 150]), ['zookeeper', 'zkl']],
   ['a close row after the time limit', { ...watchesRun([9, 9, 9]), endedAt: results.endedAt }, []],
   ['a row that became slightly worse', watchesRun([2.1, 2.1, 2.1], 2), ['earlier', 'zkl']],
 ])('the next round of %s', (_, run, expected) => {

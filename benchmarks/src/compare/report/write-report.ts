@@ -1,7 +1,7 @@
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import type { Say } from '../peers/packages.js';
-import type { Results } from '../results.js';
+import { TIE_FACTOR, type Results } from '../results.js';
 import { barChart } from './bar-chart.js';
 import { pageLines, PLOTS } from './page-lines.js';
 import { pageTable } from './tables.js';
@@ -40,7 +40,8 @@ function describeRun({ command, machine, rounds, settings, versions }: Results):
     `which the clients and ${settings.servers} servers share, with Node.js ${machine.node.replace(/^v/, '')},`,
     `etcd ${versions['etcd']} and ZooKeeper ${versions['zookeeper']}.`,
     'The figures are medians. Each round has its own ratio to the better peer, and the table shows the median and',
-    'the range of these ratios. A range that includes 1 is a tie.',
+    `the range of these ratios. A range that includes 1 is a tie if it stays within a factor of ${TIE_FACTOR},`,
+    'and otherwise undecided.',
     ...(rounds.some((round) => 'writes-256-tls' in round)
       ? ["The line with TLS is compared with the peers' clear-text figures for 256 in flight."]
       : []),
