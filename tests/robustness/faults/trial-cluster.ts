@@ -12,6 +12,8 @@ import { PATIENCE_MS, until } from '../../support/until.js';
 /** The options of a trial's cluster. */
 export interface TrialClusterOptions {
   readonly size: number;
+  /** The server of another release. Default: this one's. */
+  readonly serverProgram?: string | undefined;
   /** Additional command-line flags for every server. */
   readonly serverArgs?: readonly string[] | undefined;
   /** Routes all traffic through proxies that can inject faults. Default: direct connections. */
@@ -34,7 +36,7 @@ export interface TrialCluster {
 export async function startTrialCluster(options: TrialClusterOptions): Promise<TrialCluster> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-trial-'));
   // Under vitest, the global setup has built the server already.
-  const built = process.env['ZKL_SERVER_PROGRAM'];
+  const built = options.serverProgram ?? process.env['ZKL_SERVER_PROGRAM'];
   const server =
     built === undefined ? await buildProgram('@zkl/server', 'zkl-server') : { program: built, remove: async () => {} };
   const network = options.network === undefined ? undefined : await Network.open(options.size, options.network.seed);
