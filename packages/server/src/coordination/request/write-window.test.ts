@@ -44,6 +44,19 @@ it.each([1, 40, 100])('keeps the queue short and the cluster busy, with a delay 
   expect(Math.min(...bulk.map(({ length }) => length))).toBeGreaterThan(80);
 });
 
+it('retries one large write at a time after a leader was lost, until one is committed', async () => {
+  const sent: { operation: Uint8Array }[] = [];
+  const sender = new WriteSender(new WriteWindow(), (write) => sent.push(write));
+  for (let count = 0; count < 6; count++) sender.submit({ operation: MB });
+  const inFlight: number[] = [];
+  for (const isCommitted of [false, true, true]) {
+    await vi.advanceTimersByTimeAsync(3_000);
+    inFlight.push(sent.length);
+    for (const write of sent.splice(0)) sender.onResponse(write, isCommitted);
+  }
+  expect(inFlight).toEqual([2, 1, 2]);
+});
+
 it('does not take a stalled disk for a distant server', async () => {
   const { writer, flood, stall } = clusterWith(1);
   const lock = writer(SMALL, 1);

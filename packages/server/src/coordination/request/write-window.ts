@@ -89,6 +89,7 @@ export class WriteWindow {
     this.#bytes -= bytes;
     if (write === this.#sample?.write) {
       if (isCommitted) this.#size.onCommitted(this.#sample);
+      else this.#size.probe();
       this.#sample = undefined;
     }
     if (this.#waiting.size === 0) return;
@@ -153,9 +154,17 @@ class WindowSize {
     }
     this.bytes = targetBytes;
     if (this.bytes === queueBytes || ++this.#roundsSinceProbe < this.#probeInterval) return;
-    this.bytes = PROBE_SHARE * queueBytes;
+    this.probe();
     this.#roundsSinceProbe = 0;
     this.#probeInterval = Math.min(PROBE_INTERVAL_MAX, 2 * this.#probeInterval);
+  }
+
+  /**
+   * Shrinks the window for one round. A failed write does so too: after an election, heartbeats are
+   * late already, and would wait behind a whole window of retries.
+   */
+  probe(): void {
+    this.bytes = PROBE_SHARE * this.#limits.queueBytes;
   }
 }
 
