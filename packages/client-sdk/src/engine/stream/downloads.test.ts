@@ -77,6 +77,13 @@ it('replaces the stream of a call that timed out only after a transfer of events
   expect(server.closedStreams).toBe(1);
 });
 
+it('names the transfer that a call has timed out behind', async () => {
+  const { client } = await start('events');
+  const failure = client.exists('/', { timeoutMs: 100 }).then(() => '', String);
+  await vi.advanceTimersByTimeAsync(500);
+  expect(await failure).toContain('busy with a transfer');
+});
+
 it('does not let events keep a stream that a read at a future zxid blocks', async () => {
   const { server, timeOut } = await start('events');
   await timeOut({ atLeast: FUTURE_ZXID });

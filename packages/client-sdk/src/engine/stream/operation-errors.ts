@@ -20,6 +20,10 @@ import type { Refusal } from '../../transport/channel/channel.js';
  */
 export const UNSUPPORTED = Symbol('no streams');
 
+/** The hint for a call that times out although its server is sending or receiving. */
+export const BEHIND_TRANSFER =
+  'The connection is busy with a transfer. Raise timeoutMs, or use another client for large values and mirrors';
+
 /** The error codes that end a session. */
 const SESSION_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED']);
 

@@ -19,6 +19,7 @@ import { PendingCalls } from './pending-calls.js';
 import { StreamConnection } from './stream-connection.js';
 import {
   abortedError,
+  BEHIND_TRANSFER,
   closedError,
   deadlineOf,
   forgottenError,
@@ -649,7 +650,8 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   #onDue(operation: Operation): void {
     const { problem, pinned } = this.#connection;
-    this.#leaveOne(operation, () => deadlineOf(operation, problem, pinned, this.#told['THROTTLED']));
+    const delayedBy = this.#told['THROTTLED'] ?? (this.isTransferring() ? BEHIND_TRANSFER : undefined);
+    this.#leaveOne(operation, () => deadlineOf(operation, problem, pinned, delayedBy));
   }
 
   #refusalError(operation: Operation, failure: Refusal, address = `server ${this.#connection.origin.serverId}`) {

@@ -219,7 +219,7 @@ export function overloadedError(history: CallHistory): ZklError {
  *
  * @param last - The last failure of this call, or of the client's other calls if this one was never
  *   sent.
- * @param delayedBy - The server's explanation, if a limit keeps it from responding.
+ * @param delayedBy - The explanation, if a server's limit or a transfer delays the response.
  */
 export function deadlineError(
   history: CallHistory,
