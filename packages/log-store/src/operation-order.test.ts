@@ -6,9 +6,10 @@ import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
+import { DAMAGE_FILE, DAMAGED_DIRECTORY } from './base/format.js';
 import type { DiskOperation } from './disk/disk-operation.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { storeOn } from './testing/test-store.js';
+import { DIRECTORY, fillDirectory, storeOn } from './testing/test-store.js';
 
 function mustFollow(next: DiskOperation, earlier: DiskOperation): boolean {
   if (next.kind === 'syncFolder') return earlier.kind === 'remove';
@@ -55,4 +56,32 @@ it('a file or directory is synced only after the changes to it have completed', 
   await check(store.installSnapshot({ epoch: 2, counter: 1 }, Readable.from([pattern(60, 9)])));
   expect(device.files).not.toContain(oldest);
   await check(store.close());
+});
+
+it('the files of earlier damage are deleted before new damage is recorded', async () => {
+  const completed: string[] = [];
+  const earlier = `${DIRECTORY}/${DAMAGED_DIRECTORY}/earlier`;
+  const device = new MemoryDisk({
+    schedule({ kind, path }, run) {
+      // The deletion is slow, so everything that does not wait for it completes first.
+      const defer: (callback: () => void) => unknown = path === earlier ? setImmediate : queueMicrotask;
+      defer(() => {
+        if (kind === 'remove' || kind === 'write') completed.push(path);
+        run();
+      });
+    },
+  });
+  await fillDirectory(device);
+  await device.attach().makeFolder(`${DIRECTORY}/${DAMAGED_DIRECTORY}`);
+  device.plant(earlier, pattern(10, 1));
+  for (const path of device.files) if (path.includes('/log-')) device.plant(path, pattern(4096, 1));
+  completed.length = 0;
+
+  const store = storeOn(device);
+  await store.open();
+  await store.close();
+  const marker = `${DIRECTORY}/${DAMAGE_FILE}`;
+  expect(device.files).toContain(marker);
+  expect(device.files).not.toContain(earlier);
+  expect(completed.find((path) => path === earlier || path.startsWith(marker))).toBe(earlier);
 });

@@ -143,6 +143,21 @@ describe('a repeated request', () => {
     expect([locks.entries, locks.tree.state.sessionCount]).toEqual([['lock-0000000001'], 2]);
   });
 
+  it('has the only entry by the time that a cancelled first call ends', async () => {
+    const call = locks.call();
+    locks.before('join', async () => {
+      await locks.acquire('b');
+      locks.deleteEntry(0);
+      await locks.acquire('a');
+      call.cancel();
+    });
+    locks.before('withdraw', () => new Promise((resolve) => setTimeout(resolve, 100)));
+    const first = locks.acquire('a', {}, call);
+    expect(await after(99, first)).toBe('waiting');
+    expect(await after(1, first)).toMatchObject({ failure: { code: 'CANCELLED' } });
+    expect(locks.entries).toEqual(['lock-0000000001']);
+  });
+
   it('finds the entry of a cancelled call, which it may already have been granted', async () => {
     const call = locks.call();
     locks.before('join', () => call.cancel());
