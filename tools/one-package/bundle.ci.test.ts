@@ -48,7 +48,7 @@ async function loadedBy(file: string, ...args: string[]): Promise<Loaded> {
 
 test('importing the client loads few files, and neither TLS nor HTTP', async () => {
   const { files, code, largeBuiltins } = await loadedBy('index.js');
-  expect(files.length).toBeLessThanOrEqual(12);
+  expect(files.length).toBeLessThanOrEqual(6);
   expect(code.length).toBeLessThanOrEqual(900_000);
   expect(largeBuiltins).toEqual([]);
 });
@@ -66,14 +66,17 @@ test.each(['signals.js', 'internal/jobs.js'])('%s does not load the client', asy
   expect((await loadedBy(file)).code.length).toBeLessThanOrEqual(200_000);
 });
 
-test('a browser bundle with withLock leaves out the rest of the shared chunk', async () => {
+test.each([
+  ['createClient, withLock', 79_000],
+  ['isZklError', 1200],
+])('a browser bundle of %s leaves out the rest of the client', async (names, bytesMax) => {
   const { outputFiles } = await build({
-    stdin: { contents: "export { createClient, withLock } from './dist/esm/web.js';", resolveDir: directory },
+    stdin: { contents: `export { ${names} } from './dist/esm/web.js';`, resolveDir: directory },
     bundle: true,
     minify: true,
     format: 'esm',
     write: false,
     logLevel: 'error',
   });
-  expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(82_500);
+  expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(bytesMax);
 });

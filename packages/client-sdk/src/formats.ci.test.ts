@@ -1,4 +1,4 @@
-import { lazyCroner } from '@zkl/dev-tools/client-bundle';
+import { lazyCroner, outlineRegistry } from '@zkl/dev-tools/client-bundle';
 import { build } from 'esbuild';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
@@ -35,7 +35,7 @@ async function bundle(format: 'esm' | 'cjs', file: string): Promise<string> {
     platform: 'node',
     target: 'node20',
     conditions: ['@zkl/source'],
-    plugins: [lazyCroner],
+    plugins: [lazyCroner, outlineRegistry],
     logLevel: 'silent',
   });
   return outfile;

@@ -9,6 +9,16 @@ import { basename, dirname, join, relative, resolve, sep } from 'node:path';
 
 /** Small entry points that are imported without the client, as by a server that counts jobs. */
 const STANDALONE = ['signals/index.ts', 'internal-jobs.ts'];
+/** With their imports, what the main entry shares with others. None imports a module of Node.js. */
+const SHARED = [
+  'client/zkl-client.ts',
+  'surface.ts',
+  'client/create-client-over.ts',
+  'client-interceptor.ts',
+  'engine/telemetry/open-telemetry.ts',
+  'environment.ts',
+  'transport/channel/connect-protocol.ts',
+];
 
 /**
  * esbuild makes a chunk for each set of entry points that share some code, and Node.js then has to
@@ -30,7 +40,7 @@ export function oneSharedChunk(sources) {
         return STANDALONE.includes(file) ? undefined : { path: file, namespace: 'entry' };
       });
       build.onLoad({ filter: /./, namespace: 'entry' }, ({ path }) => ({
-        contents: `import './client/zkl-client.ts'; import './surface.ts'; export * from './${path}';`,
+        contents: [...SHARED.map((file) => `import './${file}';`), `export * from './${path}';`].join('\n'),
         resolveDir: resolve(sources),
       }));
     },
@@ -70,6 +80,21 @@ export const lazyCroner = {
       const file = createRequire(path).resolve('croner');
       const contents = `export const loadCroner = () => require('./${basename(file)}');`;
       return { contents, resolveDir: dirname(file) };
+    });
+  },
+};
+
+/**
+ * Leaves the registry of `@bufbuild/protobuf` out of the client. `outline-registry.ts` says why.
+ *
+ * @type {Plugin}
+ */
+export const outlineRegistry = {
+  name: 'outline registry',
+  setup(build) {
+    build.onLoad({ filter: /protocol[\\/]src[\\/]outline\.ts$/ }, async ({ path }) => {
+      const source = await readFile(path, 'utf8');
+      return { contents: source.replace("from '@bufbuild/protobuf'", "from './outline-registry.js'"), loader: 'ts' };
     });
   },
 };

@@ -3,6 +3,7 @@
  * which compresses badly, and needs the library's description of descriptor.proto to read it.
  * Together they would be an eighth of what a page loads for the client. Here the same
  * `FileDescriptorProto` is written out, and the library's `createFileRegistry` does the rest.
+ * The built client uses `outline-registry.ts` for that.
  */
 import { createFileRegistry, type Registry } from '@bufbuild/protobuf';
 import type {
@@ -44,6 +45,11 @@ const TYPE_ENUM = 14;
 
 /** What messages and enums may have, and none of an outline has. */
 const PLAIN = { reservedName: [], reservedRange: [], visibility: 0 };
+/**
+ * In a message of the library, what is not set has its default from the prototype. All fields share
+ * this one, because V8 creates hidden classes for each prototype.
+ */
+const UNSET = { typeName: '', extendee: '', defaultValue: '', oneofIndex: 0 };
 
 /** Describes all types of an outline, as if they stood in one file. */
 export function describeOutline({ enums, messages, services }: Outline): Registry {
@@ -101,9 +107,7 @@ function toMessage([name, fields]: [string, ByName<FieldOutline>], enums: Outlin
 }
 
 function toField(name: string, [number, type, label]: FullField, enums: Outline['enums']): FieldDescriptorProto {
-  // In a message of the library, what is not set has its default from the prototype.
-  const unset = { typeName: '', extendee: '', defaultValue: '', oneofIndex: 0 };
-  return Object.assign(Object.create(unset) as typeof unset, {
+  return Object.assign(Object.create(UNSET) as typeof UNSET, {
     $typeName: 'google.protobuf.FieldDescriptorProto' as const,
     name: snakeCase(name),
     jsonName: name,

@@ -1,5 +1,5 @@
-import { readFileSync, statSync } from 'node:fs';
 import { badArguments, onlyKnown } from '../../base/options/validate.js';
+import { loadBuiltin } from '../connection/load-builtin.js';
 import { requireToken } from './token-source.js';
 
 /** Replaces `tokenFile` with a `token` that reads the file. @throws {@link BadArgumentsError} */
@@ -13,13 +13,13 @@ export function withTokenOfFile(credentials: unknown): unknown {
     throw badArguments('credentials.tokenFile is not a string', 'Pass the path of a file');
   const first = readToken(tokenFile);
   // A pipe can be read only once.
-  return { ...rest, token: statSync(tokenFile).isFile() ? () => readToken(tokenFile) : first };
+  return { ...rest, token: loadBuiltin('node:fs').statSync(tokenFile).isFile() ? () => readToken(tokenFile) : first };
 }
 
 function readToken(file: string): string {
   let text: string;
   try {
-    text = readFileSync(file, 'latin1');
+    text = loadBuiltin('node:fs').readFileSync(file, 'latin1');
   } catch (error) {
     throw badArguments(`The token file cannot be read: ${(error as Error).message}`, 'Pass the path of a file');
   }

@@ -1,6 +1,7 @@
-import dns, { type LookupAddress, type LookupOptions } from 'node:dns';
+import type { LookupAddress, LookupOptions, Resolver } from 'node:dns';
 import type { Socket } from 'node:net';
 import { isServiceName } from '../../base/options/service-name.js';
+import { loadBuiltin } from '../connection/load-builtin.js';
 import type { Dial } from './dial.js';
 import { Turns } from './turns.js';
 
@@ -20,7 +21,7 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
     return known;
   };
   const lookupInTurn = (host: string, options: LookupOptions, onLookup: OnLookup): void =>
-    dns.lookup(host, { ...options, all: true }, (error, addresses) => {
+    loadBuiltin('node:dns').lookup(host, { ...options, all: true }, (error, addresses) => {
       if (error) return onLookup(error, []);
       const inTurn = withTurn(addresses, turnsOf(host));
       const [first] = inTurn;
@@ -48,7 +49,8 @@ export function dialByName(makeSocket: () => Socket): (...to: Parameters<Dial>) 
  * Creates a resolver whose queries are cancelled when the socket closes. A pending query keeps the
  * process alive, and the queries of the default resolver cannot be cancelled.
  */
-function resolverFor(socket: Socket): dns.Resolver {
+function resolverFor(socket: Socket): Resolver {
+  const dns = loadBuiltin('node:dns');
   const resolver = new dns.Resolver();
   // Call it through the module object, because `dns.setServers` replaces the function.
   const servers = dns.getServers();
