@@ -73,37 +73,26 @@ export function compareCommand(): Command {
         inRepository('docs/benchmarks.md'),
       ),
     )
-    .action(
-      async ({
-        rows,
-        systems,
-        install,
-        etcd,
-        zookeeper,
-        output,
-        report,
-        quick,
-        resume,
-        beside: commit,
-        ...flags
-      }: Flags) => {
-        const chosen = Object.entries(flags).filter(([, value]) => value !== undefined);
-        const resumed = resume === undefined ? undefined : await readRun(resume);
-        const beside = commit ?? resumed?.versions['earlier'];
-        const settings: Settings = {
-          ...(quick ? quickSettings : fullSettings),
-          ...resumed?.settings,
-          ...Object.fromEntries(chosen),
-        };
-        const page = typeof report === 'string' ? report : undefined;
-        const ok = await compare(
-          { settings, rows, systems, beside, resumed, install, etcd, zookeeper, output, report: page },
-          print,
-        );
-        // An interrupted turn may still poll its stopped servers, which would delay the exit.
-        if (!ok) process.exit(1);
-      },
-    );
+    .action(runCompare);
+}
+
+async function runCompare(given: Flags): Promise<void> {
+  const { rows, systems, install, etcd, zookeeper, output, report, quick, resume, beside: commit, ...flags } = given;
+  const chosen = Object.entries(flags).filter(([, value]) => value !== undefined);
+  const resumed = resume === undefined ? undefined : await readRun(resume);
+  const beside = commit ?? resumed?.versions['earlier'];
+  const settings: Settings = {
+    ...(quick ? quickSettings : fullSettings),
+    ...resumed?.settings,
+    ...Object.fromEntries(chosen),
+  };
+  const page = typeof report === 'string' ? report : undefined;
+  const ok = await compare(
+    { settings, rows, systems, beside, resumed, install, etcd, zookeeper, output, report: page },
+    print,
+  );
+  // An interrupted turn may still poll its stopped servers, which would delay the exit.
+  if (!ok) process.exit(1);
 }
 
 /** `bench report`. */
