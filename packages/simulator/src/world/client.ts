@@ -229,13 +229,17 @@ export class WorldClient {
 
   #remainingMsOf(session: Session): number {
     const { process } = this;
+    return process.isAlive ? this.onOwnClock(() => session.remainingMs) / process.clockRate : 0;
+  }
+
+  /** Lets a checker read a property of the SDK that depends on this client's clock. */
+  onOwnClock<T>(read: () => T): T {
     const { machine } = this.context;
-    if (!process.isAlive) return 0;
     const before = machine.running;
-    machine.running = process;
-    const { remainingMs } = session;
+    machine.running = this.process;
+    const value = read();
     machine.running = before;
-    return remainingMs / process.clockRate;
+    return value;
   }
 
   log(text: string): void {

@@ -23,9 +23,10 @@ export function* cutOffWatch(scenario: ScenarioContext, stale: StaleWatchSetting
   const leftOver = servers.map(watchesOn);
   const [watcher, writer] = [scenario.makeClient(0), scenario.makeClient(1)];
   const mirror = yield* run(scenario, watcher, () => watcher.client.mirror('/'));
+  const isCurrent = (): boolean => watcher.onOwnClock(() => mirror.isCurrent);
   yield* scenario.runFor(stale.idleMs);
   const holders = (): WorldServer[] => servers.filter((server, at) => watchesOn(server) > leftOver[at]!);
-  yield* scenario.runUntil(() => mirror.isCurrent && holders().length === 1, 'a mirror settles on no server');
+  yield* scenario.runUntil(() => isCurrent() && holders().length === 1, 'a mirror settles on no server');
   const victim = holders()[0]!;
 
   const count = stale.fault === 'minority' ? Math.floor((servers.length - 1) / 2) : 1;
@@ -53,7 +54,7 @@ export function* cutOffWatch(scenario: ScenarioContext, stale: StaleWatchSetting
   const hasWrite = (): boolean => zxid !== undefined && mirror.zxid >= zxid;
   // A mirror that has just moved, or whose writer was answered first, needs a moment to catch up.
   for (let ms = 0, wrongMs = 0; ms < stale.observedMs + SLACK_MS; ms += STEP_MS) {
-    wrongMs += mirror.isCurrent && !hasWrite() ? STEP_MS : 0;
+    wrongMs += isCurrent() && !hasWrite() ? STEP_MS : 0;
     if (wrongMs > (zxid === undefined ? 0 : SLACK_MS))
       return scenario.violate(
         'watch-is-current',
@@ -62,5 +63,5 @@ export function* cutOffWatch(scenario: ScenarioContext, stale: StaleWatchSetting
     yield* scenario.runFor(STEP_MS);
   }
   if (zxid === undefined) network.heal(links);
-  yield* scenario.runUntil(() => mirror.isCurrent && (zxid === undefined || hasWrite()), 'a mirror does not move on');
+  yield* scenario.runUntil(() => isCurrent() && (zxid === undefined || hasWrite()), 'a mirror does not move on');
 }

@@ -17,6 +17,7 @@ export interface Writer {
 export interface Watcher {
   readonly name: string;
   mirror?: Mirror;
+  isCurrent(): boolean;
 }
 
 export interface Contender {
@@ -68,7 +69,7 @@ export function startFlood(client: WorldClient, bytes: number): void {
 
 /** Mirrors what the writer writes, on a connection without calls that could reveal a fault. */
 export function startWatcher(client: WorldClient, pauseMs: number): Watcher {
-  const watcher: Watcher = { name: client.name };
+  const watcher: Watcher = { name: client.name, isCurrent: () => client.onOwnClock(() => watcher.mirror!.isCurrent) };
   repeat(client, pauseMs, async () => {
     watcher.mirror ??= await client.listener.mirror(COUNTER);
   });

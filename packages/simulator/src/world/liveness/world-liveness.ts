@@ -107,8 +107,8 @@ export class WorldLiveness {
       reads: startReader(this.#makeClient(), settings.electionTimeoutMs / 2),
       committed: () => this.#writer.zxid,
       shownBy: ({ id }) => {
-        const { isCurrent, zxid } = this.#watchers[id]!.mirror!;
-        return isCurrent ? Number(zxid) : undefined;
+        const watcher = this.#watchers[id]!;
+        return watcher.isCurrent() ? Number(watcher.mirror!.zxid) : undefined;
       },
       checkSessions: () => this.#checkSessions(),
       describe: () => this.#context.describe(),
@@ -140,8 +140,8 @@ export class WorldLiveness {
 
   *#watchProblems(now: number): Iterable<Problem> {
     for (const watcher of this.#watchers) {
-      const { isCurrent, zxid } = watcher.mirror!;
-      if (!isCurrent) this.#notCurrentAt.set(watcher, now);
+      const { zxid } = watcher.mirror!;
+      if (!watcher.isCurrent()) this.#notCurrentAt.set(watcher, now);
       const behindSince = this.#writes.passedAt(Number(zxid));
       if (now - Math.max(behindSince, this.#notCurrentAt.get(watcher) ?? 0) > 2 * this.#gapMax)
         yield ['watch-is-current', `${watcher.name} calls an outdated mirror current`];
