@@ -194,7 +194,8 @@ describe('the number of writes that a recipe needs', () => {
 
 describe('the parent znodes of a lock', () => {
   it('a lock checks its parent znodes once, and recreates them if they are deleted', async () => {
-    await client.transaction().create('/above').create('/above/it').commit();
+    // Until a session has its stream, its client reads the parents, which `counted` would not see.
+    await a.transaction().create('/above').create('/above/it').commit();
     const asking = counted(a);
     for (const name of ['one', 'other'])
       await (await new Lock(asking.session, `/above/it/${name}`).acquire()).release();

@@ -211,16 +211,15 @@ describe("a direct connection (zkl's own frames, without HTTP/2)", () => {
 });
 
 describe('the SDK', () => {
-  it('the SDK uses a single direct connection for all calls if the server supports it', async () => {
+  it('the SDK uses one direct connection for all calls and one for all sessions if the server supports it', async () => {
     await using cleanup = new Cleanup();
     const { server, port } = await served(cleanup);
     const client = clientOf(cleanup, port);
     await client.create('/a', 'x');
     await client.cluster.status();
-    const session = await client.session();
-    await session.create('/e', null, { mode: 'ephemeral' });
     expect(server.connections).toBe(1);
-    await session.close();
+    for (const path of ['/e', '/f']) await (await client.session()).create(path, null, { mode: 'ephemeral' });
+    expect(server.connections).toBe(2);
   });
 
   it.each([
