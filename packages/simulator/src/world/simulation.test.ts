@@ -34,3 +34,9 @@ it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, as
   const reached = await pass(seedsOf('slowClient', 3));
   for (const role of ['waits', 'releases', 'dies']) expect(reached).toContain(`slow client ${role}`);
 });
+
+it('a follower forwards a burst of large writes over slow links in time', { tags: 'slow' }, async () => {
+  const { failure, counts } = await runWorldSeed(99_200_276, { liveness: true });
+  expect(failure).toBeUndefined();
+  expect(counts.get('scene largeWrites')).toBe(1);
+});
