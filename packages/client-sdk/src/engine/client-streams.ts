@@ -44,12 +44,12 @@ export class ClientStreams {
    * Reads which paths do not exist during the handshake of the session's stream, which saves a
    * round trip. Returns undefined if the session has to read them itself.
    */
-  async findMissing(paths: readonly string[]): Promise<string[] | undefined> {
+  async findMissing(paths: readonly string[], timeoutMs: number): Promise<string[] | undefined> {
     const opener = this.#opener;
     const { state, signal } = this.#session;
     if (state !== 'suspended' || !opener.pipeline.isOpen) return undefined;
     const read = (path: string) =>
-      opener.read({ kind: 'exists', path: opener.rooted(path) }, path, toExistsResult, { signal });
+      opener.read({ kind: 'exists', path: opener.rooted(path) }, path, toExistsResult, { signal, timeoutMs });
     const stats = await Promise.all(paths.map(read)).catch(() => undefined);
     return stats && paths.filter((_, at) => stats[at] === undefined);
   }

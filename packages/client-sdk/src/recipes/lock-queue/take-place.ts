@@ -116,7 +116,7 @@ export async function takePlace(
  */
 async function missingAbove(session: Session, folder: string): Promise<string[]> {
   let missing = foldersAbove(folder);
-  const early = await internalsOf(session).session?.streams?.findMissing(missing);
+  const early = await internalsOf(session).session?.streams?.findMissing(missing, PATIENTLY.timeoutMs);
   if (early !== undefined) return early;
   for (const consistency of ['local', 'linearizable'] as const) {
     const stats = await Promise.all(missing.map((path) => session.exists(path, { ...PATIENTLY, consistency })));
