@@ -37,10 +37,9 @@ function misled(session: Session): Session {
     });
   };
   // Without `awaitTurn`, every waiter watches its predecessor, and so meets the bug.
-  const changed: Record<string | symbol, unknown> = { watch, awaitTurn: () => undefined };
-  return new Proxy(session, {
-    get: (target, name) => (Object.hasOwn(changed, name) ? changed[name] : bound(target, name)),
-  });
+  // Recipes call it on the session itself, not on a proxy.
+  Object.assign(session, { awaitTurn: () => undefined });
+  return new Proxy(session, { get: (target, name) => (name === 'watch' ? watch : bound(target, name)) });
 }
 
 function bound(target: object, name: string | symbol): unknown {
