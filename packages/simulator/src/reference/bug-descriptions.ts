@@ -133,7 +133,7 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'marks-without-time': 'Epoch marks identify an epoch only by its leader, without its start time.',
   'copy-is-a-witness': "A state from another server's snapshot counts as a second witness for that state.",
   'restore-ignores-the-clock': 'A restore derives its epoch only from the epochs that it finds.',
-  'client-follows-any-address': 'A client neither sends nor checks the cluster UUID.',
+  'client-follows-any-address': 'A client ignores the cluster UUID, and does not send its last zxid.',
   'election-restarts-timeouts': 'A new leader ignores the checkpoints of idle sessions.',
   'incarnation-is-not-compared': 'A server accepts a peer whose data directory has been replaced.',
   'id-is-reused': 'A new server gets the id of a removed one.',

@@ -321,6 +321,8 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
   }
 
   #startClient(slot: number): void {
+    // The end of all faults may have restarted a client whose start was put off.
+    if (this.#programs[slot]?.process.isAlive === true) return;
     if (this.#operatorErrors.isAlone) return this.#machine.after(STEP_MS * UNITS_PER_MS, () => this.#startClient(slot));
     const incarnation = (this.#incarnations[slot] ?? 0) + 1;
     this.#incarnations[slot] = incarnation;

@@ -138,6 +138,7 @@ export class OperatorErrors {
         victim.damagedInRun = victim.runNumber;
         victim.disk.wipe();
         this.#isAlone = true;
+        if (this.#context.settings.othersPauseIfAlone) for (const server of this.#present) server.pause();
         return this.#runWith(victim, { what: operatorError, members: 0, isEmptied: true, servesOthers: true });
       case 'otherList':
         return this.#restartWith(victim, { what: operatorError, members: this.#context.servers.length + 2 });
@@ -250,7 +251,8 @@ export class OperatorErrors {
     victim.operatorError = operatorError;
     this.#context.faults.isHeld = true;
     victim.start();
-    this.#watch(this.#random.between(...NOTICED_AFTER_MS), () => {
+    const forMs = this.#context.settings.othersPauseIfAlone ? Infinity : this.#random.between(...NOTICED_AFTER_MS);
+    this.#watch(forMs, () => {
       const { status } = victim;
       if (status?.serving !== true || victim.operatorError !== operatorError || operatorError.servesOthers === true)
         return false;

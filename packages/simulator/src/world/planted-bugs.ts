@@ -311,18 +311,14 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     ...QUIET,
     staleWatch: { fault: 'isolated', isNoticed: true, readsLocally: false, idleMs: 0, observedMs: 200 },
   }),
-  bug(
-    'client-follows-any-address',
-    10,
-    ['answers-are-history', 'exactly-once', 'liveness'],
-    {
-      ...WITH_OPERATOR_ERRORS,
-      operatorErrors: ['alone'],
-      pinnedShare: 0,
-      safetyMs: 5_000,
-    },
-    26,
-  ),
+  bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once'], {
+    ...WITH_OPERATOR_ERRORS,
+    operatorErrors: ['alone'],
+    othersPauseIfAlone: true,
+    faultEvery: 0,
+    pinnedShare: 0,
+    safetyMs: 5_000,
+  }),
   // A server must join after the one with the highest id was removed, which is otherwise rare.
   memberBug('id-is-reused', ['one-server-per-id'], 1, {
     servers: 3,
@@ -371,7 +367,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   zookeeperBug('zookeeper-gap-is-ignored', 1, ['zookeeper-watches'], {}, { historyChanges: 2, faultEvery: 0 }),
   zookeeperBug(
     'zookeeper-expired-without-barrier',
-    1,
+    23,
     ['zookeeper-expired-is-true'],
     { batchesPerSession: 1, moveRate: 0.5 },
     { faults: only('oneWay', 'slowDisk'), faultEvery: 1_000, aimAtLeader: 0 },

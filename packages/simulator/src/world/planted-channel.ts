@@ -30,7 +30,8 @@ const SWITCHES = [
  * the messages of its streams.
  */
 export function plantInChannel(bugs: ReadonlySet<string>, random: Random): (server: Party) => ChannelHooks {
-  if (bugs.has('client-follows-any-address')) return () => new WithoutClusterUuid();
+  // The zxid that a client has seen would also keep it from a server with less data.
+  if (bugs.has('client-follows-any-address')) return () => new WithoutClusterUuid({ lastSeenZxid: 0n });
   if (bugs.has('rollback-is-not-checked')) return () => new WithoutFields({ lastSeenZxid: 0n });
   if (!SWITCHES.some((name) => bugs.has(name))) return () => NONE;
   const planted = new PlantedStreams(bugs, random);

@@ -107,8 +107,8 @@ export class WithoutFields implements ChannelHooks {
 
 /** A client that neither sends nor receives the cluster UUID (bug `client-follows-any-address`). */
 export class WithoutClusterUuid extends WithoutFields {
-  constructor() {
-    super({ history: new Uint8Array(0), parentHistory: new Uint8Array(0) });
+  constructor(others: Defaults = {}) {
+    super({ history: new Uint8Array(0), parentHistory: new Uint8Array(0), ...others });
   }
 }
 

@@ -127,6 +127,11 @@ export interface WorldSettings {
   /** The operator errors that the simulation injects. See `OperatorErrors`. */
   readonly operatorErrors: readonly OperatorError[];
   readonly operatorErrorEvery: number;
+  /**
+   * The other servers pause when one runs `alone`, until all faults end. Otherwise they would
+   * contact it, and it would refuse to serve.
+   */
+  readonly othersPauseIfAlone?: boolean;
   readonly sessionTimeoutMs: number;
   readonly callTimeoutMs: number;
   readonly attemptTimeoutMs: number;
