@@ -394,7 +394,8 @@ function drawWorldLiveness(seed: number, bounds: WorldBounds, options: DrawWorld
       ? { segmentBytes: 1 << 18, snapshotEveryBytes: 1 << 20, bounds: USUAL_BOUNDS }
       : { segmentBytes: 4_096, bounds: { ...bounds, server: { ...bounds.server, node: { inflightBytes } } } }),
     ...(liveness.scene !== undefined && { bounds: USUAL_BOUNDS, snapshotEveryBytes: 1 << 22, attemptTimeoutMs: 2_000 }),
-    // Below level 3 the log has the data of a put twice, but the scene sizes its links for one copy.
+    // Below level 3 the log has the data of a put twice, but the scene sizes its links for one
+    // copy.
     ...(liveness.scene === 'largeWrites' && { levels: true }),
     ...(liveness.scene === 'congestedLeader' && { blockBytesMax: 1 << 20 }),
     ...(liveness.scene === 'electionInFlood' && { blockBytesMax: 1 << 20, snapshotEveryBytes: 1 << 26 }),
