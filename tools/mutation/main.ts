@@ -16,7 +16,7 @@ const INSTRUMENTED_MIN = 500;
 const COVERAGE_TIMEOUT_MS = 20_000;
 
 function wholeNumber(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a whole number.');
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a non-negative integer.');
   return Number(text);
 }
 
