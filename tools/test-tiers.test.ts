@@ -5,7 +5,7 @@ it.each([
   ['packages/new/src/new.test.ts', 'quick'],
   ['packages/simulator/src/core/simulation.test.ts', 'quick'],
   ['tests/server/new.test.ts', 'quick'],
-  ['packages/simulator/src/core/planted-bugs.ci.test.ts', 'ci'],
+  ['packages/simulator/src/node/simulation.ci.test.ts', 'ci'],
   ['tests/new/new.test.ts', 'ci'],
   ['tests/server-cases/new.test.ts', 'ci'],
   ['tests/upgrade/upgrade.test.ts', 'ci'],
