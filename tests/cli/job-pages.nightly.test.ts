@@ -50,7 +50,7 @@ test('the README and then the quick start do what they say, in separate terminal
   await project.follow(end);
 });
 
-test.each(['locks', 'leader', 'scheduled-jobs', 'live-configuration', 'service-discovery', 'partitions'])(
+test.each(['locks', 'leader', 'scheduled-jobs', 'live-configuration', 'service-discovery', 'partitions', 'reference/recipes'])(
   'the programs of docs/%s.md do what the page says',
   async (name) => {
     await using cleanup = new Cleanup();
@@ -98,11 +98,11 @@ test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holde
   expect((await db.query('SELECT balance FROM accounts')).rows).toEqual([{ balance: '110' }]);
 });
 
-test('the TTL lock of docs/locks.md obeys only its owner, and expires with its changed TTL', async () => {
+test('the TTL lock of docs/recipes.md obeys only its owner, and expires with its changed TTL', async () => {
   await using cleanup = new Cleanup();
   const client = (await startCluster(cleanup, 1)).client();
   type TtlLock = Record<'acquire' | 'extend' | 'release', (ttlMs?: number) => Promise<boolean>>;
-  const { ttlLock } = (await import(fileOf('docs/locks.md', '// ttl-lock.ts'))) as {
+  const { ttlLock } = (await import(fileOf('docs/recipes.md', '// ttl-lock.ts'))) as {
     ttlLock: (client: Client, key: string, owner: string) => TtlLock;
   };
   const [a, b] = [ttlLock(client, '../cart/7', 'a'), ttlLock(client, '../cart/7', 'b')];

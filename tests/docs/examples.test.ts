@@ -16,6 +16,7 @@ const JOB_PAGES = [
   'service-discovery',
   'partitions',
   'deploys-and-outages',
+  'reference/recipes',
 ];
 /** The part of the package `pg` that an example uses. */
 const PG = `declare module 'pg' {

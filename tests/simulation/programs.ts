@@ -110,14 +110,14 @@ export const PROGRAMS: Scenarios = {
     const lines = start(sim, { isService: true });
     await survive(sim, () => matches(lines, /^report for (.*)/).length);
   }),
-  ...page('scheduled-jobs', 'invoices.mjs', async (sim, start) => {
+  ...page('reference/recipes', 'invoices.mjs', async (sim, start) => {
     const lines = start(sim);
     await survive(sim, () => lines.length);
     assert.ok(matches(lines, /invoices-(.*)/).includes('2024-01-01'));
     assert.ok(matches(lines, /(done here)/).length <= 2, 'the job of one of the two days was done twice');
     assert.equal(lines.at(-1)?.text, 'done before');
   }),
-  ...page('scheduled-jobs', 'cleanup.mjs', async (sim, start) => {
+  ...page('reference/recipes', 'cleanup.mjs', async (sim, start) => {
     const lines = start(sim, { isService: true });
     await survive(sim, () => lines.length, 120_000);
     assert.ok(lines.length <= 1 + sim.nowMs / 54_000, 'it ran within the quiet time');
