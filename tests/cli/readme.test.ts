@@ -88,29 +88,18 @@ test('every command of the guided tour does what the tour says, including the ex
 });
 
 test.each([
-  ['README.md', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
-  ['docs/tour.md', 'ts', /^hello, world\n$/],
-  ['docs/operating/run.md', 'ts', /^\d+ leading\n$/],
-])('the program in %s runs', async (name, language, printed) => {
-  const programs = blocks(await page(name), language);
+  ['README.md', 'zkl', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
+  ['docs/operating/embedded.md', 'A single server', 'ts', /^\d+ leading\n$/],
+])('the program in %s under "%s" runs', async (name, heading, language, printed) => {
+  const section = (await page(name)).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`))!;
+  const programs = blocks(section, language);
   expect(programs).toHaveLength(1);
   const file = join(parent, `${basename(name, '.md')}.m${language}`);
   const local = programs[0]!
-    .replace(/zkl:\/\/[^']+/, `zkl://${cluster.endpoints.join(',')}`)
     .replace('createClient()', `createClient('${cluster.endpoints.join(',')}')`)
     .replace('./data', join(parent, 'embedded'));
   await writeFile(file, local);
   const done = await runSnippet(file);
   expect([done.code, done.stderr]).toEqual([0, '']);
   expect(done.stdout).toMatch(printed);
-});
-
-test("the tour's curl request gets a response", async () => {
-  const line = blocks(await page('docs/tour.md'), 'sh').find((text) => text.startsWith('curl '))!;
-  const path = /127\.0\.0\.1:7001(\S+)/.exec(line)![1]!;
-  const body = /-d '([^']+)'/.exec(line)![1]!;
-  const headers = { 'content-type': 'application/json' };
-  const response = await fetch(`http://${cluster.endpoints[0]}${path}`, { method: 'POST', headers, body });
-  expect(response.status).toBe(200);
-  expect(await response.json()).toHaveProperty('header.zxid');
 });
