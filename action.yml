@@ -18,7 +18,8 @@ outputs:
     description: The cluster's directory, for `zkl --data-dir`. It has the logs, as server-*.log.
 
 # A JavaScript action runs on the runner's private Node.js. A composite action would need
-# actions/setup-node, which replaces the Node.js of all later steps.
+# actions/setup-node, which replaces the Node.js of all later steps. The action also needs npm,
+# which a job in an Alpine container has to install first.
 runs:
   using: node24
   main: tools/action/start.mjs
