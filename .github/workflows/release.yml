@@ -4,7 +4,8 @@ name: release
 
 on:
   push:
-    tags: ['v*']
+    # Complete versions only: a moving tag for the action, such as v0, is not a release.
+    tags: ['v[0-9]+.[0-9]+.[0-9]+', 'v[0-9]+.[0-9]+.[0-9]+-*']
 
 permissions:
   contents: read

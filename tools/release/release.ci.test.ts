@@ -5,6 +5,8 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { release } from './release.js';
 
+const workflow = readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8');
+
 let root: string;
 const git = (...args: readonly string[]): string => execFileSync('git', args, { cwd: root, encoding: 'utf8' });
 const read = (path: string): string => readFileSync(join(root, path), 'utf8');
@@ -34,6 +36,8 @@ it('gives all packages the version, and names the commits since the last release
   writeFileSync(join(root, 'new.txt'), '');
   git('add', '--all');
   git('commit', '--quiet', '--message', 'Locks are fair');
+  // A moving tag of the action is not a release.
+  git('tag', '--annotate', 'v0', '--message', 'The action');
 
   expect(release(root, '0.3.0', today)).toBe(1);
 
@@ -70,10 +74,18 @@ it.each([
   ['v0.3.0', '--access public'],
   ['v0.3.0-rc.1', '--access public --tag next'],
 ])('publishes %s with a command that ends in %s', (tag, ending) => {
-  const workflow = readFileSync(new URL('../../.github/workflows/release.yml', import.meta.url), 'utf8');
   const [command] = /npm run publish:all .*/.exec(workflow)!;
   const env = { ...process.env, GITHUB_REF_NAME: tag };
   expect(execFileSync('bash', ['-ec', `echo ${command}`], { env, encoding: 'utf8' })).toMatch(
     new RegExp(`${ending}\n$`),
   );
+});
+
+it('starts the workflow for a version, and not for a moving tag of the action', () => {
+  const filters = [.../^ +tags: \[.*/m.exec(workflow)![0].matchAll(/'(.+?)'/g)];
+  // In GitHub's filters, `[]` and `+` mean the same as in a regular expression.
+  const patterns = filters.map(([, filter = '']) => filter.replaceAll('.', '\\.').replaceAll('*', '[^/]*'));
+  const starts = new RegExp(`^(?:${patterns.join('|')})$`);
+  const versions = ['v0.7.0', 'v10.20.30', 'v0.7.0-rc.1'];
+  expect([...versions, 'v0', 'v0.7', 'v0.7.x', 'v1-beta'].filter((tag) => starts.test(tag))).toEqual(versions);
 });

@@ -21,7 +21,7 @@ export function release(root: string, version: string, date: Date): number {
   const git = (...args: readonly string[]): string => runProgramSync('git', args, { cwd: root }).trim();
   const { version: old } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { version: string };
   const tag = `v${version}`;
-  const tags = git('tag', '--list', 'v*', '--sort=-creatordate', '--merged').split('\n').filter(Boolean);
+  const tags = git('tag', '--list', 'v*.*.*', '--sort=-creatordate', '--merged').split('\n').filter(Boolean);
 
   if (valid(version) !== version) throw new Error(`"${version}" is no version: give one such as 0.3.0.`);
   // The packages may already have the next version, whose prereleases sort before it.
