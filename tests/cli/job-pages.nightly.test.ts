@@ -50,16 +50,21 @@ test('the README and then the quick start do what they say, in separate terminal
   await project.follow(end);
 });
 
-test.each(['locks', 'leader', 'scheduled-jobs', 'live-configuration', 'service-discovery', 'partitions', 'reference/recipes'])(
-  'the programs of docs/%s.md do what the page says',
-  async (name) => {
-    await using cleanup = new Cleanup();
-    const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
-    await project.linkPackages();
-    await project.run(`export ZKL_ENDPOINTS=${cluster.endpoints.join(',')}`);
-    expect(await project.follow(await readPage(`docs/${name}.md`))).not.toBe('');
-  },
-);
+test.each([
+  'locks',
+  'leader',
+  'scheduled-jobs',
+  'live-configuration',
+  'service-discovery',
+  'partitions',
+  'reference/recipes',
+])('the programs of docs/%s.md do what the page says', async (name) => {
+  await using cleanup = new Cleanup();
+  const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
+  await project.linkPackages();
+  await project.run(`export ZKL_ENDPOINTS=${cluster.endpoints.join(',')}`);
+  expect(await project.follow(await readPage(`docs/${name}.md`))).not.toBe('');
+});
 
 test.skipIf(postgresBin === undefined)('the SQL of docs/locks.md refuses a holder that was paused', async () => {
   await using cleanup = new Cleanup();
