@@ -43,6 +43,9 @@ export function readMessage(
   stream.on('close', () => {
     partialRequest.end();
     onClose();
+    // A closed stream survives until the next full garbage collection. Through its listeners, all
+    // objects of the call would survive too, and be copied to the old generation.
+    stream.removeAllListeners('data').removeAllListeners('end').removeAllListeners('close');
   });
   stream.on('data', (chunk: Buffer) => {
     if (over) return;

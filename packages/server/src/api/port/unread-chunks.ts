@@ -24,7 +24,7 @@ export class UnreadChunks<Stream extends Readable> {
       if (++this.#added % CHUNKS_PER_COUNT === 0) this.#count();
     };
     this.#push = function (this: Stream, chunk, encoding) {
-      if (this.readableLength > 0) onBacklog(this);
+      if (chunk !== null && this.readableLength > 0) onBacklog(this);
       return Readable.prototype.push.call(this, chunk, encoding);
     };
   }

@@ -94,9 +94,12 @@ export class PartialRequest {
   readonly startedMs = performance.now();
   /** Bytes of this request that count towards the memory limit. */
   counted = 0;
-  readonly #onRefused: (why: PartialRequestRefusal) => void;
+  /**
+   * Cleared at the end. The outgrown tables of a long-lived `Set` keep former entries until the
+   * next full garbage collection, and this function refers to all objects of a call.
+   */
+  #onRefused: ((why: PartialRequestRefusal) => void) | undefined;
   readonly #onChange: (counted: number, isOver: boolean) => void;
-  #isOver = false;
 
   constructor(onRefused: (why: PartialRequestRefusal) => void, onChange: (counted: number, isOver: boolean) => void) {
     this.#onRefused = onRefused;
@@ -108,7 +111,7 @@ export class PartialRequest {
    * that exceeds the memory limit.
    */
   hold(bytes: number): void {
-    if (this.#isOver) return;
+    if (this.#onRefused === undefined) return;
     const counted = Math.max(0, bytes - FREE_BYTES);
     const more = counted - this.counted;
     this.counted = counted;
@@ -117,16 +120,16 @@ export class PartialRequest {
 
   /** Stops tracking the request, because it is complete or was abandoned. */
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#onRefused === undefined) return;
+    this.#onRefused = undefined;
     this.#onChange(-this.counted, true);
     this.counted = 0;
   }
 
   /** Stops tracking the request, and notifies its transport that the request is rejected. */
   refuse(why: PartialRequestRefusal): void {
-    if (this.#isOver) return;
+    const onRefused = this.#onRefused;
     this.end();
-    this.#onRefused(why);
+    onRefused?.(why);
   }
 }
