@@ -35,6 +35,7 @@ jobs:
       - run: npm run typecheck
       - run: npm run typecheck --prefix examples/service
       - run: npm run tidy
+      - run: npm ls --all --package-lock-only >/dev/null
       - run: npx nx check-proto protocol
       - run: npm run build -- --skip-nx-cache
       - run: npm run check:pack
