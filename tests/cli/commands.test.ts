@@ -65,7 +65,7 @@ describe('one-shot commands', () => {
   test('an error says what happened, that nothing was written and what to do, with a nonzero exit code', async () => {
     const missing = await one(['get', '/nowhere']);
     expect([missing.code, missing.stdout]).toEqual([1, '']);
-    expect(missing.stderr).toMatch(/^NO_NODE {2}.*\n {2}to do /);
+    expect(missing.stderr).toMatch(/^NO_NODE {2}There is no znode \/nowhere\.\n {2}to do /);
     const exists = await one(['create', '/zkl']);
     expect(exists.code).toBe(1);
     expect(exists.stderr).toMatch(/^NODE_EXISTS {2}.*\n {2}effect {2}none: it was ordered at zxid .*\n {2}to do /);

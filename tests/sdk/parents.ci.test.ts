@@ -8,6 +8,7 @@ import {
   type NodeClientOptions,
   type PutResult,
 } from '@zkl/client-sdk';
+import { partsOf } from '@zkl/client-sdk/internal';
 import { createClient as createWebClient } from '@zkl/client-sdk/web';
 import { CreateMode, Outcome, ZnodeService } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -108,6 +109,7 @@ describe.each([3, 2])('at feature level %i', (level) => {
       const above = await failure(app.put('/absent/a/x', 'x'));
       expect(above).toMatchObject({ code: 'NO_NODE', path: '/absent/a/x', outcome: 'rejected' });
       expect(above.message).toContain("outside the caller's grant");
+      expect(partsOf(above).variant).toBe('grant');
     }
     expect([await ops.exists('/absent'), await ops.exists('/apps/b')]).toEqual([undefined, undefined]);
   });
@@ -140,8 +142,9 @@ describe.each([3, 2])('at feature level %i', (level) => {
     const large = await failure(ops.put('/larger/a', new Uint8Array((1 << 20) + 1)));
     expect(large).toMatchObject({ code: 'VALUE_TOO_LARGE', outcome: 'rejected' });
     expect(await ops.exists('/larger')).toBeUndefined();
-    const { message } = await failure(ops.put('/deep'.repeat(65), 'x'));
-    expect(message).toMatch(level < 3 ? /^UNIMPLEMENTED.*feature level/ : /^TOO_MANY_NODES.*over 64 components/);
+    const deep = await failure(ops.put('/deep'.repeat(65), 'x'));
+    expect(partsOf(deep).variant).toBe(level < 3 ? undefined : 'depth');
+    expect(deep.message).toMatch(level < 3 ? /^UNIMPLEMENTED.*feature level/ : /^TOO_MANY_NODES.*over 64 components/);
   });
 
   it('put creates a missing chroot, and writes typed values', async () => {

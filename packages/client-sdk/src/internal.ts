@@ -22,3 +22,4 @@ export { statusOf } from './recipes/schedule/status.js';
 export { conflictNote } from './inspect/conflict-note.js';
 export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
 export { Schedules } from './recipes/schedule/schedules.js';
+export { partsOf } from './transport/errors/parts-of.js';

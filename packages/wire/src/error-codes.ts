@@ -160,6 +160,13 @@ export const ERROR_CODES = {
   RECONFIG_DISABLED: reserved(rejected(-123, RESERVED)),
 } as const satisfies Record<string, ErrorCodeEntry>;
 
+/**
+ * How the refusals of a removed server begin. It sends the codes of a server without a leader,
+ * which all clients retry, and released servers mark the difference only by these words. They are
+ * therefore part of the protocol, and must not change.
+ */
+export const SERVER_REMOVED = 'This server was removed from the cluster';
+
 /** The name of an error code, such as `NO_NODE`. */
 export type ErrorCode = keyof typeof ERROR_CODES;
 

@@ -5,3 +5,4 @@ export { LOGGERS_HINT, toLogWriter, type LogWriter } from './log-writer.js';
 export { formatEntryName, lockEntryOf, nextEntryNumber, parseEntryName, type EntryName } from './lock-entries.js';
 export { PING_RECEIVING } from './call-frames.js';
 export { LEVEL_OF_CLOCK_STEPS } from './levels.js';
+export { SERVER_REMOVED } from './error-codes.js';

@@ -35,9 +35,9 @@ test('advises starting or restoring the servers only if a majority is down', () 
 });
 
 test('says why a server was not asked, and which server reported its status', () => {
-  const absence = 'A bearer token cannot be sent to http://127.0.0.1:17002 in clear text: use TLS';
-  const reported = { ...row(2, 'following'), via: 1, absence };
-  const text = formatCluster([rows[0]!, reported, { ...rows[2]!, absence }], createStyle(false));
+  const withheld = { absence: 'CONNECTION_LOSS', isTokenWithheld: true };
+  const reported = { ...row(2, 'following'), via: 1, ...withheld };
+  const text = formatCluster([rows[0]!, reported, { ...rows[2]!, ...withheld }], createStyle(false));
   expect(text).toMatch(/server 2 cannot be asked from here, so server 1 reported its status: a bearer token/);
   expect(text).toMatch(/server 3 cannot be asked from here: a bearer token .*17003.* --endpoints/);
   expect(formatCluster(rows, createStyle(false))).not.toContain('cannot be asked');

@@ -92,8 +92,7 @@ function formatGroup(
 
 /** Explains the rows of servers that may be running, but that this client could not ask. */
 function viaNotes(rows: readonly ServerRow[]): Note[] {
-  return rows.flatMap(({ id, address, via, absence = '' }): Note[] => {
-    const isTokenWithheld = absence.includes('A bearer token cannot be sent');
+  return rows.flatMap(({ id, address, via, absence = '', isTokenWithheld = false }): Note[] => {
     if (via === undefined && !isTokenWithheld) return [];
     const name = id === undefined ? address : `server ${id}`;
     const reported = via === undefined ? '' : `, so server ${via} reported its status`;

@@ -1,10 +1,11 @@
 import { ZklError } from '@zkl/client-sdk';
+import type { partsOf } from '@zkl/client-sdk/internal';
 import { describe, expect, test } from 'vitest';
 import { ClusterError } from '../cluster/errors.js';
 import { explainError, formatExplanation, UsageError } from './explain-error.js';
 import { createStyle } from './style.js';
 
-const zklError = (init: Partial<ConstructorParameters<typeof ZklError>[0]>): ZklError =>
+const zklError = (init: Partial<ReturnType<typeof partsOf>>): ZklError =>
   new ZklError({ code: 'BAD_VERSION', message: 'it has version 4', outcome: 'rejected', ...init });
 
 describe('an error tells what happened, whether the write took effect, and what to do', () => {
@@ -33,8 +34,25 @@ describe('an error tells what happened, whether the write took effect, and what 
   });
 
   test('a call to a removed server needs other endpoints, not a quorum', () => {
+    // The words of released servers, which send no field for this case.
     const message = 'This server was removed from the cluster, and can be stopped';
     expect(explainError(zklError({ code: 'NO_QUORUM', message, retryable: true }), true).hint).toContain('--endpoints');
+  });
+
+  test.each([
+    ['NO_NODE', 'default', 'What.', /with `ls`/],
+    ['NOT_EMPTY', 'default', 'What.', /rm -r/],
+    ['NODE_EXISTS', 'default', 'What. Advice.', /`set`/],
+    ['NO_NODE', undefined, 'What. Advice.', /with `ls`/],
+    ['NO_NODE', 'parent', 'What. Create it first, or use `create -p`.', /with `ls`/],
+    ['NO_NODE', 'grant', 'What. Advice.', /grant higher up/],
+    ['NO_AUTH', 'grant', 'What. Advice.', /grant higher up/],
+    ['TOO_MANY_NODES', undefined, 'What. Advice.', /smaller subtrees/],
+    ['TOO_MANY_NODES', 'depth', 'What. Advice.', /^$/],
+  ] as const)('%s of the variant %s gets its advice, whatever its words', (code, variant, happened, hint) => {
+    const explanation = explainError(zklError({ code, variant, message: 'What', hint: 'Advice' }), true);
+    expect(explanation.happened).toBe(happened);
+    expect(explanation.hint ?? '').toMatch(hint);
   });
 
   test('a read has no effect to speak of', () => {

@@ -1,4 +1,5 @@
-import { isZklError, type ZklError } from '@zkl/client-sdk';
+import { isZklError, ZklError } from '@zkl/client-sdk';
+import { partsOf } from '@zkl/client-sdk/internal';
 import { ClusterError } from '../cluster/errors.js';
 import { showLines } from './bytes.js';
 import type { JsonObject } from './output.js';
@@ -133,7 +134,7 @@ function explainZklError(
 ): Explanation {
   const { code, outcome, retryable, path, zxid } = error;
   const hint = isWrite && outcome === 'unknown' ? unknownHint : hintOf(error, isLocal, command);
-  const message = withoutSdkAdvice(error.message);
+  const message = withoutSdkAdvice(error);
   const effect = isWrite ? effectOf(error) : undefined;
   const exitCode = exitCodeOf(error, isWrite);
   const json = {
@@ -158,10 +159,12 @@ function exitCodeOf({ code, outcome }: ZklError, isWrite: boolean): number {
 }
 
 /** Translates advice that is meant for programs, or drops it in favour of the command's hint. */
-function withoutSdkAdvice(message: string): string {
-  return message
-    .replace(/pass parents: true\.$/, 'use `create -p`.')
-    .replace(/ (?:Create it first|Delete them first, or use deleteRecursive)\.$/, '');
+function withoutSdkAdvice(error: ZklError): string {
+  const parts = partsOf(error);
+  const withHint = (hint?: string): string => new ZklError({ ...parts, hint }).message;
+  if (parts.variant === 'parent') return withHint('Create it first, or use `create -p`');
+  if (parts.variant === 'default' && (error.code === 'NO_NODE' || error.code === 'NOT_EMPTY')) return withHint();
+  return error.message;
 }
 
 /** What to do about a znode that a command expected to exist. */
@@ -202,11 +205,10 @@ const localHints: Readonly<Record<string, string>> = {
 };
 
 function hintOf(error: ZklError, isLocal: boolean, command: string): string | undefined {
-  // A removed server uses the error code of a server without a quorum, which all clients retry.
-  if (error.retryable && error.message.includes('This server was removed from the cluster'))
-    return 'Set --endpoints to the current members. `members` lists them.';
-  if (error.message.endsWith('Create them one by one.')) return undefined;
-  if (error.message.endsWith('Have an admin create it.'))
+  const { variant } = partsOf(error);
+  if (variant === 'removed') return 'Set --endpoints to the current members. `members` lists them.';
+  if (variant === 'depth') return undefined;
+  if (variant === 'grant')
     return 'Run `whoami` to see your grants. Only a caller with a grant higher up can create their ancestors.';
   if (command.startsWith('schedules') && (error.code === 'NO_NODE' || error.code === 'NOT_EMPTY'))
     return '`schedules` lists the jobs, and `schedules NAME` the instances of one.';

@@ -13,4 +13,6 @@ export interface ServerRow {
   readonly via?: number | undefined;
   /** Why the server itself gave no status: `stopped`, `dead`, or the error of the request. */
   readonly absence: string | undefined;
+  /** The server was not asked, because the bearer token would be sent in clear text. */
+  readonly isTokenWithheld?: boolean;
 }

@@ -1,4 +1,5 @@
 import { Inspector } from '@zkl/client-sdk/inspect';
+import { partsOf } from '@zkl/client-sdk/internal';
 import { changedList } from '../../cluster/member-list.js';
 import { CommandError } from '../../output/explain-error.js';
 import { formatCluster, jsonServer, statusesOf } from '../../output/cluster-table.js';
@@ -76,7 +77,10 @@ async function status(context: Context): Promise<void> {
   const all = await Promise.all(
     reports.map(async (report): Promise<ServerRow> => {
       const { address, serverId: id } = report;
-      if (report.kind === 'failed') return { id, address, status: undefined, absence: report.error.message };
+      if (report.kind === 'failed') {
+        const isTokenWithheld = partsOf(report.error).variant === 'clearText';
+        return { id, address, status: undefined, absence: report.error.message, isTokenWithheld };
+      }
       const asked = { endpoint: address, signal: context.signal, timeoutMs: MEMBERS_TIMEOUT_MS };
       const memberList = await client.cluster.members(asked).catch(() => undefined);
       return { id, address, status: report.status, memberList, absence: undefined };

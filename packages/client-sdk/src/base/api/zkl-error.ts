@@ -8,6 +8,8 @@ import type { ErrorOutcome, KnownErrorCode, ZklErrorCode } from './error-code.js
 const brand = Symbol.for('@zkl/client-sdk/ZklError');
 type Branded = { readonly [brand]?: string };
 const waitBrand = Symbol.for('@zkl/client-sdk/waitTimeout');
+/** The key of an error's {@link ErrorParts}. */
+export const PARTS = Symbol.for('@zkl/client-sdk/parts');
 
 /** The constructor argument of {@link ZklError}. */
 export interface ZklErrorInit {
@@ -24,6 +26,23 @@ export interface ZklErrorInit {
   /** The number of times that the request was sent. Default: 0. */
   readonly attempts?: number | undefined;
   readonly cause?: unknown;
+}
+
+/**
+ * Tells apart errors that have the same code and need different advice.
+ *
+ * - `default`: a server's refusal, with the usual hint for its code.
+ * - `parent`: the parent is missing, and the call has an option to create it.
+ * - `grant`: an ancestor is missing, and the caller has no grant to create it.
+ * - `depth`: the path has too many components for its parents to be created with it.
+ * - `clearText`: the server was not asked, because the bearer token would be sent in clear text.
+ * - `removed`: the server is no longer a member of the cluster.
+ */
+export type ErrorVariant = 'default' | 'parent' | 'grant' | 'depth' | 'clearText' | 'removed';
+
+/** What an error was made from. */
+export interface ErrorParts extends ZklErrorInit {
+  readonly variant?: ErrorVariant | undefined;
 }
 
 /**
@@ -69,6 +88,8 @@ export class ZklError extends Error {
     this.path = init.path;
     this.zxid = init.zxid;
     this.attempts = init.attempts ?? 0;
+    // Not enumerable, so that loggers do not print everything twice.
+    Object.defineProperty(this, PARTS, { value: init });
   }
 
   /** Also recognises the errors of another copy of this package, as a bundler may load two. */
@@ -168,7 +189,7 @@ function classOf(error: ZklError): typeof ZklError {
 }
 
 /** Creates an error of the subclass that belongs to the code. @internal */
-export function makeError(init: ZklErrorInit): ZklError {
+export function makeError(init: ErrorParts): ZklError {
   const ErrorClass = classes.get(init.code) ?? ZklError;
   return new ErrorClass(init);
 }

@@ -124,15 +124,15 @@ export class TransactionBuilder implements Transaction {
       const { code, path } = step;
       const { kind = 'step' } = steps[index] ?? {};
       const address = `server ${result.serverId}`;
-      const { message, hint } = refusalText(code, path, { told: '', command: `${kind} step`, address });
+      const text = refusalText(code, path, { told: '', command: `${kind} step`, address });
       throw makeError({
+        ...text,
         code,
-        message: `${message}: step ${index + 1} of the transaction (${kind}) failed, so no step was applied`,
+        message: `${text.message}: step ${index + 1} of the transaction (${kind}) failed, so no step was applied`,
         outcome: 'rejected',
         retryable: ERROR_CODES[code].retryable,
         path,
         zxid: result.zxid,
-        hint,
       });
     }
     throw makeError({

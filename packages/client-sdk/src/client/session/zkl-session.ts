@@ -322,7 +322,8 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   /** @param what - The end of the error message, after "The session 0x...". */
   #expire(code: string, what: string): void {
     if (this.#isOver) return;
-    const err = this.#error(code, what + this.#explainBlocked(), this.caller.stalledBy(0));
+    const hint = 'Its ephemeral znodes are lost: open a new session';
+    const err = this.#error(code, what + this.#explainBlocked(), hint, this.caller.stalledBy(0));
     this.#finish('expired', err);
     this.#release();
     if (!this.#isIdle) this[INTERNALS].diagnostics.log({ event: 'session_expired', err }, 'A session has expired');
@@ -336,9 +337,8 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this.#controller.abort(error);
   }
 
-  #error(code: string, what: string, cause?: unknown): ZklError {
+  #error(code: string, what: string, hint?: string, cause?: unknown): ZklError {
     const message = `The session 0x${this.id.toString(16)} ${what}`;
-    const hint = what.startsWith('was closed') ? undefined : 'Its ephemeral znodes are lost: open a new session';
     return makeError({ code, message, outcome: 'rejected', hint, cause });
   }
 

@@ -47,7 +47,7 @@ export function explainMissing(error: unknown, missing: readonly string[]): unkn
   if (!isZklError(error, 'NO_AUTH') || !missing.includes(error.path ?? '')) return error;
   const { code, path, outcome } = error;
   const message = `The recipe needs ${path}, which is missing, and the caller has no grant to create it`;
-  return makeError({ code, path, outcome, message, hint: 'Have an admin create it', cause: error });
+  return makeError({ code, path, outcome, message, hint: 'Have an admin create it', variant: 'grant', cause: error });
 }
 
 /** The ancestors of a path, outermost first, without the root. */

@@ -18,7 +18,7 @@ export const ENDED = lost('The server closed the stream');
  *
  * @param sent - False if the server certainly did not process the call.
  */
-export function lost(reason: string, cause?: unknown, sent = true): Failed {
+export function lost(reason: string, cause?: unknown, sent = true): Extract<Failed, { kind: 'lost' }> {
   return { kind: 'lost', sent, reason, cause };
 }
 

@@ -32,7 +32,13 @@ export type UnaryResult<T> =
    * No response will arrive. `sent` is false only if the server certainly did not process the
    * request.
    */
-  | { readonly kind: 'lost'; readonly sent: boolean; readonly reason: string; readonly cause: unknown }
+  | {
+      readonly kind: 'lost';
+      readonly sent: boolean;
+      readonly reason: string;
+      readonly cause: unknown;
+      readonly variant?: 'clearText';
+    }
   /** The response is unusable: not from a zkl server, corrupt, or over the size limit. */
   | { readonly kind: 'garbled'; readonly reason: string; readonly cause: unknown };
 

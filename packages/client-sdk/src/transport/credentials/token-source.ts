@@ -48,7 +48,8 @@ export class TokenSource {
 
   /** The token for a call to this server. */
   tokenFor(url: string): TokenAnswer {
-    if (!this.#mayGoTo(url)) return Promise.resolve(lost(notInClearText(url), undefined, false));
+    if (!this.#mayGoTo(url))
+      return Promise.resolve({ ...lost(notInClearText(url), undefined, false), variant: 'clearText' });
     const isStale = performance.now() >= Math.max(this.#staleAtMs, this.#answeredAtMs + ASK_PAUSE_MS);
     if (isStale || this.#current === undefined) this.#current = this.#ask();
     return this.#current;

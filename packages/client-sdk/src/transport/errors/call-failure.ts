@@ -85,7 +85,7 @@ export function refusalError(history: CallHistory, refusal: Refusal, address: st
   const ordered = detail !== undefined && detail.zxid !== 0n && detail.outcome === Outcome.REJECTED;
   const unknown = !ordered && (history.unsettled || detail?.outcome !== Outcome.REJECTED);
   const path = detail !== undefined && detail.path !== '' ? withoutRoot(detail.path, history.root) : history.path;
-  const { message, hint } = refusalText(code, path, {
+  const text = refusalText(code, path, {
     told: refusal.message,
     hint: detail?.hint,
     command: path === history.path ? history.command : undefined,
@@ -93,13 +93,12 @@ export function refusalError(history: CallHistory, refusal: Refusal, address: st
     root: history.root,
   });
   return makeError({
+    ...text,
     code,
-    message,
     outcome: history.kind === 'write' && unknown ? 'unknown' : 'rejected',
     retryable: detail?.retryable,
     path,
     zxid: detail !== undefined && detail.zxid !== 0n ? detail.zxid : undefined,
-    hint,
     attempts: history.attempts,
   });
 }
@@ -181,6 +180,7 @@ function connectionLossError(history: CallHistory, failure: Failure & { kind: 'l
     retryable: true,
     path: history.path,
     hint: 'Check the endpoints, and that the servers are running',
+    variant: failure.variant,
     attempts: history.attempts,
     cause,
   });

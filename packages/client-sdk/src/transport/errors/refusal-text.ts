@@ -1,9 +1,11 @@
 import { ERROR_CODES } from '@zkl/wire';
+import type { ErrorVariant } from '../../base/api/zkl-error.js';
 
 /** The text of a server's refusal: one sentence on what happened, and one on what to do. */
 export interface RefusalText {
   readonly message: string;
   readonly hint: string | undefined;
+  readonly variant?: ErrorVariant;
 }
 
 /**
@@ -56,9 +58,14 @@ export function refusalText(
       return {
         message: `An ancestor of ${path} is missing, outside the caller's grant`,
         hint: 'Have an admin create it',
+        variant: 'grant',
       };
     if (code === 'TOO_MANY_NODES')
-      return { message: `${path} has missing parents and over 64 components`, hint: 'Create them one by one' };
+      return {
+        message: `${path} has missing parents and over 64 components`,
+        hint: 'Create them one by one',
+        variant: 'depth',
+      };
   }
   const text = path !== undefined && Object.hasOwn(TEXTS, code) ? TEXTS[code]?.(path) : undefined;
   if (text === undefined || path === undefined) {
@@ -68,12 +75,14 @@ export function refusalText(
       : { message: own, hint: undefined };
   }
   const [message, advice] = text;
-  if (code !== 'NO_NODE' || !command?.startsWith('create')) return { message: own ?? message, hint: advice };
+  if (code !== 'NO_NODE' || !command?.startsWith('create'))
+    return { message: own ?? message, hint: advice, variant: 'default' };
   const parent = path.slice(0, path.replace(/\/$/, '').lastIndexOf('/')) || '/';
   const missing =
     parent === '/' && root !== '' ? `${root}, the root of this client` : `${parent}, the parent of ${path}`;
   return {
     message: `There is no znode ${missing}`,
     hint: command === 'create' ? `${advice}, or pass parents: true` : advice,
+    variant: command === 'create' ? 'parent' : 'default',
   };
 }

@@ -1,4 +1,5 @@
 import { formatZxid, type Member, type NodeStatus } from '@zkl/consensus';
+import { SERVER_REMOVED } from '@zkl/wire/internal';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import { formatAddress } from '../../options/members.js';
 import type { ClusterView } from '../cluster-view.js';
@@ -12,7 +13,7 @@ const ANNOUNCE_FOR_MS = 10_000;
 const ANNOUNCE_EVERY_MS = 500;
 
 const JOINING = 'This server is not a member of the cluster yet';
-const REMOVED = 'This server was removed from the cluster, and can be stopped';
+const REMOVED = `${SERVER_REMOVED}, and can be stopped`;
 const RESTORING = 'The cluster is being restored, and serves once a majority of its members has the data';
 
 /** It survives a resync, which must not make a removed server a member again. */
