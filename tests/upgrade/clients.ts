@@ -8,7 +8,7 @@ export type Sdk = Pick<typeof sdk, 'createClient'> & Pick<typeof locks, 'Lock'>;
 const PATHS_PER_CLIENT = 4;
 const TICK_MS = 5;
 /** A session timeout that is longer than any server restart, even on a busy machine. */
-const SESSION_TIMEOUT_MS = 30_000;
+export const SESSION_TIMEOUT_MS = 30_000;
 
 /** The clients' results at the end of an upgrade trial. */
 export interface ClientsReport {

@@ -3,16 +3,17 @@ import { openDataFolder } from '@zkl/log-store';
 import { expect } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import type { Sdk } from './clients.js';
+import type { JobSdk } from './deployed-job.js';
 import { thisRelease, type BuiltRelease } from './programs.js';
 import { changeReleases } from './trial.js';
 
 const WRITES_PER_SECOND = 500;
 
 /** Upgrades three servers under load, downgrades and upgrades them again. No call may fail. */
-export async function expectRollingUpgrade(last: BuiltRelease, sdk: Sdk): Promise<void> {
+export async function expectRollingUpgrade(last: BuiltRelease, sdk: Sdk, jobSdk?: JobSdk): Promise<void> {
   const current = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
   const releases = [last.server, current, last.server, current];
-  const report = await changeReleases({ releases, sdk, rate: WRITES_PER_SECOND });
+  const report = await changeReleases({ releases, sdk, jobSdk, rate: WRITES_PER_SECOND });
   expect(report.faults).toEqual([]);
   expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   expect(report.equalStates).toBe(true);

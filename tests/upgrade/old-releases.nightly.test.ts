@@ -29,7 +29,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     },
   );
 
-  it.each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4])(
+  it.each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5])(
     'no call of a current client fails during a rolling upgrade from release $name and a rollback',
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );

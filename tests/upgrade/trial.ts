@@ -1,4 +1,5 @@
 import { Clients, type ClientsReport, type Sdk } from './clients.js';
+import { DeployedJob, type JobSdk } from './deployed-job.js';
 import { Cleanup } from '../support/cleanup.js';
 import type { ProcessCluster } from '../support/process-cluster.js';
 import {
@@ -39,16 +40,22 @@ export interface TrialOptions {
   /** The releases to run in order. The cluster starts with the first. */
   readonly releases: readonly ServerProgram[];
   readonly sdk: Sdk;
+  /**
+   * Runs and checks a {@link DeployedJob}, which starts with this SDK. One of its instances is
+   * replaced whenever all servers have changed their release.
+   */
+  readonly jobSdk?: JobSdk | undefined;
   /** The total writes per second of all clients. */
   readonly rate: number;
   readonly onChange?: (change: Change) => void;
 }
 
 /** Moves a cluster from release to release under load, one server at a time and the leader last. */
-export async function changeReleases({ releases, sdk, rate, onChange }: TrialOptions): Promise<TrialReport> {
+export async function changeReleases({ releases, sdk, jobSdk, rate, onChange }: TrialOptions): Promise<TrialReport> {
   const [first, ...others] = releases as [ServerProgram, ...ServerProgram[]];
   await using cleanup = new Cleanup();
   const cluster = await startRelease(cleanup, first);
+  const job = jobSdk && new DeployedJob(cleanup, cluster.endpoints, jobSdk);
   const clients = await Clients.start(sdk, cluster.endpoints, { rate });
   try {
     const changes: Change[] = [];
@@ -61,8 +68,10 @@ export async function changeReleases({ releases, sdk, rate, onChange }: TrialOpt
         onChange?.(change);
       }
       if (program.namesHistory) histories.push(await clusterUuidOf(cluster));
+      job?.replaceOne();
     }
     const report = await clients.finish();
+    await job?.check();
     return { ...report, changes, histories, equalStates: await hasEqualStates(cluster) };
   } finally {
     await clients.close();

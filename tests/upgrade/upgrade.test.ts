@@ -1,6 +1,7 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import type { JobSdk } from './deployed-job.js';
 import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
 import { BuiltRelease } from './programs.js';
 import { isInHistory, PREVIOUS_RELEASE } from './release-source.js';
@@ -13,8 +14,8 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release
   });
   afterAll(() => last.remove());
 
-  it('servers of the previous release are upgraded, rolled back and upgraded again under load, and no call fails', () =>
-    expectRollingUpgrade(last, { createClient, Lock }));
+  it('in an upgrade, rollback and upgrade under load, no call fails, and a job has no gap or overlap', async () =>
+    expectRollingUpgrade(last, { createClient, Lock }, (await import(last.sdkModule)) as JobSdk));
 
   it('servers of the previous release refuse a data directory of a later format, and say why', async () => {
     const { status, output } = await startOnFormat(last, 7);
