@@ -1,6 +1,7 @@
 import { ClusterError } from './cluster/errors.js';
 import { CLUSTER_FOLDER, readClusterFile } from './cluster/cluster-file.js';
 import { CLUSTER_SIZE_MAX } from './cluster/cluster-size.js';
+import { rememberedHint } from './cluster/config-file.js';
 import type { ProcessCluster } from './cluster/process-cluster.js';
 import { openProcessCluster, startProcessCluster } from './cluster/start-process-cluster.js';
 import { consoleHint } from './commands/cluster/console-command.js';
@@ -87,6 +88,7 @@ async function run(signal: AbortSignal): Promise<number> {
     say(formatCluster((await cluster.status()).map(rowOf), style, columnsOf(stdout)));
     say(`endpoints ${cluster.endpoints.join(',')}`);
     say(consoleHint(cluster));
+    if (started && cluster.configFile !== undefined) say(rememberedHint(cluster.configFile));
     if (!stdin.isTTY || !stdout.isTTY) {
       say('serving until SIGTERM or SIGINT');
       await signalled(signal);

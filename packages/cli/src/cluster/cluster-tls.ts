@@ -17,7 +17,7 @@ export interface ClusterTls {
 /** Paths are relative to the cluster directory, so that the directory can be moved. */
 export const TLS_FOLDER = 'tls';
 const CLIENT_FILES: ClusterTls = { caFile: 'tls/ca.pem', certFile: 'tls/ops.pem', keyFile: 'tls/ops.key' };
-const POLICY_FILE = 'policy.yaml';
+export const POLICY_FILE = 'policy.yaml';
 
 const FIRST_POLICY = `# The access policy. Servers reload this file within 10 s of a change.
 callers:

@@ -30,12 +30,13 @@ export async function describeExit(
   const lines = await readLogTail(logFile, 200, logStart);
   const said = reasonsIn(lines).slice(-LINES_SHOWN);
   const inUse = lines.some(({ text }) => /PORT_IN_USE|EADDRINUSE/.test(text));
+  const portHint = said.some((text) => text.includes('adminAddress: '))
+    ? 'Change or remove adminAddress in the configuration file, which all servers share.'
+    : 'Stop the process that is using the port, or choose other ports with --port-base.';
   return new ClusterError(
     inUse ? 'PORT_IN_USE' : 'SERVER_EXITED',
     [`server ${id} ${how}${why ? `: ${why}` : ''}`, ...said].join('\n  '),
-    inUse
-      ? 'Stop the process that is using the port, or choose other ports with --port-base.'
-      : `Read its log: zkl cluster logs ${id}`,
+    inUse ? portHint : `Read its log: zkl cluster logs ${id}`,
   );
 }
 

@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
-import { readFile, rm, writeFile } from 'node:fs/promises';
+import { rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
 import { renameFile } from '@zkl/client-sdk/backup';
-import { decodeText } from '../base/decode-text.js';
 import type { ClusterFile } from './cluster-file.js';
+import { readConfigText } from './config-file.js';
 
 /** Relative to the cluster directory: for a cluster without TLS, and for one with it. */
 export const SECRET_FILES = ['peer.secret', 'tls/peer.secret'] as const;
@@ -15,11 +15,8 @@ export function secretFileOf(folder: string, { tls }: ClusterFile): string {
 }
 
 /** Whether the user's configuration file sets the peer secret. With TLS, that is ignored. */
-export async function isSecretConfigured({ configFile, tls }: ClusterFile): Promise<boolean> {
-  if (configFile === null || tls !== undefined) return false;
-  // The servers report a file that cannot be read.
-  const bytes = await readFile(configFile).catch(() => new Uint8Array(0));
-  return /^[^#\n]*peerSecret/m.test(decodeText(bytes) ?? '');
+export async function isSecretConfigured(cluster: ClusterFile): Promise<boolean> {
+  return cluster.tls === undefined && /^[^#\n]*peerSecret/m.test(await readConfigText(cluster));
 }
 
 /**

@@ -6,12 +6,14 @@ import { type ClusterFile, type ClusterFileMember } from './cluster-file.js';
 import { requireClusterSize } from './cluster-size.js';
 import { ClusterState, type Origin, runningMembers } from './cluster-state.js';
 import { withTls } from './cluster-tls.js';
+import { checkAdminAddress, chooseConfigFile, rememberedHint } from './config-file.js';
 import { ClusterError } from './errors.js';
 import { identifyFolder, isSamePlace } from './folder-identity.js';
 import { addressOf, newMembers } from './members.js';
 import { ensurePeerSecret, isSecretConfigured } from './peer-secret.js';
 import { findFreePorts, isPortFree } from './ports.js';
 import { ProcessCluster, type ServerArgs } from './process-cluster.js';
+import { prepareUndo } from './undo-start.js';
 import { waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** Options of {@link startProcessCluster}. */
@@ -27,7 +29,10 @@ export interface ProcessClusterOptions extends WaitingOptions {
    * any free ports.
    */
   readonly portBase?: number | undefined;
-  /** A configuration file for all servers. The id, members and data directory override it. */
+  /**
+   * A configuration file for all servers, or `/dev/null` for none. The id, members and data
+   * directory override it. Default: the file of the last successful start.
+   */
   readonly configFile?: string | undefined;
   /**
    * Require TLS, with certificates generated in the directory: see {@link ProcessCluster.tls}. Once
@@ -65,7 +70,7 @@ const PORT_ATTEMPTS_MAX = 3;
  * Starts a cluster of server processes, and waits until all of them are serving (default timeout:
  * 60 s). If the directory contains a stopped cluster, that cluster is restarted with its data. A
  * copy of another cluster's directory becomes an independent cluster. If the start fails, the
- * servers that were started are stopped.
+ * servers that were started are stopped, and the previous settings are restored.
  *
  * @throws ClusterError CLUSTER_RUNNING, SIZE_MISMATCH, PORT_IN_USE, NO_FREE_PORT, SERVER_EXITED,
  *   DEADLINE_EXCEEDED, CLUSTER_FILE_INVALID, INVALID_OPTION.
@@ -73,9 +78,16 @@ const PORT_ATTEMPTS_MAX = 3;
 export async function startProcessCluster(options: ProcessClusterOptions): Promise<ProcessCluster> {
   checkOptions(options);
   for (let attempt = 1; ; attempt += 1) {
+    let undo: (() => Promise<void>) | undefined;
     const state = await ClusterState.create(options.folder, async (existing, origin) => {
       const zookeeper = options.zookeeper === true || existing?.zookeeper === true;
       const file = { ...(await plan(options, existing, origin)), ...(zookeeper && { zookeeper }) };
+      // Flags and variables override the file.
+      if (options.serverArgs === undefined && options.environment?.ZKL_ADMIN_ADDRESS === undefined)
+        await checkAdminAddress(file).catch((error: unknown) => {
+          throw withConfigHint(error, options, file);
+        });
+      undo = await prepareUndo(options.folder);
       const hasTls = options.tls === true || existing?.tls !== undefined;
       const kept = { ...file, ...(existing?.policyFile !== undefined && { policyFile: existing.policyFile }) };
       const planned = hasTls ? await withTls(options.folder, kept, options.policy === true) : file;
@@ -92,10 +104,20 @@ export async function startProcessCluster(options: ProcessClusterOptions): Promi
       return cluster;
     } catch (error) {
       await cluster[Symbol.asyncDispose]();
+      await undo?.();
       const portTaken = error instanceof ClusterError && error.code === 'PORT_IN_USE';
-      if (!portTaken || options.portBase !== undefined || attempt === PORT_ATTEMPTS_MAX) throw error;
+      if (!portTaken || options.portBase !== undefined || attempt === PORT_ATTEMPTS_MAX)
+        throw withConfigHint(error, options, state.file);
     }
   }
+}
+
+/** Adds to the error of a start whether the next one will use the same configuration file. */
+function withConfigHint(error: unknown, options: ProcessClusterOptions, { configFile }: ClusterFile): unknown {
+  if (!(error instanceof ClusterError) || configFile === null) return error;
+  const more =
+    options.configFile === undefined ? rememberedHint(configFile) : 'The options of a failed start are not remembered.';
+  return new ClusterError(error.code, error.message, `${error.hint.replace(/\.$/, '')}. ${more}`, { cause: error });
 }
 
 /**
@@ -137,7 +159,7 @@ async function plan(
   existing: ClusterFile | undefined,
   origin: Origin | undefined,
 ): Promise<ClusterFile> {
-  const configFile = options.configFile === undefined ? (existing?.configFile ?? null) : resolve(options.configFile);
+  const configFile = chooseConfigFile(options.configFile, existing);
   if (!existing) return newCluster(options, configFile);
   const running = await runningMembers(existing);
   if (running.length > 0) {

@@ -1,4 +1,5 @@
 import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-size.js';
+import { rememberedHint } from '../../cluster/config-file.js';
 import type { MemberStatus } from '../../cluster/member-status.js';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
 import { sizeOf } from '../../cluster/exit-meaning.js';
@@ -50,7 +51,8 @@ export const clusterCommands: readonly CommandSpec[] = [
       'Each server has its own data directory and listens on one port. The command waits until ' +
       'the servers have elected a leader and are serving. They keep running after you close the ' +
       'terminal. A stopped cluster restarts with its existing data. The cluster directory gets a ' +
-      '.gitignore, unless it is one that you also use for other files.',
+      '.gitignore, unless it is one that you also use for other files. The options of a successful ' +
+      'start are remembered. Another --config replaces the file, and `--config /dev/null` drops it.',
     examples: ['cluster start --size 5', 'cluster start --size 3 --port-base 7001', 'cluster start --tls'],
     options: startOptions,
     run: start,
@@ -158,6 +160,8 @@ async function start(
   try {
     await connection.reset();
     await showStarted(context, cluster, performance.now() - began);
+    if (options.config === undefined && cluster.configFile !== undefined)
+      output.note(rememberedHint(cluster.configFile));
   } finally {
     await cluster.close();
   }
