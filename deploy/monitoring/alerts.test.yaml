@@ -292,17 +292,23 @@ tests:
         alertname: ZklJobFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: scheduled jobs have failed: 2' }
+            exp_annotations:
+              summary: 'a: scheduled jobs have failed: 2'
+              description: 'Run `zkl schedules --check` to see which jobs, and why.'
       - eval_time: 4m
         alertname: ZklJobFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: scheduled jobs have failed: 2' }
+            exp_annotations:
+              summary: 'a: scheduled jobs have failed: 2'
+              description: 'Run `zkl schedules --check` to see which jobs, and why.'
       - eval_time: 7m
         alertname: ZklJobFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: scheduled jobs have failed: 2' }
+            exp_annotations:
+              summary: 'a: scheduled jobs have failed: 2'
+              description: 'Run `zkl schedules --check` to see which jobs, and why.'
       - { eval_time: 8m, alertname: ZklJobFailed }
       - { eval_time: 12m, alertname: ZklJobFailed }
       - { eval_time: 4m, alertname: ZklJobUnhealthy }
@@ -310,5 +316,7 @@ tests:
         alertname: ZklJobUnhealthy
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a, kind: overdue }
-            exp_annotations: { summary: 'a: scheduled jobs with the problem overdue: 1' }
+            exp_annotations:
+              summary: 'a: scheduled jobs with the problem overdue: 1'
+              description: 'Run `zkl schedules --check` to see which jobs, and why.'
       - { eval_time: 8m, alertname: ZklJobUnhealthy }

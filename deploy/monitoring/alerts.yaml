@@ -146,7 +146,9 @@ groups:
           last_over_time((max by (cluster_id) (
           zkl_jobs_with_problems{kind="failed"} and ignoring (kind) zkl_leading == 1))[15m:]) > 0
         labels: { severity: warning }
-        annotations: { summary: '{{ $labels.cluster_id }}: scheduled jobs have failed: {{ $value }}' }
+        annotations:
+          summary: '{{ $labels.cluster_id }}: scheduled jobs have failed: {{ $value }}'
+          description: 'Run `zkl schedules --check` to see which jobs, and why.'
       # A deploy can leave a job without an instance, and an outage can leave it overdue, for a while.
       - alert: ZklJobUnhealthy
         expr: >-
@@ -156,3 +158,4 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: '{{ $labels.cluster_id }}: scheduled jobs with the problem {{ $labels.kind }}: {{ $value }}'
+          description: 'Run `zkl schedules --check` to see which jobs, and why.'

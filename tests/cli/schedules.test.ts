@@ -99,6 +99,18 @@ test('retry repeats a failed time, with the grant write and an audit line, and r
   expect((await command('app', 'bills')).stdout).toMatch(new RegExp(`${earlier}.*waiting \\(retry\\)`));
 });
 
+test('a repaired time is shown as such, and retry then points to the runs', async () => {
+  const [earlier, later] = ['2020-01-30T03:00:00Z', '2020-01-31T03:00:00Z'];
+  const failed = (time: string) => ({ scheduledAt: Date.parse(time), attempts: 3, outcome: 'failed', error: 'full' });
+  const retried = { scheduledAt: Date.parse(later), attempts: 1, outcome: 'succeeded', isRetry: true };
+  await client.put('/repaired', '');
+  await storeJob(client, '/repaired/job', { runs: [failed(earlier), failed(later), retried] });
+  const { stdout } = await as('ops', 'schedules', 'job', '--path', '/repaired');
+  expect(stdout).toContain(`error for ${later} (repaired by a retry): full\nerror for ${earlier}: full`);
+  const { stderr } = await as('ops', 'schedules', 'retry', 'job', '--path', '/repaired');
+  expect(stderr).toMatch(/no failed run.*to do +`schedules NAME`/s);
+});
+
 test('a pause keeps its start in a copy of the job', async () => {
   await client.put('/original', '');
   await storeJob(client, '/original/job');

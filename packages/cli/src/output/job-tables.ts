@@ -38,6 +38,10 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
     showDuration(run),
     showTime(run.until),
   ]);
+  const repair = (time: Date): string => {
+    const latest = job.runs.find(({ scheduledAt }) => scheduledAt.getTime() === time.getTime());
+    return latest?.outcome === 'succeeded' ? ' (repaired by a retry)' : '';
+  };
   return [
     fact('job', showName(job.name)),
     fact('state', showState(job, style)),
@@ -50,7 +54,9 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
       ? 'no runs on record'
       : formatTable(head, rows, style, { columns, optional: ['started', 'skipped until', 'attempts'] }),
     ...job.runs.flatMap(({ scheduledAt, error }) =>
-      error === undefined ? [] : `${style.quiet(`error for ${showTime(scheduledAt)}:`)} ${showName(error)}`,
+      error === undefined
+        ? []
+        : `${style.quiet(`error for ${showTime(scheduledAt)}${repair(scheduledAt)}:`)} ${showName(error)}`,
     ),
   ].join('\n');
 }
