@@ -1,4 +1,6 @@
-# A complete Prometheus configuration for three servers. Each target is an `adminAddress`.
+# A complete Prometheus configuration for three servers. Each target is a server's `adminAddress`
+# or its main port. The servers of `zkl cluster start --port-base 7001` need no configuration: use
+# ['127.0.0.1:7001', '127.0.0.1:7002', '127.0.0.1:7003'].
 global:
   scrape_interval: 15s
   evaluation_interval: 15s
