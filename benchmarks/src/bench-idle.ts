@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { Generator } from './compare/generators/generator.js';
@@ -5,7 +7,6 @@ import { buildGrpcLoad, etcdVersion, findEtcd, type PeerOptions } from './compar
 import { formatNumber } from './compare/report/tables.js';
 import { Cluster } from './compare/systems/cluster.js';
 import { etcdServers } from './compare/systems/etcd.js';
-import type { Launch, ServerKind } from './compare/systems/system.js';
 import type { Usage } from './compare/systems/usage.js';
 import { buildZklPrograms } from './compare/systems/zkl-programs.js';
 import { zklServers } from './compare/systems/zkl.js';
@@ -14,8 +15,9 @@ import { Cleanup } from './locks/cleanup.js';
 const SERVERS = 3;
 const KEYS = 300;
 const DAY_MS = 86_400_000;
+const SECTOR_BYTES = 512;
 
-/** What a server costs that has little to do. The clusters run side by side. */
+/** What a server costs that has little to do. The clusters warm up together, and then take turns. */
 export async function benchIdle(
   options: PeerOptions & { readonly seconds: number },
   print: (line: string) => void,
@@ -23,40 +25,51 @@ export async function benchIdle(
   const [etcd, load] = [options.etcd ?? (await findEtcd(options.install, print)), await buildGrpcLoad(print)];
   if (etcd === undefined || load === undefined) throw new Error('This benchmark needs etcd, Go and grpc-go');
   print(`etcd ${etcdVersion(etcd)}; means of ${SERVERS} servers`);
+  const ms = options.seconds * 1_000;
   await using cleanup = new Cleanup();
-  const kinds = [zklServers((await buildZklPrograms(cleanup)).server), etcdServers(etcd)];
-  const rows = await Promise.all(kinds.map((kind) => measure(kind, load, options.seconds * 1_000)));
-  print('| system | load | resident memory (MB) | CPU (% of a core) | disk writes (MB a day) |');
-  for (const cells of rows.flat()) print(`| ${cells.join(' | ')} |`);
-}
-
-async function measure(kind: ServerKind, load: Launch, ms: number): Promise<string[][]> {
-  await using cluster = await Cluster.start(kind, SERVERS);
-  const { system } = kind;
-  const [endpoints = ''] = await cluster.endpoints();
-  const writes = { system, endpoints, op: 'set', keys: KEYS };
-  const logFile = join(cluster.logFolder, 'generator.log');
-  await using filler = Generator.start(load, { ...writes, mode: 'fill', count: KEYS }, logFile);
-  await filler.next('end');
+  const systems = [];
+  for (const kind of [zklServers((await buildZklPrograms(cleanup)).server), etcdServers(etcd)]) {
+    const cluster = await Cluster.start(kind, SERVERS);
+    cleanup.defer(() => cluster[Symbol.asyncDispose]());
+    const [endpoints = ''] = await cluster.endpoints();
+    const writes = { system: kind.system, endpoints, op: 'set', keys: KEYS };
+    const logFile = join(cluster.logFolder, 'generator.log');
+    await using filler = Generator.start(load, { ...writes, mode: 'fill', count: KEYS }, logFile);
+    await filler.next('end');
+    systems.push({ cluster, writes, logFile });
+  }
   // V8 compiles the code of heartbeats and timers during the first minutes.
-  await sleep(2 * ms);
-  const idle = await observe(cluster, ms);
-  await using writer = Generator.start(load, { ...writes, mode: 'load', rate: 1, ms }, logFile);
-  await writer.next('start');
-  return [
-    [system, 'none', ...idle],
-    [system, 'a write a second', ...(await observe(cluster, ms))],
-  ];
+  await sleep(3 * ms);
+  print('| system | load | resident memory (MB) | CPU (% of a core) | disk writes (MB a day) |');
+  for (const { cluster, writes, logFile } of systems) {
+    print(`| ${writes.system} | none | ${await observe(cluster, ms)} |`);
+    await using writer = Generator.start(load, { ...writes, mode: 'load', rate: 1, ms }, logFile);
+    await writer.next('start');
+    print(`| ${writes.system} | a write a second | ${await observe(cluster, ms)} |`);
+  }
 }
 
-async function observe(cluster: Cluster, ms: number): Promise<string[]> {
+async function observe(cluster: Cluster, ms: number): Promise<string> {
+  const writtenBefore = writtenBytes(cluster.logFolder);
   const before = await cluster.usage();
   await sleep(ms);
   const after = await cluster.usage();
-  const mean = (all: Map<number, Usage>, name: keyof Usage): number =>
-    [...all.values()].reduce((sum, usage) => sum + usage[name], 0) / all.size;
-  const perMs = (name: keyof Usage): number => (mean(after, name) - mean(before, name)) / ms;
-  return [mean(after, 'residentBytes') / 1e6, 100 * perMs('cpuMs'), (DAY_MS * perMs('writtenBytes')) / 1e6].map(
-    formatNumber,
-  );
+  const written = writtenBytes(cluster.logFolder) - writtenBefore;
+  const sum = (all: Map<number, Usage>, name: keyof Usage): number =>
+    [...all.values()].reduce((total, usage) => total + usage[name], 0);
+  const cpuMs = sum(after, 'cpuMs') - sum(before, 'cpuMs');
+  return [sum(after, 'residentBytes') / 1e6, (100 * cpuMs) / ms, (DAY_MS * written) / ms / 1e6]
+    .map((total) => formatNumber(total / SERVERS))
+    .join(' | ');
+}
+
+/**
+ * All bytes written to the block device of a directory. A process's own `write_bytes` would count a
+ * whole folio of the page cache, which can have 256 KiB, for each changed block.
+ */
+function writtenBytes(directory: string): number {
+  execFileSync('sync', ['--file-system', directory]);
+  const device = execFileSync('stat', ['--format=%Hd:%Ld', directory], { encoding: 'utf8' }).trim();
+  const fields = readFileSync(`/sys/dev/block/${device}/stat`, 'utf8').trim().split(/\s+/);
+  return Number(fields[6]) * SECTOR_BYTES;
 }

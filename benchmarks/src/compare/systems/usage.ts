@@ -6,21 +6,14 @@ export interface Usage {
   /** Of all its threads, since it started. */
   readonly cpuMs: number;
   readonly residentBytes: number;
-  /** Sent to the storage layer, since it started. */
-  readonly writtenBytes: number;
 }
 
 /** From /proc. */
 export async function usageOf(pid: number | undefined): Promise<Usage> {
-  if (pid === undefined) return { cpuMs: Number.NaN, residentBytes: Number.NaN, writtenBytes: Number.NaN };
-  const [cpuMs = Number.NaN, status, io] = await Promise.all([
+  if (pid === undefined) return { cpuMs: Number.NaN, residentBytes: Number.NaN };
+  const [cpuMs = Number.NaN, status] = await Promise.all([
     cpuTimeMs(pid),
     readFile(`/proc/${pid}/status`, 'utf8').catch(() => ''),
-    readFile(`/proc/${pid}/io`, 'utf8').catch(() => ''),
   ]);
-  return {
-    cpuMs,
-    residentBytes: Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? Number.NaN) * 1_024,
-    writtenBytes: Number(/^write_bytes: (\d+)$/m.exec(io)?.[1] ?? Number.NaN),
-  };
+  return { cpuMs, residentBytes: Number(/^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1] ?? Number.NaN) * 1_024 };
 }
