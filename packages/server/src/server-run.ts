@@ -97,6 +97,7 @@ export class ServerRun {
     const { node, view, members } = replica;
     view.stop();
     members.own.stop();
+    replica.identity.stop();
     replica.protections.stop();
     members.requests.stop();
     this.conditions.stop();

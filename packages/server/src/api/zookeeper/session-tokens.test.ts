@@ -6,13 +6,15 @@ import { SessionTokens } from './session-tokens.js';
 it('resends a token that was lost with a peer connection that comes back at once', async () => {
   const cluster = await TestCluster.open([1, 2]);
   onTestFinished(() => cluster.close());
+  const view = { ending: false };
+  onTestFinished(() => void (view.ending = true));
   const session = { epoch: 1, counter: 1 };
   const tokensOf = (id: number, peer: number): SessionTokens =>
     new SessionTokens({
       transport: cluster.get(id).transport,
       membership: { peers: [peer] },
       state: { appliedZxid: session, session: () => ({}) },
-      view: { ending: false },
+      view,
     } as unknown as Replica);
   const [sender, receiver] = [tokensOf(1, 2), tokensOf(2, 1)];
   const events = await cluster.start();

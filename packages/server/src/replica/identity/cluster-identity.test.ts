@@ -3,7 +3,7 @@ import { joinOperations, ZXID_ZERO, type Block, type RecoveredLog } from '@zkl/c
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { decodeCommand, encodeCommand } from '@zkl/wire';
-import { describe, expect, it, vi } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { StatePoint } from '../../peer/digest-codec.js';
@@ -82,6 +82,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
     onConflict: () => undefined,
     resync: () => undefined,
   });
+  onTestFinished(() => identity.stop());
   return { identity, logStore, state, forgotten, ended, parted, questions, digests, membership };
 }
 
@@ -314,4 +315,18 @@ it.each([
   expect(identity.hasConflict).toBe(blocks);
   identity.onPeerInfo(2, old, false);
   expect(identity.hasConflict).toBe(true);
+});
+
+it('checks a member list conflict only until it is stopped', async () => {
+  const { identity } = identityOf();
+  await identity.beforeVoting(WITH_DATA);
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const stranger = info({ history: 'ff'.repeat(16), members: [1, 2, 3, 4, 5] });
+  identity.onPeerInfo(1, stranger, false);
+  expect(vi.getTimerCount()).toBe(1);
+  identity.stop();
+  expect(vi.getTimerCount()).toBe(0);
+  identity.onPeerInfo(2, stranger, false);
+  expect(vi.getTimerCount()).toBe(0);
 });

@@ -42,6 +42,7 @@ export class ClusterIdentity implements HandshakeHooks {
   readonly #conflict: MemberListConflict;
   #conflictReason: string | undefined;
   #conflictTimer: NodeJS.Timeout | undefined;
+  #isStopped = false;
   /** The latest handshake info of each peer that was found to belong to this cluster. */
   readonly #peerInfos = new Map<ServerId, HandshakeInfo>();
   /**
@@ -114,6 +115,12 @@ export class ClusterIdentity implements HandshakeHooks {
 
   onStatus({ caughtUp }: NodeStatus): void {
     if (caughtUp) this.#startup.onCaughtUp();
+  }
+
+  /** Ends the periodic check of a member list conflict. */
+  stop(): void {
+    this.#isStopped = true;
+    clearTimeout(this.#conflictTimer);
   }
 
   /** The write that a leader with an empty log proposes first. It assigns the cluster UUID. */
@@ -306,7 +313,7 @@ export class ClusterIdentity implements HandshakeHooks {
   #checkConflict(): void {
     const { reason, isOpen } = this.#conflict;
     clearTimeout(this.#conflictTimer);
-    if (isOpen && this.#fatalError === undefined) {
+    if (isOpen && !this.#isStopped && this.#fatalError === undefined) {
       this.#conflictTimer = setTimeout(() => this.#checkConflict(), CHECK_AGAIN_MS).unref();
     }
     if (reason === this.#conflictReason) return;
