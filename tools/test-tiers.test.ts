@@ -19,6 +19,7 @@ it.each([
   ['tests/cli/examples.nightly.test.ts', 'integration'],
   ['packages/simulator/src/world/simulation.test.ts', 'planted'],
   ['packages/client-sdk/src/engine/stream/retry-pause.test.ts', 'sources'],
+  ['packages/client-sdk/src/client/typed-znode/update-znode.test.ts', 'timers'],
 ])('%s belongs to the project %s', (path, project) => {
   expect(projectOf(path)).toBe(project);
 });

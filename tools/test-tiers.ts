@@ -11,7 +11,17 @@ const ROOT = fileURLToPath(new URL('..', import.meta.url));
 /** `quick` is `npm test`, `ci` is what `.ci/run` adds, and `nightly` is `npm run test:nightly`. */
 export const TIERS = ['quick', 'ci', 'nightly'] as const;
 export type Tier = (typeof TIERS)[number];
-export type Project = 'unit' | 'integration' | 'isolated' | 'sources' | 'planted';
+/** Projects start in alphabetical order, so the short unit tests fill the end of a run. */
+export const PROJECTS = [
+  'integration',
+  'integration-timers',
+  'isolated',
+  'planted',
+  'sources',
+  'timers',
+  'unit',
+] as const;
+export type Project = (typeof PROJECTS)[number];
 
 /**
  * Tags that move single tests of a quick file to the ci tier. A `variant` repeats another test with
@@ -48,18 +58,26 @@ const ISOLATED_PATHS =
 const PLANTED_PATHS = /^(?:packages\/(?:simulator|lab|consensus\/src\/testing)|tools\/course|tests\/lab)\//;
 /** V8 flags and OpenTelemetry's global providers would leak into the next file. */
 const ISOLATED_CODE = /\bsetFlagsFromString\(|from '@opentelemetry\/sdk/;
+/** These count or run all timers, including any that an earlier file's sockets or timers start. */
+const ALL_TIMERS_CODE =
+  /\bvi\.(?:getTimerCount|runAllTimers|runOnlyPendingTimers|advanceTimersToNextTimer|spyOn\(globalThis, '(?:set|clear))/;
+/** It traces timers, and its abandoned tasks would slow down every promise of later files. */
+const CONTRACT = 'tests/sdk/contract/contract.test.ts';
 
 /**
  * Files of `unit` and `integration` share worker processes, because loading the server's modules
- * takes longer than most tests do. Each file of `isolated` and `planted` gets a new process. So
- * does each file of `sources`, which loads the sources instead of the bundle, as module mocks,
- * module resets and imports of computed paths require.
+ * takes longer than most tests do. Each file of the other projects gets a new process. Those of
+ * `sources` load the sources instead of the bundle, as module mocks, module resets and imports of
+ * computed paths require.
  */
 export function projectOf(path: string): Project {
   if (PLANTED_PATHS.test(path)) return 'planted';
   const code = readFileSync(join(ROOT, path), 'utf8');
   if (/\bvi\.(?:mock|doMock|resetModules)\(|@vite-ignore/.test(code)) return 'sources';
   if (ISOLATED_PATHS.test(path) || ISOLATED_CODE.test(code)) return 'isolated';
+  if (ALL_TIMERS_CODE.test(code) || path === CONTRACT) {
+    return path.startsWith('tests/') ? 'integration-timers' : 'timers';
+  }
   return path.startsWith('tests/') ? 'integration' : 'unit';
 }
 
