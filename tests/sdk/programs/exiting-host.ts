@@ -8,16 +8,27 @@ process.once('SIGTERM', () => {
   void client.close();
   process.exit(143);
 });
-// The signal must not arrive in the iteration of the client's last write.
-const announce = (): unknown => setTimeout(() => process.stdout.write('{"event":"running"}\n'), 20);
+
+/**
+ * The signal must not arrive while the client writes, because a later write would wait for the next
+ * iteration. A lock starts its watch after 25 ms. Timers fire in order, also on a busy machine.
+ */
+async function announce(): Promise<void> {
+  await sleep(50);
+  await client.exists('/');
+  await sleep(20);
+  process.stdout.write('{"event":"running"}\n');
+}
 
 await client.exists('/');
 if (work === 'job') {
   await new Lock(await client.session(), `/${name}`).acquire();
-  schedule(client, name, { cron: '* * * * * *' }, ({ signal }) => (announce(), sleep(600_000, null, { signal })));
+  schedule(client, name, { cron: '* * * * * *' }, ({ signal }) =>
+    announce().then(() => sleep(600_000, null, { signal })),
+  );
 } else {
   await new Lock(await client.session(), `/${name}`).acquire();
   withLock(client, `/${name}`, () => undefined).catch(() => undefined);
   while ((await client.exists(`/${name}`))?.numChildren !== 2) await sleep(10);
-  announce();
+  await announce();
 }
