@@ -5,6 +5,7 @@ inputs:
 plugins:
   - local: protoc-gen-es
     out: packages/protocol/src/gen
+    strategy: all
     opt:
       - target=ts
       - import_extension=js

@@ -4,15 +4,14 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { fileURLToPath, pathToFileURL } from 'node:url';
-import { createRequire } from 'node:module';
+import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { openProcessCluster } from '@zkl/cli/cluster';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { zkl } from './run-zkl.js';
 
-const startProgram = fileURLToPath(new URL('../../packages/cli/src/start.ts', import.meta.url));
-const loader = pathToFileURL(createRequire(import.meta.url).resolve('tsx')).href;
+const startProgram = fileURLToPath(await freshProgram('packages/cli/src/start.ts'));
 
 let folder: string;
 let child: ChildProcess | undefined;
@@ -34,7 +33,7 @@ function start(...args: string[]): {
   line(pattern: RegExp): Promise<RegExpExecArray>;
   readonly lines: string[];
 } {
-  const started = spawn(process.execPath, ['--import', loader, '--conditions', '@zkl/source', startProgram, ...args], {
+  const started = spawn(process.execPath, [startProgram, ...args], {
     cwd: folder,
     stdio: ['ignore', 'pipe', 'inherit'],
   });

@@ -379,7 +379,7 @@ class Clients implements AsyncDisposable {
 /** Starts a process that holds a lock in the cluster that these tests share. */
 async function startHolder(path: string): Promise<RunningProgram> {
   const words = [cluster.endpoints.join(','), path, '/guarded', String(TIMEOUT_MS)];
-  const holder = startProgram('lock-holder.ts', words);
+  const holder = await startProgram('lock-holder.ts', words);
   try {
     await holder.line('held');
     return holder;

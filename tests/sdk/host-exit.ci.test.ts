@@ -55,7 +55,11 @@ describe.each([
 ])('process.exit right after close(), over $protocol, TLS: $isTls', ({ protocol, isTls }) => {
   async function runAndExit(work: string): Promise<string> {
     const name = `${work}-${protocol}-${isTls}`;
-    await using host = startProgram('exiting-host.ts', [JSON.stringify(await optionsFor(protocol, isTls)), name, work]);
+    await using host = await startProgram('exiting-host.ts', [
+      JSON.stringify(await optionsFor(protocol, isTls)),
+      name,
+      work,
+    ]);
     await host.line('running');
     host.signal('SIGTERM');
     await expect(host.line('never')).rejects.toThrow(/has ended:\n.*\n$/);

@@ -33,7 +33,7 @@ describe('a session with endsWithConnection', () => {
       const path = `/killed-${role}-${way}`;
       const leaderId = await cluster.untilLeader();
       const endpoint = cluster.endpoints[role === 'leader' ? leaderId - 1 : leaderId % 3]!;
-      await using holder = startProgram('lock-holder.ts', [endpoint, path, '/guarded', String(TIMEOUT_MS), way]);
+      await using holder = await startProgram('lock-holder.ts', [endpoint, path, '/guarded', String(TIMEOUT_MS), way]);
       const { token } = await holder.line('held');
       const next = new Lock(await client.session(), path).acquire();
       await until(async () => (await client.exists(path))?.numChildren === 2);

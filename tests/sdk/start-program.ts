@@ -2,6 +2,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
 
 /** One line of a program's output: a JSON object whose field `event` gives its kind. */
 export type Line = Readonly<Record<string, unknown>>;
@@ -19,10 +20,10 @@ export interface RunningProgram extends AsyncDisposable {
   signal(name: NodeJS.Signals): void;
 }
 
-/** Starts a program of `programs/` from its source. */
-export function startProgram(file: string, words: readonly string[]): RunningProgram {
-  const program = fileURLToPath(new URL(`programs/${file}`, import.meta.url));
-  const child = spawn(process.execPath, ['--import', 'tsx', '--conditions', '@zkl/source', program, ...words], {
+/** Starts a program of `programs/` from a bundle, which loads several times faster than tsx does. */
+export async function startProgram(file: string, words: readonly string[]): Promise<RunningProgram> {
+  const program = fileURLToPath(await freshProgram(`tests/sdk/programs/${file}`));
+  const child = spawn(process.execPath, [program, ...words], {
     cwd: fileURLToPath(new URL('../..', import.meta.url)),
     stdio: ['pipe', 'pipe', 'pipe'],
   });

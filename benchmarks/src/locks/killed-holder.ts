@@ -18,7 +18,13 @@ export async function killedHolders(
   const times: number[] = [];
   while (times.length < count) {
     const endpoint = endpoints[times.length % endpoints.length]!;
-    await using holder = startProgram('lock-holder.ts', [endpoint, PATH, '/guarded', '60000', 'ends-with-connection']);
+    await using holder = await startProgram('lock-holder.ts', [
+      endpoint,
+      PATH,
+      '/guarded',
+      '60000',
+      'ends-with-connection',
+    ]);
     await holder.line('held');
     const next = lock.acquire();
     while ((await client.exists(PATH))?.numChildren !== 2) await delay(5);
