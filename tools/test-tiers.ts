@@ -51,6 +51,11 @@ export function tierOf(path: string): Tier {
   return named ?? (/^tests\/(?!(?:auth|sdk|server)\/)/.test(path) ? 'ci' : 'quick');
 }
 
+/** Whether the nightly tier repeats a file of another tier, with its full sample. */
+export function takesSample(path: string): boolean {
+  return readFileSync(join(ROOT, path), 'utf8').includes("inject('isFullSample')");
+}
+
 /** These replace the global timers or measure the heap, so other files' leftovers disturb them. */
 const ISOLATED_PATHS =
   /^(?:(?:packages\/testing\/src|tests)\/simulation\/|benchmarks\/src\/counted\/|tests\/fuzz\/fuzz\.)/;

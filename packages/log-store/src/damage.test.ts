@@ -6,8 +6,8 @@ import { MemoryDisk } from './disk/memory-disk.js';
 import { Tally } from './testing/test-tally.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
-/** `npm test` tries every ninth position: an odd stride still flips each of the eight bits. */
-const STRIDE = inject('isShortRun') ? 9 : 1;
+/** The sample is every ninth position: an odd stride still flips each of the eight bits. */
+const STRIDE = inject('isFullSample') || process.env['ZKL_CRASH'] === 'all' ? 1 : 9;
 
 describe('one flipped bit', () => {
   it('in any file is harmless or reported as damage, and never yields wrong data', async () => {

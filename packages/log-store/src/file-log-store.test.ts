@@ -2,13 +2,16 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { logStoreSuite } from '@zkl/consensus/testing';
-import { describe } from 'vitest';
+import { describe, inject } from 'vitest';
 import { FileLogStore } from './file-log-store.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 
-logStoreSuite('FileLogStore on real files', async () => {
+const testStore: typeof logStoreSuite = (name, makeData) =>
+  logStoreSuite(name, makeData, inject('isFullSample') ? 20 : 4);
+
+testStore('FileLogStore on real files', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));
   return {
     // Use larger segments than in the in-memory tests, because each new segment costs real syncs.
@@ -18,7 +21,7 @@ logStoreSuite('FileLogStore on real files', async () => {
 });
 
 describe('on a simulated disk', { tags: 'variant' }, () => {
-  logStoreSuite('FileLogStore in memory', () => {
+  testStore('FileLogStore in memory', () => {
     const device = new MemoryDisk();
     return Promise.resolve({
       create: () => new FileLogStore({ folder: '/data', disk: device.attach(), ...tiny }),
@@ -26,7 +29,7 @@ describe('on a simulated disk', { tags: 'variant' }, () => {
     });
   });
 
-  logStoreSuite('FileLogStore with nothing in memory but the defaults', () => {
+  testStore('FileLogStore with nothing in memory but the defaults', () => {
     const device = new MemoryDisk();
     return Promise.resolve({
       create: () => new FileLogStore({ folder: '/data', disk: device.attach(), segmentBytes: 65_536, cacheBytes: 0 }),

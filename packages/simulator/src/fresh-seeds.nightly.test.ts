@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { CORE_LEVEL } from './core/level.js';
+import { NODE_LEVEL } from './node/level.js';
 import { describeAgain } from './shared/report.js';
 import { runMany, type RunManyOptions } from './shared/run-many.js';
 import { nightlySeedBase } from './testing/seed-base.js';
@@ -12,6 +13,8 @@ const TIMEOUT_MS = 900_000;
 describe.each([false, true])("today's seeds, with liveness %s", (liveness) => {
   it.each([
     ['core', 2_000, (range: Range) => runMany(CORE_LEVEL, range)],
+    // The node level has no liveness mode.
+    ...(liveness ? [] : [['node', 100, (range: Range) => runMany(NODE_LEVEL, range)] as const]),
     ['world', 40, (range: Range) => runMany(WORLD_LEVEL, range)],
   ] as const)('keep every property at the %s level', { timeout: TIMEOUT_MS }, async (level, seeds, run) => {
     const from = nightlySeedBase();

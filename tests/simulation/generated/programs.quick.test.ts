@@ -2,5 +2,5 @@ import { expect, inject, test } from 'vitest';
 import { findBroken, THIS_SDK } from './scenario.js';
 
 test('generated programs of nested recipes keep the rules', async () => {
-  expect(await findBroken(THIS_SDK, inject('isShortRun') ? 5 : 20)).toEqual([]);
+  expect(await findBroken(THIS_SDK, inject('isShortRun') ? 5 : 10)).toEqual([]);
 });

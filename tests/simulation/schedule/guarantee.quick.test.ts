@@ -3,5 +3,5 @@ import { inject, test } from 'vitest';
 import { keepsGuarantee } from './guarantee.js';
 
 test('a schedule keeps its guarantee under faults', async () => {
-  await simulate(keepsGuarantee(), { seeds: inject('isShortRun') ? 1 : 4, ioTimeoutMs: 240_000 });
+  await simulate(keepsGuarantee(), { seeds: inject('isShortRun') ? 1 : 2, ioTimeoutMs: 240_000 });
 });

@@ -12,10 +12,11 @@ import { memberListTests } from './member-list-suite.js';
  * Defines the tests that every LogStore must pass. Call it in a Vitest file, with a function that
  * creates empty storage.
  *
+ * @param seeds - How many random sequences of operations are compared with a model.
  * @example
  * logStoreSuite('FileLogStore', async () => dataInTemporaryFolder());
  */
-export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData>): void {
+export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData>, seeds = 20): void {
   describe(`${name} as a LogStore`, () => {
     const started: StoreFixture[] = [];
     afterEach(async () => {
@@ -40,7 +41,7 @@ export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData
     describe('installing a snapshot', () => installationTests(start));
     describe('member lists', () => memberListTests(start));
     describe('compared with an in-memory model', () => {
-      for (let seed = 1; seed <= 20; seed += 1) {
+      for (let seed = 1; seed <= seeds; seed += 1) {
         it(`gives the same results for random operations, seed ${seed}`, async () => {
           const fixture = await start();
           await runRandomOperations(seed, fixture);

@@ -3,7 +3,6 @@ import { NODE_LEVEL } from './level.js';
 
 testLevel(NODE_LEVEL, {
   twice: [1, 22, 585],
-  budgetMs: 15_000,
   seedsMin: 30,
   reached: ['upToDate', 'readReply', 'snapshot saved', 'powerLoss', 'pause', 'damage found', 'member list'],
   committedMin: 10,

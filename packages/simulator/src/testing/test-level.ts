@@ -8,8 +8,7 @@ import { runSeed } from '../shared/run-seed.js';
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How long `.ci/run` simulates random seeds. It simulates at least `seedsMin`. */
-  readonly budgetMs: number;
+  /** How many random seeds `.ci/run` simulates at least. `npm test` takes a third. */
   readonly seedsMin: number;
   /** The kinds of events that must occur, so that the simulations are known to have tested them. */
   readonly reached: readonly string[];
@@ -20,7 +19,7 @@ export interface LevelTest {
 /** The tests of every simulation level: runs are deterministic, and all properties hold. */
 export function testLevel<S extends CommonSettings, R extends Run<S>, O extends Outcome>(
   level: Level<S, R, O>,
-  { twice, budgetMs, seedsMin: seeds, reached, committedMin, operationsMin }: LevelTest,
+  { twice, seedsMin: seeds, reached, committedMin, operationsMin }: LevelTest,
 ): void {
   const isShortRun = inject('isShortRun');
   const seedsMin = isShortRun ? Math.ceil(seeds / 3) : seeds;
@@ -29,18 +28,19 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       'the simulator gives the same trace for the same seed, and a different trace for another seed',
       { tags: 'variant' },
       async () => {
+        const hashes = new Set<string>();
         for (const seed of twice) {
           const [first, second] = [await runSeed(level, seed), await runSeed(level, seed)];
           expect(second.traceHash).toBe(first.traceHash);
           expect(second.events).toBe(first.events);
           expect(second.history).toEqual(first.history);
-          expect((await runSeed(level, seed + 1)).traceHash).not.toBe(first.traceHash);
+          hashes.add(first.traceHash);
         }
+        expect(hashes.size).toBe(twice.length);
       },
     );
 
     it('simulated clusters keep every safety property on seeds derived from the git commit', async () => {
-      const until = performance.now() + (isShortRun ? 0 : budgetMs);
       const missing = new Set(reached);
       let [done, blocksLeft, operationsLeft] = [0, committedMin * seedsMin, operationsMin * seedsMin];
       const totals = await runMany(level, {
@@ -50,9 +50,9 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
           blocksLeft -= committed;
           operationsLeft -= operations;
           for (const [kind, count] of counts) if (count > 0) missing.delete(kind);
-          // A slow machine has time for few seeds, and those may all lack one kind of workload.
+          // A few seeds may all lack one kind of workload.
           const needed = missing.size > 0 || blocksLeft >= 0 || operationsLeft >= 0 ? 20 * seeds : seedsMin;
-          return failure === undefined && (++done < needed || performance.now() < until);
+          return failure === undefined && ++done < needed;
         },
       });
       const failed = totals.failures.map(
