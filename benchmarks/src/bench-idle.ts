@@ -17,7 +17,7 @@ const KEYS = 300;
 const DAY_MS = 86_400_000;
 const SECTOR_BYTES = 512;
 
-/** What a server costs that has little to do. The clusters warm up together, and then take turns. */
+/** What a server costs that has little to do. The clusters are measured in turns. */
 export async function benchIdle(
   options: PeerOptions & { readonly seconds: number },
   print: (line: string) => void,
