@@ -32,10 +32,17 @@ export async function findBroken(sdk: Sdk, seeds: number): Promise<Broken[]> {
   return [...found.values()];
 }
 
-/** How each use of a recipe has ended in the program of a seed. */
-export async function endingOf(sdk: Sdk, seed: number): Promise<string[]> {
+/** The state of each use of a recipe in the program of a seed, at each fault and at the end. */
+export async function endingOf(sdk: Sdk, seed: number): Promise<{ atFaults: string[][]; atEnd: string[] }> {
   let frames: readonly Frame[] = [];
-  await simulate(async (sim) => void (frames = await run(sim, sdk, () => undefined)), { seed, ioTimeoutMs: 240_000 });
+  const atFaults: string[][] = [];
+  const onFault = (now: readonly Frame[]): void => void atFaults.push(statesOf(now));
+  const options = { seed, ioTimeoutMs: 240_000 };
+  await simulate(async (sim) => void (frames = await run(sim, sdk, () => undefined, onFault)), options);
+  return { atFaults, atEnd: statesOf(frames) };
+}
+
+function statesOf(frames: readonly Frame[]): string[] {
   return frames
     .map(({ use, state, hasResolved, error, isUnfinished, isRecorded }) =>
       JSON.stringify({ name: use.name, kind: use.kind, state, hasResolved, error, isUnfinished, isRecorded }),
@@ -43,7 +50,12 @@ export async function endingOf(sdk: Sdk, seed: number): Promise<string[]> {
     .sort();
 }
 
-async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroken']): Promise<readonly Frame[]> {
+async function run(
+  sim: Simulation,
+  sdk: Sdk,
+  onBroken: ExecutionEvents['onBroken'],
+  onFault?: (frames: readonly Frame[]) => void,
+): Promise<readonly Frame[]> {
   const program = drawProgram(sim.seed);
   const { drainTimeoutMs, sessionTimeoutMs, faults } = program;
   const other = sim.cluster.client({ logger: false });
@@ -64,6 +76,7 @@ async function run(sim: Simulation, sdk: Sdk, onBroken: ExecutionEvents['onBroke
     execution = new Execution(sdk, client, program, { onStep, onBroken });
     const stops = faults.map(async (fault) => {
       await untilDue(fault);
+      onFault?.(execution.frames);
       if (fault.kind === 'close') await execution.close();
       if (fault.kind !== 'kill') return;
       progress.emit('end');
