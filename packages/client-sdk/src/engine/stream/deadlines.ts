@@ -83,7 +83,7 @@ export class Deadlines {
   #arm(atMs: number, nowMs: number): void {
     clearTimeout(this.#timer);
     this.#armedForMs = atMs;
-    this.#timer = setTimeout(() => this.#onTimer(), Math.ceil(atMs - nowMs) + COARSENESS_MS);
+    this.#timer = setTimeout(() => this.#onTimer(), Math.max(0, Math.ceil(atMs - nowMs)) + COARSENESS_MS);
     this.#keepAlive(this.#holders > 0);
   }
 

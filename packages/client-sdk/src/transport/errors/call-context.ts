@@ -68,7 +68,7 @@ export class CallContext {
         arm();
       };
       const arm = (): void => {
-        timer = setTimeout(onElapsed, Math.ceil(dueAtMs - performance.now()));
+        timer = setTimeout(onElapsed, Math.max(0, Math.ceil(dueAtMs - performance.now())));
       };
       const onElapsed = (): void => {
         // Timers start from the event loop's cached time, so they can fire early in a busy process.
