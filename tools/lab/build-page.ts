@@ -1,6 +1,7 @@
 import type { BuildOptions, Plugin } from 'esbuild';
 import { readdirSync, readFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
+import { minifySync } from 'rolldown/utils';
 import { bundle, ROOT } from './bundle.js';
 import { ICON } from './icon.js';
 
@@ -40,6 +41,8 @@ export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Pr
     bundle('packages/lab/src/page/main.tsx', { ...COMPACT_JSX, define, plugins: [...plugins, withoutUnusedModes] }),
     bundle('packages/lab/src/page/styles/page.css'),
   ]);
+  // This minifier saves about 2 % more than esbuild's alone.
+  const { code } = minifySync('lab.js', script);
   return `<!doctype html>
 <html lang="en">
 <meta charset="utf-8">
@@ -50,7 +53,7 @@ export async function buildPage({ docsUrl, plugins = [] }: PageOptions = {}): Pr
 <style>${style}</style>
 <div id="lab"></div>
 <noscript>The servers of this lab run in your browser, so it needs JavaScript.</noscript>
-<script>${script}</script>
+<script>${code}</script>
 </html>
 `;
 }
