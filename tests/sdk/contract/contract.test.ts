@@ -16,6 +16,7 @@ import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { createServer } from '@zkl/server';
 import { afterAll, afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
 import { temporaryDirectory } from '../../support/cleanup.js';
 import { Cluster } from '../../support/cluster.js';
 import { eventually, NEVER_MS, until } from '../../support/until.js';
@@ -176,6 +177,35 @@ describe('a closing client', () => {
     await client.close();
     expect(await waiting).toMatchObject({ code: 'CLIENT_CLOSED' });
     await until(async () => (await heldPaths(holder)).length === 1);
+  });
+
+  it('removes the entry of a lease whose release has overtaken its waiting call', async () => {
+    const [client, holder] = [fixture.client({ attemptTimeoutMs: 100_000 }), fixture.client()];
+    await startBlocked(fixture, locked, holder);
+    const { clusterAccess } = internalsOf(client).caller!;
+    const read = clusterAccess.read.bind(clusterAccess);
+    const [released, rejoined] = [withResolvers<void>(), withResolvers<void>()];
+    const entries = async () => (await holder.exists('/a'))?.numChildren;
+    let calls = 0;
+    vi.spyOn(clusterAccess, 'read').mockImplementation(async (call, options) => {
+      if (call.method.name === 'Acquire' && ++calls === 2) await released.promise;
+      const reply = await read(call, options);
+      if (call.method.name === 'Release' && calls === 2) {
+        released.resolve();
+        await until(async () => (await entries()) === 2);
+        rejoined.resolve();
+      }
+      return reply;
+    });
+    const waiting = outcomeOf(acquireLease(client, '/a', { ttlMs: 120_000, waitMs: Infinity }));
+    await until(() => calls === 2);
+    // A running function keeps the client open, however slow the machine is.
+    const { finish } = await startBlocked(fixture, once, client);
+    void client.close();
+    expect(await waiting).toMatchObject({ code: 'CLIENT_CLOSED' });
+    await rejoined.promise;
+    await until(async () => (await entries()) === 1);
+    finish();
   });
 
   it('rejects a waiting call, but lets a running function take another lock', async () => {

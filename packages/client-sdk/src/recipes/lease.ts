@@ -47,6 +47,8 @@ export interface RefusedLease {
 }
 
 const REPEATABLE = { isNew: true, write: 'idempotent' } as const;
+/** A waiting call that is unanswered this long after the release has joined the queue again. */
+const REJOINED_AFTER_MS = 100;
 
 /**
  * Acquires a lock that belongs to a string instead of to this client, so that another process can
@@ -81,11 +83,11 @@ export async function acquireLease(
   const caller = callerOf(client);
   const { clusterAccess } = caller;
   const { terms, untilMs, timeoutMs } = readOptions(caller, path, options);
-  const ask = (waitMs: number): Promise<{ reply: AcquireResponse; sentAtMs: number }> => {
+  const ask = (waitMs: number, keepPlace = terms.keepPlace): Promise<{ reply: AcquireResponse; sentAtMs: number }> => {
     let sentAtMs = 0;
     const request = () => {
       sentAtMs = performance.now();
-      return { ...terms, waitMs };
+      return { ...terms, waitMs, keepPlace };
     };
     return clusterAccess.read(
       {
@@ -128,7 +130,13 @@ export async function acquireLease(
     }
   } catch (error) {
     // A call that is still on its way can create the entry again.
-    finished.resolve(Promise.allSettled([leave(lease), pending?.then(({ reply }) => leave(reply.lease))]));
+    const undone = pending?.then(({ reply }) => leave(reply.lease));
+    // It would then wait for longer than a closing client does. A repeat withdraws that entry.
+    const withdrawn = leave(lease).then(async () => {
+      if (lease !== '' && (await isPendingAfter(pending, REJOINED_AFTER_MS)))
+        await leave((await ask(0, false)).reply.lease);
+    });
+    finished.resolve(Promise.allSettled([undone, withdrawn]));
     throw error;
   } finally {
     finished.resolve(undefined);
@@ -182,6 +190,16 @@ export async function releaseLease(client: Client, lease: string, options: CallO
     },
     options,
   );
+}
+
+function isPendingAfter(promise: Promise<unknown> | undefined, delayMs: number): Promise<boolean> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, delayMs, true);
+    void Promise.allSettled([promise]).then(() => {
+      clearTimeout(timer);
+      resolve(false);
+    });
+  });
 }
 
 function readOptions(caller: Caller, path: string, options: LeaseOptions) {
