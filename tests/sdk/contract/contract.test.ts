@@ -407,7 +407,8 @@ describe('callbacks', () => {
     const mirror = await client.mirror('/a');
     mirror.onChange(() => JSON.stringify(1n));
     for (const value of ['1', '2', '3']) await mirror.reached((await client.put('/a', value)).zxid);
-    expect(warn.mock.calls).toEqual([[expect.stringContaining('BigInt'), { type: 'ZklWarning', code }]]);
+    const detail: unknown = expect.stringContaining('contract.test.ts');
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('BigInt'), { type: 'ZklWarning', code, detail }]]);
   });
 });
 

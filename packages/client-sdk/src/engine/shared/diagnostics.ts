@@ -12,7 +12,7 @@ import { badArguments, show } from '../../base/options/validate.js';
 import { failureError, historyOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
 
 /** Stands in for a missing logger. It receives only the warnings that must not be missed. */
-export type DefaultWarning = (message: string, event: string) => void;
+export type DefaultWarning = (message: string, event: string, cause: unknown) => void;
 
 /** How long a recipe's failure counts as current, in milliseconds. Recipes retry sooner. */
 const RETRIED_CURRENT_MS = 2_000;
@@ -43,7 +43,7 @@ export class Diagnostics {
   /** @throws {@link BadArgumentsError} if `logger` is invalid. */
   constructor(logger: unknown, timeoutMs: number, defaultWarning: DefaultWarning | undefined) {
     const write = toLogWriter(logger, (error, message) =>
-      this.#warnOnce('logger_failed', 'logger', withCause(`The logger failed to write "${message}"`, error)),
+      this.#warnOnce('logger_failed', 'logger', `The logger failed to write "${message}"`, error),
     );
     if (write === undefined && logger !== undefined && logger !== false)
       throw badArguments(`Invalid logger: ${show(logger)}`, LOGGERS_HINT);
@@ -74,7 +74,7 @@ export class Diagnostics {
    */
   report(fields: ClientLogFields, what: string, key = what): void {
     if (this.hasLogger) this.log(fields, what);
-    else this.#warnOnce(fields.event, key, withCause(what, fields.err));
+    else this.#warnOnce(fields.event, key, what, fields.err);
   }
 
   /**
@@ -166,12 +166,12 @@ export class Diagnostics {
     if (logger !== undefined) queueMicrotask(() => logger(level, fields, message));
   }
 
-  #warnOnce(event: string, key: string, message: string): void {
+  #warnOnce(event: string, key: string, what: string, cause: unknown): void {
     const nowMs = performance.now();
     for (const [old, atMs] of this.#warnedAtMs) if (nowMs - atMs >= WARNING_QUIET_MS) this.#warnedAtMs.delete(old);
     if (this.#warnedAtMs.has(key) || this.#warnedAtMs.size >= WARNINGS_MAX) return;
     this.#warnedAtMs.set(key, nowMs);
-    this.#defaultWarning?.(message, event);
+    this.#defaultWarning?.(withCause(what, cause), event, cause);
   }
 }
 

@@ -1,5 +1,5 @@
 import { waitTimeout } from '../../base/api/zkl-error.js';
-import { show } from '../../base/options/validate.js';
+import { errorText } from '../../base/error-text.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
@@ -84,7 +84,7 @@ export class Attempt {
       const what = `The job ${name} for ${new Date(run.scheduledAt).toISOString()} failed ${when}`;
       if (!isStopped || err !== this.task.interruption?.reason)
         diagnosticsOf(session).report({ event: 'job_failed', path, err }, what);
-      return isStopped ? { kind: 'stopped' } : { kind: 'failed', error: textOf(err) };
+      return isStopped ? { kind: 'stopped' } : { kind: 'failed', error: errorText(err) };
     } finally {
       disarm();
     }
@@ -127,11 +127,4 @@ export class Attempt {
     // "The operation was aborted" would hide the reason from the record.
     if (outcome.kind !== 'succeeded') throw outcome.kind === 'failed' ? outcome.error : outcome.reason;
   }
-}
-
-/** A function can throw any value. The cause matters, because `fetch` only says that it failed. */
-function textOf(error: unknown, depth = 0): string {
-  const { message, code, cause } = Object(error) as Readonly<Record<string, unknown>>;
-  const text = [error, message, code].find((each): each is string => typeof each === 'string' && each !== '');
-  return (text ?? show(error)) + (cause === undefined || depth > 1 ? '' : `: ${textOf(cause, depth + 1)}`);
 }

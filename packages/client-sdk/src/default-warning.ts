@@ -1,0 +1,20 @@
+import { isZklError } from './base/api/zkl-error.js';
+import { errorText } from './base/error-text.js';
+
+/** Reports a background failure of a client that has no logger, as a process warning. */
+export function defaultWarning(message: string, event: string, cause: unknown): void {
+  const detail = originOf(cause);
+  process.emitWarning(message, { type: 'ZklWarning', code: `ZKL_${event.toUpperCase()}`, ...(detail && { detail }) });
+}
+
+/**
+ * The stack frames and the cause of an application's error. Its other properties are omitted,
+ * because they can hold credentials. zkl's own errors name their cause in the message.
+ */
+function originOf(error: unknown): string {
+  if (isZklError(error)) return '';
+  const { stack, cause } = Object(error) as Readonly<Record<string, unknown>>;
+  const lines = typeof stack === 'string' ? stack.split('\n').filter((line) => line.startsWith('    at ')) : [];
+  if (cause !== undefined) lines.push(`Caused by: ${errorText(cause)}`);
+  return lines.join('\n');
+}
