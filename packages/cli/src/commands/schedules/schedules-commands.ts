@@ -108,11 +108,13 @@ function call(method: 'pause' | 'resume' | 'remove', describe: (name: string) =>
   };
 }
 
+const AFTER_REQUEST = 'it starts as soon as an instance can run it, and `schedules NAME` shows its outcome';
+
 async function run(...[schedules, [name = ''], options]: Parameters<Action>): ReturnType<Action> {
   // The request needs no grant to read, and reports any other error itself.
   const job = await schedules.get(name, options).catch(() => undefined);
   await schedules.runNow(name, options);
-  const text = `requested a run of ${showName(name)}: it starts as soon as an instance can run it`;
+  const text = `requested a run of ${showName(name)}: ${AFTER_REQUEST}`;
   if (job?.problems.some(({ kind }) => kind === 'failed') !== true) return { text };
   const time = showTime(failedTimes(job)[0]);
   return {
@@ -129,9 +131,7 @@ async function retry(...[schedules, [name = '', time], options]: Parameters<Acti
     );
   const failed = failedTimes(await schedules.get(name, options));
   const repeated = await schedules.retry(name, { ...options, scheduledAt: time === undefined ? time : new Date(time) });
-  const lines = [
-    `requested a retry of ${showName(name)} for ${showTime(repeated)}: it starts as soon as an instance can run it`,
-  ];
+  const lines = [`requested a retry of ${showName(name)} for ${showTime(repeated)}: ${AFTER_REQUEST}`];
   const others = failed.filter((each) => each.getTime() !== repeated.getTime());
   // One success clears the problem, so nothing else would remind the operator of these.
   if (others.length > 0)

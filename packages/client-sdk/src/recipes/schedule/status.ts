@@ -78,7 +78,7 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
     describeDelay(znodes, isRunning ? current : undefined, nextAt, nowMs);
   if (delay !== undefined) problems.push({ kind: 'overdue', message: delay });
   if (instances.length === 0 && !isPaused)
-    problems.push({ kind: 'noInstance', message: 'No process has scheduled it. Start one, or remove the job' });
+    problems.push({ kind: 'noInstance', message: 'No running process has scheduled it. Start one, or remove the job' });
   const expressions = expressionsOf(instances);
   const { since = nowMs } = trackDisagreement(record?.disagreement, instances, nowMs) ?? {};
   if (expressions.length > 1 && nowMs - since > DISAGREEMENT_MS_MAX)
