@@ -10,7 +10,7 @@ import { hasZooKeeper, startZooKeeper } from '../real-zookeeper.js';
 import { DIFFERENCES } from './differences.js';
 import { randomScript } from './random-script.js';
 import { DATA_SCRIPTS } from './scripts.js';
-import { transcribe, type Line, type Script } from './transcript.js';
+import { transcribe, type Line, type Script, type Server } from './transcript.js';
 import { WATCH_SCRIPTS } from './watch-scripts.js';
 
 const SEEDS = Array.from({ length: Number(process.env.DIFFERENTIAL_SEEDS ?? 2) }, (_, at) => at + 1);
@@ -27,19 +27,19 @@ it('the docs have a row for each known difference from ZooKeeper, and each has a
 
 function compareServers(): void {
   const cleanup = new Cleanup();
-  let addresses: string[];
+  let servers: Server[];
   let scripts = 0;
   beforeAll(async () => {
     // Keep empty containers, because the two servers would delete them at different times.
     const zookeeper = await startZooKeeper(cleanup, { config: { 'znode.container.checkIntervalMs': NEVER_MS } });
     const zkl = await startZklServer(cleanup, { timing: { emptyContainerMs: NEVER_MS } });
-    addresses = [zookeeper.connectString, zkl.address];
+    servers = [{ address: zookeeper.connectString, closesLate: true }, { address: zkl.address }];
   });
   afterAll(() => cleanup[Symbol.asyncDispose]());
 
   function runOnBoth(script: Script): Promise<Line[][]> {
     const top = `/script-${++scripts}`;
-    return Promise.all(addresses.map((address) => transcribe(address, top, script)));
+    return Promise.all(servers.map((server) => transcribe(server, top, script)));
   }
 
   const random = SEEDS.map((seed): [string, Script] => [`random requests, seed ${seed}`, randomScript(seed, 250)]);
@@ -55,7 +55,7 @@ function compareServers(): void {
     'ZooKeeper and zkl print the same lines for the four-letter word %s',
     async (word) => {
       const [zookeeper, zkl] = await Promise.all(
-        addresses.map(async (address) => {
+        servers.map(async ({ address }) => {
           const text = await sendWord(cleanup, address, word);
           return text.replace(/3\.8\.0-.*?, built on/, 'built on').replaceAll(/0x\w+|\d[\d.]*/g, 'N');
         }),

@@ -24,6 +24,16 @@ export type Step =
 export type Paths = Readonly<Record<'top' | 'a' | 'b' | 'c' | 'ab' | 'abc', string>>;
 export type Script = (paths: Paths) => readonly Step[];
 
+/** The server that a script runs against. */
+export interface Server {
+  readonly address: string;
+  /**
+   * ZooKeeper queues the close of a connection among its responses, and writes the whole queue
+   * before it closes. It can therefore answer one more read, and only the next one shows the close.
+   */
+  readonly closesLate?: boolean;
+}
+
 /** One step of a script, and everything that any ZooKeeper client received because of it. */
 export interface Line {
   readonly step: string;
@@ -45,9 +55,9 @@ const TIMEOUT_MS = 40_000;
 const WRITES: readonly number[] = [OP.create, OP.create2, OP.delete, OP.setData, OP.setAcl];
 
 /** Runs a script with new sessions, below a new znode at `top`. */
-export async function transcribe(address: string, top: string, script: Script): Promise<Line[]> {
+export async function transcribe(server: Server, top: string, script: Script): Promise<Line[]> {
   await using cleanup = new Cleanup();
-  const run = new Run(cleanup, address);
+  const run = new Run(cleanup, server);
   await (await run.connection(0)).client.call(requests.create(top));
   await run.takeReceived();
   const paths = { top, a: `${top}/a`, b: `${top}/b`, c: `${top}/c`, ab: `${top}/a/b`, abc: `${top}/a/b/c` };
@@ -67,14 +77,16 @@ export async function transcribe(address: string, top: string, script: Script): 
 export class Run {
   readonly cleanup: Cleanup;
   readonly address: string;
+  readonly #closesLate: boolean;
   readonly #connections: (Connected | undefined)[] = [];
   readonly #sessions: bigint[] = [0n];
   readonly #timesByZxid = new Map<bigint, number>();
   readonly #startedAtMs = Date.now();
 
-  constructor(cleanup: Cleanup, address: string) {
+  constructor(cleanup: Cleanup, { address, closesLate = false }: Server) {
     this.cleanup = cleanup;
     this.address = address;
+    this.#closesLate = closesLate;
   }
 
   async connection(index: number): Promise<Connected> {
@@ -114,10 +126,12 @@ export class Run {
     const outcome: string[] = [];
     for (const [index, opened] of this.#connections.entries()) {
       if (opened === undefined) continue;
-      const flush = await opened.client.send(requests.exists('/zookeeper'));
-      const received = opened.client.received.splice(0).filter((frame) => frame !== flush);
+      const read = requests.exists('/zookeeper');
+      const flush = await opened.client.send(read);
+      const last = this.#closesLate ? await opened.client.send(read) : flush;
+      const received = opened.client.received.splice(0).filter((frame) => frame !== flush && frame !== last);
       const texts = received.map((frame) => this.#showFrame(frame));
-      if (flush.error === CONNECTION_LOSS) {
+      if (last.error === CONNECTION_LOSS) {
         texts.push('closed');
         this.#connections[index] = undefined;
       }
