@@ -353,7 +353,8 @@ export class StreamConnection {
     if (end.kind === 'lost' && end.sent) this.#events.onLost();
     if (end.kind === 'goodbye') {
       const { detail } = end;
-      this.#followsMembers ||= detail.code === 'SHUTTING_DOWN' && this.#dependencies.router.membersZxid > 0n;
+      // A member list can arrive in the same read, and `Discovery` adopts it in a microtask.
+      if (detail.code === 'SHUTTING_DOWN') queueMicrotask(() => this.#followMembers());
       return this.#onServerRefused(endpoint, { kind: 'refused', code: '', message: '', detail });
     }
     if (end.kind === 'unimplemented' && end.status === undefined && this.#dependencies.byRequests) {
@@ -365,6 +366,12 @@ export class StreamConnection {
     const failure = explained(end);
     if (failure.kind === 'refused' && !isTlsFailure(failure)) this.#onServerRefused(endpoint, failure);
     else this.#elsewhere(endpoint, failure);
+  }
+
+  /** Reconnects even if the client is idle, provided that the members have ever changed. */
+  #followMembers(): void {
+    this.#followsMembers ||= this.#dependencies.router.membersZxid > 0n;
+    if (this.#followsMembers && this.#state === 'idle') this.#connect();
   }
 
   #onServerRefused(endpoint: Endpoint, refusal: Refusal): void {
