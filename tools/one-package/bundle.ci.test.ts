@@ -48,7 +48,7 @@ async function loadedBy(file: string, ...args: string[]): Promise<Loaded> {
 
 test('importing the client loads few files, and neither TLS nor HTTP', async () => {
   const { files, code, largeBuiltins } = await loadedBy('index.js');
-  expect(files.length).toBeLessThanOrEqual(6);
+  expect(files.length).toBeLessThanOrEqual(10);
   expect(code.length).toBeLessThanOrEqual(900_000);
   expect(largeBuiltins).toEqual([]);
 });
@@ -67,7 +67,8 @@ test.each(['signals.js', 'internal/jobs.js'])('%s does not load the client', asy
 });
 
 test.each([
-  ['createClient, withLock', 79_000],
+  ['createClient', 77_000],
+  ['createClient, withLock', 84_000],
   ['isZklError', 1200],
 ])('a browser bundle of %s leaves out the rest of the client', async (names, bytesMax) => {
   const { outputFiles } = await build({

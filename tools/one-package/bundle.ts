@@ -1,7 +1,7 @@
 import { join, posix, relative, sep } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { build, type BuildOptions, type Plugin } from 'esbuild';
-import { lazyCroner, markPure, oneSharedChunk, outlineRegistry } from '@zkl/dev-tools/client-bundle';
+import { fewChunks } from '@zkl/dev-tools/client-bundle';
 import { PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build/prebuild.js';
 import { linkHelperFiles, withoutChildProgram } from '../../packages/server/build/helper-files.js';
 import { nameInOne, type Entry } from './entries.js';
@@ -39,11 +39,11 @@ export async function bundle(entries: readonly Entry[]): Promise<readonly Bundle
   const client = entries.filter(({ source }) => source.startsWith(CLIENT_SOURCES));
   const others = entries.filter((entry) => !client.includes(entry));
   const [ofClient, ofOthers] = await Promise.all([
-    bundleWith(client, 'client-[hash]', [lazyCroner, outlineRegistry, oneSharedChunk(join(ROOT, CLIENT_SOURCES))]),
+    bundleWith(client, 'client-[hash]', [fewChunks(join(ROOT, CLIENT_SOURCES))]),
     // The chunks of both formats are two levels below `dist`.
     bundleWith(others, '[hash]', [prebuiltConsole(`../../${PREBUILT_FILE}`), withoutChildProgram, externalPackages]),
   ]);
-  return [...ofClient.map((file) => ({ ...file, code: markPure(file.code) })), ...ofOthers];
+  return [...ofClient, ...ofOthers];
 }
 
 async function bundleWith(entries: readonly Entry[], chunkName: string, plugins: Plugin[]): Promise<BundledFile[]> {

@@ -1,11 +1,10 @@
-import { lazyCroner, outlineRegistry } from '@zkl/dev-tools/client-bundle';
 import { build } from 'esbuild';
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
+import { mkdtemp, rm } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
-import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest';
+import { afterAll, beforeAll, expect, it } from 'vitest';
 import type * as source from './index.js';
 import { TestCluster } from './testing/test-cluster.js';
 
@@ -35,7 +34,6 @@ async function bundle(format: 'esm' | 'cjs', file: string): Promise<string> {
     platform: 'node',
     target: 'node20',
     conditions: ['@zkl/source'],
-    plugins: [lazyCroner, outlineRegistry],
     logLevel: 'silent',
   });
   return outfile;
@@ -55,18 +53,4 @@ it('works as ESM and as CommonJS, also both in one process', async () => {
   expect(cjs.NoNodeError).not.toBe(esm.NoNodeError);
   expect(error).toBeInstanceOf(esm.NoNodeError);
   expect(esm.isZklError(error, 'NO_NODE')).toBe(true);
-});
-
-it('evaluates croner only when a program schedules a job', async () => {
-  const file = await bundle('esm', 'lazy.mjs');
-  const text = await readFile(file, 'utf8');
-  await writeFile(file, text.replace(/croner\.cjs"\(.*\{$/m, '$& globalThis.onCroner();'));
-  const onCroner = vi.fn();
-  vi.stubGlobal('onCroner', onCroner);
-  onTestFinished(() => void vi.unstubAllGlobals());
-  const { createClient, schedule } = (await import(pathToFileURL(file).href)) as Package;
-  await using client = createClient({ endpoints: cluster.endpoints });
-  expect(onCroner).not.toHaveBeenCalled();
-  expect(() => schedule(client, 'job', { cron: '61 * * * *' }, vi.fn())).toThrow('minute: 61');
-  expect(onCroner).toHaveBeenCalledOnce();
 });

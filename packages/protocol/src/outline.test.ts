@@ -4,7 +4,6 @@ import * as leanInspect from './gen/lean-inspect.js';
 import * as leanLock from './gen/lean-lock.js';
 import * as lean from './gen/lean.js';
 import * as full from './index.js';
-import { createFileRegistry } from './outline-registry.js';
 
 /** All that the library knows of a field, with other types by their names. */
 function fieldFacts(field: DescField): unknown {
@@ -43,30 +42,3 @@ it.each(Object.keys(leanInspect) as (keyof typeof leanInspect)[])(
 it.each(Object.keys(leanLock) as (keyof typeof leanLock)[])('the outline of %s for leases matches', (name) => {
   expect(facts(leanLock[name])).toEqual(facts(full[name]));
 });
-
-/** Every property of a descriptor and of all that it refers to, with the results of functions. */
-function allProperties(root: object): unknown {
-  const descriptors = new Set([root]);
-  const flatten = (owner: object): unknown =>
-    Object.fromEntries(Object.entries(owner).map(([key, value]) => [key, flattenValue(value, owner)]));
-  function flattenValue(value: unknown, owner: object): unknown {
-    if (typeof value === 'function') return { returns: value.call(owner) as unknown };
-    if (typeof value !== 'object' || value === null || '$typeName' in value) return value;
-    if (!('proto' in value)) return flatten(value);
-    descriptors.add(value);
-    return (value as DescField).toString();
-  }
-  const byName: Record<string, unknown> = {};
-  // The loop also visits the entries that it adds.
-  for (const descriptor of descriptors) byName[(descriptor as DescField).toString()] = flatten(descriptor);
-  return byName;
-}
-
-it.each([lean.SessionService, leanInspect.InspectService, leanLock.LockService])(
-  'the built client has the same descriptors as the library for the file of $name',
-  (service) => {
-    const registry = createFileRegistry(service.file.proto);
-    expect(allProperties(registry.getService(service.typeName)!)).toStrictEqual(allProperties(service));
-    for (const { typeName, proto } of service.file.messages) expect(registry.getMessage(typeName)?.proto).toBe(proto);
-  },
-);

@@ -3,7 +3,6 @@
  * which compresses badly, and needs the library's description of descriptor.proto to read it.
  * Together they would be an eighth of what a page loads for the client. Here the same
  * `FileDescriptorProto` is written out, and the library's `createFileRegistry` does the rest.
- * The built client uses `outline-registry.ts` for that.
  */
 import { createFileRegistry, type Registry } from '@bufbuild/protobuf';
 import type {

@@ -1,7 +1,7 @@
+import { Cron, CronPattern } from 'croner';
 import { badArguments, show } from '../../base/options/validate.js';
 import { splitCron, withExplicitRanges } from './cron-fields.js';
 import type { Expression } from './job-record.js';
-import { loadCroner } from './load-croner.js';
 import { firstReaching, wallTimeAt } from './wall-clock.js';
 
 const EXAMPLE = "Pass minute, hour, day, month and weekday, such as '0 3 * * *'. Seconds may come first";
@@ -12,7 +12,7 @@ const LENGTH_MAX = 1_000;
  * follows them, and each fixed time comes once: when the clocks first show it, or jump over it.
  */
 export class Timetable {
-  readonly #cron: { nextRun(after: Date): Date | null };
+  readonly #cron: Cron;
   /**
    * The zone of fixed times. `#cron` then gives wall times, because croner loses or repeats some.
    */
@@ -27,7 +27,7 @@ export class Timetable {
       const explicit = withExplicitRanges(cron);
       this.#wallZone = timeZone === 'UTC' || isInterval(explicit) ? undefined : timeZone;
       const isZoned = timeZone !== 'UTC' && this.#wallZone === undefined;
-      this.#cron = new (loadCroner().Cron)(explicit, isZoned ? { timezone: timeZone } : { utcOffset: 0 });
+      this.#cron = new Cron(explicit, isZoned ? { timezone: timeZone } : { utcOffset: 0 });
     } catch (error) {
       const why = (error as Error).message.replace(/^Cron\w*: /, '');
       throw badArguments(`Invalid cron expression ${show(cron)}: ${why}`, EXAMPLE);
@@ -75,7 +75,7 @@ export class Timetable {
 /** As in Debian's cron, `*` in the time of day makes an interval. So do the hours `0-23`. */
 function isInterval(cron: string): boolean {
   const { second = '', minute = '', hour = '' } = splitCron(cron) ?? {};
-  return /[*?]/.test(second + minute + hour) || new (loadCroner().CronPattern)(cron).hour.every(Boolean);
+  return /[*?]/.test(second + minute + hour) || new CronPattern(cron).hour.every(Boolean);
 }
 
 function unknownZone(timeZone: unknown): Error {

@@ -1,12 +1,12 @@
 /** A wall time is what the clocks of a zone show, in milliseconds since they showed 1970. */
-import { loadCroner } from './load-croner.js';
+import { CronDate } from 'croner';
 
 /** More than any offset from UTC, and less than half of the time between two clock changes. */
 const DAY_MS = 86_400_000;
 
 /** @throws if the zone is unknown. */
 export function wallTimeAt(ms: number, timeZone: string): number {
-  const { year, month, day, hour, minute, second } = new (loadCroner().CronDate)(new Date(ms), timeZone);
+  const { year, month, day, hour, minute, second } = new CronDate(new Date(ms), timeZone);
   return Date.UTC(year, month, day, hour, minute, second, new Date(ms).getUTCMilliseconds());
 }
 
