@@ -46,7 +46,7 @@ it('a session opens, and takes and releases a lock, while the data connection is
   const writing = client.create('/delayed');
   await eventually(
     'the lock',
-    withLock(client, '/blocked/lock', () => undefined),
+    withLock(client, '/blocked/lock', () => undefined, { sessionTimeoutMs: 8_000 }),
   );
   expect(await (await client.session()).exists('/delayed')).toBeUndefined();
   sockets[0]!.uncork();

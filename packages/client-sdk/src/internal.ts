@@ -8,6 +8,8 @@ export { Operation, type ObservedOperation } from './engine/shared/operation.js'
 export { PATIENTLY } from './recipes/internal/own-znode.js';
 export { REVEAL, type Revealing } from './client/internals.js';
 export { RELEASED } from './recipes/internal/holding.js';
+export { handOver, takeOver } from './recipes/internal/hand-over.js';
+export { INTERNAL_CALL } from './base/internal-call.js';
 export { Drain } from './engine/work/drain.js';
 export { diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';

@@ -15,7 +15,7 @@ import { isZklError, type CallOptions, type Client, type GetResult, type Transac
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
 import { LocalQueues, type LocalEntry } from './local-queues.js';
-import { acquireOrUndo, drainOf, outsideTasks } from '@zkl/client-sdk/internal';
+import { acquireOrUndo, drainOf, handOver, INTERNAL_CALL, outsideTasks, takeOver } from '@zkl/client-sdk/internal';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;
@@ -82,7 +82,7 @@ export class Leases {
     const endsAt = performance.now() + waitMs;
     const drain = drainOf(this.#client);
     using wait = drain.wait();
-    const undo = ({ token, taken }: Attempt): unknown => taken === undefined && this.release({ resources, token });
+    const undo = ({ token, taken }: Attempt): unknown => taken === undefined && this.#release({ resources, token });
     let entry: LocalEntry | undefined;
     try {
       for (;;) {
@@ -93,7 +93,10 @@ export class Leases {
           () => this.#tryTake(batches, ttlOf(durationMs)),
           undo,
         );
-        if (taken === undefined) return { resources, token, since };
+        if (taken === undefined) {
+          await takeOver(this.#client, FOLDER, { withinMs: durationMs / 4 });
+          return { resources, token, since };
+        }
         const leftMs = endsAt - performance.now();
         if (leftMs <= 0) {
           throw new Taken(`Another client holds the lock on "${resources.find((name) => pathOf(name) === taken)}".`);
@@ -140,7 +143,11 @@ export class Leases {
    *
    * @returns The number of resources that were released.
    */
-  async release({ resources, token }: Lease): Promise<number> {
+  release(lease: Lease): Promise<number> {
+    return handOver(this.#client, FOLDER, () => this.#release(lease));
+  }
+
+  async #release({ resources, token }: Lease): Promise<number> {
     let count = 0;
     for (const paths of batchesOf(resources)) {
       const released = await Promise.all(paths.map((path) => this.#releaseOne(path, token)));
@@ -259,7 +266,12 @@ export class Leases {
       return;
     }
     using limit = joinSignals([stop], Math.min(overMs, TIMEOUT_MS_MAX));
-    for await (const _ of this.#client.watch(path, { types: ['deleted'], from: node.zxid, signal: limit.signal }))
+    for await (const _ of this.#client.watch(path, {
+      ...INTERNAL_CALL,
+      types: ['deleted'],
+      from: node.zxid,
+      signal: limit.signal,
+    }))
       return;
   }
 

@@ -29,6 +29,7 @@ import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
 import { closedError } from '../engine/work/drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
 
 /**
  * How long `close` waits for the sessions to close, in milliseconds. After that they are left to
@@ -95,7 +96,7 @@ export class ZklClient extends ZklCalls implements Client {
     (options as Revealing | null)?.[REVEAL]?.(this[INTERNALS]);
     if (!this.#mayOpenSessions) throw closedError();
     this.#opener ??= new Caller(this.#clusterAccess, 'sessions');
-    const session = await openSession(this.#opener, this.caller, options, (ended) => this.sessions.delete(ended));
+    const session = await openSession(this.#opener, options, (ended) => this.sessions.delete(ended));
     if (this.#mayOpenSessions) this.sessions.add(session);
     else session.abandon();
     if (this[INTERNALS].drain.isOverdue) session.allowExit();
@@ -167,6 +168,11 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   protected async release(): Promise<void> {
+    if ([...this.sessions].some((session) => session.mayHandOver)) {
+      const withinMs = this[INTERNALS].drain.timeoutMs / 2;
+      const writing = this.caller.handover.untilWritten(undefined, { withinMs, bypassesStream: true });
+      if (writing !== undefined) await writing;
+    }
     this.caller.end(undefined, true);
     this.#opener?.end(undefined, true);
     await this.#closeSessions();
@@ -186,7 +192,7 @@ export class ZklClient extends ZklCalls implements Client {
     const timer = setTimeout(() => {
       for (const session of sessions) session.abandon();
     }, SESSIONS_CLOSE_MS);
-    await Promise.allSettled(sessions.map((session) => session.close()));
+    await Promise.allSettled(sessions.map((session) => session.close(INTERNAL_CALL)));
     clearTimeout(timer);
   }
 }

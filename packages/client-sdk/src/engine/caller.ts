@@ -13,10 +13,12 @@ import type { ReadCallOptions } from '../base/api/call-options.js';
 import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
 import { problemError } from './shared/diagnostics.js';
+import { Handover } from './handover.js';
 
 /** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
 export class Caller {
   readonly clusterAccess: ClusterAccess;
+  readonly handover: Handover;
   readonly #session: PipelineSession | undefined;
   readonly #traffic: Traffic;
   readonly #isBackground: boolean;
@@ -36,6 +38,7 @@ export class Caller {
     this.clusterAccess = clusterAccess;
     this.#traffic = traffic;
     this.#session = session;
+    this.handover = new Handover(this, session?.timeoutMs ?? clusterAccess.options.sessionTimeoutMs);
     this.#pipeline = this.#openPipeline();
   }
 
@@ -98,6 +101,7 @@ export class Caller {
   end(error: ZklError | undefined, isClosed: boolean): void {
     this.#ended = error;
     this.#isClosed = isClosed;
+    this.handover.end();
     for (const pipeline of [this.#pipeline, this.#watchPipeline]) {
       if (error === undefined) pipeline?.end();
       else pipeline?.end((operation) => endedError(operation, error));

@@ -26,6 +26,7 @@ import type { PipelineDependencies } from './stream/pipeline-dependencies.js';
 import type { PipelineSession } from './stream/pipeline-session.js';
 import { SeenZxid } from './stream/seen-zxid.js';
 import type { SharedWindow } from './stream/shared-window.js';
+import { ClientActivity } from './stream/pipeline-progress.js';
 
 /**
  * The state that all pipelines of a client share. It also runs the calls about the cluster itself,
@@ -41,6 +42,7 @@ export class ClusterAccess {
   readonly #sessionsWindow: SharedWindow | undefined;
   #pinned: number | undefined;
   readonly seen = new SeenZxid();
+  readonly activity = new ClientActivity();
   /**
    * Whether calls are sent as individual requests, because bidirectional streams are disabled or do
    * not reach the servers.
@@ -92,6 +94,7 @@ export class ClusterAccess {
       router: this.router,
       histories: this.histories,
       seen: this.seen,
+      activity: this.activity,
       session,
       window: session && this.#sessionsWindow,
       route: () => this.route,

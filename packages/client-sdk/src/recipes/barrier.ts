@@ -5,6 +5,8 @@ import type { AcquireOptions } from './internal/holding.js';
 import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
+import { handOver, takeOver } from './internal/hand-over.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -38,7 +40,10 @@ export class Barrier {
   async raise(options: { readonly ephemeral?: boolean | undefined } = {}): Promise<boolean> {
     onlyKnown('raise', options, ['ephemeral']);
     const mode = options.ephemeral === true ? 'ephemeral' : 'persistent';
-    const { created, stat } = await this.#calls.create(this.path, null, { mode, ifAbsent: true });
+    // This must not overtake a `lift` that waits for the client's writes.
+    const { created, stat } = await handOver(this.#calls, this.path, () =>
+      this.#calls.create(this.path, null, { mode, ifAbsent: true }),
+    );
     if (created) this.#own = { path: this.path, czxid: stat.czxid };
     return created;
   }
@@ -51,7 +56,10 @@ export class Barrier {
   async lift(): Promise<boolean> {
     const own = this.#own;
     this.#own = undefined;
-    if (own !== undefined) return removeOwn(this.#calls, own);
+    return handOver(this.#calls, this.path, () => (own === undefined ? this.#delete() : removeOwn(this.#calls, own)));
+  }
+
+  async #delete(): Promise<boolean> {
     try {
       await this.#calls.delete(this.path);
       return true;
@@ -65,6 +73,11 @@ export class Barrier {
   async wait(options: AcquireOptions = {}): Promise<void> {
     using limit = limitOf('wait', this.path, options, this.#calls, 'event');
     const { signal } = limit;
+    await this.#untilLifted(signal);
+    await takeOver(this.#calls, this.path, { signal });
+  }
+
+  async #untilLifted(signal: AbortSignal): Promise<void> {
     let stat;
     // The read is linearizable, so it sees any barrier that was raised before this call.
     try {
@@ -74,7 +87,7 @@ export class Barrier {
       throw reasonOf(error, signal);
     }
     const { czxid } = stat;
-    const watch = this.#calls.watch(this.path, { types: ['deleted'], from: czxid, signal });
+    const watch = this.#calls.watch(this.path, { ...INTERNAL_CALL, types: ['deleted'], from: czxid, signal });
     // A reset may show a newer barrier at the same path. Ours was lifted in that case too.
     const isLifted = (event: WatchEvent) =>
       event.type !== 'reset' || event.nodes.every((node) => node.stat.czxid !== czxid);

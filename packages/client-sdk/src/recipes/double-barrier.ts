@@ -6,6 +6,8 @@ import type { AcquireOptions } from './internal/holding.js';
 import { giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { countContenders, readFront } from './lock-queue/queue-front.js';
 import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
+import { handOver, takeOver } from './internal/hand-over.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -40,10 +42,13 @@ export class DoubleBarrier {
   async enter(options: AcquireOptions = {}): Promise<void> {
     using limit = limitOf('enter', this.path, options, this.#session, 'event');
     const { signal } = limit;
-    const own = await Contender.join(this.#session, { folder: this.#members, prefix: 'm-' }, signal);
+    const join = (): Promise<Contender> =>
+      Contender.join(this.#session, { folder: this.#members, prefix: 'm-' }, signal);
+    const own = await handOver(this.#session, this.path, join, { signal });
     using either = joinSignals([signal, this.#session.signal]);
     try {
       this.#open = { path: `${this.path}/open`, czxid: await this.#untilOpen(own.czxid, either.signal) };
+      await takeOver(this.#session, this.path, { signal });
       this.#own = own;
     } catch (error) {
       own.leave().catch(() => undefined);
@@ -63,15 +68,17 @@ export class DoubleBarrier {
     const isOver = async (): Promise<boolean> =>
       (await readFront(this.#session, this.#members, call)).first === undefined;
     try {
-      const options = { scope: 'children', types: ['deleted'], signal: either.signal } as const;
+      const options = { ...INTERNAL_CALL, scope: 'children', types: ['deleted'], signal: either.signal } as const;
       const watch = this.#session.watch(this.#members, options);
       using _ = { [dispose]: () => watch.close() };
       await watch.ready(PATIENTLY);
-      await untilAborted(own.leave(), either.signal);
+      const leaving = handOver(this.#session, this.path, () => own.leave());
+      await untilAborted(leaving, either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
       // Close the barrier for the next round. Every participant tries, and one succeeds. The delete
       // is conditional on the czxid, because the next round may already have opened it again.
       if (this.#open !== undefined) await untilAborted(giveBack(this.#session, this.#open), either.signal);
+      await takeOver(this.#session, this.path, { signal });
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
     }
@@ -101,7 +108,7 @@ export class DoubleBarrier {
       czxid = event.type === 'reset' ? (event.nodes[0]?.stat.czxid ?? 0n) : event.zxid;
       return czxid > 0n;
     };
-    await untilEvent(this.#session.watch(open, { types: ['created'], from, signal }), isOpen, signal);
+    await untilEvent(this.#session.watch(open, { ...INTERNAL_CALL, types: ['created'], from, signal }), isOpen, signal);
     return czxid;
   }
 }

@@ -5,6 +5,7 @@ import type { StepResult, Transaction } from '../base/api/transaction.js';
 import type { GetResult } from '../base/api/results.js';
 import { badArguments, show } from '../base/options/validate.js';
 import { decodeText } from '../engine/codec/data.js';
+import { compoundWrite } from '../client/compound-write.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
@@ -78,7 +79,9 @@ export class TokenGuard {
  *   `token` is not a token), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
-  await withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data));
+  await compoundWrite(calls, () =>
+    withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data)),
+  );
 }
 
 /** The data and the stat of a znode. */

@@ -17,6 +17,7 @@ import { untilAborted } from './internal/until-aborted.js';
 import { withLoopTasks, type StartBody } from '../engine/work/loop-tasks.js';
 import { Work } from '../engine/work/work.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -126,7 +127,7 @@ async function* leadingEntries(
   path: string,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<Entry | undefined, void, undefined> {
-  const watch = session.watch(path, { scope: 'children', types: ['created', 'deleted'], signal });
+  const watch = session.watch(path, { ...INTERNAL_CALL, scope: 'children', types: ['created', 'deleted'], signal });
   const options = { ...PATIENTLY, signal, withData: true };
   try {
     await watch.ready(PATIENTLY);
@@ -194,6 +195,8 @@ async function* terms(
         try {
           yield work.argument({ token: term.token, release, [Symbol.asyncDispose]: release });
         } finally {
+          // If the loop was left, the close of the session waits for this release.
+          term.release().catch(() => undefined);
           finishBody();
         }
         await untilAborted(term.release(), stop);

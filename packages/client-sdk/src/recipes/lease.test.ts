@@ -30,7 +30,8 @@ function clientWith(...replies: object[]) {
     return call.result(reply);
   };
   const clusterAccess = { read, options: { timeoutMs: 10_000, attemptTimeoutMs: 2_000 } };
-  const caller = { clusterAccess, root: '', rooted: (path: string) => path } as unknown as Caller;
+  const handover = { untilWatchesCatchUp: () => undefined };
+  const caller = { clusterAccess, handover, root: '', rooted: (path: string) => path } as unknown as Caller;
   return { client: { [INTERNALS]: fakeInternals({ caller }) } as unknown as Client, sent };
 }
 

@@ -12,6 +12,7 @@ import { requireTimeout, TIMEOUT_MS_MAX } from '../engine/shared/resolve-options
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import { drainOf, internalsOf } from './internal/internals-of.js';
 import { untilAborted } from './internal/until-aborted.js';
+import { handOver, takeOver } from './internal/hand-over.js';
 
 /**
  * Options of {@link acquireLease}. The deadline `timeoutMs` applies to each request to the cluster.
@@ -103,7 +104,7 @@ export async function acquireLease(
   };
   // If this fails, the entry ends with its TTL.
   const leave = async (lease: string): Promise<void> => {
-    if (lease !== '') await releaseLease(client, lease, { timeoutMs }).catch(() => undefined);
+    if (lease !== '') await sendRelease(caller, lease, { timeoutMs }).catch(() => undefined);
   };
   using wait = drainOf(client).wait();
   const stop = new JoinedSignal([options.signal, wait.signal]);
@@ -121,7 +122,12 @@ export async function acquireLease(
       const { reply, sentAtMs } = await untilAborted((pending = ask(waitMs)), stop.signal);
       const { acquired = false, token, validMs, holder } = reply;
       ({ lease } = reply);
-      if (acquired) return { acquired, lease, token, validUntilMs: sentAtMs + validMs };
+      if (acquired) {
+        const validUntilMs = sentAtMs + validMs;
+        const withinMs = (validUntilMs - performance.now()) / 4;
+        await takeOver(client, path, { signal: stop.signal, withinMs, bypassesStream: true });
+        return { acquired, lease, token, validUntilMs };
+      }
       // A much longer wait would look like a server that hangs.
       waitMs = Math.ceil(Math.min(untilMs - performance.now(), clusterAccess.options.attemptTimeoutMs));
       if (waitMs > 0) continue;
@@ -177,10 +183,22 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
   }
 }
 
-/** Releases a lease's lock. If the lease has ended, this does nothing, also to a later holder. */
+/**
+ * Releases a lease's lock. If the lease has ended, this does nothing, also to a later holder. It
+ * first waits for the client's earlier writes, for at most a quarter of its `sessionTimeoutMs`, or
+ * this call's `timeoutMs`.
+ */
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkLease('releaseLease', lease, options);
-  await callerOf(client).clusterAccess.read(
+  const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true };
+  const caller = callerOf(client);
+  const releasing = handOver(client, undefined, () => sendRelease(caller, lease, options), wait);
+  drainOf(client).stayOpenFor(releasing);
+  await releasing;
+}
+
+async function sendRelease({ clusterAccess }: Caller, lease: string, options: CallOptions): Promise<void> {
+  await clusterAccess.read(
     {
       ...REPEATABLE,
       method: LockService.method.release,

@@ -39,7 +39,8 @@ export class MultiLock {
     const held = new Map<string, Holding>();
     // Release in reverse order, so that no client gets the first lock while we still hold the last.
     const release = async (): Promise<void> => {
-      for (const holding of [...held.values()].reverse()) await holding.release();
+      // The releases start together, so that they wait for the same writes, and are sent in order.
+      await Promise.all([...held.values()].reverse().map((holding) => holding.release()));
     };
     try {
       for (const path of this.paths) held.set(path, await new Lock(this.#session, path).acquire({ signal }));

@@ -10,6 +10,7 @@ import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js'
 import { untilAborted } from './internal/until-aborted.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 import { closedError } from '../engine/work/drain.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
@@ -120,7 +121,7 @@ export class PersistentEphemeral implements AsyncDisposable {
    * another session owns the path, this waits for that znode's deletion.
    */
   async #keepIn(session: Session, signal: AbortSignal): Promise<void> {
-    const watch = session.watch(this.path, { types: ['deleted'], signal });
+    const watch = session.watch(this.path, { ...INTERNAL_CALL, types: ['deleted'], signal });
     await watch.ready(PATIENTLY);
     await untilAborted(this.#make(session), signal);
     for await (const _ of watch) await untilAborted(this.#make(session), signal);

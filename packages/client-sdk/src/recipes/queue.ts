@@ -11,6 +11,8 @@ import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own
 import { Removal, type OnLoss } from './internal/removal.js';
 import { queueOf } from './lock-queue/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
+import { handOver, takeOver } from './internal/hand-over.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -31,6 +33,10 @@ export interface QueueItem extends Holding {
 
 /** Appends an item to a queue. Needs no session. Resolves when the item is stored durably. */
 export async function enqueue(calls: Calls, path: string, data: DataInput): Promise<void> {
+  await handOver(calls, path, () => append(calls, path, data));
+}
+
+async function append(calls: Calls, path: string, data: DataInput): Promise<void> {
   for (;;) {
     try {
       await calls.create(`${path}/items/item-`, data, { sequential: true });
@@ -79,13 +85,17 @@ export class Queue {
     using either = joinSignals([signal, this.#session.signal]);
     const taking = this.#next(either.signal);
     try {
-      return await untilAborted(taking, either.signal);
+      const item = await untilAborted(taking, either.signal);
+      // The next consumer need not wait for this client's watches.
+      first.releaseAtOnce().catch(() => undefined);
+      await takeOver(this.#session, this.path, { signal });
+      return item;
     } catch (error) {
       taking.then((late) => late.release()).catch(() => undefined);
       throw reasonOf(error, signal, this.#session.signal);
     } finally {
       // Release in the background: the caller need not wait, whether it got an item or gave up.
-      first.release().catch(() => undefined);
+      first.releaseAtOnce().catch(() => undefined);
     }
   }
 
@@ -100,6 +110,7 @@ export class Queue {
       if (free.length > 0) continue;
       const types = ['created', 'deleted'] as const;
       for await (const event of this.#session.watch(this.path, {
+        ...INTERNAL_CALL,
         scope: 'subtree',
         types,
         from: zxid,
@@ -171,7 +182,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
   async acknowledge(): Promise<void> {
     const { path, czxid } = this.#claim;
     const acknowledging = this.#session.transaction().when(path, { czxid }).delete(path).delete(this.#item);
-    const { branch } = await acknowledging.commit(PATIENTLY);
+    const { branch } = await handOver(this.#session, this.#item, () => acknowledging.commit(PATIENTLY));
     if (branch === 'else') throw lostClaimError(path);
     this.#acknowledged = true;
     await this.#holding.release();
@@ -186,7 +197,7 @@ class ClaimedItem extends SignalCarrier implements QueueItem {
   }
 
   async #putBack(): Promise<void> {
-    if (!this.#acknowledged) await giveBack(this.#session, this.#claim);
+    if (!this.#acknowledged) await handOver(this.#session, this.#item, () => giveBack(this.#session, this.#claim));
   }
 }
 

@@ -11,6 +11,7 @@ import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
 import { Work } from '../engine/work/work.js';
 import { drainOf } from './internal/internals-of.js';
+import { handOver, takeOver } from './internal/hand-over.js';
 
 export type { Holding } from './internal/holding.js';
 
@@ -90,14 +91,16 @@ export async function runOnce<T>(
     const turn = await waitForTurn(use ?? (via as Session), terms, done, acquire);
     if (turn === undefined) return { ran: false };
     const { session, entry, held } = turn;
-    await using _ = deferred(() => held.release());
+    let isRecorded = false;
+    await using _ = deferred(() => (isRecorded ? held.releaseAtOnce() : held.release()));
     const job = { name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true };
     const work = new Work(drainOf(session), job, held);
     return await work.run(async () => {
       const outcome = await work.call(() => fn(work.argument({ token: held.token })));
       if (outcome.kind !== 'succeeded') throw outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
       work.awaitRecord('success');
-      await record(session, entry, done, keepMs);
+      await handOver(session, done, () => record(session, entry, done, keepMs));
+      isRecorded = true;
       return { ran: true, value: outcome.value };
     });
   } finally {
@@ -130,7 +133,10 @@ async function takeTurn(
   done: string,
   signal: AbortSignal,
 ): Promise<Turn | undefined> {
-  if (await isDone(session, done, signal)) return undefined;
+  if (await isDone(session, done, signal)) {
+    await takeOver(session, done, { signal });
+    return undefined;
+  }
   const entry = await untilFirst(session, terms, { signal });
   const held = entry.hold(drainOf(session).workSignal(true));
   await refreshFor(held, session, signal);
@@ -138,7 +144,7 @@ async function takeTurn(
   try {
     isDue = !(await isDone(session, done, signal));
   } finally {
-    if (!isDue) await held.release();
+    if (!isDue) await held.releaseAtOnce();
   }
   return isDue ? { session, entry, held } : undefined;
 }

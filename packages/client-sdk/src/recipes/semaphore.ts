@@ -1,13 +1,14 @@
 import { badArguments } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
-import { internalsOf } from './internal/internals-of.js';
 import { Contender, holdForRecipe } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { PATIENTLY } from './internal/own-znode.js';
 import { countContenders } from './lock-queue/queue-front.js';
 import { trackWait } from './lock-queue/self-wait.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
+import { INTERNAL_CALL } from '../base/internal-call.js';
+import { takeOver } from './internal/hand-over.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -46,13 +47,13 @@ export class Semaphore {
     const first = await holdForRecipe(this.#session, `${this.path}/queue`, signal);
     try {
       await this.#untilFree(signal);
-      await internalsOf(this.#session).session?.streams?.untilWatchesCatchUp(signal);
+      await takeOver(this.#session, this.path, { signal });
       return (await Contender.join(this.#session, terms, signal)).hold();
     } catch (error) {
       throw reasonOf(error, signal, this.#session.signal);
     } finally {
       // Release in the background: the caller need not wait, whether it got a permit or gave up.
-      first.release().catch(() => undefined);
+      first.releaseAtOnce().catch(() => undefined);
     }
   }
 
@@ -68,7 +69,13 @@ export class Semaphore {
       if (found.kind === 'failed') throw found.error;
       if ((found.stat?.numChildren ?? 0) < this.permits) return;
       if ((await untilAborted(countContenders(this.#session, folder), signal)) < this.permits) return;
-      const options = { scope: 'children', types: ['deleted'], from: zxid, signal: either.signal } as const;
+      const options = {
+        ...INTERNAL_CALL,
+        scope: 'children',
+        types: ['deleted'],
+        from: zxid,
+        signal: either.signal,
+      } as const;
       const watch = this.#session.watch(folder, options);
       for await (const _ of watch) break;
     }

@@ -8,6 +8,8 @@ export interface ClientLogFields {
    * - `still_waiting`: a wait has been failing for the client's `timeoutMs`, and continues.
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
+   * - `handover_timed_out`: a release stopped waiting for the client's writes, or a new holder for
+   *   its watches.
    * - `live_value_failed`: a live value has invalid data, or cannot be watched.
    * - `live_value_edited`: the application edited a live value in place, which was undone.
    * - `callback_failed`: a listener or a handler of the application threw or rejected.

@@ -6,6 +6,7 @@ import { flag, wholeNumber } from '../../base/options/validate.js';
 import type { SessionOptions } from '../api/session.js';
 import { SteadyClock } from './steady-clock.js';
 import { ZklSession } from './zkl-session.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 const SECRET_BYTES = 32;
 
@@ -15,7 +16,6 @@ const SECRET_BYTES = 32;
  */
 export async function openSession(
   opener: Caller,
-  clientCaller: Caller,
   options: SessionOptions,
   onEnd: (session: ZklSession) => void,
 ): Promise<ZklSession> {
@@ -29,7 +29,10 @@ export async function openSession(
   const clock = new SteadyClock();
   const sentAtMs = clock.nowMs();
   const command = { kind: 'sessionOpen', timeoutMs, secretHash } as const;
-  const opened = await opener.write(command, undefined, SECRET_BYTES, toOpened, { signal: options.signal });
+  const opened = await opener.write(command, undefined, SECRET_BYTES, toOpened, {
+    ...INTERNAL_CALL,
+    signal: options.signal,
+  });
   const session = new ZklSession(opener.clusterAccess, {
     id: opened.session,
     secret,
@@ -41,7 +44,7 @@ export async function openSession(
     onEnd: () => onEnd(session),
   });
   const { streaming } = opener.clusterAccess;
-  session.streams = streaming && new streaming.ClientStreams(session, opener, clientCaller);
+  session.streams = streaming && new streaming.ClientStreams(session, opener);
   return session;
 }
 

@@ -26,6 +26,7 @@ import type { Session, SessionState } from '../api/session.js';
 import { StateFeed } from './state-feed.js';
 import type { SteadyClock } from './steady-clock.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
+import { INTERNAL_CALL, isInternalCall } from '../../base/internal-call.js';
 
 /** The error codes which mean that this client can no longer use the session. */
 const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MOVED', 'AUTH_FAILED']);
@@ -108,6 +109,11 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     return this.caller.pipeline.awaitTurn();
   }
 
+  /** Whether closing the session now could give a lock to another client. */
+  get mayHandOver(): boolean {
+    return !this.#isIdle && this.caller.pipeline.isOpen;
+  }
+
   setIdle(isIdle: boolean): void {
     if (this.#isOver) return;
     this.#isIdle = isIdle;
@@ -176,7 +182,10 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
     try {
-      await this.#close({ timeoutMs, ...options });
+      const wait = { signal: options?.signal, withinMs: options?.timeoutMs };
+      const writing = isInternalCall({ ...options }) ? undefined : this.caller.handover.untilWritten(undefined, wait);
+      if (writing !== undefined) await writing;
+      await this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
     } catch (error) {
       if (!isZklError(error)) throw error;
       // If the close does not reach the cluster, the session expires on its own.

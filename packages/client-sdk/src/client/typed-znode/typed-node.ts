@@ -10,6 +10,7 @@ import { refusalText } from '../../transport/errors/refusal-text.js';
 import { convert, encodeEdit, keepsFields, type Codec } from './codec.js';
 import { TypedWatch, type TypedEvent } from './typed-watch.js';
 import { sharedDeadline, updateZnode } from './update-znode.js';
+import { compoundWrite } from '../compound-write.js';
 
 /** The result of {@link TypedNode.get}. */
 export interface TypedValue<T> extends ReadResult {
@@ -65,7 +66,7 @@ export class TypedNode<T> {
 
   /** Creates the znode. */
   async create(value: T, options: CreateOptions = {}): Promise<CreateResult> {
-    return this.#calls.create(this.path, await this.#encode(value), options);
+    return compoundWrite(this.#calls, async () => this.#calls.create(this.path, await this.#encode(value), options));
   }
 
   /** Reads the value. */
@@ -79,6 +80,10 @@ export class TypedNode<T> {
    * fields that are unchanged, or that the schema lacks, keep their stored value.
    */
   async set(value: T, options: ConditionalWriteOptions = {}): Promise<SetResult> {
+    return compoundWrite(this.#calls, () => this.#set(value, options));
+  }
+
+  async #set(value: T, options: ConditionalWriteOptions): Promise<SetResult> {
     if (options?.mzxid === undefined || !keepsFields(this.#codec))
       return this.#calls.set(this.path, await this.#encode(value), options);
     const call = sharedDeadline(options);
@@ -93,7 +98,7 @@ export class TypedNode<T> {
 
   /** Replaces the value, or creates the znode with its missing parents. */
   async put(value: T, options: CallOptions = {}): Promise<PutResult> {
-    return this.#calls.put(this.path, await this.#encode(value), options);
+    return compoundWrite(this.#calls, async () => this.#calls.put(this.path, await this.#encode(value), options));
   }
 
   /**

@@ -15,7 +15,7 @@ import { outsideTasks } from '../../engine/work/tasks.js';
 /** {@link Calls.mirror} */
 export async function openMirror(caller: Caller, path: string, options: MirrorOptions): Promise<Mirror> {
   onlyKnown('mirror', options, ['signal']);
-  const mirror = new WatchedMirror(caller, path, options.signal);
+  const mirror = new WatchedMirror(caller, path, options);
   try {
     await mirror.standing;
     await mirror.reached(0n);
@@ -48,13 +48,13 @@ class WatchedMirror implements Mirror {
   readonly standing: Promise<unknown>;
   #zxid: bigint | undefined;
 
-  constructor(caller: Caller, path: string, signal: AbortSignal | undefined) {
+  constructor(caller: Caller, path: string, given: MirrorOptions) {
     this.path = path;
     this.#diagnostics = caller.clusterAccess.options.diagnostics;
     this.#listeners = new Listeners(this.#diagnostics, 'onChange', path);
-    this.#ending = joinSignals([signal, this.#closing.signal]);
+    this.#ending = joinSignals([given.signal, this.#closing.signal]);
     const options = { scope: 'subtree', snapshot: true, data: true, stat: true, signal: this.#ending.signal } as const;
-    const watch = (this.#watch = new ZklWatch(caller, path, options));
+    const watch = (this.#watch = new ZklWatch(caller, path, { ...given, ...options }));
     this.#following = outsideTasks(() => this.#follow(watch));
     this.standing = watch.ready();
   }

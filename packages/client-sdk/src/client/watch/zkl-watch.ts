@@ -28,6 +28,7 @@ import type { StreamWatch } from '../../engine/stream/wire-watch.js';
 import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '../../base/api/watch.js';
 import { closedError, type Drain } from '../../engine/work/drain.js';
 import { interrupt, type Task } from '../../engine/work/tasks.js';
+import { isInternalCall } from '../../base/internal-call.js';
 
 const OPTION_NAMES = [
   'scope',
@@ -58,6 +59,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   #tasks: readonly Task[] | undefined;
   readonly #buffer: StepBuffer;
   readonly #batches: WatchBatches;
+  readonly isInternal: boolean;
   /** The pipeline that delivers the events, once the watch has started. */
   #pipeline: OperationPipeline | undefined;
   /** The listener group that this watch is in, if any. The group then tracks its position. */
@@ -99,6 +101,7 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
       previousData: flag('previousData', options.previousData, false),
       root: caller.root,
     };
+    this.isInternal = isInternalCall(options);
     this.#caller = caller;
     this.#changes = caller.clusterAccess.histories.changes;
     this.#path = path;

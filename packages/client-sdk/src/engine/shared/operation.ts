@@ -45,6 +45,10 @@ export class Operation {
   deadlineAtMs = 0;
   signal: AbortSignal | undefined;
   observed: ObservedOperation | undefined;
+  /** The operation's place among all calls of its pipeline, from 1. */
+  position = 0;
+  /** It is a write of the application: see `handover.ts`. */
+  delaysHandovers = false;
   /** The write number, assigned at the first send and kept for retries. 0 if never sent. */
   requestId = 0;
   /** The number of times that the operation was sent. */

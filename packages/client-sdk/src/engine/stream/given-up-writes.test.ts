@@ -43,15 +43,15 @@ function abortable(client: Client, path: string) {
 }
 
 describe('a write that is given up after every attempt was refused', () => {
-  it('was not certainly unapplied, by its deadline, when a later one has a number: it goes out again before that one (world, seed 310007)', async () => {
+  it('is not sent again after its deadline, although a later one has a number', async () => {
     const { server, client, refused } = startFull();
     const first = failure(client.delete('/first', { timeoutMs: 300 }));
     const second = client.delete('/second');
     await refused();
-    expect(await first).toEqual({ code: 'DISK_FULL', outcome: 'unknown' });
+    expect(await first).toEqual({ code: 'DISK_FULL', outcome: 'rejected' });
     server.recover();
     await second;
-    expect(server.applied).toEqual(['/first', '/second']);
+    expect(server.applied).toEqual(['/second']);
   });
 
   it('is not sent again when hardly any time is left: it certainly was not applied', async () => {
@@ -67,29 +67,29 @@ describe('a write that is given up after every attempt was refused', () => {
     expect(server.applied).toEqual(['/next']);
   });
 
-  it('was not certainly unapplied, by its signal, when a later one has a number', async () => {
+  it('is not sent again after an abort, although a later one has a number', async () => {
     const { server, client, refused } = startFull();
     const first = abortable(client, '/first');
     const second = client.delete('/second');
     await refused();
     first.abort();
-    expect(await first.failed).toEqual({ code: 'ABORTED', outcome: 'unknown' });
+    expect(await first.failed).toEqual({ code: 'ABORTED', outcome: 'rejected' });
     server.recover();
     await second;
-    expect(server.applied).toEqual(['/first', '/second']);
+    expect(server.applied).toEqual(['/second']);
   });
 
-  it('keeps its number and its outcome open when reads stand between it and the later one, which is answered', async () => {
+  it('is not sent again when reads stand between it and the later one, which is answered', async () => {
     const { server, client, refused } = startFull();
     const first = abortable(client, '/first');
     const reads = [client.exists('/between'), client.exists('/between')];
     const second = client.delete('/second');
     await refused();
     first.abort();
-    expect(await first.failed).toEqual({ code: 'ABORTED', outcome: 'unknown' });
+    expect(await first.failed).toEqual({ code: 'ABORTED', outcome: 'rejected' });
     server.recover();
     await Promise.all([...reads, second]);
-    expect(server.applied).toEqual(['/first', '/second']);
+    expect(server.applied).toEqual(['/second']);
   });
 
   it('was certainly not applied when it stands alone, and is never sent again', async () => {
@@ -124,7 +124,7 @@ describe('a write that is given up after every attempt was refused', () => {
     const later = client.delete('/later');
     first.abort();
     second.abort();
-    expect(await first.failed).toEqual({ code: 'ABORTED', outcome: 'unknown' });
+    expect(await first.failed).toEqual({ code: 'ABORTED', outcome: 'rejected' });
     // Its refusal was not awaited: the stream was left with the first one's.
     expect(await second.failed).toEqual({ code: 'ABORTED', outcome: 'unknown' });
     server.recover();

@@ -2,7 +2,14 @@
 // This directory achieves that by numbering each write, pipelining all operations on one session
 // stream, and resending the unanswered ones on the next stream.
 import type { AttachWelcome, ErrorDetail, WatchBatch } from '@zkl/protocol/lean';
-import { compareZxids, type ErrorResult, type RefusedReply, type Reply, type StreamOperation } from '@zkl/wire';
+import {
+  compareZxids,
+  type ErrorResult,
+  type RefusedReply,
+  type Reply,
+  type StreamOperation,
+  type Zxid,
+} from '@zkl/wire';
 import {
   garbledError,
   isOfAnyServer,
@@ -13,7 +20,7 @@ import {
 } from '../../transport/errors/call-failure.js';
 import type { Garbled, Refusal } from '../../transport/channel/channel.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { requireTimeout } from '../shared/resolve-options.js';
+import { requireTimeout, TIMEOUT_MS_MAX } from '../shared/resolve-options.js';
 import type { HistoryChange } from '../cluster/histories.js';
 import { PendingCalls } from './pending-calls.js';
 import { StreamConnection } from './stream-connection.js';
@@ -46,6 +53,8 @@ import type { StreamWatch } from './wire-watch.js';
 import { sizesOf, valueError } from './write-sizes.js';
 import type { Rounds } from '../cluster/rounds.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
+import { isInternalCall } from '../../base/internal-call.js';
+import { PipelineProgress } from './pipeline-progress.js';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
@@ -64,6 +73,7 @@ const UNBLOCK_RETRY_MS = 100;
  * gets.
  */
 export class OperationPipeline implements StreamConnectionEvents {
+  readonly progress: PipelineProgress;
   readonly #options: PipelineDependencies;
   readonly #connection: StreamConnection;
   readonly #identity = new WriteIdentity();
@@ -111,6 +121,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     // All watches must fit into one request, so the limit on reads in flight does not apply.
     const limits = { ...options.options, ...(isForWatches && { readsInFlightMax: Infinity }) };
     this.#queue = options.window?.createQueue(limits, () => this.#flushLater()) ?? new OperationQueue(limits);
+    this.progress = new PipelineProgress(options.activity, this.#queue, this);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
     this.#writer = new OperationWriter({
       identity: this.#identity,
@@ -120,7 +131,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#callers = new PendingCalls(
       {
         onDue: (operation) => this.afterInput(() => this.#onDue(operation)),
-        onAborted: (operation, signal) => this.#leaveOne(operation, () => abortedError(operation, signal)),
+        onAborted: (operation, signal) => this.#giveUp(operation, abortedError(operation, signal)),
       },
       options.isBackground,
     );
@@ -179,9 +190,17 @@ export class OperationPipeline implements StreamConnectionEvents {
         repeat && ((error: unknown) => (error === UNSUPPORTED ? resolve(Promise.resolve().then(repeat)) : fail(error)));
       const operation = new Operation(body, path, bytes, toResult, resolve, orRepeat ?? reject);
       operation.timeoutMs = timeoutMs;
+      operation.delaysHandovers = operation.isWrite && !isInternalCall(options);
       operation.observed = this.#options.options.observer?.onOperation(operation);
       this.#admit(operation, options.signal);
     });
+  }
+
+  /** Makes a read that only serves to get a reply. Whoever may watch a path may also read this. */
+  probe(atLeast: Zxid | undefined, timeoutMsMin: number): Promise<void> {
+    const body = { kind: 'read', query: { kind: 'exists', path: '/' }, linearizable: false, atLeast } as const;
+    const timeoutMs = Math.min(TIMEOUT_MS_MAX, Math.max(Math.ceil(timeoutMsMin), this.#options.options.timeoutMs));
+    return this.call(body, undefined, 0, () => undefined, { timeoutMs });
   }
 
   /**
@@ -201,11 +220,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     this.#preferLeader();
     this.#watches.add(watch);
+    // A request that carries watches cannot take a probe, and a new one would restart snapshots.
+    if (this.#watchRequests === undefined) this.progress.onWatchAdded(watch);
     this.#holdForWatches();
-  }
-
-  get hasWatches(): boolean {
-    return this.#watches.size > 0;
   }
 
   readonly #preferLeader = (): void => preferLeaderForWatch(this.#options, () => this.reroute());
@@ -213,6 +230,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Unregisters a watch. */
   removeWatch(watch: StreamWatch): void {
     this.#watches.remove(watch);
+    this.progress.onWatchRemoved(watch);
     this.#holdForWatches();
   }
 
@@ -246,6 +264,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    */
   onHistory(kind: HistoryChange['kind']): void {
     if (this.isOpen) this.#connection.move();
+    this.progress.eventZxid = 0n;
     for (const operation of kind === 'replaced' ? this.#queue.takeBuilding() : []) {
       if (!operation.settled) this.#callers.reject(operation, replacedError(historyOf(operation)));
     }
@@ -261,6 +280,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#connection.close();
     this.#options.options.diagnostics.onIdle(this);
     this.#callers.close();
+    this.progress.onEnd();
     for (const operation of this.#queue.takeAll()) {
       if (!operation.settled) this.#callers.reject(operation, error(operation));
     }
@@ -282,6 +302,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (signal?.aborted === true) return this.#callers.refuse(operation, abortedError(operation, signal));
     if (!this.#queue.mayAdd(operation)) return this.#callers.refuse(operation, overloaded(operation));
     this.#queue.add(operation);
+    this.progress.onAdmitted(operation);
     this.#callers.add(operation, signal);
     if (this.#connection.open === undefined) this.#connection.want(operation.timeoutMs * PAUSE_SHARE_MAX);
     else this.#flushLater();
@@ -377,6 +398,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     for (const { failure, watchIds } of batches) {
       if (failure && watchIds.length === 0) this.#told[failure.code] = failure.hint;
     }
+    this.progress.onEvents(batches);
     this.#watches.tell(batches);
   }
 
@@ -402,7 +424,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       if (reply.kind === 'refused' || reply.kind === 'error') {
         if (!this.#onFailure(operation, reply)) return;
       } else {
-        this.#answered(operation);
+        this.#answered(operation, reply);
         this.#callers.deliver(operation, reply, origin);
       }
       // A callback may have ended the pipeline, or an error reply may have closed the stream.
@@ -513,8 +535,9 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   /** Records that an operation in flight has received its reply. */
-  #answered(operation: Operation): void {
+  #answered(operation: Operation, { zxid }: Reply): void {
     this.#queue.onAnswered(operation);
+    this.progress.onAnswered(operation, zxid);
     this.#options.router.preference.countCall();
     if (operation.isWrite) this.#identity.answered(operation.requestId);
   }
@@ -524,7 +547,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     const { body } = operation;
     const refusal = toRefusal(reply, this.#told[reply.code]);
     if (body.kind === 'control') {
-      this.#answered(operation);
+      this.#answered(operation, reply);
       this.#onControlRefused(body.operation, operation, refusal.failure);
       return true;
     }
@@ -541,7 +564,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       this.#renumber();
       return false;
     }
-    this.#answered(operation);
+    this.#answered(operation, reply);
     if (!operation.settled) this.#callers.reject(operation, this.#refusalError(operation, refusal.failure));
     if (isOfSession(reply.code) && this.#options.session?.onRefused(reply.code) === true) return false;
     // If an earlier attempt may have been applied, so may the writes behind it. They must keep
@@ -610,6 +633,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   #giveUp(operation: Operation, error: unknown): void {
     if (operation.settled) return;
     this.#callers.reject(operation, error);
+    this.progress.onAbandoned(operation);
     // An operation in flight stays until its reply arrives. A numbered write stays queued, because
     // the writes behind it depend on its number.
     if (operation.inFlight) {
@@ -636,22 +660,10 @@ export class OperationPipeline implements StreamConnectionEvents {
     else backgroundTimeout(() => this.afterInput(() => this.#unblock(operation, wasLast)), UNBLOCK_RETRY_MS);
   }
 
-  /**
-   * Abandons one operation while others are still pending. A write that has only been refused so
-   * far may still be applied, because it is resent ahead of the numbered writes behind it. Its
-   * outcome must therefore be `unknown` (found by the world simulation, seed 310007).
-   */
-  #leaveOne(operation: Operation, errorOf: () => unknown): void {
-    if (operation.settled) return;
-    const isNumbered = operation.isWrite && !operation.inFlight && operation.requestId !== 0;
-    if (isNumbered && this.#queue.goesAgain(operation)) operation.unsettled = true;
-    this.#giveUp(operation, errorOf());
-  }
-
   #onDue(operation: Operation): void {
     const { problem, pinned } = this.#connection;
     const delayedBy = this.#told['THROTTLED'] ?? (this.isTransferring() ? BEHIND_TRANSFER : undefined);
-    this.#leaveOne(operation, () => deadlineOf(operation, problem, pinned, delayedBy));
+    this.#giveUp(operation, deadlineOf(operation, problem, pinned, delayedBy));
   }
 
   #refusalError(operation: Operation, failure: Refusal, address = `server ${this.#connection.origin.serverId}`) {

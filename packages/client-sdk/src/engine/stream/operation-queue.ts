@@ -201,20 +201,6 @@ export class OperationQueue {
     return building;
   }
 
-  /**
-   * Whether a numbered write will be resent even if its caller gives up. It will if another write
-   * is in flight, or if another numbered write still has a waiting caller.
-   */
-  goesAgain(operation: Operation): boolean {
-    if (this.#writesInFlight > 0) return true;
-    for (const other of this.waiting) {
-      if (!other.isWrite) continue;
-      if (other.requestId === 0) return false;
-      if (other !== operation && !other.settled) return true;
-    }
-    return false;
-  }
-
   #countWaiting(operation: Operation, by: 1 | -1): void {
     if (operation.isWrite) this.#writesWaiting += by;
     else this.#readsWaiting += by;

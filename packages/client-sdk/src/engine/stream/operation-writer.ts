@@ -9,6 +9,12 @@ import { ANY_SIZE, sizeError } from './write-sizes.js';
 /** A buffer that has grown beyond this many bytes is released before a much smaller write. */
 const KEPT_BYTES_MAX = 1_048_576;
 
+/**
+ * Is resent in place of a write whose caller has given up, and may have released its lock since.
+ * The writes behind it need its number to be used, which also stops an earlier attempt in transit.
+ */
+const NO_CHANGE = { kind: 'transaction', compares: [], then: [], else: [] } as const;
+
 /** The values that are encoded along with each operation. */
 export interface OperationWriterOptions {
   readonly identity: WriteIdentity;
@@ -77,7 +83,11 @@ export class OperationWriter {
       operation.unsettled = true;
       if (operation.requestId === 0) operation.requestId = identity.take(nowMs);
       const writeId = identity.writeId(operation.requestId);
-      appendClientWrite(body.command, { writeId, session, ordered: true }, this.#writer);
+      appendClientWrite(
+        operation.settled ? NO_CHANGE : body.command,
+        { writeId, session, ordered: true },
+        this.#writer,
+      );
       return;
     }
     if (body.kind === 'control') return appendOperation(body.operation, this.#writer);

@@ -12,6 +12,7 @@ import type { PipelineSession } from './pipeline-session.js';
 import type { SeenZxid } from './seen-zxid.js';
 import type { SharedWindow } from './shared-window.js';
 import type { Rounds } from '../cluster/rounds.js';
+import type { ClientActivity } from './pipeline-progress.js';
 
 /** The client state that a stream connection needs. */
 export interface StreamConnectionDependencies {
@@ -38,6 +39,7 @@ export interface StreamConnectionDependencies {
 /** The client state that a pipeline needs in addition. */
 export interface PipelineDependencies extends StreamConnectionDependencies {
   readonly seen: SeenZxid;
+  readonly activity: ClientActivity;
   readonly window: SharedWindow | undefined;
   readonly session: PipelineSession | undefined;
   /** With individual requests: whether this is the separate pipeline that carries only watches. */

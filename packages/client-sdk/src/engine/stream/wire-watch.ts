@@ -6,6 +6,8 @@ import type { SharedBatch } from './shared-batch.js';
 export interface StreamWatch {
   /** Watches with the same key receive the same events. */
   readonly sameKey: string;
+  /** See `INTERNAL_CALL`. */
+  readonly isInternal?: boolean;
   /** The registration that serves this watch, which also sets this field. */
   wire: WireWatch | undefined;
   /** The options for registering the watch from its current position. */

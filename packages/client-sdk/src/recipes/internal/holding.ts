@@ -40,6 +40,8 @@ export interface Holding extends AsyncDisposable {
    * Releases ownership, and resolves when other clients can acquire it. Further calls have no
    * effect. If the cluster refuses the release, the promise rejects, and the client keeps retrying
    * in the background for as long as the session lasts.
+   *
+   * It first waits for the client's earlier writes, for at most a quarter of the session timeout.
    */
   release(): Promise<void>;
 }
@@ -50,11 +52,14 @@ export interface Holding extends AsyncDisposable {
  */
 const FOLLOW_AFTER_MS = 25;
 
+/** @param isHandover - The holder may have writes that the deletion must wait for. */
+type GiveBack = (isHandover: boolean) => Promise<void>;
+
 /** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
 export class SessionHolding extends SignalCarrier implements Holding, Ownership {
   readonly token: bigint;
   readonly #session: Session;
-  readonly #giveBack: () => Promise<void>;
+  readonly #giveBack: GiveBack;
   /** Asks the holder to stop because the client is closing. Ownership continues meanwhile. */
   readonly #stop: AbortSignal;
   #use: SignalUse | undefined;
@@ -76,7 +81,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   constructor(
     session: Session,
     token: bigint,
-    giveBack: () => Promise<void>,
+    giveBack: GiveBack,
     follow?: (callback: OnLoss) => () => void,
     stop: AbortSignal = drainOf(session).workSignal(),
   ) {
@@ -124,8 +129,12 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   }
 
   release(): Promise<void> {
-    this.#released ??= this.#release();
-    return this.#released;
+    return (this.#released ??= this.#release(true));
+  }
+
+  /** For a holding that the application never had, or whose writes were already waited for. */
+  releaseAtOnce(): Promise<void> {
+    return (this.#released ??= this.#release(false));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -156,10 +165,10 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#end(this.#session.signal.reason);
   }
 
-  async #release(): Promise<void> {
+  async #release(isHandover: boolean): Promise<void> {
     // Abort the local signal first, so that it fires before another client can acquire.
     this.#end(RELEASED);
-    await this.#giveBack();
+    await this.#giveBack(isHandover);
   }
 
   #end(reason: unknown): void {

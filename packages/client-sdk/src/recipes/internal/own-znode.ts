@@ -4,12 +4,13 @@ import type { CallOptions } from '../../base/api/call-options.js';
 import type { Session } from '../../client/api/session.js';
 import { diagnosticsOf } from './internals-of.js';
 import { pause } from './lasting.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /**
- * The longest possible deadline, for operations whose outcome must not stay unknown. They are
- * retried for as long as their session lasts.
+ * The longest possible deadline, for a recipe's own operations whose outcome must not stay unknown.
+ * They are retried for as long as their session lasts.
  */
-export const PATIENTLY = { timeoutMs: 3_600_000 } as const;
+export const PATIENTLY: { readonly timeoutMs: number } = { ...INTERNAL_CALL, timeoutMs: 3_600_000 };
 
 /**
  * Identifies a znode by path and czxid. The path alone is ambiguous, because the znode may be

@@ -3,6 +3,7 @@ import { backgroundTimeout } from '../../base/process-hold.js';
 import type { Calls } from '../../client/api/calls.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { PATIENTLY, type OwnZnode } from './own-znode.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /** How often a znode is read while its watch is refused, in milliseconds. */
 const POLL_MS = 1_000;
@@ -62,7 +63,7 @@ export class Removal {
   #watchFrom(from: bigint): void {
     const { path, czxid } = this.#znode;
     const onEnd = (): void => this.#onEnd(undefined);
-    this.#watch = this.#calls.watch(path, { types: ['deleted'], from });
+    this.#watch = this.#calls.watch(path, { ...INTERNAL_CALL, types: ['deleted'], from });
     this.#watch
       .forEach((event) => {
         // A reset may show a newer znode with the same path. Ours is gone in that case too.

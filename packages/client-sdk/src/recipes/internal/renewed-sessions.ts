@@ -3,8 +3,9 @@ import { joinSignals } from '../../base/signals/join-signals.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { trackRun } from './duplicate-runs.js';
-import { drainOf } from './internals-of.js';
+import { drainOf, internalsOf } from './internals-of.js';
 import { openPatiently } from './lasting.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /** How long to wait for a session to close. If closing takes longer, it is left to expire. */
 const CLOSE_MS = 1_000;
@@ -40,7 +41,10 @@ export async function* renewedSessions(
       try {
         if (!stop.signal.aborted) yield { session, stop: stop.signal };
       } finally {
-        await session.close({ timeoutMs: CLOSE_MS });
+        // The close would overtake a release that still waits for the client's writes.
+        const releasing = internalsOf(session).caller?.handover.lastWait;
+        if (releasing !== undefined) await releasing;
+        await session.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS });
       }
       if (stop.signal.aborted) break;
     }

@@ -10,6 +10,7 @@ import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { onAbort } from '../../base/signals/on-abort.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
 const IDLE_MS = 60_000;
@@ -101,7 +102,7 @@ class SharedSession {
     this.#session = this.#open = undefined;
     this.#opening?.abort();
     if (this.#users === 0) this.#onUnused();
-    session?.then((open) => open.close({ timeoutMs: CLOSE_MS })).catch(() => undefined);
+    session?.then((open) => open.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS })).catch(() => undefined);
   };
 }
 
@@ -135,7 +136,7 @@ export async function refreshFor(held: SessionHolding, session: Session, signal:
     await untilAborted(refreshing, signal);
     session.signal.throwIfAborted();
   } catch (error) {
-    held.release().catch(() => undefined);
+    held.releaseAtOnce().catch(() => undefined);
     throw error;
   }
 }

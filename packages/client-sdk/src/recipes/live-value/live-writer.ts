@@ -13,6 +13,7 @@ import { differences, isEqualAt } from '../../client/typed-znode/value-shape.js'
 import { TIMEOUT_MS_MAX } from '../../engine/shared/resolve-options.js';
 import { diagnosticsOf } from '../internal/internals-of.js';
 import { deepCopy, type ProtectedValue } from './protected-value.js';
+import { compoundWrite } from '../../client/compound-write.js';
 
 /** What a live value showed when `set` was called. */
 interface Seen<T> {
@@ -69,7 +70,8 @@ export class LiveWriter<T> {
       throw badArguments(what, 'Make the change inside update(fn)', this.#path);
     }
     const seen = { value: shown.original, zxid: shownZxid };
-    const written = this.#set(deepCopy(value), seen, sharedDeadline({ ...options, timeoutMs }));
+    const [copy, call] = [deepCopy(value), sharedDeadline({ ...options, timeoutMs })];
+    const written = compoundWrite(this.#client, () => this.#set(copy, seen, call));
     this.#earlierSets = Promise.allSettled([this.#earlierSets, written]).then(() => undefined);
     return written;
   }

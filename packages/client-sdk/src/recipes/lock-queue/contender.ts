@@ -4,7 +4,6 @@ import { toBigint } from '../../base/zxid.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
-import { internalsOf } from '../internal/internals-of.js';
 import { observedHolding, observedWait } from './observed-locks.js';
 import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { Removal, type OnLoss } from '../internal/removal.js';
@@ -14,6 +13,8 @@ import { trackHolder, trackWait, type HolderKind } from './self-wait.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
 import { limitOf, untilAborted } from '../internal/until-aborted.js';
 import { closedError } from '../../engine/work/drain.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { handOver, takeOver } from '../internal/hand-over.js';
 
 /** The queue to join, and the entries to wait for. */
 export interface QueueTerms extends PlaceTerms {
@@ -24,6 +25,8 @@ export interface QueueTerms extends PlaceTerms {
   readonly waitsFor?: ((prefix: string) => boolean) | undefined;
   /** Set if this is a lock of the application, and not a part of another recipe. */
   readonly holder?: HolderKind | undefined;
+  /** The queue only orders the waiters of a recipe, so its front receives no work. */
+  readonly isInternal?: boolean | undefined;
 }
 
 /** The result of waiting for the blocking entry. */
@@ -139,7 +142,7 @@ export class Contender implements OwnZnode {
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
     if (!(await this.#untilUnblocked(signal))) return false;
-    await internalsOf(this.#session).session?.streams?.untilWatchesCatchUp(signal);
+    if (this.#terms.isInternal !== true) await takeOver(this.#session, this.#terms.folder, { signal });
     return true;
   }
 
@@ -177,8 +180,10 @@ export class Contender implements OwnZnode {
       this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       return this.#removal.tell(callback);
     };
-    const holding = new SessionHolding(this.#session, this.czxid, () => this.leave(), follow, stop);
     const { folder, holder } = this.#terms;
+    const leave = (isHandover: boolean): Promise<void> =>
+      isHandover ? handOver(this.#session, folder, () => this.leave()) : this.leave();
+    const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
     if (holder !== undefined) trackHolder(this.#session, folder, holder, holding.untrackedSignal);
     return observedHolding(this.#session, folder, holding);
   }
@@ -234,7 +239,9 @@ export class Contender implements OwnZnode {
    * seen, so the deletion cannot be missed.
    */
   async #untilGone(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
-    const events = this.#session.watch(path, { types: ['deleted'], from, stat: true })[Symbol.asyncIterator]();
+    const events = this.#session
+      .watch(path, { ...INTERNAL_CALL, types: ['deleted'], from, stat: true })
+      [Symbol.asyncIterator]();
     try {
       if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
       const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
@@ -300,7 +307,7 @@ async function joinIfFree(
 
 /** Acquires a lock by which a recipe orders its own waiters. */
 export async function holdForRecipe(session: Session, folder: string, signal: AbortSignal): Promise<SessionHolding> {
-  return (await untilFirst(session, { folder, prefix: LOCK_ENTRY_PREFIX }, { signal })).hold();
+  return (await untilFirst(session, { folder, prefix: LOCK_ENTRY_PREFIX, isInternal: true }, { signal })).hold();
 }
 
 /** Acquires without waiting. Mutual exclusion rests on the check after the join alone. */
@@ -316,7 +323,7 @@ export async function holdIfFree(
   let holding: SessionHolding | undefined;
   try {
     if (await untilAborted(contender.isFree(), signal)) {
-      await internalsOf(session).session?.streams?.untilWatchesCatchUp(signal);
+      await takeOver(session, terms.folder, { signal });
       holding = contender.hold();
     }
   } finally {

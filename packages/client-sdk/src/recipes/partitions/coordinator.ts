@@ -8,6 +8,7 @@ import { PATIENTLY } from '../internal/own-znode.js';
 import { assignPartitions, candidatesOf, type Assignment, type WorkerRecord } from './assignor.js';
 import { formatAssignment, parseAssignment, parseWorker, WORKER_PREFIX } from './records.js';
 import { untilAborted } from '../internal/until-aborted.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /**
  * Keeps the assignment in the znode `path` up to date with the workers, which are its children.
@@ -17,7 +18,7 @@ import { untilAborted } from '../internal/until-aborted.js';
  * @throws when the signal is aborted, or a call fails. It never resolves.
  */
 export async function coordinate(session: Session, path: string, delayMs: number, signal: AbortSignal): Promise<never> {
-  const mirror = await session.mirror(path, { signal });
+  const mirror = await session.mirror(path, { ...INTERNAL_CALL, signal });
   await using _ = deferred(() => mirror.close());
   let changed = withResolvers<void>();
   // Workers ignore data that is not an assignment, so the last valid one stays in effect.

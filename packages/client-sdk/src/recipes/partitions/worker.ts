@@ -12,6 +12,7 @@ import { Removal } from '../internal/removal.js';
 import { coordinate } from './coordinator.js';
 import { formatWorker, parseAssignment, WORKER_PREFIX } from './records.js';
 import { Work, type Ownership } from '../../engine/work/work.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /**
  * How many locks a worker requests at a time. The watches on a lock start at the zxid of its
@@ -87,7 +88,7 @@ export class PartitionWorker<P> {
     const { path, rebalanceDelayMs } = this.#settings;
     const folder = `${path}/workers`;
     const waitsFor = (prefix: string): boolean => prefix === WORKER_PREFIX;
-    const terms = { folder, prefix: WORKER_PREFIX, data: this.#record(), waitsFor };
+    const terms = { folder, prefix: WORKER_PREFIX, data: this.#record(), waitsFor, isInternal: true };
     const entry = await Contender.join(session, terms, signal);
     this.#znode.path = entry.path;
     this.#znode.czxid = entry.czxid;
@@ -111,7 +112,7 @@ export class PartitionWorker<P> {
 
   /** With other data in its znode, the worker would never receive the partitions that it lists. */
   #endIfOverwritten({ path, czxid }: Contender): Promise<void> {
-    const options = { types: ['set'], stat: true, from: czxid, signal: this.#ended.signal } as const;
+    const options = { ...INTERNAL_CALL, types: ['set'], stat: true, from: czxid, signal: this.#ended.signal } as const;
     return this.#session.watch(path, options).forEach((event) => {
       if ((event.type === 'reset' ? event.nodes : [event]).some(({ stat }) => stat!.version > this.#znode.version))
         this.#end(new Error(`The worker's znode ${path} was overwritten`));
@@ -120,7 +121,7 @@ export class PartitionWorker<P> {
 
   #follow(path: string, worker: string): Promise<void> {
     const { signal } = this.#ended;
-    return this.#session.watch(path, { snapshot: true, data: true, signal }).forEach((event) => {
+    return this.#session.watch(path, { ...INTERNAL_CALL, snapshot: true, data: true, signal }).forEach((event) => {
       const data = event.type === 'reset' ? event.nodes[0]?.data : event.data;
       const text = decodeText(data ?? null);
       const assignment = parseAssignment(text);

@@ -12,6 +12,7 @@ import type { JobRecord } from './job-record.js';
 import { endAttempt, lastSuccessBefore, startAttempt, type Result } from './plan.js';
 import type { JobSettings } from './settings.js';
 import type { Reading, Turn } from './turn.js';
+import { handOver } from '../internal/hand-over.js';
 
 /** One call of a job's function, from the write that announces it to the write of its result. */
 export class Attempt {
@@ -39,7 +40,7 @@ export class Attempt {
     try {
       await this.#work.run(() => this.#run(reading, planned));
     } finally {
-      this.#held.release().catch(() => undefined);
+      this.#held.releaseAtOnce().catch(() => undefined);
     }
   }
 
@@ -56,7 +57,8 @@ export class Attempt {
     const durationMs = Math.round(performance.now() - startMs);
     this.#work.awaitRecord('result');
     try {
-      await this.#turn.save(endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs));
+      const ended = endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs);
+      await handOver(this.#turn.session, this.#settings.path, () => this.#turn.save(ended));
     } catch (err) {
       if (result.kind === 'succeeded')
         diagnosticsOf(this.#turn.session).report(

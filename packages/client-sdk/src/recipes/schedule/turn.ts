@@ -7,6 +7,7 @@ import { PATIENTLY } from '../internal/own-znode.js';
 import { newRecord, parseRecord, type Expression, type JobRecord } from './job-record.js';
 import { PAUSED, readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
 import type { Situation } from './plan.js';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
 const SKEW_MS_MAX = 60_000;
@@ -115,7 +116,7 @@ export class Turn {
 
   async #untilChange(from: bigint, awaitsRunner: boolean, signal: AbortSignal): Promise<void> {
     const queue = `${this.#path}/${RUNNERS}/`;
-    for await (const event of this.session.watch(this.#path, { scope: 'subtree', from, signal })) {
+    for await (const event of this.session.watch(this.#path, { ...INTERNAL_CALL, scope: 'subtree', from, signal })) {
       if (event.type === 'reset' || !event.path.startsWith(queue)) return;
       if (event.type === 'deleted' && event.path === this.entry.path) return;
       if (event.type === 'created' && awaitsRunner) return;

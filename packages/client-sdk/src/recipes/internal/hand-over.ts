@@ -1,0 +1,26 @@
+/** The two waits of `engine/handover.ts`, for the client, session or wrapper that a recipe has. */
+import type { HandoverOptions } from '../../engine/handover.js';
+import { internalsOf } from './internals-of.js';
+
+/** Calls `write`, which hands work on, once the client's earlier writes are confirmed. */
+export function handOver<T>(
+  via: object,
+  path: string | undefined,
+  write: () => Promise<T>,
+  options?: HandoverOptions,
+): Promise<T> {
+  return internalsOf(via).caller?.handover.untilWritten(path, options)?.then(write) ?? write();
+}
+
+/**
+ * Waits until the client's watches show what was written before the work at `path` was handed on.
+ *
+ * @throws the reason of the signal, or of the session's, if that is aborted meanwhile.
+ */
+export async function takeOver(via: object, path: string, options: HandoverOptions = {}): Promise<void> {
+  const waiting = internalsOf(via).caller?.handover.untilWatchesCatchUp(path, options);
+  if (waiting === undefined) return;
+  await waiting;
+  options.signal?.throwIfAborted();
+  (via as { readonly signal?: AbortSignal }).signal?.throwIfAborted();
+}
