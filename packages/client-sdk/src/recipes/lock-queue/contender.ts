@@ -239,9 +239,8 @@ export class Contender implements OwnZnode {
    * seen, so the deletion cannot be missed.
    */
   async #untilGone(path: string, from: bigint, isGuess: boolean, signal: AbortSignal | undefined): Promise<End> {
-    const events = this.#session
-      .watch(path, { ...INTERNAL_CALL, types: ['deleted'], from, stat: true })
-      [Symbol.asyncIterator]();
+    const watch = this.#session.watch(path, { ...INTERNAL_CALL, types: ['deleted'], from, stat: true });
+    const events = watch[Symbol.asyncIterator]();
     try {
       if (isGuess && !(await untilAborted(this.#ahead.isThere(path), signal))) return 'isUnknown';
       const next = await untilAborted(untilAborted(events.next(), this.#session.signal), signal);
