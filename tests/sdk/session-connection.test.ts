@@ -1,7 +1,8 @@
 import { connect, type Socket } from 'node:net';
 import { Duplex } from 'node:stream';
-import { createClient, withLock, type Client, type NodeClientOptions } from '@zkl/client-sdk';
+import { acquireLease, createClient, withLock, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { afterAll, expect, it } from 'vitest';
+import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/cluster/server-connection.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { eventually, NEVER_MS, PATIENCE_MS, until } from '../support/until.js';
@@ -37,6 +38,24 @@ it('a client has one connection for all its sessions, and a second once it has d
   expect(sockets).toHaveLength(1);
   expect(await client.exists('/written', { consistency: 'local' })).toBeDefined();
   expect(sockets).toHaveLength(2);
+});
+
+it.for<[string, (client: Client) => Promise<unknown>]>([
+  ['an open session', (client) => client.session()],
+  ['a closed session', async (client) => (await client.session()).close()],
+  ['a lease, which has no stream', async (client) => (await acquireLease(client, '/idle', { ttlMs: 10_000 })).release()],
+])('both connections are pinged while idle, after a read and %s', async ([, use], { onTestFinished }) => {
+  const { quietMs } = IDLE_DELAYS;
+  onTestFinished(() => void (IDLE_DELAYS.quietMs = quietMs));
+  IDLE_DELAYS.quietMs = 30;
+  const { client, sockets } = observedClient({ discover: false });
+  await client.exists('/');
+  await use(client);
+  for (let pings = 0; pings < 3; pings += 1) {
+    const before = sockets.map((socket) => socket.bytesRead);
+    await until(() => sockets.every((socket, at) => socket.bytesRead > before[at]!));
+  }
+  expect(sockets.map((socket) => socket.destroyed)).toEqual([false, false]);
 });
 
 it('a session opens, and takes and releases a lock, while the data connection is blocked', async () => {

@@ -9,7 +9,7 @@ import {
 } from '@zkl/client-sdk';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/stream/idle-stream.js';
+import { IDLE_DELAYS } from '../../packages/client-sdk/src/engine/cluster/server-connection.js';
 import { Cluster } from '../support/cluster.js';
 import { freePort } from '../support/ports.js';
 import { NEVER_MS, until } from '../support/until.js';

@@ -24,8 +24,8 @@ export function pollMembersWhileIdle(caller: Caller): void {
   onAbort(closing, () => clearTimeout(timer));
 
   async function check(): Promise<void> {
-    const endpoints = [...router.endpoints].sort((a, b) => heardAtMs(b) - heardAtMs(a));
-    const leftMs = heardAtMs(endpoints[0]!) + quietMs - performance.now();
+    const endpoints = [...router.endpoints].sort((a, b) => answeredAtMs(b) - answeredAtMs(a));
+    const leftMs = answeredAtMs(endpoints[0]!) + quietMs - performance.now();
     // A stream that is in use checks its own server, and a client that was never used stays silent.
     if (leftMs <= 0 && router.epoch > 0 && !caller.isInUse) {
       quietMs = (await poll(caller.clusterAccess, endpoints)) ? QUIET_MS : Math.min(2 * quietMs, QUIET_MS_MAX);
@@ -34,8 +34,9 @@ export function pollMembersWhileIdle(caller: Caller): void {
   }
 }
 
-function heardAtMs({ first }: Endpoint): number {
-  return Math.max(first.heardAtMs, first.other?.heardAtMs ?? 0);
+/** Pongs do not count: they say nothing about the members, and would postpone every poll. */
+function answeredAtMs({ first }: Endpoint): number {
+  return Math.max(first.answeredAtMs, first.other?.answeredAtMs ?? 0);
 }
 
 /** Asks one server after the other, until one has a leader. Returns false if none has. */

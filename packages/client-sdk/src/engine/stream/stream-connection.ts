@@ -15,7 +15,6 @@ import type { Endpoint } from '../cluster/endpoint.js';
 import type { ServerConnection } from '../cluster/server-connection.js';
 import type { TokenAnswer } from '../../transport/credentials/token-source.js';
 import { ExchangeStream } from './exchange-stream.js';
-import { IdleStream } from './idle-stream.js';
 import { whyNotLetIn } from './operation-errors.js';
 import type { StreamConnectionEvents, StreamConnectionDependencies } from './pipeline-dependencies.js';
 import { shouldMoveToLeader } from './placement.js';
@@ -58,7 +57,6 @@ export class StreamConnection {
   /** What the stream was opened with. */
   #token: TokenAnswer | undefined;
   #stopRenewal: (() => void) | undefined;
-  #idle: IdleStream | undefined;
   /** The stream's server and the current leader, which can change while the stream is open. */
   origin: Origin = { serverId: 0, leaderId: 0 };
 
@@ -318,7 +316,6 @@ export class StreamConnection {
       const { tokens } = this.#dependencies.options;
       this.#stopRenewal = tokens?.renew(this.#token, welcome.tokenHoldsMs, () => this.reopen());
     }
-    this.#idle = new IdleStream(this.#connection, () => this.#events.isWanted());
     this.#dependencies.onView(endpoint, header);
     if (this.#dependencies.route().kind === 'leader' && !this.isWellPlaced) return this.move();
     this.#followsMembers = false;
@@ -425,7 +422,6 @@ export class StreamConnection {
     this.#state = 'idle';
     clearTimeout(this.#silenceTimer);
     this.#silenceTimer = undefined;
-    this.#idle?.stop();
     this.#stopRenewal?.();
     this.#events.onDown(isServed);
   }
