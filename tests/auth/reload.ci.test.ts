@@ -1,6 +1,14 @@
 // Tests what happens to connections, watches and sessions when the policy changes.
-import { createClient } from '@connectrpc/connect';
-import { AuthService, ClusterService, Consistency, SessionService, ZnodeService } from '@zkl/protocol';
+import { ConnectError, createClient } from '@connectrpc/connect';
+import {
+  AuthService,
+  ClusterService,
+  Consistency,
+  SessionService,
+  WatchScope,
+  WatchService,
+  ZnodeService,
+} from '@zkl/protocol';
 import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
 import { openSession, StreamClient } from '../server/stream-client.js';
 import { Cleanup } from '../support/cleanup.js';
@@ -54,6 +62,23 @@ it('a policy reload ends exactly the watches that have lost their grant', async 
       { watchIds: [2], events: [{ path: '/top/app/a' }] },
     ]);
   }
+});
+
+it('a revoked watch fails with the same message in every protocol', async () => {
+  const request = { path: '/top/app', scope: WatchScope.NODE };
+  const watches = WAYS.map((way) => createClient(WatchService, guarded.as('app', way)).watch(request));
+  const responses = watches.map((watch) => watch[Symbol.asyncIterator]());
+  await Promise.all(responses.map((each) => each.next()));
+  await guarded.setPolicy(POLICY.replace('/top/app,', '/top/app/a,'));
+  const messages = responses.map(async (each) => {
+    try {
+      while ((await each.next()).done !== true);
+      return 'no error';
+    } catch (error) {
+      return ConnectError.from(error).rawMessage;
+    }
+  });
+  expect([...new Set(await Promise.all(messages))]).toEqual([expect.stringContaining('Watch needs read')]);
 });
 
 it('replacing a token ends its watches and streams, even if its caller remains', async () => {

@@ -8,6 +8,8 @@ import {
   type IncomingHttpHeaders,
 } from 'node:http2';
 import { connect as connectTcp } from 'node:net';
+import { create, toBinary } from '@bufbuild/protobuf';
+import { WatchRequestSchema, WatchScope } from '@zkl/protocol';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { message } from '../hostile/http2-frames.js';
 import { Cleanup } from '../support/cleanup.js';
@@ -109,6 +111,22 @@ it('a gRPC call with an oversized message ends immediately, even if the client k
     );
   }
   expect((await call(UNARY, message(Buffer.from([0x0a, 1, 0x2f])))).status).toBe(0);
+});
+
+describe.each([
+  ['on the fast path', {}],
+  ['through the Connect library', { 'grpc-timeout': '1H' }],
+])('a stream %s', (_where, headers) => {
+  it.each([0, 2])('a Watch with %i requests fails with UNIMPLEMENTED', async (count) => {
+    const request = create(WatchRequestSchema, { path: '/', scope: WatchScope.NODE });
+    const body = Buffer.concat(Array.from({ length: count }, () => message(toBinary(WatchRequestSchema, request))));
+    expect(await call(STREAM, body, headers)).toMatchObject({ status: 12 });
+  });
+
+  it('an Attach with a truncated request fails with INTERNAL', async () => {
+    const truncated = message(Buffer.alloc(3)).subarray(0, 7);
+    expect(await call('/zkl.v1.SessionService/Attach', truncated, headers)).toMatchObject({ status: 13 });
+  });
 });
 
 it('an unknown gRPC method fails with UNIMPLEMENTED', async () => {

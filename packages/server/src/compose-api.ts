@@ -19,7 +19,7 @@ import { toConnectError } from './api/rpc/connect-error.js';
 import { guarded } from './api/rpc/guarded-router.js';
 import { serveWatch } from './api/grpc/watch-rpc.js';
 import { wrapped, type WrapHandler } from './api/rpc/wrapped-router.js';
-import { addServices, type RoutesDependencies } from './api/services/routes.js';
+import { addServices, type RoutesDependencies, type StreamHandlers } from './api/services/routes.js';
 import { UnaryRequests } from './api/services/unary-requests.js';
 import { ZooKeeperPort, type ZooKeeperModule } from './api/zookeeper/zookeeper-port.js';
 import { rejected } from './base/failure.js';
@@ -70,7 +70,10 @@ export function composeApi(
   });
   const strangerCalls = new StrangerCalls();
   const grpc = new PlainGrpc({ readMaxBytes, partialRequests, strangerCalls, spans, logger, accessControl });
-  addStreams(grpc, services);
+  const handlers = streamHandlers(services);
+  grpc.addStream(`/${SessionService.typeName}/Attach`, handlers.attach);
+  grpc.addStream(`/${SessionService.typeName}/Exchange`, handlers.exchange);
+  grpc.addStream(`/${WatchService.typeName}/Watch`, handlers.watch);
   const renderMetrics = options.metrics ? metrics?.render.bind(metrics) : undefined;
   const serve = createHttpHandler({
     partialRequests,
@@ -86,7 +89,8 @@ export function composeApi(
     logger,
     httpRoutes: renderMetrics === undefined ? [] : [metricsRoute(renderMetrics)],
     serveConsole: consoleRoute(options.console, () => accessControl.status.openToEverybody),
-    routes: (router) => addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services),
+    routes: (router) =>
+      addServices(guarded(wrapped(addToBoth(router, grpc), spans), accessControl), services, handlers),
   });
   context.dependencies.onCalls?.(grpc);
   const limits = context.dependencies.bounds?.zookeeper;
@@ -146,8 +150,7 @@ function serviceDependencies(
   };
 }
 
-/** Registers the streaming calls that bypass Connect for speed. */
-function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: RoutesDependencies): void {
+function streamHandlers({ unary, coordination, shutdownSignal }: RoutesDependencies): StreamHandlers {
   const { hub, streams } = coordination;
   const context = {
     header: (zxid: Zxid): ResponseHeader => unary.header(zxid),
@@ -157,10 +160,9 @@ function addStreams(grpc: PlainGrpc, { unary, coordination, shutdownSignal }: Ro
     },
     writeBytesMax: unary.writeBytesMax,
   };
-  const sessions = `/${SessionService.typeName}`;
-  grpc.addStream(`${sessions}/Attach`, (stream, permit) => serveAttach(stream, streams, context, permit));
-  grpc.addStream(`${sessions}/Exchange`, (stream, permit) => serveExchange(stream, streams, context, permit));
-  grpc.addStream(`/${WatchService.typeName}/Watch`, (stream, permit) =>
-    serveWatch(stream, unary, hub, shutdownSignal, permit),
-  );
+  return {
+    attach: (stream, permit) => serveAttach(stream, streams, context, permit),
+    exchange: (stream, permit) => serveExchange(stream, streams, context, permit),
+    watch: (stream, permit) => serveWatch(stream, unary, hub, shutdownSignal, permit),
+  };
 }

@@ -1,4 +1,4 @@
-import { toBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
+import { create, toBinary, type DescMessage, type MessageShape } from '@bufbuild/protobuf';
 import type { Zxid } from '@zkl/consensus';
 import {
   AttachRequestSchema,
@@ -6,11 +6,14 @@ import {
   ExchangeRequestSchema,
   type AttachRequest,
   type AttachResponse,
+  type ExchangeRequest,
 } from '@zkl/protocol';
 import type { Permit } from '../../security/auth/permit.js';
 import { rejected, type Failure } from '../../base/failure.js';
-import { feedExchange, feedRequest } from '../services/attach-service.js';
-import { goodbyeMessage, stepMessage, welcomeMessage, type OutboxContext } from '../rpc/attach-messages.js';
+import { zxidFromBigint } from '../../base/zxid-codec.js';
+import type { StreamHello } from '../../coordination/stream/stream-attachment.js';
+import { credentialsOf } from '../services/session-ref.js';
+import { goodbyeMessage, stepMessage, welcomeMessage, type AttachContext } from '../rpc/attach-messages.js';
 import { SessionStream } from '../../coordination/stream/session-stream.js';
 import type { SessionStreamDependencies } from '../../coordination/stream/stream-dependencies.js';
 import type { StreamPort, StreamStep, StreamWelcome } from '../../coordination/stream/stream-output.js';
@@ -20,14 +23,11 @@ import { frameOf } from './grpc-body.js';
 import { decodeRequest } from '../rpc/request-limits.js';
 import type { RpcStream } from '../rpc/rpc-stream.js';
 
-/**
- * Serves `SessionService.Attach` on the gRPC fast path or a direct connection. It drives the same
- * `SessionStream` as the Connect implementation, with less overhead per message.
- */
+/** Serves `SessionService.Attach`: connects a `SessionStream` to a call of any protocol. */
 export function serveAttach(
   rpc: RpcStream,
   dependencies: SessionStreamDependencies,
-  context: OutboxContext,
+  context: AttachContext,
   permit: Permit | undefined,
 ): void {
   const stream = new SessionStream(dependencies, new RpcPort(rpc, context, rpc.detectsClientGone), permit);
@@ -65,13 +65,13 @@ export function serveAttach(
 }
 
 /**
- * Serves `SessionService.Exchange` without Connect. It is the form of `Attach` for clients that
+ * Serves `SessionService.Exchange`. It is the form of `Attach` for clients that
  * cannot stream requests, and so send their hello and all operations in one message.
  */
 export function serveExchange(
   rpc: RpcStream,
   dependencies: SessionStreamDependencies,
-  context: OutboxContext,
+  context: AttachContext,
   permit: Permit | undefined,
 ): void {
   // A client that polls with one HTTP request after another may close its connection in between, so
@@ -99,10 +99,10 @@ const SHARED_BYTES_MIN = 16 * 1024;
 
 class RpcPort implements StreamPort {
   readonly #rpc: RpcStream;
-  readonly #context: OutboxContext;
+  readonly #context: AttachContext;
   readonly detectsClientGone: boolean;
 
-  constructor(rpc: RpcStream, context: OutboxContext, detectsClientGone: boolean) {
+  constructor(rpc: RpcStream, context: AttachContext, detectsClientGone: boolean) {
     this.detectsClientGone = detectsClientGone;
     this.#rpc = rpc;
     this.#context = context;
@@ -166,4 +166,51 @@ function decode<Schema extends DescMessage>(schema: Schema, bytes: Uint8Array): 
   } catch {
     return undefined;
   }
+}
+
+/** Passes the hello, ping and operations of one `AttachRequest` to the session stream. */
+function feedRequest(stream: SessionStream, { hello, operations, ping }: AttachRequest): void {
+  if (hello !== undefined) stream.onHello(helloOf(hello));
+  if (ping > 0n) stream.onPing(Number(ping));
+  if (operations.byteLength > 0) stream.onOperations(operations);
+  if (hello === undefined && ping === 0n && operations.byteLength === 0) stream.end(rejected('MARSHALLING_ERROR'));
+}
+
+/**
+ * Passes an `ExchangeRequest` to the session stream: the hello first, and the operations once the
+ * stream is ready for them.
+ */
+function feedExchange(stream: SessionStream, { hello, operations, stay }: ExchangeRequest): void {
+  let isFed = false;
+  stream.whenWantsMore(() => {
+    if (isFed || !stream.wantsMore) return;
+    isFed = true;
+    if (operations.byteLength > 0) stream.onOperations(operations);
+    if (!stay) stream.onInputEnd();
+  });
+  feedRequest(stream, create(AttachRequestSchema, hello && { hello }));
+}
+
+function helloOf({
+  session,
+  attachment,
+  lastSeenZxid,
+  layout,
+  codes,
+  history,
+  endsWithConnection,
+  handlesRollback,
+  clientName,
+}: NonNullable<AttachRequest['hello']>): StreamHello {
+  return {
+    credentials: session && credentialsOf(session, history),
+    attachment: Number(attachment),
+    lastSeen: zxidFromBigint(lastSeenZxid),
+    layout,
+    codes,
+    history,
+    endsWithConnection,
+    handlesRollback,
+    clientName,
+  };
 }

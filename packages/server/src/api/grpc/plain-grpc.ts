@@ -16,7 +16,7 @@ import { frameOf, readMessage } from './grpc-body.js';
 import { decodeRequest, requestBytesMax, STRANGER_BYTES_MAX } from '../rpc/request-limits.js';
 import { RpcCall } from '../rpc/rpc-call.js';
 import { refusalOf, type CallAnswer, type RpcCalls } from '../rpc/rpc-calls.js';
-import type { RpcStream } from '../rpc/rpc-stream.js';
+import type { OpenStream, RpcStream } from '../rpc/rpc-stream.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { GrpcStream } from './grpc-stream.js';
 import { LARGE_REPLY_BYTES, ReplyWindow } from './reply-window.js';
@@ -33,8 +33,6 @@ export interface PlainGrpcOptions {
   readonly logger: Logger;
   readonly accessControl: AccessControl;
 }
-
-type OpenStream = (stream: RpcStream, permit: Permit | undefined) => void;
 
 interface UnaryMethod {
   readonly desc: DescMethodUnary;

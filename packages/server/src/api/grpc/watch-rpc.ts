@@ -6,7 +6,7 @@ import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { rejected, type Failure } from '../../base/failure.js';
 import type { UnaryRequests } from '../services/unary-requests.js';
-import { watchStartOf } from '../services/watch-service.js';
+import { watchStartOf } from '../services/watch-request.js';
 import { openWatch } from '../../coordination/watch/open-watch.js';
 import type { EventBatch } from '../../coordination/watch/shared-events.js';
 import { eventsToProto, progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
@@ -25,10 +25,13 @@ const FRAMES = new WeakMap<EventBatch, Buffer>();
 /** How long the server waits for the request message of a new Watch call. */
 const REQUEST_WAIT_MS = 10_000;
 
-/**
- * Serves `WatchService.Watch` on the gRPC fast path or a direct connection. Unlike the Connect
- * implementation, it encodes each event once for all watchers.
- */
+/** The gRPC specification prescribes UNIMPLEMENTED for a wrong number of messages. */
+const NOT_ONE_REQUEST = rejected('UNIMPLEMENTED', {
+  message: 'A Watch call must have exactly one request message.',
+  hint: 'Start a separate call for each watch.',
+});
+
+/** Serves `WatchService.Watch`: one watch per call, for clients that have no session stream. */
 export function serveWatch(
   rpc: RpcStream,
   unary: UnaryRequests,
@@ -44,8 +47,9 @@ export function serveWatch(
   rpc.open({
     onMessage: (bytes) => {
       clearTimeout(timer);
+      if (watcher !== undefined) return sink.end(NOT_ONE_REQUEST);
       const request = decode(bytes);
-      if (request === undefined || watcher !== undefined) return sink.end(rejected('MARSHALLING_ERROR'));
+      if (request === undefined) return sink.end(rejected('MARSHALLING_ERROR'));
       const start = unary.closedToWatch(request.history) ?? watchStartOf(request);
       if ('code' in start) return sink.end(start);
       const client = { permit, owner: unary.owners.of(permit, rpc.remoteAddress) };
@@ -57,7 +61,7 @@ export function serveWatch(
       return undefined;
     },
     onEnd: () => {
-      if (watcher === undefined) sink.end(rejected('MARSHALLING_ERROR'));
+      if (watcher === undefined) sink.end(NOT_ONE_REQUEST);
     },
     onWritable: () => {
       if (watcher !== undefined) hub.onWritable(watcher);

@@ -8,7 +8,7 @@ import { STREAM_LAYOUT } from '../../coordination/stream/stream-attachment.js';
 import type { StreamStep, StreamWelcome } from '../../coordination/stream/stream-output.js';
 
 /** The server state that the welcome and goodbye messages of a session stream report. */
-export interface OutboxContext {
+export interface AttachContext {
   readonly header: (zxid: Zxid) => ResponseHeader;
   readonly leaderId: () => number;
   /** The cluster's current size limit for a znode's value. */
@@ -17,7 +17,7 @@ export interface OutboxContext {
 }
 
 /** Builds the first message that the server sends on a session stream. */
-export function welcomeMessage(context: OutboxContext, zxid: Zxid, fields: StreamWelcome): AttachResponse {
+export function welcomeMessage(context: AttachContext, zxid: Zxid, fields: StreamWelcome): AttachResponse {
   const { header, valueBytesMax, writeBytesMax } = context;
   const bounds = { valueBytesMax, writeBytesMax };
   return create(AttachResponseSchema, {
@@ -37,7 +37,7 @@ export function stepMessage({ events, replies, pong, leader }: StreamStep): Atta
 }
 
 /** Builds the last message of a session stream that the server closes, which gives the reason. */
-export function goodbyeMessage(context: OutboxContext, failure: Failure): AttachResponse {
+export function goodbyeMessage(context: AttachContext, failure: Failure): AttachResponse {
   const goodbye = errorDetail(failure, context.leaderId());
   // The specific message is more useful as a hint than the error code's generic one.
   goodbye.hint = failure.message ?? ERROR_CODES[failure.code].hint;

@@ -1,4 +1,8 @@
 import type { ConnectError } from '@connectrpc/connect';
+import type { Permit } from '../../security/auth/permit.js';
+
+/** The handler of a streaming method. It must call `stream.open`. */
+export type OpenStream = (stream: RpcStream, permit: Permit | undefined) => void;
 
 /**
  * The events that a transport delivers to the handler of a streaming call. None follows `onClose`.
@@ -18,9 +22,8 @@ export interface RpcStreamEvents {
 }
 
 /**
- * A streaming call that bypasses Connect, on the gRPC fast path or a direct connection. It
- * exchanges encoded messages through callbacks instead of promises, and uses only Connect's error
- * type.
+ * A streaming call in any protocol. It exchanges encoded messages through callbacks instead of
+ * promises, and uses only Connect's error type.
  */
 export interface RpcStream {
   /** Starts reading, and delivers the call's events to `events`. */
@@ -33,7 +36,7 @@ export interface RpcStream {
   readonly remoteAddress?: string | undefined;
   /** False while the send buffer is full. The handler should then wait for `onWritable`. */
   readonly writable: boolean;
-  /** Sends already framed messages, so that many streams can share the same bytes. */
+  /** Sends one already framed message, so that many streams can share the same bytes. */
   send(frame: Uint8Array): void;
   /** Stops reading until `resume` is called, which applies backpressure to the client. */
   pause(): void;

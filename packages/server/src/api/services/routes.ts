@@ -17,7 +17,7 @@ import type { FeatureLevels } from '../../replica/levels/feature-levels.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
-import { attachService } from './attach-service.js';
+import type { OpenStream } from '../rpc/rpc-stream.js';
 import { authService } from './auth-service.js';
 import { backupService, type BackupServiceDependencies } from './backup-service.js';
 import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
@@ -30,10 +30,16 @@ import { membersService, type MembersServiceDependencies } from './members-servi
 import { registerService } from './register-service.js';
 import { sessionService } from './session-service.js';
 import type { UnaryRequests } from './unary-requests.js';
-import { watchService } from './watch-service.js';
+import { throughConnect } from './connect-stream.js';
 import { historyService, type HistorySource } from './history-service.js';
 import { znodeReads } from './znode-reads.js';
 import { znodeWrites } from './znode-writes.js';
+
+/** Sending an Exchange response in one piece costs a third of sending its messages separately. */
+const COALESCE_MS = 5;
+
+/** The handlers of the streaming methods, which all protocols share. */
+export type StreamHandlers = Readonly<Record<'attach' | 'exchange' | 'watch', OpenStream>>;
 
 /** Dependencies of all RPC services. */
 export interface RoutesDependencies
@@ -57,19 +63,28 @@ export interface RoutesDependencies
  * which knows no transport. They validate a request, turn it into a command or a query, and turn
  * the result into a response. Every transport calls these same implementations.
  */
-export function addServices(router: ConnectRouter, dependencies: RoutesDependencies): void {
+export function addServices(router: ConnectRouter, dependencies: RoutesDependencies, handlers: StreamHandlers): void {
   const { unary, view, shutdownSignal, coordination, options } = dependencies;
-  const { hub, toucher, streams } = coordination;
+  const { toucher, streams } = coordination;
   router.service(ZnodeService, znodeService(unary));
   router.service(HistoryService, historyService(unary, dependencies.memory));
   router.service(RegisterService, registerService(unary));
-  const session = {
+  const session: ServiceImpl<typeof SessionService> = {
     ...sessionService({ unary, toucher }),
-    ...attachService(unary, streams),
+    attach: (requests, context) => throughConnect(handlers.attach, requests, context),
+    exchange: (request, context) => {
+      // Ask proxies such as nginx not to buffer the response, which would delay watch events.
+      context.responseHeader.set('x-accel-buffering', 'no');
+      return throughConnect(handlers.exchange, [request], context, request.stay ? 0 : COALESCE_MS);
+    },
   };
   router.service(SessionService, session, { shutdownSignal });
   router.service(LockService, lockService(unary, { ...streams, requestTimeoutMs: options.timing.requestTimeoutMs }));
-  router.service(WatchService, watchService(unary, hub), { shutdownSignal });
+  router.service(
+    WatchService,
+    { watch: (request, context) => throughConnect(handlers.watch, [request], context) },
+    { shutdownSignal },
+  );
   router.service(ClusterService, {
     ...clusterService(dependencies),
     ...membersService(dependencies),
