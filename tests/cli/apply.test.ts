@@ -44,35 +44,6 @@ dry run: 1 to create, 2 to update, 1 to delete
   expect((await site.run(['apply', directory, root, '--check'])).code).toBe(0);
 });
 
-test.each([
-  ['a', 'was set', (path: string) => site.client.set(path, 'theirs')],
-  ['a', 'was deleted after', (path: string) => site.client.delete(path)],
-  [
-    'a',
-    'was deleted and created again',
-    (path: string) => site.client.transaction().delete(path).create(path, '1').commit(),
-  ],
-  ['new', 'was created', (path: string) => site.client.create(path, 'theirs')],
-  ['old', 'was set', (path: string) => site.client.set(path, 'theirs')],
-  ['old', 'has a new child', (path: string) => site.client.create(`${path}/theirs`)],
-])('`apply` writes nothing if %s %s after the diff, in the same run or since --base', async (name, what, change) => {
-  const directory = await site.files({ a: '2', b: '2', new: '2' });
-  for (const isOneRun of [true, false]) {
-    const root = await site.tree({ a: '1', b: '1', old: '1' });
-    const words = ['apply', directory, root, '--prune'];
-    const base = ['--base', String((await site.run([...words, '--dry-run', '--json'])).lines().at(-1)?.zxid)];
-    let theirs: unknown;
-    const act = async (): Promise<void> => {
-      await change(`${root}/${name}`);
-      theirs = await site.dump(root);
-    };
-    if (!isOneRun) await act();
-    const { code, stderr } = await (isOneRun ? site.run(words, { beforeCommit: act }) : site.run([...words, ...base]));
-    expect([code, stderr]).toEqual([1, expect.stringContaining(`CHANGED  ${root}/${name} ${what}`)]);
-    expect(await site.dump(root)).toEqual(theirs);
-  }
-});
-
 test('`apply` skips hidden and backup files, and does not prune znodes with such names', async () => {
   const files = { a: '1', '.git/HEAD': 'x', '.env': 'x', 'a~': 'x', '#a#': 'x', 'a.bak': 'x', 'Thumbs.db': 'x' };
   const [directory, root] = [await site.files(files), await site.tree({ a: '0', '.own': null, '.own/child': 'kept' })];

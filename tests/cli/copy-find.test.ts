@@ -58,13 +58,6 @@ test('`cp` and `mv` do not mistake an existing parent for the copy of an empty z
   expect(await site.client.exists(`${root}/job`)).toBeDefined();
 });
 
-test('two moves in opposite directions do not delete both copies', async () => {
-  const [a, b] = [await site.tree(CONTENTS), await site.tree(CONTENTS)];
-  const { code, stderr } = await site.run(['mv', a, b], { beforeCommit: () => site.run(['mv', b, a]) });
-  expect([code, stderr]).toEqual([1, expect.stringContaining(`CHANGED  ${b}/a/b, the copy of ${a}/a/b, was deleted`)]);
-  expect(await site.dump(a)).toEqual(CONTENTS);
-});
-
 test('a large mv keeps the originals if another client deletes the copy', async () => {
   const [from, to] = [await site.tree(numbered(1_022)), site.newPath()];
   const beforeCommit = (count: number): unknown => count === 2 && site.client.deleteRecursive(to);

@@ -22,11 +22,12 @@ describe.concurrent('clients across a restore', () => {
     expect,
   }) => {
     await using cleanup = new Cleanup();
-    const timeoutMs = 6_000;
+    const timeoutMs = 12_000;
     const site = await Site.of(cleanup, 1, { timing: { maxSessionTimeoutMs: timeoutMs } });
     await site.serve([1]);
     const client = site.client();
-    const yesterday = await new Lock(await client.session({ timeoutMs }), '/lock').acquire();
+    // A session in the backup prolongs the wait too, so this one must be shorter than the limit.
+    const yesterday = await new Lock(await client.session({ timeoutMs: timeoutMs / 3 }), '/lock').acquire();
     const file = await site.backup();
     await yesterday.release();
     await site.kill();
