@@ -5,12 +5,16 @@ import { splitOperations, type Block, type StateMachine } from '@zkl/consensus';
 export class Ledger implements StateMachine<number> {
   #payments = new Set<string>();
 
+  get payments(): ReadonlySet<string> {
+    return this.#payments;
+  }
+
   /** A repeated id changes nothing, so a client may retry a write whose outcome is unknown. */
   apply({ payload }: Block): number[] {
     return splitOperations(payload).map((id) => this.#payments.add(new TextDecoder().decode(id)).size);
   }
 
-  /** Copies the state now. A generator would read it later, after further writes. */
+  /** Copies the state now, because writes continue while the snapshot is saved. */
   snapshot(): IterableIterator<Uint8Array> {
     return [new TextEncoder().encode(JSON.stringify([...this.#payments]))].values();
   }

@@ -21,10 +21,7 @@ const node = new ConsensusNode({
   },
 });
 await node.start();
-// A server that has started empty counts towards a quorum only once it is a voter.
-await new Promise<void>((resolve) => {
-  node.onStatus(({ serving, standing }) => serving && standing === 'voter' && resolve());
-});
+await node.waitForLeader();
 
 process.on('message', (payment: string) => node.propose(Buffer.from(payment), (outcome) => process.send?.(outcome)));
 process.on('disconnect', () => process.exit());

@@ -8,7 +8,7 @@ import type { Message, PeerEvents, PeerTransport, SnapshotReader, Zxid } from '@
 type Frame =
   | { readonly kind: 'hello'; readonly id: number }
   | { readonly kind: 'message'; readonly message: Message }
-  | { readonly kind: 'snapshot'; readonly attempt: number; readonly zxid: Zxid; readonly chunks: Buffer[] }
+  | { readonly kind: 'snapshot'; readonly attempt: number; readonly zxid: Zxid; readonly chunks: Uint8Array[] }
   | { readonly kind: 'installed' };
 
 /** One loopback connection for each pair of servers, dialled by the higher id. */
@@ -40,9 +40,8 @@ export class TcpTransport implements PeerTransport {
   }
 
   async sendSnapshot(to: number, attempt: number, snapshot: SnapshotReader, signal: AbortSignal): Promise<void> {
-    const chunks: Buffer[] = [];
-    // The store reuses the memory of a chunk, so copy each one.
-    for await (const chunk of snapshot.chunks) chunks.push(Buffer.from(chunk));
+    const chunks: Uint8Array[] = [];
+    for await (const chunk of snapshot.chunks) chunks.push(chunk);
     const socket = this.#sockets.get(to);
     if (socket === undefined) throw new Error(`server ${to} is not connected`);
     write(socket, { kind: 'snapshot', attempt, zxid: snapshot.zxid, chunks });

@@ -28,7 +28,7 @@ afterAll(async () => {
 
 test.each([
   ['client-sdk', /^the report is made here, with token \d+\n$/],
-  ['consensus', /^server [123] leads \{ kind: 'applied', result: 1 \}\n$/],
+  ['consensus', /^server [123] leads, and the list has length 1\n$/],
   ['log-store', /lastZxid: .*\nthe state\n$/s],
   ['protocol', /^server 1 answers\n$/],
   ['server', /^\d+ \w+\n$/],
@@ -60,4 +60,10 @@ test('the state machine in the README of @zkl/consensus restores its snapshot fr
   const file = join(parent, 'snapshot.mjs');
   await writeFile(file, [imports, "import { joinOperations } from '@zkl/consensus';", machine, check].join('\n'));
   expect(await runSnippet(file)).toMatchObject({ stdout: "[ 'é' ]\n", stderr: '' });
+});
+
+test('the README of @zkl/consensus prints the test of the ledger example', async () => {
+  const read = (path: string): Promise<string> => readFile(new URL(path, root), 'utf8');
+  const source = await read('examples/own-state-machine/ledger.test.ts');
+  expect(await read('packages/consensus/README.md')).toContain(source.replace(/^(?=.)/gm, '  '));
 });

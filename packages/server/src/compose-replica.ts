@@ -53,6 +53,7 @@ export function composeReplica(context: RunContext): Replica {
     voters: membership.initialIds,
     joinsExisting: () => identity.mustNotBootstrap,
     mayAdmit: (id): boolean => members.incarnations.mayAdmit(id),
+    reuseBuffers: true,
     transport,
     stateMachine: dependencies.aroundState?.(digested, state) ?? digested,
     beforeVoting: async (found) => {

@@ -6,6 +6,7 @@ import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from
 import type { Clock, LogStore, StateMachine } from './ports.js';
 import { splitSnapshot } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
+import { checkResults } from './usage-checks.js';
 
 /** The bytes of log to read at a time, and how long to apply before yielding to the event loop. */
 const READ_BYTES = 1 << 20;
@@ -181,6 +182,7 @@ export class Applier<R> {
       }
       const wanted = this.#options.resultsWanted(block);
       const results = this.#options.stateMachine.apply(block, wanted);
+      checkResults(results, wanted);
       this.#applied = endOf(block);
       if (block.members !== undefined) this.#memberList = { zxid: this.#applied, list: block.members };
       if (wanted) this.#options.onResults(block, results);

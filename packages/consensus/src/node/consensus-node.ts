@@ -7,8 +7,11 @@ import { compareZxid, maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { AppliedWaiters } from './applied-waiters.js';
 import { Applier } from './applier.js';
 import { asError } from './as-error.js';
+import { copyingSource, copyingTransport } from './copies.js';
 import { copySourceOf, type CopySource } from './copy-source.js';
+import { CopyingStateMachine } from './copying-state-machine.js';
 import { InputQueue } from './input-queue.js';
+import { LeaderWaiters } from './leader-waiters.js';
 import { MembershipError, type MembershipErrorCode } from './membership-error.js';
 import { MembershipRequests } from './membership-requests.js';
 import type { NodeStatus } from './node-status.js';
@@ -22,14 +25,16 @@ import {
 } from './options.js';
 import { Pacer } from './pacer.js';
 import { joinOperations } from './payload.js';
-import { PendingWrites, type Done } from './pending-writes.js';
+import { PendingWrites, type Done, type ProposalOutcome } from './pending-writes.js';
 import { Persister, releasedBy } from './persister.js';
-import type { LogRead, PeerEvents } from './ports.js';
+import type { LogRead, PeerEvents, PeerTransport } from './ports.js';
+import { ProposalError } from './proposal-error.js';
 import { ReadQueue, type ReadDone } from './read-queue.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { Snapshots } from './snapshots.js';
 import { StatusReporter } from './status-reporter.js';
 import { LIGHT_WRITES_MAX, TurnScheduler } from './turn-scheduler.js';
+import { checkBytes, checkFunction, checkStateMachine } from './usage-checks.js';
 import { WriteQueue } from './write-queue.js';
 
 type Lifecycle = 'new' | 'running' | 'stopping' | 'stopped' | 'failed';
@@ -49,6 +54,8 @@ export class ConsensusNode<R> {
   readonly #options: NodeOptions<R>;
   readonly #timing: TimingOptions;
   readonly #limits: NodeLimits;
+  readonly #reusesBuffers: boolean;
+  readonly #transport: PeerTransport;
   readonly #persister: Persister;
   readonly #applier: Applier<R>;
   readonly #pacer: Pacer;
@@ -57,6 +64,7 @@ export class ConsensusNode<R> {
   readonly #receiver: SnapshotReceiver;
   readonly #scheduler: TurnScheduler;
   readonly #waiters = new AppliedWaiters();
+  readonly #leaderWaiters = new LeaderWaiters(() => this.status);
   readonly #inputs = new InputQueue();
   /** The peers whose data has arrived since the last tick. Only timeouts depend on that. */
   readonly #receiving = new Set<ServerId>();
@@ -77,11 +85,17 @@ export class ConsensusNode<R> {
   #onRetired: () => void = () => undefined;
 
   constructor(options: NodeOptions<R>) {
+    checkStateMachine(options.stateMachine);
     this.#options = options;
     this.#timing = { ...DEFAULT_TIMING, ...options.timing };
     this.#limits = { ...DEFAULT_LIMITS, ...options.limits };
     const onFatal = (error: Error): void => this.#fail(error);
-    const { logStore, stateMachine, clock, transport } = options;
+    const { logStore, clock } = options;
+    this.#reusesBuffers = options.reuseBuffers === true;
+    this.#transport = this.#reusesBuffers ? options.transport : copyingTransport(options.transport);
+    const stateMachine = this.#reusesBuffers
+      ? options.stateMachine
+      : new CopyingStateMachine(options.stateMachine, clock, this.#timing.heartbeatMs);
     this.#scheduler = new TurnScheduler(clock, () => this.#turn());
     this.#persister = new Persister(logStore, {
       onPersisted: (batches) => this.#onPersisted(batches),
@@ -110,7 +124,7 @@ export class ConsensusNode<R> {
     this.#snapshots = new Snapshots({
       stateMachine,
       logStore,
-      transport,
+      transport: this.#transport,
       clock,
       random: options.random,
       everyBytes: this.#limits.snapshotEveryBytes,
@@ -142,7 +156,16 @@ export class ConsensusNode<R> {
   async start(): Promise<void> {
     if (this.#lifecycle !== 'new') throw new Error('a consensus node can be started only once');
     this.#lifecycle = 'running';
-    const { logStore, transport, clock } = this.#options;
+    try {
+      await this.#recoverAndJoin();
+    } catch (error) {
+      this.#leaderWaiters.end(asError(error));
+      throw error;
+    }
+  }
+
+  async #recoverAndJoin(): Promise<void> {
+    const { logStore, clock } = this.#options;
     const recovered = (this.#status.recovered = await logStore.open());
     this.#snapshots.newest = recovered.snapshotZxid;
     await this.#applier.restore();
@@ -170,7 +193,7 @@ export class ConsensusNode<R> {
         memberLists: recovered.memberLists,
       },
     );
-    await transport.start(this.#peerEvents());
+    await this.#transport.start(this.#peerEvents());
     this.#stopTicking = clock.every(this.#timing.tickMs, () => this.#onTick());
     this.#schedule();
   }
@@ -181,6 +204,7 @@ export class ConsensusNode<R> {
    * are still pending after that finish with the outcome `unknown`.
    */
   async stop(options: { readonly graceful?: boolean; readonly timeoutMs?: number } = {}): Promise<void> {
+    this.#leaderWaiters.end(new Error('This consensus node has stopped, so it will not find a leader.'));
     if (this.#lifecycle === 'stopped' || this.#lifecycle === 'new') {
       this.#lifecycle = 'stopped';
       return;
@@ -191,24 +215,55 @@ export class ConsensusNode<R> {
     }
     this.#halt('stopped');
     await this.#snapshots.stop();
-    await this.#options.transport.stop();
+    await this.#transport.stop();
     await this.#persister.drain();
     await this.#options.logStore.close();
   }
 
   /**
+   * Resolves with the leader's id, which may be this server's own, once this server has caught up
+   * with it and, if it started empty or damaged, has been admitted. Without a quorum it keeps
+   * waiting. Rejects if `signal` aborts, or if the node stops or fails.
+   */
+  waitForLeader(options: { readonly signal?: AbortSignal | undefined } = {}): Promise<ServerId> {
+    return this.#leaderWaiters.wait(options.signal);
+  }
+
+  /**
+   * Submits a write on the leader, and resolves with its result once it is durable on a quorum and
+   * applied on this server.
+   *
+   * @throws ProposalError, whose `outcome` says whether the write may still be applied.
+   * @throws TypeError if `operation` is not a Uint8Array.
+   */
+  propose(operation: Uint8Array): Promise<R>;
+  /**
    * Submits a write. The leader proposes it together with the other writes of this turn; any other
    * server rejects it with `notLeader`. `done` is called exactly once. The outcome `applied` means
-   * that the write is durable on a quorum and that the local state machine has applied it. The
-   * caller must not modify `operation` afterwards.
+   * that the write is durable on a quorum and that the local state machine has applied it.
+   *
+   * @throws TypeError if `operation` is not a Uint8Array. `done` is not called then.
    */
-  propose(operation: Uint8Array, done: Done<R>): void {
+  propose(operation: Uint8Array, done: Done<R>): void;
+  propose(operation: Uint8Array, done?: Done<R>): Promise<R> | void {
+    return done === undefined ? this.#resultOf(operation) : this.#submit(operation, done);
+  }
+
+  async #resultOf(operation: Uint8Array): Promise<R> {
+    const outcome = await new Promise<ProposalOutcome<R>>((resolve) => this.#submit(operation, resolve));
+    if (outcome.kind === 'applied') return outcome.result;
+    throw new ProposalError(outcome.kind === 'refused' ? outcome.reason : 'interrupted');
+  }
+
+  #submit(operation: Uint8Array, done: Done<R>): void {
+    checkBytes(operation, 'The operation of propose()');
+    checkFunction(done, 'The callback of propose()');
     const refusal = this.#refusal(operation.byteLength);
     if (refusal !== undefined) {
       done({ kind: 'refused', reason: refusal });
       return;
     }
-    this.#writes.push(operation, done);
+    this.#writes.push(this.#reusesBuffers ? operation : new Uint8Array(operation), done);
     // Other servers refuse the write, and an immediate retry must not block their event loop.
     this.#schedule(this.#pending.count === 0 && this.#core?.status.role === 'leading');
   }
@@ -219,6 +274,7 @@ export class ConsensusNode<R> {
    * receives the reason. All reads of a turn share one round trip to a quorum.
    */
   readBarrier(done: ReadDone): void {
+    checkFunction(done, 'The callback of readBarrier()');
     if (this.#lifecycle !== 'running') {
       done('leaving');
       return;
@@ -273,6 +329,7 @@ export class ConsensusNode<R> {
    * function that cancels the wait.
    */
   whenApplied(zxid: Zxid, done: () => void): () => void {
+    checkFunction(done, 'The callback of whenApplied()');
     if (compareZxid(zxid, this.#applier.applied) <= 0) {
       done();
       return () => undefined;
@@ -325,7 +382,8 @@ export class ConsensusNode<R> {
    * true.
    */
   get copySource(): CopySource {
-    return copySourceOf(this.#core!, this.#options.logStore, this.#snapshots, this.#pacer);
+    const source = copySourceOf(this.#core!, this.#options.logStore, this.#snapshots, this.#pacer);
+    return this.#reusesBuffers ? source : copyingSource(source);
   }
 
   /** The last zxid in the log when it was opened. */
@@ -342,6 +400,7 @@ export class ConsensusNode<R> {
    * state, `members` or `appliedMembers` changes. Returns a function that removes the listener.
    */
   onStatus(listener: (status: NodeStatus) => void): () => void {
+    checkFunction(listener, 'The listener of onStatus()');
     return this.#status.subscribe(listener);
   }
 
@@ -388,6 +447,7 @@ export class ConsensusNode<R> {
 
   #fail(error: Error): void {
     if (!this.#isAlive) return;
+    this.#leaderWaiters.end(error);
     this.#halt('failed');
     this.#options.onFatal(error);
   }
@@ -486,6 +546,7 @@ export class ConsensusNode<R> {
   #proposeFirst(core: ConsensusCore, timeMs: number): void {
     const operation = this.#options.firstWrite?.();
     if (operation === undefined) return;
+    checkBytes(operation, 'The result of firstWrite()');
     const ticket = this.#pending.add([() => undefined], operation.byteLength);
     const payload = joinOperations([operation], operation.byteLength);
     core.step({ kind: 'propose', ticket, count: 1, payload, timeMs });
@@ -496,7 +557,7 @@ export class ConsensusNode<R> {
     if (ready.status?.serving === true) this.#status.servesFrom = this.#core!.committed;
     // First, so that the confirmations of session heartbeats do not wait behind the new blocks.
     for (const { ticket, zxid } of ready.reads) this.#serveRead(ticket, zxid);
-    for (const { to, message } of ready.send) this.#options.transport.send(to, message);
+    for (const { to, message } of ready.send) this.#transport.send(to, message);
     if (ready.persist !== undefined) this.#persister.add(ready.persist);
     if (ready.persist !== undefined) this.#scheduler.onBlocks(ready.persist.blocks);
     for (const { ticket, block } of ready.assigned) this.#pending.assign(ticket, block);
@@ -510,6 +571,7 @@ export class ConsensusNode<R> {
     for (const { to, attempt } of ready.sendSnapshot) this.#snapshots.send(to, attempt);
     this.#receiver.check();
     if (ready.retired) this.#onRetired();
+    this.#leaderWaiters.wake();
     this.#status.announce();
   }
 
@@ -534,7 +596,7 @@ export class ConsensusNode<R> {
   }
 
   #release(batches: readonly PersistBatch[]): void {
-    for (const { to, message } of releasedBy(batches)) this.#options.transport.send(to, message);
+    for (const { to, message } of releasedBy(batches)) this.#transport.send(to, message);
   }
 
   #serveRead(ticket: number, zxid: Zxid): void {

@@ -97,6 +97,13 @@ export interface NodeOptions<R> {
   readonly clock: Clock;
   /** Returns a number from 0 up to but excluding 1, like `Math.random`. */
   readonly random: () => number;
+  /**
+   * By default, the node copies the operations, payloads and chunks that it exchanges with its
+   * caller, state machine and transport, so each may keep or overwrite its bytes. If true, it
+   * copies none: operations and payloads must never be modified, a chunk is valid only until the
+   * next is requested, and `StateMachine.snapshot` is not read ahead.
+   */
+  readonly reuseBuffers?: boolean | undefined;
   readonly timing?: Partial<TimingOptions> | undefined;
   readonly limits?: Partial<NodeLimits> | undefined;
   /**
@@ -120,8 +127,8 @@ export interface NodeOptions<R> {
    */
   readonly firstWrite?: (() => Uint8Array | undefined) | undefined;
   /**
-   * Called when the node has stopped because the disk failed or a protocol invariant was violated.
-   * It acknowledges nothing more, and the application should shut the server down.
+   * Called when the node has stopped because the disk or the state machine failed, or a protocol
+   * invariant was violated. It acknowledges nothing more, and the application should shut down.
    */
   readonly onFatal: (error: Error) => void;
   /** @deprecated It has no effect: tests now inject bugs by patching the source code. */

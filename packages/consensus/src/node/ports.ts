@@ -245,7 +245,7 @@ export interface StateMachine<R> {
    * and without gaps. Invalid input must produce an error result, never an exception. If
    * `resultsWanted` is false, as for most blocks on a follower, the return value is ignored and may
    * be empty, but the state must change in the same way. A block with an empty payload, such as a
-   * members block, has no writes.
+   * members block, has no writes. It must be synchronous: the node refuses a promise.
    */
   apply(block: Block, resultsWanted: boolean): readonly R[];
   /**
@@ -254,9 +254,16 @@ export interface StateMachine<R> {
    * to stay valid only until the next step. At most one snapshot runs at a time; the iterator's
    * `return` abandons it. The bytes must not start with the text "zkl member list", which marks the
    * member list that the node stores in front of them.
+   *
+   * Unless `reuseBuffers` is set, the node reads a generator method to its end at once, and any
+   * other iterator for up to 16 MiB or one heartbeat interval. If blocks are applied before it has
+   * read the rest, it warns once, with the code ZKL_INCREMENTAL_SNAPSHOT.
    */
   snapshot(): IterableIterator<Uint8Array>;
-  /** Replaces the whole state with a snapshot. A failure is fatal for the server. */
+  /**
+   * Replaces the whole state with a snapshot, whose chunks may be split at any byte. They stay
+   * valid unless `reuseBuffers` is set. A failure is fatal for the server.
+   */
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void>;
 }
 

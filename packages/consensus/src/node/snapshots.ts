@@ -206,12 +206,13 @@ export class Snapshots {
     if (compareZxid(zxid, this.#newest ?? ZXID_ZERO) <= 0) return;
     this.#earlyShare = undefined;
     const memberList = this.#options.memberList();
-    const chunks = this.#options.stateMachine.snapshot();
+    let chunks: IterableIterator<Uint8Array> | undefined;
     let savedBytes = 0;
     const onChunk = (bytes: number): void => {
       savedBytes += bytes;
     };
     try {
+      chunks = this.#options.stateMachine.snapshot();
       await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, chunks, onChunk));
       this.#newest = zxid;
       this.#newestBytes = savedBytes;
@@ -225,7 +226,7 @@ export class Snapshots {
       this.#options.onFatal(asError(error));
     } finally {
       this.#isFinishing = false;
-      chunks.return?.();
+      chunks?.return?.();
     }
   }
 

@@ -3,3 +3,4 @@ export { logStoreSuite } from './log-store-suite.js';
 export type { LogStoreData } from './log-store-fixture.js';
 export { BlockMaker, comparableBlock, type ComparableBlock, digest, pattern, sampleMemberList } from './log-samples.js';
 export { Story } from './story.js';
+export { stateMachineSuite } from './state-machine-suite.js';

@@ -113,6 +113,7 @@ export class ServerRun implements StreamEnd {
       logStore: this.store,
       transport: this.#transport,
       stateMachine: this.machine,
+      reuseBuffers: true,
       clock,
       random: random.fraction,
       timing: {

@@ -1,0 +1,54 @@
+import { afterEach, expect, test, vi } from 'vitest';
+import { BlockMaker } from '../testing/log-samples.js';
+import { textListWith } from '../testing/text-list.js';
+import { CopyingStateMachine } from './copying-state-machine.js';
+
+afterEach(() => void vi.restoreAllMocks());
+
+/** A snapshot of 20 chunks, of which each takes `stepMs`. */
+function setUp(chunkBytes: number, stepMs: number, isGeneratorMethod = false) {
+  const source = { steps: 0, isClosed: false };
+  function* chunks(): IterableIterator<Uint8Array> {
+    const bytes = new Uint8Array(chunkBytes);
+    try {
+      while (source.steps < 20) yield bytes.fill(source.steps++);
+    } finally {
+      source.isClosed = true;
+    }
+  }
+  const inner = textListWith({ snapshot: isGeneratorMethod ? chunks : () => chunks() });
+  return { source, machine: new CopyingStateMachine(inner, { monotonicMs: () => source.steps * stepMs }, 100) };
+}
+
+test.each([
+  ['16 MiB of a large snapshot', setUp(1 << 20, 0), 16],
+  ['100 ms of a slow snapshot', setUp(1, 25), 4],
+  ['two chunks whatever they cost', setUp(1, 500), 2],
+  ['all of a generator method', setUp(1 << 20, 25, true), 20],
+])('reads ahead %s', (_, { source, machine }, steps) => {
+  const chunks = machine.snapshot();
+  expect(source.steps).toBe(steps);
+  expect([...chunks].map((chunk) => chunk[0])).toEqual([...Array(20).keys()]);
+});
+
+test('closes a snapshot that is abandoned before its first chunk', () => {
+  const { source, machine } = setUp(1, 25);
+  machine.snapshot().return?.();
+  expect(source).toEqual({ steps: 4, isClosed: true });
+});
+
+test.each([
+  [25, true, 1],
+  [25, false, 0],
+  [0, true, 0],
+])('warns once if a write precedes an unread chunk (%i ms a chunk, write: %s)', (stepMs, hasWrite, warnings) => {
+  const warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+  const { source, machine } = setUp(1, stepMs);
+  for (let round = 0; round < 2; round++) {
+    source.steps = 0;
+    const chunks = machine.snapshot();
+    if (hasWrite) machine.apply(new BlockMaker().next({ payloadBytes: 0 }), false);
+    expect([...chunks]).toHaveLength(20);
+  }
+  expect(warn).toHaveBeenCalledTimes(warnings);
+});

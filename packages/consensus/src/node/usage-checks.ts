@@ -1,0 +1,42 @@
+/** Checks of what an application passes to a node, which JavaScript callers get no types for. */
+import type { StateMachine } from './ports.js';
+
+const ASYNC_APPLY =
+  'stateMachine.apply() must be synchronous, but returns a promise. Do asynchronous work before propose() or after it.';
+
+/** The built-in class of a value. Unlike `instanceof`, it works across realms, such as in Jest. */
+export function classOf(value: unknown): string {
+  return Object.prototype.toString.call(value).slice('[object '.length, -1);
+}
+
+export function checkBytes(value: unknown, subject: string): void {
+  if (value instanceof Uint8Array || classOf(value) === 'Uint8Array') return;
+  throw new TypeError(
+    `${subject} must be a Uint8Array, not ${classOf(value)}. It was not stored: encode it, for example with Buffer.from().`,
+  );
+}
+
+export function checkFunction(value: unknown, subject: string): void {
+  if (typeof value !== 'function') throw new TypeError(`${subject} must be a function, not ${classOf(value)}.`);
+}
+
+/** `snapshot` and `restore` are not checked, because a short-lived node never calls them. */
+export function checkStateMachine(machine: { readonly apply: StateMachine<unknown>['apply'] }): void {
+  checkFunction(machine.apply, 'stateMachine.apply');
+  if (classOf(machine.apply) === 'AsyncFunction') throw new TypeError(ASYNC_APPLY);
+}
+
+export function checkResults(results: unknown, isWanted: boolean): void {
+  if (Array.isArray(results)) return;
+  if (classOf(results) === 'Promise') throw new TypeError(ASYNC_APPLY);
+  if (isWanted && (results === undefined || results === null)) {
+    throw new TypeError('stateMachine.apply() returned nothing. Return an array with one result for each write.');
+  }
+}
+
+export function checkSnapshot(chunks: Partial<Iterator<unknown>> | undefined): void {
+  if (typeof chunks?.next === 'function' && classOf(chunks) !== 'AsyncGenerator') return;
+  throw new TypeError(
+    `stateMachine.snapshot() must return a synchronous iterator, such as [bytes].values(), not ${classOf(chunks)}.`,
+  );
+}
