@@ -29,7 +29,7 @@ afterAll(async () => {
 test.each([
   ['client-sdk', /^the report is made here, with token \d+\n$/],
   ['consensus', /^server [123] leads, and the list has length 1\n$/],
-  ['log-store', /lastZxid: .*\nthe state\n$/s],
+  ['log-store', /^\[ 'milk', 'eggs' \]\n$/],
   ['protocol', /^server 1 answers\n$/],
   ['server', /^\d+ \w+\n$/],
   ['state-machine', /kind: 'created'.*ephemeralOwner/s],

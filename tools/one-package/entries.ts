@@ -14,7 +14,13 @@ export interface Entry {
 /** Internal packages. Other packages re-export what users need from them. */
 const INNER = ['cli', 'console', 'state-machine', 'wire', 'zookeeper'];
 /** Entry points that only zkl's own packages need, or that import Vitest. */
-const OMITTED = ['server/testing', 'server/internal/launch', 'testing/virtual-time', 'consensus/testing'];
+const OMITTED = [
+  'server/testing',
+  'server/internal/launch',
+  'testing/virtual-time',
+  'consensus/testing',
+  'consensus/internal',
+];
 
 /** Maps each import specifier, such as `@zkl/server/testing`, to its source file. */
 export function sourcesOf(packages: ReadonlyMap<string, Manifest>): ReadonlyMap<string, string> {

@@ -42,6 +42,18 @@ describe('openDataFolder', () => {
     await again.close();
   });
 
+  it.each([
+    ['serverId', '1'],
+    ['serverId', 1.5],
+    ['clusterId', undefined],
+    ['clusterId', ''],
+    ['clusterId', 'bücher'],
+    ['clusterId', 'a\nb'],
+  ])('refuses the %s %j, with which the directory would not open again', async (field, value) => {
+    expect((await refusal(directory, { ...self, [field]: value })).message).toContain(field);
+    expect(await readdir(root)).toEqual([]);
+  });
+
   it('rejects a directory that this process has open, until it is closed', async () => {
     const store = await openDataFolder(directory, self);
     expect(await refusal(directory, self)).toMatchObject({ code: 'FOLDER_IN_USE', exitCode: 2 });

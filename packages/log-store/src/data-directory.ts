@@ -17,7 +17,13 @@ import {
 } from './base/format.js';
 import { finishGitIgnore, GIT_IGNORE_FILE, prepareGitIgnore } from './directory/git-ignore.js';
 import { createHardState, HARD_STATE_ZERO } from './directory/hard-state-file.js';
-import { LOST_DIRECTORY_ADVICE, readIdentity, writeIdentity, type FolderIdentity } from './directory/identity.js';
+import {
+  LOST_DIRECTORY_ADVICE,
+  readIdentity,
+  refuseInvalidIdentity,
+  writeIdentity,
+  type FolderIdentity,
+} from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
 import type { FileLogStoreOptions } from './options.js';
 import { endSteps } from './directory/swap-data.js';
@@ -36,9 +42,10 @@ export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOpti
  *
  * These errors are thrown before anything in the directory is changed: FOLDER_IN_USE,
  * FOLDER_OF_OTHER_SERVER, FOLDER_OF_OTHER_CLUSTER, FOLDER_NOT_A_FOLDER, FOLDER_NOT_WRITABLE,
- * FOLDER_FOREIGN, FOLDER_FORMAT_UNKNOWN, FOLDER_DAMAGED.
+ * FOLDER_FOREIGN, FOLDER_FORMAT_UNKNOWN, FOLDER_DAMAGED, ARGUMENT_INVALID.
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<FileLogStore> {
+  refuseInvalidIdentity(options);
   const directory = resolve(path);
   try {
     await prepareDirectory(directory);

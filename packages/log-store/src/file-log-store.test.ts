@@ -9,7 +9,7 @@ import { MemoryDisk } from './disk/memory-disk.js';
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 
 const testStore: typeof logStoreSuite = (name, makeData) =>
-  logStoreSuite(name, makeData, inject('isFullSample') ? 20 : 4);
+  logStoreSuite(name, makeData, inject('isFullSample') ? 20 : 4, { strict: true });
 
 testStore('FileLogStore on real files', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));
@@ -28,6 +28,18 @@ describe('on a simulated disk', { tags: 'variant' }, () => {
       dispose: () => Promise.resolve(),
     });
   });
+
+  logStoreSuite(
+    'FileLogStore that reuses buffers',
+    () => {
+      const device = new MemoryDisk();
+      return Promise.resolve({
+        create: () => new FileLogStore({ folder: '/data', disk: device.attach(), ...tiny, reuseBuffers: true }),
+        dispose: () => Promise.resolve(),
+      });
+    },
+    4,
+  );
 
   testStore('FileLogStore with nothing in memory but the defaults', () => {
     const device = new MemoryDisk();

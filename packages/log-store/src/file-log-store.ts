@@ -5,7 +5,6 @@
 import {
   compareZxid,
   endOf,
-  follows,
   maxZxid,
   minZxid,
   sameZxid,
@@ -19,10 +18,23 @@ import {
   type SnapshotReader,
   type Zxid,
 } from '@zkl/consensus';
+import {
+  chainOfBlocksFault,
+  checkedChunks,
+  copyChunkArray,
+  copyStoredBlock,
+  observePrefix,
+  truncationFault,
+  writeFault,
+  zxidFault,
+} from '@zkl/consensus/internal';
+import { entriesAfter, type LogEntry } from './log/entries-after.js';
+import { EntryAppender } from './log/entry-appender.js';
+import { hasForeignRecord } from './log/record.js';
 import { DamageMarker } from './directory/damage-marker.js';
 import { EntryCache } from './log/entry-cache.js';
 import { EpochMarks } from './log/epoch-marks.js';
-import { diskError, invariant, isDiskFull, LogStoreError } from './base/errors.js';
+import { diskError, invariant, isDiskFull, LogStoreError, refuse } from './base/errors.js';
 import { DirectoryFormat } from './directory/directory-format.js';
 import { FORMAT_OF_MEMBERS } from './base/format.js';
 import { HardStateFile } from './directory/hard-state-file.js';
@@ -38,6 +50,8 @@ import { finishSettingAside } from './directory/set-aside.js';
 import { openSnapshotFile } from './snapshot/snapshot-file.js';
 import { SnapshotStore } from './snapshot/snapshot-store.js';
 import { type DirectoryScan, scanDirectory } from './directory/directory-scan.js';
+
+type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
 
 /** The components that exist only while the store is open. */
 interface Parts {
@@ -57,6 +71,9 @@ interface Parts {
  * Member lists: the store raises its format before it stores the first one. A joining server
  * receives a list before it has applied the cluster's feature level, and release 0.2 would misread
  * that list.
+ *
+ * Arguments: what recovery would not return is refused with ARGUMENT_INVALID, and the store stays
+ * usable. Bytes are copied in both directions, unless `reuseBuffers` is set.
  *
  * Errors: a `write` that needs a new segment on a full disk rejects with DISK_FULL before anything
  * is written, and may be retried. Truncations and hard state updates still succeed then. Every
@@ -79,6 +96,13 @@ export class FileLogStore implements LogStore {
   #closed = false;
   #failure: Error | undefined;
   #isWriting = false;
+  #isTruncating = false;
+  /** The latest write, for which `close` waits. */
+  #written: Promise<void> | undefined;
+  readonly #appender = new EntryAppender({
+    end: () => this.#endForAppend(),
+    write: (blocks) => this.#startWrite({ blocks }),
+  });
   /**
    * Incremented whenever blocks are removed from the log, so that a concurrent read knows to retry.
    */
@@ -150,23 +174,84 @@ export class FileLogStore implements LogStore {
     const committed = maxZxid(scan.log.committed, snapshotZxid ?? ZXID_ZERO);
     return {
       hardState: { acceptedEpoch, currentEpoch },
-      lastZxid: this.#map.last,
-      firstZxid: this.#map.base,
-      snapshotZxid,
-      committedZxid: minZxid(committed, this.#map.last),
+      lastZxid: copyZxid(this.#map.last),
+      firstZxid: copyZxid(this.#map.base),
+      snapshotZxid: snapshotZxid && copyZxid(snapshotZxid),
+      committedZxid: copyZxid(minZxid(committed, this.#map.last)),
       damage: recovery.damage,
       memberLists: scan.memberLists,
     };
   }
 
+  /**
+   * Appends entries to a log that no `ConsensusNode` uses, all or none, and resolves with the zxid
+   * of the last once they are durable. Calls may overlap each other, but not `write`: they keep
+   * their order and share disk writes. If a disk write fails, the waiting calls fail too.
+   *
+   * @throws LogStoreError ARGUMENT_INVALID, LOG_DAMAGED, DISK_FULL, or STORE_BUSY if 65,536 calls
+   *   are waiting: nothing was appended. After DISK_FAILED, that is unknown.
+   */
+  async append(entries: readonly Uint8Array[]): Promise<Zxid> {
+    this.#running();
+    return this.#appender.append(entries);
+  }
+
+  #endForAppend(): Zxid {
+    const { hardState, snapshots } = this.#undamaged();
+    const { last } = this.#map;
+    if (hardState.acceptedEpoch > 0) refuse("append() would make a replica's log diverge, so use its node's propose()");
+    if (isAfter(snapshots.newest, last) || isAfter(this.#saving, last)) {
+      refuse("a snapshot's zxid is beyond the log and would hide these entries, so reopen the store first");
+    }
+    return last;
+  }
+
+  /**
+   * Yields the entries after the zxid `after`, oldest first, up to the end of the log.
+   *
+   * @param after - Default: the zxid of the newest snapshot, or the start if there is none.
+   * @throws LogStoreError LOG_DAMAGED, or ARGUMENT_INVALID if some of them were purged.
+   */
+  async *entries(after?: Zxid): AsyncGenerator<LogEntry, void> {
+    const { snapshots } = this.#undamaged();
+    yield* entriesAfter(this, copyZxid(after ?? snapshots.newest?.zxid ?? ZXID_ZERO, 'after'));
+  }
+
+  #undamaged(): Parts {
+    invariant(this.#parts !== undefined, 'open() must be called first');
+    if (!this.#parts.damage.isNoted) return this.#parts;
+    throw new LogStoreError(
+      'LOG_DAMAGED',
+      `The log in ${this.#settings.folder} may have lost entries (see "damage" in the result of open), so nothing was read or appended. Restore a copy, or accept the loss with write({ blocks: [], repaired: true }).`,
+    );
+  }
+
   async write(write: LogWrite): Promise<void> {
-    const parts = this.#running();
+    this.#running();
+    refuse(writeFault(write));
+    const { blocks, truncateTo, hardState, repaired } = write;
+    const isShared = this.#settings.reuseBuffers && !blocks.some(hasForeignRecord);
+    await this.#startWrite({
+      blocks: isShared ? blocks : blocks.map(copyStoredBlock),
+      truncateTo: truncateTo && copyZxid(truncateTo),
+      hardState: hardState && { acceptedEpoch: hardState.acceptedEpoch, currentEpoch: hardState.currentEpoch },
+      repaired,
+    });
+  }
+
+  #startWrite(write: LogWrite): Promise<void> {
     invariant(!this.#isWriting, 'calls to write() must not overlap');
+    this.#written = this.#write(this.#writable(), write);
+    return this.#written;
+  }
+
+  async #write(parts: Parts, write: LogWrite): Promise<void> {
     this.#isWriting = true;
+    this.#isTruncating = write.truncateTo !== undefined;
     const startedMs = performance.now();
     try {
-      const truncateTo = await this.#checkTruncation(write.truncateTo);
-      this.#checkChain(write.blocks, truncateTo ?? this.#map.last);
+      const truncateTo = write.truncateTo && (await this.#checkTruncation(parts, write.truncateTo));
+      refuse(chainOfBlocksFault(write.blocks, truncateTo ?? this.#map.last));
       const hasMembers = write.blocks.some(({ members }) => members !== undefined);
       if (hasMembers && this.format < FORMAT_OF_MEMBERS) await this.raiseFormat(FORMAT_OF_MEMBERS);
       let plan = this.#plan(parts.writer, write.blocks, truncateTo);
@@ -175,6 +260,7 @@ export class FileLogStore implements LogStore {
       if (write.blocks.length > 0) this.#settings.onSynced(performance.now() - startedMs);
     } finally {
       this.#isWriting = false;
+      this.#isTruncating = false;
     }
   }
 
@@ -226,21 +312,14 @@ export class FileLogStore implements LogStore {
 
   /**
    * Returns the zxid to truncate to, which must be the end of a block, or undefined if the log
-   * already ends there.
+   * and its snapshots already end there.
    */
-  async #checkTruncation(to: Zxid | undefined): Promise<Zxid | undefined> {
-    if (to === undefined || sameZxid(to, this.#map.last)) return undefined;
-    const answer = await this.read(to, 1);
-    invariant(answer.kind === 'blocks', 'the log must be truncated at the end of a block');
+  async #checkTruncation({ snapshots }: Parts, to: Zxid): Promise<Zxid | undefined> {
+    if (sameZxid(to, this.#map.last) && !isAfter(snapshots.newest, to)) return undefined;
+    // A purge that has already started may remove the snapshot that this truncation needs.
+    if (isAfter(this.#saving, to)) await this.#files.run(() => Promise.resolve());
+    refuse(truncationFault(to, await this.read(to, 1), this.#map.base, snapshots.all));
     return to;
-  }
-
-  #checkChain(blocks: readonly Block[], from: Zxid): void {
-    let last = from;
-    for (const block of blocks) {
-      invariant(follows(block, last), 'a block does not directly follow the previous block');
-      last = endOf(block);
-    }
   }
 
   async noteDamage(reason: string): Promise<void> {
@@ -253,14 +332,16 @@ export class FileLogStore implements LogStore {
     );
   }
 
-  async read(after: Zxid, maxBytes: number): Promise<LogRead> {
+  async read(after: Zxid, maxBytes: number = Infinity): Promise<LogRead> {
+    const from = copyZxid(after, 'after');
+    if (typeof maxBytes !== 'number' || Number.isNaN(maxBytes)) refuse('maxBytes must be a number');
     for (;;) {
       invariant(this.#parts !== undefined, 'the store must be open');
-      const answer = this.#readFromMemory(after, maxBytes);
+      const answer = this.#readFromMemory(from, maxBytes);
       if (answer !== undefined) return answer;
       const generation = this.#generation;
       try {
-        const read = await readFromDisk(this.#settings.disk, this.#map, after, maxBytes);
+        const read = await readFromDisk(this.#settings.disk, this.#map, from, maxBytes);
         if (generation === this.#generation) return read;
       } catch (error) {
         // A concurrent purge or snapshot installation may have removed the file. In that case the
@@ -274,42 +355,58 @@ export class FileLogStore implements LogStore {
     if (compareZxid(after, this.#map.base) < 0) return { kind: 'gone' };
     const beyond = compareZxid(after, this.#map.last);
     if (beyond === 0) return { kind: 'blocks', blocks: [] };
-    if (beyond > 0) return { kind: 'diverged', at: this.#map.last };
-    return this.#cache.read(after, maxBytes);
+    if (beyond > 0) return { kind: 'diverged', at: copyZxid(this.#map.last) };
+    const cached = this.#cache.read(after, maxBytes);
+    if (this.#settings.reuseBuffers || cached?.kind !== 'blocks') return cached;
+    return { kind: 'blocks', blocks: cached.blocks.map(copyStoredBlock) };
   }
 
   /**
-   * Saves a snapshot, then purges the snapshots and segments that are not needed any more. Rejects
-   * with SNAPSHOT_OVERTAKEN if the log is replaced, or truncated to before `zxid`, in the meantime.
+   * Saves a snapshot, then purges the snapshots and segments that are not needed any more. It
+   * stands for the whole log up to the zxid `upTo`, and replaces a snapshot with the same zxid.
+   *
+   * Rejects with SNAPSHOT_OVERTAKEN if a later snapshot exists, or if in the meantime the store is
+   * closed, or the log is replaced or truncated to before `upTo`.
    * Rejects with DISK_FULL, and changes nothing, if the snapshot does not fit.
    */
-  async saveSnapshot(zxid: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
+  async saveSnapshot(upTo: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
     const { snapshots, writer } = this.#running();
     invariant(this.#saving === undefined, 'only one snapshot may be saved at a time');
-    const newest = snapshots.newest?.zxid;
-    if (newest !== undefined && sameZxid(newest, zxid)) return;
-    const saving = { zxid, overtaken: newest !== undefined && compareZxid(newest, zxid) > 0 };
+    const zxid = copyZxid(upTo);
+    const { newest } = snapshots;
+    const saving = { zxid, overtaken: isAfter(newest, zxid) };
     const check = (): void => {
-      if (saving.overtaken) throw overtaken();
+      if (saving.overtaken || this.#closed) throw overtaken();
     };
+    // An installed snapshot tells recovery which files are obsolete, so its replacement must too.
+    const inherits = newest?.origin === 'installed' && sameZxid(newest.zxid, zxid);
+    const { origin, position } = inherits ? newest : { origin: 'saved' as const, position: writer.position };
     this.#saving = saving;
     try {
       check();
-      const position = writer.position;
+      // Recovery would reject a snapshot that starts with a malformed member list.
+      const checked = observePrefix(zxid, this.#own(chunks), () => undefined);
       const pending = await this.#failOnDiskError(
-        snapshots.write(zxid, chunks, check, () => Promise.resolve({ origin: 'saved', position })),
+        snapshots.write(zxid, checked, check, () => Promise.resolve({ origin, position })),
       );
       await this.#files.run(async () => {
+        saving.overtaken ||= this.#closed;
         if (saving.overtaken) return snapshots.discard(pending);
-        await this.#fatal('renaming a finished snapshot', () => snapshots.publish(pending));
-        // A truncation during the rename could not see this snapshot yet, so remove it here.
+        const refusal = await this.#fatal('renaming a finished snapshot', () => snapshots.tryPublish(pending));
+        if (refusal !== undefined) throw refusal;
+        // A truncation during the rename could not see this snapshot yet, so remove it here. One
+        // that is still under way may need the older snapshots, so the next save purges instead.
         if (saving.overtaken) await snapshots.removeWhere((info) => info === pending.info);
-        else await this.#fatal('purging the log', () => this.#purge(snapshots));
+        else if (!this.#isTruncating) await this.#fatal('purging the log', () => this.#purge(snapshots));
       });
-      check();
+      if (saving.overtaken) throw overtaken();
     } finally {
       this.#saving = undefined;
     }
+  }
+
+  #own(chunks: Chunks): AsyncIterable<Uint8Array> {
+    return checkedChunks(this.#settings.reuseBuffers ? chunks : copyChunkArray(chunks), refuse);
   }
 
   /**
@@ -339,15 +436,19 @@ export class FileLogStore implements LogStore {
   }
 
   async openSnapshot(): Promise<SnapshotReader | undefined> {
-    const newest = this.#running().snapshots.newest;
-    if (newest === undefined) return undefined;
+    const { snapshots } = this.#running();
+    const { disk, reuseBuffers } = this.#settings;
+    if (snapshots.newest === undefined) return undefined;
     // Take the file lock, so that a concurrent purge cannot remove the snapshot while it is being
     // opened.
-    return this.#files.run(() => openSnapshotFile(this.#settings.disk, newest));
+    return this.#files.run(
+      async () => snapshots.newest && (await openSnapshotFile(disk, snapshots.newest, reuseBuffers)),
+    );
   }
 
-  async installSnapshot(zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+  async installSnapshot(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts = this.#running();
+    const zxid = copyZxid(upTo);
     let fresh: SegmentFile | undefined;
     let isHeld = false;
     const end = async (): Promise<{ origin: 'installed'; position: { sequence: number; offset: number } }> => {
@@ -358,9 +459,12 @@ export class FileLogStore implements LogStore {
       return { origin: 'installed', position: { sequence: fresh.id.sequence, offset: 0 } };
     };
     try {
-      const pending = await this.#failOnDiskError(parts.snapshots.write(zxid, chunks, () => undefined, end));
+      const pending = await this.#failOnDiskError(
+        parts.snapshots.write(zxid, this.#own(chunks), () => void this.#running(), end),
+      );
       try {
         if ((await parts.snapshots.verify(pending)) !== undefined) await this.raiseFormat(FORMAT_OF_MEMBERS);
+        this.#running();
       } catch (error) {
         await parts.snapshots.discard(pending);
         throw error;
@@ -414,7 +518,8 @@ export class FileLogStore implements LogStore {
    */
   async note(changes: Readonly<Record<string, string | undefined>>): Promise<void> {
     this.#running();
-    const noted = this.#files.run(() => this.#notes.change(changes));
+    const copy = { ...changes };
+    const noted = this.#files.run(() => this.#notes.change(copy));
     // If the disk is full, the entries are unchanged and the store stays usable.
     await this.#failOnDiskError(noted.catch(typed('saving the cluster metadata')));
   }
@@ -446,15 +551,12 @@ export class FileLogStore implements LogStore {
     return files.reduce((sum, segment) => sum + segment.sizeBytes, this.#parts?.snapshots.sizeBytes ?? 0);
   }
 
-  /**
-   * Closes the store and abandons a snapshot that is being saved. The caller must first wait for
-   * any pending `write`.
-   */
+  /** Waits for pending appends and writes, abandons unfinished snapshots, and closes the store. */
   async close(): Promise<void> {
     if (this.#closed) return;
     this.#closed = true;
-    if (this.#saving !== undefined) this.#saving.overtaken = true;
     try {
+      await Promise.allSettled([this.#appender.idle, this.#written]);
       await this.#files.run(() => Promise.resolve());
       await this.#parts?.writer.close();
       await this.#parts?.hardState.close();
@@ -465,6 +567,10 @@ export class FileLogStore implements LogStore {
 
   #running(): Parts {
     if (this.#closed) throw new LogStoreError('STORE_CLOSED', 'The log store is closed.');
+    return this.#writable();
+  }
+
+  #writable(): Parts {
     if (this.#failure !== undefined) throw this.#failure;
     invariant(this.#parts !== undefined, 'open() must be called first');
     return this.#parts;
@@ -473,9 +579,9 @@ export class FileLogStore implements LogStore {
   /**
    * Runs an operation that must not fail halfway. If it does, the store rejects all later writes.
    */
-  async #fatal(doing: string, work: () => Promise<void>): Promise<void> {
+  async #fatal<T>(doing: string, work: () => Promise<T>): Promise<T> {
     try {
-      await work();
+      return await work();
     } catch (error) {
       const typed = diskError(doing, error);
       const half = `The disk ran out of space partway through ${doing}: free some space, then start the server again.`;
@@ -495,6 +601,16 @@ export class FileLogStore implements LogStore {
   }
 }
 
+/** Checks and copies a zxid, so that the store and its caller never share one. */
+function copyZxid(zxid: Zxid, name = 'zxid'): Zxid {
+  refuse(zxidFault(name, zxid));
+  return { epoch: zxid.epoch, counter: zxid.counter };
+}
+
+function isAfter(snapshot: { readonly zxid: Zxid } | undefined, zxid: Zxid): boolean {
+  return snapshot !== undefined && compareZxid(snapshot.zxid, zxid) > 0;
+}
+
 function typed(doing: string): (error: unknown) => never {
   return (error) => {
     throw diskError(doing, error);
@@ -504,6 +620,6 @@ function typed(doing: string): (error: unknown) => never {
 function overtaken(): LogStoreError {
   return new LogStoreError(
     'SNAPSHOT_OVERTAKEN',
-    'The snapshot was discarded: while it was being saved, the log was truncated to an earlier zxid or replaced.',
+    'The snapshot was discarded: one with a later zxid exists, or the log was truncated, replaced or closed while it was being saved.',
   );
 }

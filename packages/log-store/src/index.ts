@@ -1,5 +1,6 @@
 export { decodeRecord, encodeRecord, recordBytesAt, recordOf, type DecodedRecord } from './log/record.js';
 export { FileLogStore } from './file-log-store.js';
+export type { LogEntry } from './log/entries-after.js';
 export { type FileLogStoreOptions, SEGMENT_BYTES_MIN } from './options.js';
 export { LogStoreError, type LogStoreErrorCode, type LogStoreErrorKind } from './base/errors.js';
 export type { Disk, DiskFile, OpenMode } from './disk/disk.js';

@@ -32,6 +32,12 @@ export interface FileLogStoreOptions {
   readonly logRetainedBytes?: number | undefined;
   /** The distance between entries of the log's index, in bytes. Default 64 KiB. */
   readonly indexEveryBytes?: number | undefined;
+  /**
+   * Saves copies by sharing memory with the caller. The caller must then never change a block that
+   * it has written or read, `Block.record` must be that block's encoding, and a snapshot's chunk is
+   * valid only until the next is requested. Default false.
+   */
+  readonly reuseBuffers?: boolean | undefined;
   /** Called at the end of `close`, even after an error, to release the lock on the directory. */
   readonly release?: (() => Promise<void>) | undefined;
   /**
@@ -62,6 +68,7 @@ export function settingsOf(options: FileLogStoreOptions): StoreSettings {
     snapshotsKept: options.snapshotsKept ?? 2,
     logRetainedBytes: options.logRetainedBytes ?? 64 * MEBIBYTE,
     indexEveryBytes: options.indexEveryBytes ?? 65_536,
+    reuseBuffers: options.reuseBuffers ?? false,
     release: options.release ?? ((): Promise<void> => Promise.resolve()),
     onSynced: options.onSynced ?? ((): void => undefined),
     onNotice: options.onNotice ?? ((): void => undefined),
@@ -70,8 +77,10 @@ export function settingsOf(options: FileLogStoreOptions): StoreSettings {
     SEGMENT_BYTES_MIN > SEGMENT_HEADER_BYTES + CONTROL_RESERVE_BYTES,
     'the minimum segment size leaves no space for frames',
   );
-  if (settings.segmentBytes < SEGMENT_BYTES_MIN)
-    throw new RangeError(`segmentBytes must be at least ${SEGMENT_BYTES_MIN}`);
+  if (!Number.isInteger(settings.segmentBytes) || settings.segmentBytes < SEGMENT_BYTES_MIN)
+    throw new RangeError(`segmentBytes must be at least ${SEGMENT_BYTES_MIN}, and an integer`);
+  // Recovery reads a segment in one call, which Node.js limits.
+  if (settings.segmentBytes >= 2 ** 31) throw new RangeError('segmentBytes must be less than 2 GiB');
   if (settings.snapshotsKept < 1) throw new RangeError('snapshotsKept must be at least 1');
   return settings;
 }

@@ -15,7 +15,7 @@ import {
 } from './base/format.js';
 import { finishGitIgnore } from './directory/git-ignore.js';
 import { readHardState } from './directory/hard-state-file.js';
-import { type FolderIdentity, writeIdentity } from './directory/identity.js';
+import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
 import { readableIdentity, readStoppedFolder } from './directory/stopped-directory.js';
 import { swapData, rollBackInterruptedSwap } from './directory/swap-data.js';
@@ -55,6 +55,7 @@ export class RestoreTarget {
    * @throws LogStoreError with the same codes as `openDataFolder`.
    */
   static async open(path: string, identity: FolderIdentity): Promise<RestoreTarget> {
+    refuseInvalidIdentity(identity);
     const directory = resolve(path);
     await prepareDirectory(directory);
     const lock = await lockFolder(directory);

@@ -106,6 +106,7 @@ export function openStoreOf(
     clusterId: options.clusterId,
     segmentBytes: options.limits.logSegmentBytes,
     logRetainedBytes: options.limits.logRetainedBytes,
+    reuseBuffers: true,
     onSynced,
     onNotice: (notice) => logger.warn({ event: 'log_recovered', notice }, notice),
     onUnguarded: (notice) => logger.warn({ event: 'folder_unguarded', notice }, notice),

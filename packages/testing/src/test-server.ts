@@ -195,6 +195,7 @@ class TestDisk {
   /** Opens the log store for a starting server. */
   open(): FileLogStore {
     return new FileLogStore({
+      reuseBuffers: true,
       folder: 'data',
       disk: this.#disk.attach(),
       segmentBytes: 256 * 1024,

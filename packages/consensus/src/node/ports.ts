@@ -83,8 +83,9 @@ export type LogRead =
   | { readonly kind: 'gone' };
 
 /**
- * An open snapshot. `chunks` can be iterated once, and each chunk's bytes are valid until the next
- * is requested. Always call `close`, even if `chunks` was not iterated.
+ * An open snapshot. `chunks` can be iterated once. zkl's stores return chunks that stay valid,
+ * unless `reuseBuffers` is set; another store may reuse a chunk's bytes once the next is requested.
+ * Always call `close`, even if `chunks` was not iterated.
  */
 export interface SnapshotReader {
   readonly zxid: Zxid;

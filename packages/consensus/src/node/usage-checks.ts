@@ -9,8 +9,12 @@ export function classOf(value: unknown): string {
   return Object.prototype.toString.call(value).slice('[object '.length, -1);
 }
 
+export function isBytes(value: unknown): boolean {
+  return value instanceof Uint8Array || classOf(value) === 'Uint8Array';
+}
+
 export function checkBytes(value: unknown, subject: string): void {
-  if (value instanceof Uint8Array || classOf(value) === 'Uint8Array') return;
+  if (isBytes(value)) return;
   throw new TypeError(
     `${subject} must be a Uint8Array, not ${classOf(value)}. It was not stored: encode it, for example with Buffer.from().`,
   );

@@ -18,10 +18,13 @@ export interface LogStoreData {
 export class StoreFixture {
   readonly maker = new BlockMaker();
   readonly #data: LogStoreData;
+  readonly #keepsChunks: boolean;
   #store: LogStore | undefined;
   #recovered: RecoveredLog | undefined;
 
-  constructor(data: LogStoreData) {
+  /** @param keepsChunks - Whether to keep a snapshot's chunks uncopied, and then overwrite them. */
+  constructor(data: LogStoreData, keepsChunks: boolean) {
+    this.#keepsChunks = keepsChunks;
     this.#data = data;
   }
 
@@ -64,9 +67,10 @@ export class StoreFixture {
     const reader = await this.store.openSnapshot();
     if (reader === undefined) return undefined;
     const chunks: Uint8Array[] = [];
-    for await (const chunk of reader.chunks) chunks.push(Uint8Array.from(chunk));
+    for await (const chunk of reader.chunks) chunks.push(this.#keepsChunks ? chunk : Uint8Array.from(chunk));
     await reader.close();
     const bytes = joinBytes(chunks);
+    for (const chunk of chunks) chunk.fill(0);
     expect(bytes.byteLength).toBe(reader.sizeBytes);
     return { zxid: reader.zxid, state: digest(bytes) };
   }

@@ -5,6 +5,7 @@ import { ZXID_ZERO } from '../core/zxid.js';
 import type { LogRead } from '../node/ports.js';
 import { comparableBlock, digest, pattern } from './log-samples.js';
 import { StoreFixture, joinBytes, type LogStoreData } from './log-store-fixture.js';
+import { MisuseRun } from './log-store-misuse.js';
 import { runRandomOperations } from './log-store-model.js';
 import { memberListTests } from './member-list-suite.js';
 
@@ -13,17 +14,24 @@ import { memberListTests } from './member-list-suite.js';
  * creates empty storage.
  *
  * @param seeds - How many random sequences of operations are compared with a model.
+ * @param options - With `strict`, the store must also refuse invalid calls and share no bytes with
+ *   its caller, as zkl's stores do. A store that only a `ConsensusNode` calls does not need that.
  * @example
  * logStoreSuite('FileLogStore', async () => dataInTemporaryFolder());
  */
-export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData>, seeds = 20): void {
+export function logStoreSuite(
+  name: string,
+  makeData: () => Promise<LogStoreData>,
+  seeds = 20,
+  { strict = false }: { readonly strict?: boolean } = {},
+): void {
   describe(`${name} as a LogStore`, () => {
     const started: StoreFixture[] = [];
     afterEach(async () => {
       for (const fixture of started.splice(0)) await fixture.dispose();
     });
     const start: Start = async () => {
-      const fixture = new StoreFixture(await makeData());
+      const fixture = new StoreFixture(await makeData(), strict);
       started.push(fixture);
       await fixture.reopen();
       return fixture;
@@ -40,6 +48,7 @@ export function logStoreSuite(name: string, makeData: () => Promise<LogStoreData
     });
     describe('installing a snapshot', () => installationTests(start));
     describe('member lists', () => memberListTests(start));
+    if (strict) describe('called by any program', () => strictTests(start, seeds));
     describe('compared with an in-memory model', () => {
       for (let seed = 1; seed <= seeds; seed += 1) {
         it(`gives the same results for random operations, seed ${seed}`, async () => {
@@ -285,6 +294,47 @@ function snapshotTests(start: Start): void {
     expect(recovered.snapshotZxid).toEqual(zxid);
     expect(recovered.lastZxid).toEqual(fixture.maker.last);
     expect(await fixture.readAll(zxid)).toHaveLength(5);
+  });
+}
+
+function strictTests(start: Start, seeds: number): void {
+  for (let seed = 1; seed <= seeds; seed += 1) {
+    it(`refuses or keeps each call, valid or not, seed ${seed}`, async () => {
+      await new MisuseRun(seed, await start()).run();
+    });
+  }
+
+  it('shares no bytes of a large snapshot with its writer or its reader', async () => {
+    const fixture = await start();
+    const bytes = pattern(1_200_000, 1);
+    const state = digest(bytes);
+    const saved = fixture.store.saveSnapshot(ZXID_ZERO, [bytes]);
+    bytes.fill(0);
+    await saved;
+    expect(await fixture.readSnapshot()).toEqual({ zxid: ZXID_ZERO, state });
+  });
+
+  it('restarts from a snapshot beyond the log, unless a truncation has removed it', async () => {
+    const fixture = await start();
+    const zxid = { epoch: 1, counter: 5 };
+    await fixture.store.saveSnapshot(zxid, [pattern(10, 1)]);
+    await fixture.append(fixture.maker.next());
+    await fixture.store.write({ truncateTo: fixture.maker.last, blocks: [] });
+    expect(await fixture.reopen()).toMatchObject({ lastZxid: fixture.maker.last, snapshotZxid: undefined });
+    await fixture.store.saveSnapshot(zxid, [pattern(10, 1)]);
+    expect(await fixture.reopen()).toMatchObject({ lastZxid: zxid, snapshotZxid: zxid, damage: undefined });
+  });
+
+  it('discards a snapshot whose blocks are truncated while it is being saved', async () => {
+    const fixture = await start();
+    await fixture.append(...fixture.maker.several(3));
+    async function* chunks(): AsyncGenerator<Uint8Array> {
+      await fixture.store.write({ truncateTo: ZXID_ZERO, blocks: [] });
+      yield pattern(10, 1);
+    }
+    const saved = fixture.store.saveSnapshot(fixture.maker.last, chunks());
+    await expect(saved).rejects.toMatchObject({ code: 'SNAPSHOT_OVERTAKEN' });
+    expect(await fixture.reopen()).toMatchObject({ lastZxid: ZXID_ZERO, snapshotZxid: undefined });
   });
 }
 

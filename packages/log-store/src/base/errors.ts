@@ -1,3 +1,5 @@
+import { ARGUMENT_REFUSED } from '@zkl/consensus/internal';
+
 /** The category of an error, which determines the server's exit code. */
 export type LogStoreErrorKind = 'configuration' | 'disk' | 'damage' | 'input';
 
@@ -39,6 +41,10 @@ const KINDS = {
   SNAPSHOT_OVERTAKEN: 'input',
   /** The bytes are not a valid log record. */
   RECORD_INVALID: 'input',
+  /** The call is invalid, and changed nothing. The message names the field. */
+  ARGUMENT_INVALID: 'input',
+  /** Too many appends are waiting, or a file is in use. The call changed nothing: retry it. */
+  STORE_BUSY: 'input',
   /** The store was closed. */
   STORE_CLOSED: 'input',
 } as const satisfies Record<string, LogStoreErrorKind>;
@@ -68,6 +74,15 @@ export class LogStoreError extends Error {
     const codes = { configuration: 2, disk: 3, damage: 4, input: 1 } as const;
     return codes[this.kind];
   }
+}
+
+export function argumentError(fault: string): LogStoreError {
+  return new LogStoreError('ARGUMENT_INVALID', `${ARGUMENT_REFUSED}: ${fault}.`);
+}
+
+/** @throws LogStoreError ARGUMENT_INVALID if there is a fault. */
+export function refuse(fault: string | undefined): void {
+  if (fault !== undefined) throw argumentError(fault);
 }
 
 /** Returns the system error code, such as ENOENT, ENOSPC or EIO, if the error has one. */

@@ -22,6 +22,10 @@ export class DamageMarker {
     this.#isNoted = isNoted;
   }
 
+  get isNoted(): boolean {
+    return this.#isNoted;
+  }
+
   /** Records damage, which every later `open` reports until a leader has repaired the log. */
   note(reason: string): Promise<void> {
     return this.#files.run(() => this.#add(reason));

@@ -1,5 +1,7 @@
+import { integerFault } from '@zkl/consensus/internal';
+import { refuse } from '../base/errors.js';
 import type { Disk } from '../disk/disk.js';
-import { FORMAT_VERSION } from '../base/format.js';
+import { FORMAT_MAX, FORMAT_VERSION } from '../base/format.js';
 import { readFormat, writeFormat } from './identity.js';
 import type { Notes } from './notes-file.js';
 
@@ -35,6 +37,7 @@ export class DirectoryFormat {
   /** Durably raises the format version. If it rejects, nothing has changed. */
   async raise(format: number): Promise<void> {
     if (format <= this.#value) return;
+    refuse(integerFault('format', format, FORMAT_VERSION, FORMAT_MAX));
     const hasMeta = await writeFormat(this.#disk, this.#directory, format);
     if (!hasMeta) await this.#notes.change({ format: String(format) });
     this.#value = format;

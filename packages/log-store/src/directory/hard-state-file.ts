@@ -83,6 +83,10 @@ export class HardStateFile {
     return new HardStateFile(await disk.open(`${directory}/${HARD_STATE_FILE}`, 'durable'), newest);
   }
 
+  get acceptedEpoch(): number {
+    return this.#newest.acceptedEpoch;
+  }
+
   /** Writes the hard state, and resolves when both slots are durable. */
   async write(hardState: HardState, logEnd: LogPosition): Promise<void> {
     const { acceptedEpoch, currentEpoch } = hardState;

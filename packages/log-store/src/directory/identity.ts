@@ -1,7 +1,8 @@
 import type { ServerId } from '@zkl/consensus';
+import { integerFault } from '@zkl/consensus/internal';
 import { checksum } from '../base/bytes.js';
 import { type Disk, readWholeFile, writeAtomically } from '../disk/disk.js';
-import { LogStoreError, systemCodeOf } from '../base/errors.js';
+import { LogStoreError, refuse, systemCodeOf } from '../base/errors.js';
 import { FORMAT_MAX, FORMAT_VERSION, META_FILE } from '../base/format.js';
 
 /** The cluster and the server that a data directory belongs to. They never change. */
@@ -20,6 +21,14 @@ export const LOST_DIRECTORY_ADVICE =
 
 /** These words are part of the stored format: never reword them. */
 const META = /^zkl data folder, format (\d+)\ncluster (.+)\nserver (\d+)\ncheck ([0-9a-f]{8})\n$/;
+
+/** @throws LogStoreError ARGUMENT_INVALID unless `meta` would return this identity unchanged. */
+export function refuseInvalidIdentity(identity: FolderIdentity | undefined): void {
+  const clusterId = identity?.clusterId;
+  const isStorable = typeof clusterId === 'string' && /^[^\P{ASCII}\r\n]+$/u.test(clusterId);
+  if (!isStorable) refuse('clusterId must be one non-empty line of ASCII text');
+  refuse(integerFault('serverId', identity?.serverId, 0, Number.MAX_SAFE_INTEGER));
+}
 
 /**
  * Returns the cluster id and server id in `meta`, or undefined if that file does not exist.

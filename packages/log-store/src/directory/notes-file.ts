@@ -45,8 +45,9 @@ export class Notes {
     const notes = new Map(this.#notes);
     for (const [name, text] of Object.entries(changes)) {
       if (text === undefined) notes.delete(name);
-      else if (NAME.test(name) && !/[\r\n]/.test(text)) notes.set(name, text);
-      else throw new RangeError(`the metadata entry "${name}" has an invalid name or contains a line break`);
+      else if (NAME.test(name) && typeof text === 'string' && !/[\r\n\p{Cs}]/u.test(text)) notes.set(name, text);
+      else
+        throw new RangeError(`the metadata entry "${name}" has an invalid name, is not text or contains a line break`);
     }
     const lines = [...notes].map(([name, text]) => `${name} ${text}\n`);
     const body = `${HEAD}\n${lines.join('')}`;

@@ -72,7 +72,7 @@ export async function readStoppedFolder(directory: string, disk: Disk = nodeDisk
     committedZxid: maxZxid(log.committed, newest),
     damage: notedDamage === undefined ? faults : [notedDamage, ...faults],
     memberLists: scan.memberLists ?? [],
-    snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotState(disk, info) })),
+    snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotState(disk, info, false) })),
     async *blocksAfter(zxid) {
       let last = zxid;
       while (compareZxid(last, map.base) >= 0 && compareZxid(last, map.last) < 0) {

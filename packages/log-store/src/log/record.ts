@@ -1,4 +1,5 @@
 import { decodeMemberList, encodeMemberList, takeRoomBefore, type Block, type MemberList } from '@zkl/consensus';
+import { blockFault } from '@zkl/consensus/internal';
 import { checksum, viewOf } from '../base/bytes.js';
 import { LogStoreError } from '../base/errors.js';
 import { RECORD_HEADER_BYTES, RECORD_MAGIC } from '../base/format.js';
@@ -20,10 +21,6 @@ import { RECORD_HEADER_BYTES, RECORD_MAGIC } from '../base/format.js';
 
 const KIND_WRITES = 0;
 const KIND_MEMBERS = 1;
-const UINT32_MAX = 0xffff_ffff;
-const LEADER_MAX = 65_535;
-/** The largest timestamp that a Date can hold: 100 million days from 1970. */
-const TIME_MS_MAX = 8.64e15;
 
 export interface DecodedRecord {
   /**
@@ -62,6 +59,13 @@ export function encodeRecord(block: Block): Uint8Array {
 export function recordOf(block: Block): Uint8Array {
   block.record ??= encodeRecord(block);
   return block.record;
+}
+
+/** Whether the cached record names another zxid, as in a block made by `{ ...previous }`. */
+export function hasForeignRecord({ record, epoch, firstCounter }: Block): boolean {
+  if (record === undefined) return false;
+  const view = viewOf(record);
+  return view.getUint32(12, true) !== epoch || view.getUint32(20, true) !== firstCounter;
 }
 
 /**
@@ -104,7 +108,8 @@ export function decodeRecord(bytes: Uint8Array, offset = 0): DecodedRecord {
     payload: bytes.subarray(start, kind === KIND_MEMBERS ? start : end),
     record: bytes.subarray(offset, end),
   };
-  const fault = rangeFault(block);
+  // A faulty peer can send invalid fields with a valid checksum.
+  const fault = blockFault(block);
   if (fault !== undefined) throw invalid(fault);
   if (kind === KIND_WRITES) return { block, end };
   return { block: { ...block, members: membersIn(bytes.subarray(start, end)) }, end };
@@ -116,17 +121,6 @@ function membersIn(payload: Uint8Array): MemberList {
   } catch (error) {
     throw invalid((error as Error).message);
   }
-}
-
-/** Checks the ranges of a block's fields, because a faulty peer can send a valid checksum. */
-function rangeFault(block: Block): string | undefined {
-  if (block.count < 1 || block.firstCounter < 1) return 'it holds no write';
-  if (block.firstCounter + block.count - 1 > UINT32_MAX) return 'its counters overflow';
-  // Every write takes at least one byte. Without this check, a tiny record could claim billions of
-  // writes, and make code that iterates over them run for a long time.
-  if (block.count > Math.max(block.payload.byteLength, 1)) return 'it names more writes than it has room for';
-  if (block.leader < 1 || block.leader > LEADER_MAX) return 'its leader is no server id';
-  return Math.abs(block.timeMs) <= TIME_MS_MAX ? undefined : 'its time is none';
 }
 
 function invalid(why: string): LogStoreError {

@@ -65,10 +65,10 @@ export async function readSnapshotInfo(disk: Disk, path: string, zxid: Zxid): Pr
 }
 
 /**
- * Opens a snapshot for reading. Each block is verified before it is yielded, and its bytes are
- * valid until the next one is requested.
+ * Opens a snapshot for reading. Each block is verified before it is yielded. With `reuseBuffers`,
+ * its bytes are valid only until the next one is requested.
  */
-export async function openSnapshotFile(disk: Disk, info: SnapshotInfo): Promise<SnapshotReader> {
+export async function openSnapshotFile(disk: Disk, info: SnapshotInfo, reuseBuffers: boolean): Promise<SnapshotReader> {
   const file = await disk.open(info.path, 'read');
   let closed = false;
   const close = async (): Promise<void> => {
@@ -76,15 +76,20 @@ export async function openSnapshotFile(disk: Disk, info: SnapshotInfo): Promise<
     closed = true;
     await file.close();
   };
-  return { zxid: info.zxid, sizeBytes: info.stateBytes, chunks: blocksOf(file, info, close), close };
+  return {
+    zxid: { ...info.zxid },
+    sizeBytes: info.stateBytes,
+    chunks: blocksOf(file, info, close, reuseBuffers),
+    close,
+  };
 }
 
 /**
  * Opens a snapshot, with its member list separated from the state.
  * @throws LogStoreError SNAPSHOT_DAMAGED.
  */
-export async function openSnapshotState(disk: Disk, info: SnapshotInfo): Promise<StateSnapshot> {
-  const reader = await openSnapshotFile(disk, info);
+export async function openSnapshotState(disk: Disk, info: SnapshotInfo, reuseBuffers: boolean): Promise<StateSnapshot> {
+  const reader = await openSnapshotFile(disk, info, reuseBuffers);
   try {
     return await splitSnapshot(reader);
   } catch (error) {
@@ -98,7 +103,7 @@ export async function openSnapshotState(disk: Disk, info: SnapshotInfo): Promise
  * @throws LogStoreError SNAPSHOT_DAMAGED.
  */
 export async function verifySnapshot(disk: Disk, info: SnapshotInfo): Promise<LoggedMemberList | undefined> {
-  const reader = await openSnapshotState(disk, info);
+  const reader = await openSnapshotState(disk, info, true);
   try {
     for await (const _ of reader.chunks);
     return reader.memberList;
@@ -111,6 +116,7 @@ async function* blocksOf(
   file: DiskFile,
   info: SnapshotInfo,
   close: () => Promise<void>,
+  reuseBuffers: boolean,
 ): AsyncGenerator<Uint8Array, void> {
   try {
     const end = info.fileBytes - SNAPSHOT_FOOTER_BYTES;
@@ -133,7 +139,8 @@ async function* blocksOf(
         if (next > bytes.byteLength) break;
         if (!isSnapshotBlock(bytes, at, length, info.header, number))
           throw damaged(info.path, `the checksum of block ${number} is wrong`);
-        yield bytes.subarray(at + SNAPSHOT_BLOCK_HEADER_BYTES, next);
+        const chunk = bytes.subarray(at + SNAPSHOT_BLOCK_HEADER_BYTES, next);
+        yield reuseBuffers ? chunk : chunk.slice();
         number += 1;
         at = next;
       }

@@ -15,7 +15,7 @@ async function setUp(): Promise<{ store: FileLogStore; seen: DiskOperation[] }> 
       queueMicrotask(run);
     },
   });
-  const store = new FileLogStore({ folder: '/data', disk: device.attach() });
+  const store = new FileLogStore({ folder: '/data', disk: device.attach(), reuseBuffers: true });
   await store.open();
   return { store, seen };
 }
@@ -43,7 +43,7 @@ test('a snapshot is synced about every MiB, so that log writes never wait behind
   await store.close();
 });
 
-test('a snapshot is read through one fixed-size buffer, however large it is', async () => {
+test('with reuseBuffers, a snapshot is read through one fixed-size buffer, however large it is', async () => {
   const { store } = await setUp();
   await store.saveSnapshot({ epoch: 1, counter: 1 }, chunks());
   const reader = (await store.openSnapshot())!;

@@ -1,6 +1,6 @@
 import { compareZxid, type LoggedMemberList, type Zxid } from '@zkl/consensus';
 import type { Disk } from '../disk/disk.js';
-import { diskError } from '../base/errors.js';
+import { diskError, LogStoreError, systemCodeOf } from '../base/errors.js';
 import { snapshotName, TEMPORARY_SUFFIX } from '../base/format.js';
 import type { LogPosition } from '../log/segment-file.js';
 import { readSnapshotInfo, type SnapshotInfo, verifySnapshot } from './snapshot-file.js';
@@ -57,8 +57,8 @@ export class SnapshotStore {
     const header: SnapshotHeader = { zxid, saltLow: this.#random(), saltHigh: this.#random() };
     this.#written += 1;
     // Number the temporary files, because one snapshot may be saved while another with the same
-    // zxid is being installed.
-    const temporary = `${this.#directory}/${snapshotName(zxid)}.${this.#written}${TEMPORARY_SUFFIX}`;
+    // zxid is being installed. The salt keeps them apart from an abandoned save of a closed store.
+    const temporary = `${this.#directory}/${snapshotName(zxid)}.${this.#written}-${header.saltLow}${TEMPORARY_SUFFIX}`;
     try {
       const footer = await this.#writeFile(temporary, header, chunks, check, end);
       return { temporary, info: await this.#infoOf(temporary, header, footer) };
@@ -113,6 +113,23 @@ export class SnapshotStore {
     this.#snapshots = [pending.info, ...this.#snapshots.filter(({ path }) => path !== pending.info.path)].sort((a, b) =>
       compareZxid(b.zxid, a.zxid),
     );
+  }
+
+  /**
+   * Publishes a snapshot that may replace one with the same zxid. If Windows refuses that because a
+   * reader has the old file open, discards the new one and returns the error.
+   */
+  async tryPublish(pending: PendingSnapshot): Promise<LogStoreError | undefined> {
+    try {
+      await this.publish(pending);
+      return undefined;
+    } catch (error) {
+      const isInUse = ['EPERM', 'EBUSY', 'EACCES'].includes(systemCodeOf(error) ?? '');
+      if (!isInUse || this.newest?.path !== pending.info.path) throw error;
+      await this.discard(pending);
+      const message = `The snapshot ${pending.info.path} is in use and was not replaced: close its readers, then retry.`;
+      return new LogStoreError('STORE_BUSY', message, { cause: error });
+    }
   }
 
   /** Durably removes all snapshots that satisfy `test`. */

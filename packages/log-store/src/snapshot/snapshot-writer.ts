@@ -46,7 +46,7 @@ export class SnapshotWriter {
    */
   async add(chunk: Uint8Array): Promise<void> {
     if (chunk.byteLength === 0) return;
-    this.#small.push(chunk.byteLength < GATHER_BYTES ? chunk.slice() : chunk);
+    this.#small.push(chunk.byteLength < GATHER_BYTES ? new Uint8Array(chunk) : chunk);
     this.#smallBytes += chunk.byteLength;
     if (chunk.byteLength >= GATHER_BYTES || this.#smallBytes >= SNAPSHOT_BLOCK_BYTES) await this.#flush();
   }

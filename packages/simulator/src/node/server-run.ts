@@ -172,6 +172,7 @@ export class ServerRun implements StreamEnd {
   #makeStore(random: () => number): WatchedLogStore {
     const { settings } = this.#server.context;
     const store = new FileLogStore({
+      reuseBuffers: true,
       folder: 'data',
       disk: this.#server.disk.attach(),
       random,

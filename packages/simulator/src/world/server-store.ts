@@ -17,6 +17,7 @@ interface StoreParts {
 export function makeServerStore(parts: StoreParts, events: LogStoreEvents): WatchedLogStore {
   const { disk, settings, random, release } = parts;
   const store = new FileLogStore({
+    reuseBuffers: true,
     folder: 'data',
     disk: disk.attach(),
     random: () => random.below(0x1_0000_0000),

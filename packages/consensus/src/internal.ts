@@ -1,0 +1,16 @@
+/** For zkl's own packages. Any release may change these exports. */
+export {
+  ARGUMENT_REFUSED,
+  blockFault,
+  bytesFault,
+  chainOfBlocksFault,
+  checkedChunks,
+  copyChunkArray,
+  copyStoredBlock,
+  integerFault,
+  PAYLOAD_BYTES_MAX,
+  truncationFault,
+  writeFault,
+  zxidFault,
+} from './node/log-arguments.js';
+export { observePrefix } from './node/snapshot-prefix.js';
