@@ -31,6 +31,8 @@ export class TcpProxy implements AsyncDisposable {
   /** Transforms the bytes that are sent to the target. */
   onBytes: (bytes: Buffer) => Buffer = (bytes) => bytes;
   #isFrozen = false;
+  /** The two sockets of each open connection, oldest first. */
+  readonly #connections = new Set<readonly Socket[]>();
 
   private constructor(target: string) {
     this.target = target;
@@ -83,8 +85,24 @@ export class TcpProxy implements AsyncDisposable {
     this.cut();
   }
 
+  /**
+   * Delays all data of one connection, without loss, until the returned function is called.
+   *
+   * @param index - Counts the open connections from the oldest, which is 0.
+   */
+  stall(index: number): () => void {
+    const sockets = [...this.#connections][index];
+    if (sockets === undefined) throw new Error(`Cannot stall connection ${index}: ${this.#connections.size} are open`);
+    // Nagle's algorithm would delay the other connections too.
+    for (const socket of this.#sockets) socket.setNoDelay();
+    for (const socket of sockets) socket.pause();
+    return () => sockets.forEach((socket) => socket.resume());
+  }
+
   #join(client: Socket, server: Socket): void {
     let established = false;
+    const connection = [client, server];
+    this.#connections.add(connection);
     for (const [socket, other] of [
       [client, server],
       [server, client],
@@ -93,6 +111,7 @@ export class TcpProxy implements AsyncDisposable {
       socket.on('error', () => undefined);
       socket.on('close', () => {
         this.#sockets.delete(socket);
+        this.#connections.delete(connection);
         if (!this.#silent.delete(socket)) other.destroy();
       });
     }

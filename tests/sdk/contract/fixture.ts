@@ -46,6 +46,10 @@ export class Fixture extends Cleanup {
     );
   }
 
+  async proxy(): Promise<TcpProxy> {
+    return this.use(await TcpProxy.start(this.#endpoints[0]!));
+  }
+
   logged(event: string): Promise<Line> {
     return until(event, () => this.lines.find((line) => line.event === event));
   }
@@ -55,8 +59,7 @@ export class Fixture extends Cleanup {
     use: (client: Client, isHolding: () => boolean) => Promise<unknown>,
     options: Partial<NodeClientOptions> = {},
   ): Promise<void> {
-    const proxy = await TcpProxy.start(this.#endpoints[0]!);
-    this.use(proxy);
+    const proxy = await this.proxy();
     const resources: Resource[] = [];
     const hook = createHook({
       init: (_id, type, _trigger, resource) => {

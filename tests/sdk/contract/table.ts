@@ -94,8 +94,8 @@ const scheduledBy =
     await started.promise;
     await result;
   };
-const scheduled = scheduledBy(schedule);
-const scheduledMethod = scheduledBy(scheduleInNest);
+export const scheduled = scheduledBy(schedule);
+export const scheduledMethod = scheduledBy(scheduleInNest);
 
 /** Runs a Nest application with one decorated method, until `use` has finished. */
 async function inNest(
@@ -108,7 +108,7 @@ async function inNest(
   await use(app.call);
 }
 
-const whileLeading: Run = (client, fn) => {
+export const whileLeading: Run = (client, fn) => {
   const done = withResolvers<void>();
   const method = (signal?: AbortSignal) => Promise.resolve(signal).then(fn).then(done.resolve, done.reject);
   if (client.state === 'closed') done.resolve();
@@ -265,7 +265,7 @@ export const TABLE = {
 } satisfies Record<string, Row>;
 
 const permit = handle((session) => new Semaphore(session, '/a', 1).acquire());
-const lockedMethod: Run = (client, fn) => inNest(client, Locked('a'), fn);
+export const lockedMethod: Run = (client, fn) => inNest(client, Locked('a'), fn);
 const readWrite = (session: Session) => new ReadWriteLock(session, '/a');
 
 /** The further columns of {@link TABLE}. */
