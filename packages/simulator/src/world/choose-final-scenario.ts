@@ -3,6 +3,7 @@ import { reuseEpoch } from './reused-epoch.js';
 import { copyWrongState } from './copied-state.js';
 import { outlastDeadSession } from './dead-session.js';
 import type { ScenarioContext } from './final-scenario.js';
+import { handWorkOn } from './handover.js';
 import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
 import { rollBack } from './rollback.js';
@@ -24,9 +25,13 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   // A server that catches up from a snapshot cannot see the end of the old epoch.
   const rollback = logRetainedBytes >= 1 << 20 ? settings.rollback : undefined;
   const staleWatch = settings.servers >= 3 ? settings.staleWatch : undefined;
+  // A planted bug must be found by the checker that it names.
+  const handover = settings.plantedBugs.size === 0 ? handWorkOn : undefined;
   const otherwise = rollback
     ? (scenario: ScenarioContext): Events => rollBack(scenario, rollback)
-    : staleWatch && ((scenario: ScenarioContext): Events => cutOffWatch(scenario, staleWatch));
+    : staleWatch
+      ? (scenario: ScenarioContext): Events => cutOffWatch(scenario, staleWatch)
+      : handover;
   if (settings.servers !== 3) return otherwise;
   // Servers detect a reused epoch only while its first block has not been purged from their logs.
   if (reusesEpoch && logRetainedBytes > 0) return reuseEpoch;

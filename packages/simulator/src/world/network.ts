@@ -49,6 +49,8 @@ export interface WireEnd {
 interface Direction {
   lastArrival: number;
   delay?: Readonly<{ units: number; until: number }>;
+  /** Replaces the delays that the network draws. */
+  fixedDelayUnits?: number;
   readonly unsent: SendQueue;
 }
 
@@ -125,6 +127,11 @@ export class Wire {
       });
     };
     this.#network.transmit(from, to, this.#directions.get(from)!, onPart, bytes);
+  }
+
+  /** From now on, this end's messages take `units` longer, and those of the other end do not. */
+  delay(sender: Party, units: number): void {
+    for (const [party, direction] of this.#directions) direction.fixedDelayUnits = party === sender ? units : 0;
   }
 
   /** Closes one end. The other end notices that after it has received all earlier messages. */
@@ -299,6 +306,7 @@ export class WorldNetwork {
   }
 
   #delayOf(direction: Direction): number {
+    if (direction.fixedDelayUnits !== undefined) return direction.fixedDelayUnits;
     const { delays } = this.settings;
     const { now } = this.#machine.queue;
     if (delays === undefined || now < delays.from) return 0;

@@ -2,7 +2,7 @@ import { expect, inject, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
 import { testLevel } from '../testing/test-level.js';
 import { seedsOf } from './focus.js';
-import { runWorldSeed, WORLD_LEVEL } from './level.js';
+import { runWorldSeed, WORLD_LEVEL, type RunWorldOptions } from './level.js';
 
 testLevel(WORLD_LEVEL, {
   twice: [14, 22],
@@ -13,10 +13,10 @@ testLevel(WORLD_LEVEL, {
 });
 
 /** Expects the seeds to pass, and returns the kinds of events that they have reached. */
-async function pass(seeds: readonly number[]): Promise<string[]> {
+async function pass(seeds: readonly number[], options?: RunWorldOptions): Promise<string[]> {
   const reached: string[] = [];
   for (const seed of seeds) {
-    const { failure, counts } = await runWorldSeed(seed);
+    const { failure, counts } = await runWorldSeed(seed, options);
     expect(failure, describeAgain('world', seed)).toBeUndefined();
     reached.push(...counts.keys());
   }
@@ -27,6 +27,13 @@ it("a holder's deadline is never later than the leader's, if messages are late, 
   const reached = await pass(seedsOf('deadlines', inject('isShortRun') ? 3 : 6));
   for (const kind of ['stream', 'unary', 'lease', 'zookeeper']) expect(reached).toContain(`deadline compared: ${kind}`);
   expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
+});
+
+it("whoever receives work sees the giver's writes, if each connection has its own delay", async () => {
+  const override = { clients: 0, safetyMs: 0, faultEvery: 0 };
+  const reached = await pass([5, 14, 15, 29, 31], { override });
+  for (const recipe of ['lock', 'term', 'permit', 'lease', 'item', 'barrier', 'job'])
+    expect(reached).toContain(`handover: ${recipe}`);
 });
 
 it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
