@@ -11,7 +11,7 @@ export { RELEASED } from './recipes/internal/holding.js';
 export { handOver, takeOver } from './recipes/internal/hand-over.js';
 export { INTERNAL_CALL } from './base/internal-call.js';
 export { Drain } from './engine/work/drain.js';
-export { diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
+export { deferredCloseOf, diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';
 export { isDisconnected } from './inspect/is-disconnected.js';
 export { derivedSignal, hasEnded, withSignal, Work } from './engine/work/work.js';

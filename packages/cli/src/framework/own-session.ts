@@ -1,5 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { isZklError, type Session } from '@zkl/client-sdk';
+import { deferredCloseOf } from '@zkl/client-sdk/internal';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import { hexZxid } from '../base/zxid.js';
 import type { OptionSpec } from './command.js';
@@ -54,7 +55,10 @@ export async function acrossSessions<T>(
   const { signal } = context;
   for (;;) {
     try {
-      return await wait(await useSession(context, options));
+      const session = await useSession(context, options);
+      // The session of a shell may also have ephemeral znodes that its user relies on.
+      if (!context.shell) deferredCloseOf(session)?.allow();
+      return await wait(session);
     } catch (error) {
       if (signal.aborted || !isZklError(error) || !(error.retryable || error.code === 'SESSION_EXPIRED')) throw error;
       onRetry(error.message);

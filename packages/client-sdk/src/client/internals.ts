@@ -5,6 +5,7 @@ import type { ClientObserver } from '../engine/shared/client-observer.js';
 import type { Diagnostics } from '../engine/shared/diagnostics.js';
 import type { Turn } from '../engine/stream/stream-turns.js';
 import type { Drain } from '../engine/work/drain.js';
+import type { DeferredClose } from './session/deferred-close.js';
 
 /** The release of this package. A patch release must not change {@link Internals}. */
 export const RELEASE = '0.7';
@@ -41,6 +42,7 @@ export interface SessionInternals {
   awaitTurn(): Turn | undefined;
   /** Undefined in browsers. */
   readonly streams?: ClientStreams | undefined;
+  readonly deferredClose?: Pick<DeferredClose, 'allow' | 'retain'>;
   /** An idle session lets the process exit, and its outages are not reported. */
   setIdle(isIdle: boolean): void;
   /**

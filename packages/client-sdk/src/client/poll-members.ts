@@ -24,11 +24,11 @@ export function pollMembersWhileIdle(caller: Caller): void {
   onAbort(closing, () => clearTimeout(timer));
 
   async function check(): Promise<void> {
-    const endpoints = [...router.endpoints].sort((a, b) => answeredAtMs(b) - answeredAtMs(a));
-    const leftMs = answeredAtMs(endpoints[0]!) + quietMs - performance.now();
+    const leftMs = Math.max(...router.endpoints.map(answeredAtMs)) + quietMs - performance.now();
     // A stream that is in use checks its own server, and a client that was never used stays silent.
     if (leftMs <= 0 && router.epoch > 0 && !caller.isInUse) {
-      quietMs = (await poll(caller.clusterAccess, endpoints)) ? QUIET_MS : Math.min(2 * quietMs, QUIET_MS_MAX);
+      const cluster = await pollMembers(caller.clusterAccess);
+      quietMs = cluster === 'available' ? QUIET_MS : Math.min(2 * quietMs, QUIET_MS_MAX);
     }
     if (!closing.aborted) timer = backgroundTimeout(() => void check(), leftMs > 0 ? Math.ceil(leftMs) : quietMs);
   }
@@ -39,8 +39,12 @@ function answeredAtMs({ first }: Endpoint): number {
   return Math.max(first.answeredAtMs, first.other?.answeredAtMs ?? 0);
 }
 
-/** Asks one server after the other, until one has a leader. Returns false if none has. */
-async function poll({ options, router, histories }: ClusterAccess, endpoints: readonly Endpoint[]): Promise<boolean> {
+/** `refused`: the cluster does not accept the client's credentials. */
+type Availability = 'available' | 'unavailable' | 'refused';
+
+/** Asks one server after the other, until one has a leader. Does not keep the process alive. */
+export async function pollMembers({ options, router, histories }: ClusterAccess): Promise<Availability> {
+  const endpoints = [...router.endpoints].sort((a, b) => answeredAtMs(b) - answeredAtMs(a));
   for (const endpoint of endpoints) {
     // An earlier response may have removed the endpoint, and a request would reopen its connection.
     if (!router.endpoints.includes(endpoint) || endpoint.isAvoided) continue;
@@ -50,14 +54,14 @@ async function poll({ options, router, histories }: ClusterAccess, endpoints: re
       const { code } = result.detail;
       options.tokens?.onRefused(code);
       // The other servers would refuse too.
-      if (code === 'NO_AUTH' || code === 'CREDENTIALS_REFUSED') break;
+      if (code === 'NO_AUTH' || code === 'CREDENTIALS_REFUSED') return 'refused';
     }
     if (result.kind !== 'answer') continue;
     const list = result.message;
     // Another cluster UUID is left for the next call to find, so that a write fails because of it.
     if (historyText(list.history) !== historyText(histories.id) || !histories.admits(endpoint, list)) continue;
-    router.learnMembers(list);
-    if (list.leaderId !== 0) return true;
+    if (options.discover) router.learnMembers(list);
+    if (list.leaderId !== 0) return 'available';
   }
-  return false;
+  return 'unavailable';
 }

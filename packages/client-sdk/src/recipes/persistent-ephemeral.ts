@@ -4,7 +4,7 @@ import { isZklError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { onAbort } from '../base/signals/on-abort.js';
-import { diagnosticsOf, untilClosing } from './internal/internals-of.js';
+import { deferredCloseOf, diagnosticsOf, untilClosing } from './internal/internals-of.js';
 import { isPassing, pause, retryPause } from './internal/lasting.js';
 import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
 import { untilAborted } from './internal/until-aborted.js';
@@ -92,6 +92,8 @@ export class PersistentEphemeral implements AsyncDisposable {
       try {
         for await (const { session, stop } of renewedSessions(this.#client, this.path, this.#timeoutMs, signal)) {
           this.#session = session;
+          // After an outage, the znode must remain until the next session has replaced it.
+          deferredCloseOf(session)?.retain();
           using either = joinSignals([stop, session.signal]);
           await this.#keepIn(session, either.signal);
         }

@@ -20,6 +20,7 @@ import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
 import type { PipelineSession } from '../../engine/stream/pipeline-session.js';
 import { createInternals, INTERNALS, type Internals, type SessionInternals } from '../internals.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
+import { DeferredClose } from './deferred-close.js';
 import { ExpiryClock } from './expiry-clock.js';
 import { pingDelayMs } from './ping-delay.js';
 import type { Session, SessionState } from '../api/session.js';
@@ -65,6 +66,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   readonly timeoutMs: number;
   readonly requestedTimeoutMs: number;
   readonly [INTERNALS]: Internals;
+  readonly deferredClose: DeferredClose;
   streams: ClientStreams | undefined;
   protected readonly caller: Caller;
   readonly #clusterAccess: ClusterAccess;
@@ -99,6 +101,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     this.#clock = init.clock;
     this.#expiry = new ExpiryClock(init.timeoutMs, init.sentAtMs);
     this.caller = new Caller(clusterAccess, 'sessions', this.#pipelineSession(init));
+    this.deferredClose = new DeferredClose(this.caller, init.timeoutMs);
     this[INTERNALS] = createInternals(this.caller, this);
     this.#armExpiry();
     this.#armPing();
@@ -188,7 +191,8 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
       await this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
     } catch (error) {
       if (!isZklError(error)) throw error;
-      // If the close does not reach the cluster, the session expires on its own.
+      // Unless the close reaches the cluster later, the session expires on its own.
+      if (error.retryable) this.deferredClose.onGivenUp();
     } finally {
       this.#release();
     }
@@ -288,6 +292,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
       const failure = this.caller.pipeline.problem?.failure;
       const why = failure?.kind === 'refused' && failure.detail ? `; it was refused with ${failure.detail.code}` : '';
       this.#expire('SESSION_EXPIRED', `has expired: the cluster did not confirm it for ${this.timeoutMs} ms${why}`);
+      this.deferredClose.onGivenUp();
     }
   }
 

@@ -3,7 +3,7 @@ import { onAbort } from '../../base/signals/on-abort.js';
 import { SignalUse } from '../../engine/work/signal-use.js';
 import { SignalCarrier, type Ownership } from '../../engine/work/work.js';
 import type { OnLoss } from './removal.js';
-import { drainOf } from './internals-of.js';
+import { deferredCloseOf, drainOf } from './internals-of.js';
 
 /** Options that limit the wait for a lock, a permit or a leadership. */
 export interface AcquireOptions {
@@ -62,6 +62,8 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   readonly #giveBack: GiveBack;
   /** Asks the holder to stop because the client is closing. Ownership continues meanwhile. */
   readonly #stop: AbortSignal;
+  /** A lost holding retains its session too: only the release shows that its work has stopped. */
+  readonly #stopRetaining: (() => void) | undefined;
   #use: SignalUse | undefined;
   #leaveStop: (() => void) | undefined;
   #onEnd: ((reason: unknown) => void) | undefined;
@@ -91,6 +93,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#session = session;
     this.#giveBack = giveBack;
     this.#stop = stop;
+    this.#stopRetaining = deferredCloseOf(session)?.retain();
     if (follow !== undefined) this.#followLater(follow);
   }
 
@@ -168,6 +171,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   async #release(isHandover: boolean): Promise<void> {
     // Abort the local signal first, so that it fires before another client can acquire.
     this.#end(RELEASED);
+    this.#stopRetaining?.();
     await this.#giveBack(isHandover);
   }
 

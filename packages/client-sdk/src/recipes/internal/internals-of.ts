@@ -14,6 +14,7 @@ import {
   REVEAL,
   type Internals,
   type Revealing,
+  type SessionInternals,
 } from '../../client/internals.js';
 import { Diagnostics } from '../../engine/shared/diagnostics.js';
 import { TIMEOUT_MS_DEFAULT } from '../../engine/shared/resolve-options.js';
@@ -46,6 +47,10 @@ export function diagnosticsOf(via: object): Diagnostics {
 
 export function drainOf(via: object): Drain {
   return internalsOf(via).drain;
+}
+
+export function deferredCloseOf(session: Session): SessionInternals['deferredClose'] {
+  return internalsOf(session).session?.deferredClose;
 }
 
 /** Calls `session`, and learns from that call which client is behind a wrapper. */

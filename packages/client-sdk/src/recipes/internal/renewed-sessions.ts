@@ -3,11 +3,11 @@ import { joinSignals } from '../../base/signals/join-signals.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { trackRun } from './duplicate-runs.js';
-import { drainOf, internalsOf } from './internals-of.js';
+import { deferredCloseOf, drainOf, internalsOf } from './internals-of.js';
 import { openPatiently } from './lasting.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
-/** How long to wait for a session to close. If closing takes longer, it is left to expire. */
+/** How long to wait for a session to close. After that, closing continues in the background. */
 const CLOSE_MS = 1_000;
 
 /** One session of a recipe that runs until it is stopped. */
@@ -41,6 +41,7 @@ export async function* renewedSessions(
       try {
         if (!stop.signal.aborted) yield { session, stop: stop.signal };
       } finally {
+        deferredCloseOf(session)?.allow();
         // The close would overtake a release that still waits for the client's writes.
         const releasing = internalsOf(session).caller?.handover.lastWait;
         if (releasing !== undefined) await releasing;

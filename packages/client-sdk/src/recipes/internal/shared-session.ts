@@ -3,7 +3,7 @@ import { flag, wholeNumber } from '../../base/options/validate.js';
 import { INTERNALS, type Internals } from '../../client/internals.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session, SessionOptions } from '../../client/api/session.js';
-import { drainOf, internalsOf } from './internals-of.js';
+import { deferredCloseOf, drainOf, internalsOf } from './internals-of.js';
 import { isPassing, openPatiently, retryPause } from './lasting.js';
 import type { SessionHolding } from './holding.js';
 import { sessionsWithFailedRelease } from './own-znode.js';
@@ -87,6 +87,7 @@ class SharedSession {
     if (this.#session === present || this.#session === undefined) {
       const { signal } = (this.#opening = new AbortController());
       this.#session = openPatiently(this.#client, { ...this.#options, signal }).then((session) => {
+        deferredCloseOf(session)?.allow();
         if (signal.aborted) return session;
         this.#open = session;
         onAbort(session.signal, () => this.#open === session && this.#close());

@@ -1,0 +1,105 @@
+/**
+ * A new leader restarts the timeout of every session. After an outage, a session that its client
+ * has given up would therefore block its locks for another whole timeout. So the client closes it
+ * in the cluster, once its owner has left it and all its holdings have been released.
+ */
+import { SessionService } from '@zkl/protocol/lean';
+import { isZklError } from '../../base/api/zkl-error.js';
+import { backoffMs } from '../../base/backoff.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import type { Caller } from '../../engine/caller.js';
+import { Handover } from '../../engine/handover.js';
+import { keepAliveOf } from '../../engine/stream/keep-alive-request.js';
+import { pollMembers } from '../poll-members.js';
+
+/** At least an hour of outage, after which one more session timeout hardly matters. */
+const ATTEMPTS_MAX = 3_600;
+/** The timeout of the first request, which can delay the process's exit. It doubles with each. */
+const CLOSE_MS = 500;
+
+/** Closes one session in the cluster after it has ended on the client. */
+export class DeferredClose {
+  readonly #caller: Caller;
+  readonly #sessionTimeoutMs: number;
+  /** The session exists only under this value of `Histories.changes`: a restore reuses its id. */
+  readonly #changes: number;
+  #retainers = 0;
+  #isAllowed = false;
+  #state: 'unneeded' | 'needed' | 'running' = 'unneeded';
+  #attempts = 0;
+  #closeMs = CLOSE_MS;
+
+  constructor(caller: Caller, sessionTimeoutMs: number) {
+    this.#caller = caller;
+    this.#sessionTimeoutMs = sessionTimeoutMs;
+    this.#changes = caller.clusterAccess.histories.changes;
+  }
+
+  /**
+   * The owner states that all remaining work under the session uses `retain`. That is unknown for
+   * a session of the application, where any ephemeral znode may serve as a lock.
+   */
+  allow(): void {
+    this.#isAllowed = true;
+    this.#advance();
+  }
+
+  /** Delays the close, for work that relies on the session's znodes. Call the result once. */
+  retain(): () => void {
+    this.#retainers += 1;
+    return () => {
+      this.#retainers -= 1;
+      this.#advance();
+    };
+  }
+
+  /** The session has ended on the client, but may still exist in the cluster. */
+  onGivenUp(): void {
+    this.#state = 'needed';
+    this.#advance();
+  }
+
+  get #mayClose(): boolean {
+    const { histories, options } = this.#caller.clusterAccess;
+    const isUnused = this.#isAllowed && this.#retainers === 0;
+    return isUnused && histories.changes === this.#changes && !options.drain.closing.aborted;
+  }
+
+  #advance(): void {
+    if (this.#state !== 'needed' || !this.#mayClose || this.#attempts === ATTEMPTS_MAX) return;
+    this.#state = 'running';
+    const run = async (): Promise<void> => {
+      stopListening();
+      this.#state = (await this.#attempt()) === 'retry' ? 'needed' : 'unneeded';
+      this.#advance();
+    };
+    const timer = backgroundTimeout(() => void run(), backoffMs(++this.#attempts));
+    const stopListening = onAbort(this.#caller.clusterAccess.options.drain.closing, () => clearTimeout(timer));
+  }
+
+  async #attempt(): Promise<'retry' | 'done'> {
+    // Unlike a call, the poll lets the process exit during the outage.
+    const cluster = await pollMembers(this.#caller.clusterAccess);
+    if (cluster !== 'available') return cluster === 'refused' ? 'done' : 'retry';
+    // The limit is a quarter of this. Writes thus get as long as the session would have lasted.
+    await new Handover(this.#caller, 4 * this.#sessionTimeoutMs).untilWritten(undefined);
+    if (!this.#mayClose) return 'retry';
+    try {
+      await this.#send();
+      return 'done';
+    } catch (error) {
+      this.#closeMs = Math.min(2 * this.#closeMs, this.#sessionTimeoutMs);
+      return isZklError(error) && error.retryable ? 'retry' : 'done';
+    }
+  }
+
+  /** The request is unary, because attaching a stream would restart the session's timeout. */
+  #send(): Promise<void> {
+    const request = () => ({ session: keepAliveOf(this.#caller.pipeline.hello(0n))!.session! });
+    return this.#caller.clusterAccess.askLeader(
+      { method: SessionService.method.close, traffic: 'sessions', request, result: () => undefined },
+      { timeoutMs: this.#closeMs },
+    );
+  }
+}
