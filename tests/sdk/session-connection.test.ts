@@ -43,10 +43,7 @@ it('a client has one connection for all its sessions, and a second once it has d
 it.for<[string, (client: Client) => Promise<unknown>]>([
   ['an open session', (client) => client.session()],
   ['a closed session', async (client) => (await client.session()).close()],
-  [
-    'a lease, which has no stream',
-    async (client) => (await acquireLease(client, '/idle', { ttlMs: 10_000 })).release(),
-  ],
+  ['a lease, which has no stream', (client) => acquireLease(client, '/idle', { ttlMs: 10_000 })],
 ])('both connections are pinged while idle, after a read and %s', async ([, use], { onTestFinished }) => {
   const { quietMs } = IDLE_DELAYS;
   onTestFinished(() => void (IDLE_DELAYS.quietMs = quietMs));
