@@ -29,6 +29,7 @@ import { Register } from './calls/register.js';
 import { ZklCalls } from './calls/zkl-calls.js';
 import { closedError } from '../engine/work/drain.js';
 import { Listeners } from '../engine/shared/listeners.js';
+import { withResolvers } from '../base/signals/with-resolvers.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 
 /**
@@ -168,15 +169,26 @@ export class ZklClient extends ZklCalls implements Client {
   }
 
   protected async release(): Promise<void> {
-    if ([...this.sessions].some((session) => session.mayHandOver)) {
+    const { delayedWrites } = this.#clusterAccess.activity;
+    if (delayedWrites.finished !== undefined || [...this.sessions].some((session) => session.mayHandOver)) {
       const withinMs = this[INTERNALS].drain.timeoutMs / 2;
       const writing = this.caller.handover.untilWritten(undefined, { withinMs, bypassesStream: true });
       if (writing !== undefined) await writing;
     }
+    if (delayedWrites.finished !== undefined) await this.#finishHandovers(delayedWrites.finished);
     this.caller.end(undefined, true);
     this.#opener?.end(undefined, true);
     await this.#closeSessions();
     this.#clusterAccess.close();
+  }
+
+  /** Sends the handovers that still wait. Otherwise an item or an acknowledgement would be lost. */
+  async #finishHandovers(finished: Promise<void>): Promise<void> {
+    for (const via of [this, ...this.sessions]) via[INTERNALS].caller?.handover.end();
+    const late = withResolvers<void>();
+    const timer = setTimeout(late.resolve, SESSIONS_CLOSE_MS);
+    await Promise.race([finished, late.promise]);
+    clearTimeout(timer);
   }
 
   /** Lets the process exit, but keeps the sessions and calls that a late function may rely on. */

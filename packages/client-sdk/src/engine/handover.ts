@@ -35,6 +35,7 @@ export class Handover {
   readonly #limitMs: number;
   readonly #caller: Caller;
   readonly #ends = new Set<() => void>();
+  readonly #lastWaitByPath = new Map<string | undefined, Promise<void>>();
   #lastWait: Promise<void> | undefined;
   #hasEnded = false;
 
@@ -48,6 +49,11 @@ export class Handover {
     return this.#lastWait;
   }
 
+  /** Like `lastWait`, for a call that must not overtake the handover of one path. */
+  lastWaitFor(path: string): Promise<void> | undefined {
+    return this.#lastWaitByPath.get(path);
+  }
+
   /** Call before the write that hands work on. Writes that are made later are not waited for. */
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
@@ -55,11 +61,13 @@ export class Handover {
     const others = [...writing].filter((progress) => this.#isOther(progress, options));
     const writes = others.map((progress) => progress.untilWritten(this.#limitMs));
     // The previous wait keeps handovers in order, such as two items that are put into a queue.
-    const parts = [...writes, ...compoundWrites, this.#lastWait].filter((part) => part !== undefined);
+    const parts = [...writes, compoundWrites.finished, this.#lastWait].filter((part) => part !== undefined);
     if (parts.length === 0) return undefined;
     const problem = 'earlier writes were not confirmed. They may take effect after the next holder has started';
     const wait = (this.#lastWait = this.#limit(parts, path, options, `${problem}: await or fence them`));
+    this.#lastWaitByPath.set(path, wait);
     void wait.then(() => {
+      if (this.#lastWaitByPath.get(path) === wait) this.#lastWaitByPath.delete(path);
       if (this.#lastWait === wait) this.#lastWait = undefined;
     });
     return wait;
@@ -80,18 +88,7 @@ export class Handover {
     return this.#limit(parts, path, options, `${problem}: read with get what must be current`);
   }
 
-  /** Counts a write of several steps as pending, until the result is called. */
-  beginWrite(): () => void {
-    const { compoundWrites } = this.#caller.clusterAccess.activity;
-    const { promise, resolve } = withResolvers<void>();
-    compoundWrites.add(promise);
-    return () => {
-      compoundWrites.delete(promise);
-      resolve();
-    };
-  }
-
-  /** Ends all waits, because the client or session can hand nothing on any more. */
+  /** Ends all waits, because the client or session is ending. */
   end(): void {
     this.#hasEnded = true;
     for (const end of this.#ends) end();

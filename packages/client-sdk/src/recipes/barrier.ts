@@ -6,7 +6,7 @@ import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
-import { handOver, takeOver } from './internal/hand-over.js';
+import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -40,8 +40,7 @@ export class Barrier {
   async raise(options: { readonly ephemeral?: boolean | undefined } = {}): Promise<boolean> {
     onlyKnown('raise', options, ['ephemeral']);
     const mode = options.ephemeral === true ? 'ephemeral' : 'persistent';
-    // This must not overtake a `lift` that waits for the client's writes.
-    const { created, stat } = await handOver(this.#calls, this.path, () =>
+    const { created, stat } = await afterHandovers(this.#calls, this.path, () =>
       this.#calls.create(this.path, null, { mode, ifAbsent: true }),
     );
     if (created) this.#own = { path: this.path, czxid: stat.czxid };

@@ -5,6 +5,8 @@ import type { StepResult, Transaction } from '../base/api/transaction.js';
 import type { GetResult } from '../base/api/results.js';
 import { badArguments, show } from '../base/options/validate.js';
 import { decodeText } from '../engine/codec/data.js';
+import { INTERNALS } from '../client/internals.js';
+import { internalsOf } from './internal/internals-of.js';
 import { compoundWrite } from '../client/compound-write.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
@@ -79,7 +81,8 @@ export class TokenGuard {
  *   `token` is not a token), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
-  await compoundWrite(calls, () =>
+  // `calls` may be a wrapper of the client.
+  await compoundWrite({ [INTERNALS]: internalsOf(calls) }, () =>
     withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data)),
   );
 }

@@ -33,7 +33,9 @@ export interface QueueItem extends Holding {
 
 /** Appends an item to a queue. Needs no session. Resolves when the item is stored durably. */
 export async function enqueue(calls: Calls, path: string, data: DataInput): Promise<void> {
-  await handOver(calls, path, () => append(calls, path, data));
+  // The caller may reuse its buffer during the wait.
+  const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
+  await handOver(calls, path, () => append(calls, path, copy));
 }
 
 async function append(calls: Calls, path: string, data: DataInput): Promise<void> {

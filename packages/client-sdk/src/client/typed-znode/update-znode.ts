@@ -3,7 +3,7 @@ import type { GetResult, Stat, WriteResult } from '../../base/api/results.js';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import { takeTurn } from './update-turns.js';
-import { compoundWrite } from '../compound-write.js';
+import { compoundUpdate } from '../compound-write.js';
 
 /** One read-modify-write. */
 export interface ZnodeUpdate<T> {
@@ -20,7 +20,7 @@ type Written<T> = WriteResult & { readonly value: T; readonly stat: Stat };
 
 /** Reads a znode, and writes the result of `edit` if the znode has not changed meanwhile. */
 export function updateZnode<T>(calls: ZnodeCalls, path: string, update: ZnodeUpdate<T>): Promise<Written<T>> {
-  return compoundWrite(calls, (awaitCallback) =>
+  return compoundUpdate(calls, path, (awaitCallback) =>
     repeatUpdate(calls, path, { ...update, edit: (before) => awaitCallback(update.edit(before)) }),
   );
 }

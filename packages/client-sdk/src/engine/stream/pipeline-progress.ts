@@ -2,6 +2,7 @@ import { compareZxids, ZXID_ZERO, type Zxid } from '@zkl/wire';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Operation } from '../shared/operation.js';
 import type { OperationQueue } from './operation-queue.js';
+import { PendingWrites } from './pending-writes.js';
 import type { StreamWatch } from './wire-watch.js';
 
 /** The work of the application in one client that a handover may have to wait for. */
@@ -9,8 +10,10 @@ export class ClientActivity {
   /** The pipelines that may have unconfirmed writes. */
   readonly writing: Set<PipelineProgress> = new Set();
   readonly watching: Set<PipelineProgress> = new Set();
-  /** The writes that take several steps, such as an `update`. They never reject. */
-  readonly compoundWrites: Set<Promise<void>> = new Set();
+  /** The writes that take several steps, such as an `update`. */
+  readonly compoundWrites: PendingWrites = new PendingWrites();
+  /** The writes that hand work on and had to wait, until they are answered. */
+  readonly delayedWrites: PendingWrites = new PendingWrites();
 }
 
 /** What {@link PipelineProgress} needs from its pipeline. */
@@ -31,11 +34,14 @@ export class PipelineProgress {
   readonly #queue: OperationQueue;
   readonly #pipeline: Pipeline;
   readonly #watches = new Set<StreamWatch>();
-  readonly #checks = new Set<() => void>();
+  /** Later waits of a kind need later replies, so a reply checks only the oldest ones. */
+  readonly #checks = { writes: new Set<() => boolean>(), events: new Set<() => boolean>() };
   /** Values of `Operation.position`. */
   #admitted = 0;
   #answered = 0;
   #abandonedWrite = 0;
+  /** Undefined if that write was abandoned, so that the queue must be searched. */
+  #lastWrite: number | undefined = 0;
   /** The zxid of the last reply. */
   #zxid: Zxid = ZXID_ZERO;
 
@@ -47,11 +53,14 @@ export class PipelineProgress {
 
   onAdmitted(operation: Operation): void {
     operation.position = ++this.#admitted;
-    if (operation.delaysHandovers) this.#activity.writing.add(this);
+    if (!operation.delaysHandovers) return;
+    this.#lastWrite = operation.position;
+    this.#activity.writing.add(this);
   }
 
   /** A write that was sent can still arrive, until a later call on its connection is answered. */
   onAbandoned({ delaysHandovers, unsettled, position }: Operation): void {
+    if (position === this.#lastWrite) this.#lastWrite = undefined;
     if (delaysHandovers && unsettled) this.#abandonedWrite = Math.max(this.#abandonedWrite, position);
   }
 
@@ -60,7 +69,9 @@ export class PipelineProgress {
     if (body.kind === 'control') return;
     this.#answered = position;
     this.#zxid = zxid;
-    if (this.#checks.size > 0) for (const check of this.#checks) check();
+    const { writes, events } = this.#checks;
+    if (writes.size > 0) for (const check of writes) if (!check()) break;
+    if (events.size > 0) for (const check of events) if (!check()) break;
   }
 
   onEvents(batches: readonly { readonly zxid: bigint }[]): void {
@@ -84,7 +95,7 @@ export class PipelineProgress {
 
   /** Waits for the application's writes up to now. Undefined if they are all confirmed. */
   untilWritten(limitMs: number): Promise<void> | undefined {
-    const position = Math.max(this.#abandonedWrite, this.#lastQueuedWrite());
+    const position = Math.max(this.#abandonedWrite, (this.#lastWrite ??= this.#lastQueuedWrite()));
     if (position > this.#answered) return this.#until(() => this.#answered >= position, undefined, limitMs);
     this.#activity.writing.delete(this);
     return undefined;
@@ -112,15 +123,18 @@ export class PipelineProgress {
    * makes sure that there is a reply.
    */
   #until(isReached: () => boolean, atLeast: Zxid | undefined, limitMs: number): Promise<void> {
+    const checks = atLeast === undefined ? this.#checks.writes : this.#checks.events;
     return new Promise((resolve) => {
       const end = (): void => {
-        this.#checks.delete(check);
+        checks.delete(check);
         resolve();
       };
-      const check = (): void => {
-        if (isReached()) end();
+      const check = (): boolean => {
+        if (!isReached()) return false;
+        end();
+        return true;
       };
-      this.#checks.add(check);
+      checks.add(check);
       // The probe outlasts the limit, so that its timeout is not mistaken for progress.
       this.#pipeline.probe(atLeast, 2 * limitMs).then(end, (error: unknown) => {
         if (!isZklError(error, 'CLIENT_OVERLOADED')) end();

@@ -9,7 +9,14 @@ export function handOver<T>(
   write: () => Promise<T>,
   options?: HandoverOptions,
 ): Promise<T> {
-  return internalsOf(via).caller?.handover.untilWritten(path, options)?.then(write) ?? write();
+  const { caller } = internalsOf(via);
+  const waiting = caller?.handover.untilWritten(path, options);
+  return waiting?.then(write).finally(caller?.clusterAccess.activity.delayedWrites.begin()) ?? write();
+}
+
+/** Makes a call after the handovers of `path` that are still waiting, as the program ordered it. */
+export function afterHandovers<T>(via: object, path: string, call: () => Promise<T>): Promise<T> {
+  return internalsOf(via).caller?.handover.lastWaitFor(path)?.then(call) ?? call();
 }
 
 /**

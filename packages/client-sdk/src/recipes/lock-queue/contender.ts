@@ -14,7 +14,7 @@ import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
 import { limitOf, untilAborted } from '../internal/until-aborted.js';
 import { closedError } from '../../engine/work/drain.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
-import { handOver, takeOver } from '../internal/hand-over.js';
+import { afterHandovers, handOver, takeOver } from '../internal/hand-over.js';
 
 /** The queue to join, and the entries to wait for. */
 export interface QueueTerms extends PlaceTerms {
@@ -293,7 +293,8 @@ async function joinIfFree(
 ): Promise<Contender | undefined> {
   for (let racesLost = 0; ; racesLost += 1) {
     signal?.throwIfAborted();
-    const front = await untilAborted(readFront(session, terms.folder, PATIENTLY, terms.waitsFor), signal);
+    const read = (): Promise<Front> => readFront(session, terms.folder, PATIENTLY, terms.waitsFor);
+    const front = await untilAborted(afterHandovers(session, terms.folder, read), signal);
     session.signal.throwIfAborted();
     if (front.first !== undefined) return undefined;
     // Readers and unrelated children can defeat the condition for ever while the lock is available,
