@@ -86,16 +86,16 @@ export class TcpProxy implements AsyncDisposable {
   }
 
   /**
-   * Delays all data of one connection, without loss, until the returned function is called.
+   * Delays the data of one connection, without loss, until the returned function is called.
    *
    * @param index - Counts the open connections from the oldest, which is 0.
    */
-  stall(index: number): () => void {
+  stall(index: number, what: 'all' | 'requests' = 'all'): () => void {
     const sockets = [...this.#connections][index];
     if (sockets === undefined) throw new Error(`Cannot stall connection ${index}: ${this.#connections.size} are open`);
     // Nagle's algorithm would delay the other connections too.
     for (const socket of this.#sockets) socket.setNoDelay();
-    for (const socket of sockets) socket.pause();
+    for (const socket of what === 'all' ? sockets : sockets.slice(0, 1)) socket.pause();
     return () => sockets.forEach((socket) => socket.resume());
   }
 

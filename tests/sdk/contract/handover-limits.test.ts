@@ -54,20 +54,20 @@ describe.each<[string, Run]>([
 });
 
 it('a release does not wait for a write that was made after it', async () => {
-  const { client, proxy } = await connect(fixture, 'data');
+  const { client, proxy, stall } = await connect(fixture, 'data');
   const held = await new Lock(await client.session(), '/a').acquire();
-  let later: Promise<unknown> | undefined;
-  // The second write is made while the first is pending, and never reaches the server.
+  let later: { resume: () => void; outcome: Promise<unknown> } | undefined;
+  // The second write is made while the first is pending, and is then held back.
   proxy.onBytes = (bytes) => {
-    if (bytes.includes('earlier')) later ??= outcomeOf(client.set('/value', 'later'));
-    return bytes.includes('later') ? Buffer.alloc(0) : bytes;
+    if (bytes.includes('earlier'))
+      later ??= { resume: stall('requests'), outcome: outcomeOf(client.set('/value', 'later')) };
+    return bytes;
   };
   await Promise.all([client.set('/value', 'earlier'), held.release()]);
   expect((await fixture.client().get('/value')).text()).toBe('earlier');
   expect(timeouts()).toEqual([]);
-  proxy.onBytes = (bytes) => bytes;
-  proxy.cut();
-  expect(await later).toBe('resolved');
+  later?.resume();
+  expect(await later?.outcome).toBe('resolved');
 });
 
 describe('a write that has timed out is not sent', () => {

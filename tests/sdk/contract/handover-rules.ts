@@ -36,8 +36,8 @@ export async function connect(fixture: Fixture, connection: Connection, options:
   await client.put('/value', 'old');
   const session = await client.session();
   await session.put('/value', 'old');
-  const stall = (): (() => void) => {
-    const resume = proxy.stall(CONNECTIONS.indexOf(connection));
+  const stall = (what?: 'requests'): (() => void) => {
+    const resume = proxy.stall(CONNECTIONS.indexOf(connection), what);
     fixture.add(resume);
     return resume;
   };
