@@ -191,26 +191,16 @@ function feedExchange(stream: SessionStream, { hello, operations, stay }: Exchan
   feedRequest(stream, create(AttachRequestSchema, hello && { hello }));
 }
 
-function helloOf({
-  session,
-  attachment,
-  lastSeenZxid,
-  layout,
-  codes,
-  history,
-  endsWithConnection,
-  handlesRollback,
-  clientName,
-}: NonNullable<AttachRequest['hello']>): StreamHello {
+function helloOf(hello: NonNullable<AttachRequest['hello']>): StreamHello {
   return {
-    credentials: session && credentialsOf(session, history),
-    attachment: Number(attachment),
-    lastSeen: zxidFromBigint(lastSeenZxid),
-    layout,
-    codes,
-    history,
-    endsWithConnection,
-    handlesRollback,
-    clientName,
+    credentials: hello.session && credentialsOf(hello.session, hello.history),
+    attachment: Number(hello.attachment),
+    lastSeen: zxidFromBigint(hello.lastSeenZxid),
+    layout: hello.layout,
+    codes: hello.codes,
+    history: hello.history,
+    endsWithConnection: hello.endsWithConnection,
+    handlesRollback: hello.handlesRollback,
+    clientName: hello.clientName,
   };
 }

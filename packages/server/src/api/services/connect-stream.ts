@@ -9,7 +9,7 @@ import { eventLoopBudget } from './event-loop-budget.js';
 
 /** When this much waits for Connect, the handler stops producing responses. */
 const QUEUED_BYTES_MAX = 256 * 1024;
-/** Added to the size of each response for its objects, which also limits the number of responses. */
+/** Added to the size of each response for its objects. It also limits the length of the queue. */
 const MESSAGE_OVERHEAD_BYTES = 256;
 
 /** A frame for many watchers is decoded once, and charged to the first of them. */
