@@ -104,3 +104,14 @@ test("append refuses a replica's log", async () => {
   await store.write({ blocks: [], hardState: { acceptedEpoch: 1, currentEpoch: 1 } });
   await expect(store.append(bytesOf('a'))).rejects.toThrow('propose()');
 });
+
+test('a snapshot during another one is refused, and may be retried', async () => {
+  const { store } = await openAndRead(new MemoryDisk());
+  const [first, second] = await Promise.all([store.append(bytesOf('a')), store.append(bytesOf('b'))]);
+  const saved = store.saveSnapshot(first, bytesOf('a'));
+  await expect(store.saveSnapshot(second, bytesOf('ab'))).rejects.toMatchObject({ code: 'STORE_BUSY' });
+  await saved;
+  expect(await textsOf(store)).toEqual(['b']);
+  await store.saveSnapshot(second, bytesOf('ab'));
+  expect(await textsOf(store)).toEqual([]);
+});

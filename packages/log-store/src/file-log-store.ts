@@ -367,11 +367,15 @@ export class FileLogStore implements LogStore {
    *
    * Rejects with SNAPSHOT_OVERTAKEN if a later snapshot exists, or if in the meantime the store is
    * closed, or the log is replaced or truncated to before `upTo`.
-   * Rejects with DISK_FULL, and changes nothing, if the snapshot does not fit.
+   * Rejects with DISK_FULL, and changes nothing, if the snapshot does not fit, and with STORE_BUSY
+   * while another one is being saved.
    */
   async saveSnapshot(upTo: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
     const { snapshots, writer } = this.#running();
-    invariant(this.#saving === undefined, 'only one snapshot may be saved at a time');
+    if (this.#saving !== undefined) {
+      const message = 'Nothing was saved: only one snapshot may be saved at a time. Await the earlier call first.';
+      throw new LogStoreError('STORE_BUSY', message);
+    }
     const zxid = copyZxid(upTo);
     const { newest } = snapshots;
     const saving = { zxid, overtaken: isAfter(newest, zxid) };

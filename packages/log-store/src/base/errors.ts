@@ -43,7 +43,7 @@ const KINDS = {
   RECORD_INVALID: 'input',
   /** The call is invalid, and changed nothing. The message names the field. */
   ARGUMENT_INVALID: 'input',
-  /** Too many appends are waiting, or a file is in use. The call changed nothing: retry it. */
+  /** Too many calls are pending, or a file is in use. The call changed nothing: retry it. */
   STORE_BUSY: 'input',
   /** The store was closed. */
   STORE_CLOSED: 'input',
