@@ -75,6 +75,16 @@ describe('propose', () => {
     await expect.poll(() => lists.map(({ items }) => items)).toEqual([['a'], ['a'], ['a']]);
   });
 
+  it('finishes pending writes while a refused one is retried without a pause', async () => {
+    const node = await start({ limits: { pendingWritesMax: 1 } });
+    const first = node.propose(Buffer.from('a'));
+    let second: number | undefined;
+    for (let attempt = 0; attempt < 1_000 && second === undefined; attempt++) {
+      second = await node.propose(Buffer.from('b')).catch(() => undefined);
+    }
+    expect([await first, second]).toEqual([1, 2]);
+  });
+
   it('rejects with the outcome of a write that was not acknowledged', async () => {
     const { leader, follower, dropMessages } = await startThree();
     await expect(follower.propose(Buffer.from('a'))).rejects.toMatchObject({ code: 'notLeader', outcome: 'refused' });

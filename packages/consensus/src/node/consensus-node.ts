@@ -252,6 +252,9 @@ export class ConsensusNode<R> {
   async #resultOf(operation: Uint8Array): Promise<R> {
     const outcome = await new Promise<ProposalOutcome<R>>((resolve) => this.#submit(operation, resolve));
     if (outcome.kind === 'applied') return outcome.result;
+    // A refusal can be synchronous. A caller that retries at once would then block the event loop,
+    // and the pending writes that caused the refusal could never finish.
+    await new Promise<void>((resolve) => this.#options.clock.nextTurn(resolve));
     throw new ProposalError(outcome.kind === 'refused' ? outcome.reason : 'interrupted');
   }
 
