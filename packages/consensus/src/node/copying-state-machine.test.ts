@@ -24,11 +24,31 @@ test.each([
   ['16 MiB of a large snapshot', setUp(1 << 20, 0), 16],
   ['100 ms of a slow snapshot', setUp(1, 25), 4],
   ['two chunks whatever they cost', setUp(1, 500), 2],
-  ['all of a generator method', setUp(1 << 20, 25, true), 20],
+  ['no more of a generator method', setUp(1 << 20, 25, true), 4],
 ])('reads ahead %s', (_, { source, machine }, steps) => {
   const chunks = machine.snapshot();
   expect(source.steps).toBe(steps);
   expect([...chunks].map((chunk) => chunk[0])).toEqual([...Array(20).keys()]);
+});
+
+test.each([0, 2, 7, 20])('reads the rest of a generator method before a write, after %i chunks', (length) => {
+  const { source, machine } = setUp(1, 25, true);
+  const chunks = machine.snapshot();
+  const first = Array.from({ length }, () => chunks.next().value as Uint8Array);
+  machine.apply(new BlockMaker().next({ payloadBytes: 0 }), false);
+  expect(source).toEqual({ steps: 20, isClosed: true });
+  expect([...first, ...chunks].map((chunk) => chunk[0])).toEqual([...Array(20).keys()]);
+});
+
+test('fails the snapshot if the rest of a generator method throws', () => {
+  function* snapshot(): IterableIterator<Uint8Array> {
+    yield* [Uint8Array.of(1), Uint8Array.of(2)];
+    throw new Error('cannot encode');
+  }
+  const machine = new CopyingStateMachine(textListWith({ snapshot }), { monotonicMs: () => 0 }, 0);
+  const chunks = machine.snapshot();
+  machine.apply(new BlockMaker().next({ payloadBytes: 0 }), false);
+  expect(() => [...chunks]).toThrow('cannot encode');
 });
 
 test('closes a snapshot that is abandoned before its first chunk', () => {

@@ -9,9 +9,9 @@ const READ_AHEAD_BYTES_MAX = 16 << 20;
  * Copies the bytes that a state machine receives and returns, and reads its snapshots before the
  * next block can change them.
  *
- * A generator method cannot have captured the state when it returns, so it is read to its end. Any
- * other iterator may be a correct incremental one over a large state, and reading all of that would
- * double the memory and cause an election. It is read ahead only within limits.
+ * Reading all of a large state at once would double the memory and cause an election, so a snapshot
+ * is read ahead only within limits. A generator method cannot have captured the state when it
+ * returns, so the rest of it is read if the state is about to change.
  */
 export class CopyingStateMachine<R> implements StateMachine<R> {
   readonly #machine: StateMachine<R>;
@@ -19,6 +19,7 @@ export class CopyingStateMachine<R> implements StateMachine<R> {
   readonly #readAheadMsMax: number;
   #blocksApplied = 0;
   #hasWarned = false;
+  #beforeChange: (() => void) | undefined;
 
   constructor(machine: StateMachine<R>, clock: Pick<Clock, 'monotonicMs'>, readAheadMsMax: number) {
     this.#machine = machine;
@@ -27,6 +28,7 @@ export class CopyingStateMachine<R> implements StateMachine<R> {
   }
 
   apply(block: Block, resultsWanted: boolean): readonly R[] {
+    this.#beforeChange?.();
     this.#blocksApplied++;
     return this.#machine.apply(copyBlock(block), resultsWanted);
   }
@@ -38,6 +40,7 @@ export class CopyingStateMachine<R> implements StateMachine<R> {
   }
 
   restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    this.#beforeChange?.();
     return this.#machine.restore(copyChunks(chunks));
   }
 
@@ -46,26 +49,40 @@ export class CopyingStateMachine<R> implements StateMachine<R> {
     const source = this.#machine.snapshot();
     checkSnapshot(source);
     const blocksAtStart = this.#blocksApplied;
+    const isGenerator = classOf(Reflect.get(this.#machine, 'snapshot')) === 'GeneratorFunction';
+    const rest: Uint8Array[] = [];
+    const errors: unknown[] = [];
+    const readRest = (): void => {
+      try {
+        for (let chunk = nextChunk(source); chunk !== undefined; chunk = nextChunk(source)) rest.push(chunk);
+      } catch (error) {
+        // A generator that has thrown looks finished, but its snapshot must not be saved.
+        errors.push(error);
+      }
+    };
     try {
       const { chunks, isComplete } = this.#readAhead(source);
+      if (isGenerator) this.#beforeChange = readRest;
       yield new Uint8Array(0);
       yield* chunks;
       if (isComplete) return;
       for (let chunk = nextChunk(source); chunk !== undefined; chunk = nextChunk(source)) yield chunk;
-      if (this.#blocksApplied > blocksAtStart) this.#warn();
+      if (errors.length > 0) throw errors[0];
+      yield* rest;
+      if (!isGenerator && this.#blocksApplied > blocksAtStart) this.#warn();
     } finally {
+      this.#beforeChange = undefined;
       source.return?.();
     }
   }
 
   #readAhead(source: Iterator<Uint8Array>): { chunks: Uint8Array[]; isComplete: boolean } {
-    const isGenerator = classOf(Reflect.get(this.#machine, 'snapshot')) === 'GeneratorFunction';
     const untilMs = this.#clock.monotonicMs() + this.#readAheadMsMax;
     const chunks: Uint8Array[] = [];
     let bytes = 0;
     const isWithinLimits = (): boolean => bytes < READ_AHEAD_BYTES_MAX && this.#clock.monotonicMs() < untilMs;
     // It takes two steps to find the end of a snapshot that is one large chunk.
-    while (isGenerator || chunks.length < 2 || isWithinLimits()) {
+    while (chunks.length < 2 || isWithinLimits()) {
       const chunk = nextChunk(source);
       if (chunk === undefined) return { chunks, isComplete: true };
       chunks.push(chunk);

@@ -256,9 +256,9 @@ export interface StateMachine<R> {
    * `return` abandons it. The bytes must not start with the text "zkl member list", which marks the
    * member list that the node stores in front of them.
    *
-   * Unless `reuseBuffers` is set, the node reads a generator method to its end at once, and any
-   * other iterator for up to 16 MiB or one heartbeat interval. If blocks are applied before it has
-   * read the rest, it warns once, with the code ZKL_INCREMENTAL_SNAPSHOT.
+   * Unless `reuseBuffers` is set, the node reads ahead for up to 16 MiB or one heartbeat interval.
+   * If a block is due before it has read the rest, it first reads a generator method to its end.
+   * For any other iterator it warns once, with the code ZKL_INCREMENTAL_SNAPSHOT.
    */
   snapshot(): IterableIterator<Uint8Array>;
   /**
