@@ -25,3 +25,4 @@ export { conflictNote } from './inspect/conflict-note.js';
 export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
 export { Schedules } from './recipes/schedule/schedules.js';
 export { partsOf } from './transport/errors/parts-of.js';
+export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';

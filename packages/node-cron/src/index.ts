@@ -13,7 +13,7 @@
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';
 import type { RunCoordinator } from 'node-cron';
-import { acquireOrUndo, drainOf, REVEAL, type Revealing } from '@zkl/client-sdk/internal';
+import { checkSetupArguments, acquireOrUndo, drainOf, REVEAL, type Revealing } from '@zkl/client-sdk/internal';
 
 /** Options of {@link zklCoordinator}. */
 export interface CoordinatorOptions {
@@ -50,6 +50,7 @@ const UNLESS_CLOSING: Revealing = { [REVEAL]: ({ drain }) => drain.closing.throw
  * ```
  */
 export function zklCoordinator(client: Pick<Client, 'create'>, options: CoordinatorOptions = {}): RunCoordinator {
+  checkSetupArguments('zklCoordinator(client, options)', options, arguments[2]);
   const { path = '/cron', timeoutMs } = options;
   return {
     // The key is the task's name, a colon, and the scheduled time. There is deliberately no

@@ -6,7 +6,7 @@ import { Leases, Taken, type FreshLease } from './leases.js';
 import { Lock } from './lock.js';
 import { oneClient } from './one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from './settings.js';
-import { drainOf, Work } from '@zkl/client-sdk/internal';
+import { checkArguments, drainOf, Work } from '@zkl/client-sdk/internal';
 import { emitGuarded } from './emit-guarded.js';
 
 interface Executed<T> extends ExecutionResult {
@@ -52,6 +52,7 @@ export class Redlock extends EventEmitter {
   /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, settings: Partial<Settings> = {}) {
     super();
+    checkArguments('new Redlock(clients, settings)', settings, arguments[2]);
     // Errors are emitted for information only. Without a listener, Node.js would throw them.
     this.on('error', () => undefined);
     this.#client = oneClient(clients);
@@ -74,6 +75,7 @@ export class Redlock extends EventEmitter {
    *   or if the cluster does not respond.
    */
   async acquire(resources: string[], duration: number, settings?: Partial<Settings>): Promise<Lock> {
+    checkArguments('acquire(resources, duration, settings)', settings, arguments[3]);
     checkDuration(duration);
     // A string is iterable, so each of its characters would be locked as a resource.
     if (!Array.isArray(resources))
@@ -106,6 +108,7 @@ export class Redlock extends EventEmitter {
    *   responds.
    */
   async extend(existing: Lock, duration: number, settings?: Partial<Settings>): Promise<Lock> {
+    checkArguments('extend(existing, duration, settings)', settings, arguments[3]);
     checkDuration(duration);
     const leftMs = existing.expiration - Date.now();
     if (leftMs < 0) throw new ExecutionError('Cannot extend an already-expired lock.', []);
@@ -139,6 +142,7 @@ export class Redlock extends EventEmitter {
     const routine = optionalRoutine ?? settingsOrRoutine;
     if (typeof routine !== 'function') throw new Error('INVARIANT: routine is not a function.');
     const given = typeof settingsOrRoutine === 'function' ? undefined : settingsOrRoutine;
+    checkArguments('using(resources, duration, settings, routine)', optionalRoutine && settingsOrRoutine, arguments[4]);
     const { automaticExtensionThreshold: threshold } = withSettings(this.settings, given);
     if (threshold > duration - 100) {
       throw new Error(

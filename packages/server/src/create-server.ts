@@ -9,6 +9,7 @@ import type { OrHostname, ServerOptionsInput } from './options/define-options.js
 import { resolveOptions } from './options/resolve-options.js';
 import { ZklServer } from './zkl-server.js';
 import { adaptLogger, type ApplicationLogger } from './base/application-logger.js';
+import { checkSetupArguments } from './base/setup-arguments.js';
 
 /** Options of `createServer`. docs/reference/options.md lists them. */
 export interface CreateServerOptions extends ServerOptionsInput {
@@ -43,6 +44,7 @@ export interface CreateServerOptions extends ServerOptionsInput {
  *   DATA_FOLDER_UNUSABLE, DISK or DAMAGE. Nothing is left running after an error.
  */
 export async function createServer(options: OrHostname<CreateServerOptions>): Promise<ZklServer> {
+  checkSetupArguments('createServer(options)', options, arguments[1]);
   const { logger, telemetry, childProcess, ...input } = options;
   const resolved = resolveOptions({ ...input, console: input.console ?? 'off' });
   const problem = problemOf({ telemetry, childProcess, telemetryModule: resolved.telemetryModule });

@@ -25,6 +25,7 @@ import type { RestoreReport, RestoreRequest } from './backup/restore/restore-typ
 import type { Source } from './backup/restore/source.js';
 import { readZooKeeperSource, type ImportRequest } from './backup/restore/zookeeper-source.js';
 import { requireNode } from './base/require-node.js';
+import { checkSetupArguments } from './base/setup-arguments.js';
 
 /** What to restore, and the options that the server will start with. */
 export interface RestoreServerOptions extends CreateServerOptions, RestoreRequest {}
@@ -45,6 +46,7 @@ export interface RestoreServerOptions extends CreateServerOptions, RestoreReques
  *   `signal`. No data is lost after an error, and the call can be repeated.
  */
 export async function restoreServer(options: OrHostname<RestoreServerOptions>): Promise<RestoreReport> {
+  checkSetupArguments('restoreServer(options)', options, arguments[1]);
   const { from, until, afterEpoch, wait, copy, signal, onProgress, logger: _logger, ...input } = options;
   return restore(resolveOptions(input), { from, until, afterEpoch, wait, copy, signal, onProgress });
 }

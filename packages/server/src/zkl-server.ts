@@ -10,6 +10,7 @@ import type { MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
 import type { ResyncOptions } from './replica/resync.js';
 import type { ServerDependencies } from './server-dependencies.js';
+import { checkSetupArguments } from './base/setup-arguments.js';
 
 /** Options of `ZklServer.stop`. */
 export interface StopOptions {
@@ -91,7 +92,8 @@ export class ZklServer implements AsyncDisposable {
    * `stop` closes it first, which releases its locks and leaderships. Its default `logger` is the
    * one given to `createServer`, unless that is `false`.
    */
-  client(options: EmbeddedClientOptions = {}): Promise<Client> {
+  async client(options: EmbeddedClientOptions = {}): Promise<Client> {
+    checkSetupArguments('client(options)', options, arguments[1]);
     const { logger = this.#clientLogger } = options;
     return this.#clients.create(this.#backend.options, this.address, this.#backend.members, { ...options, logger });
   }
@@ -135,7 +137,8 @@ export class ZklServer implements AsyncDisposable {
    *
    * @internal
    */
-  resync(options: ResyncOptions): Promise<void> {
+  async resync(options: ResyncOptions): Promise<void> {
+    checkSetupArguments('resync(options)', options, arguments[1]);
     return this.#backend.resync(options);
   }
 

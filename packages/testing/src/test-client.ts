@@ -5,8 +5,8 @@ import { drainOf } from '@zkl/client-sdk/internal';
 /** Reports each session that the client opens, including those that recipes keep to themselves. */
 export function onSession(client: Client, callback: (session: Session) => void): void {
   const open = client.session.bind(client);
-  client.session = async (options) => {
-    const session = await open(options);
+  client.session = async (...args) => {
+    const session = await open(...args);
     callback(session);
     return session;
   };

@@ -16,6 +16,7 @@ import { makeTestCertificates, type TestCertificates } from './test-certificates
 import { TestClient } from './test-client.js';
 import { TestServer } from './test-server.js';
 import { waitUntil } from './wait-until.js';
+import { checkSetupArguments } from './setup-arguments.js';
 
 /** Options of {@link startTestCluster}. */
 export interface TestClusterOptions {
@@ -82,6 +83,7 @@ const endpointOf = (id: ServerId): string => `${hostOf(id)}:${7_000 + id}`;
  *   serving in time.
  */
 export async function startTestCluster(options: TestClusterOptions = {}): Promise<TestCluster> {
+  checkSetupArguments('startTestCluster(options)', options, arguments[1]);
   const { servers = 3 } = options;
   if (!Number.isInteger(servers) || servers < 1 || servers > SERVERS_MAX) {
     throw new TestClusterError('BAD_ARGUMENTS', `servers = ${servers}: must be an integer from 1 to ${SERVERS_MAX}`);
@@ -170,6 +172,7 @@ export class TestCluster implements AsyncDisposable {
   client(
     options: Omit<NodeClientOptions, 'endpoints' | 'connect'> & { readonly of?: readonly ServerId[] } = {},
   ): Client {
+    checkSetupArguments('client(options)', options, arguments[1]);
     const { of, ...rest } = options;
     const endpoints = of === undefined ? this.endpoints : of.map((id) => this.server(id).endpoint);
     const own = new TestClient(this.#network, { tls: this.tls, ...rest, endpoints });
@@ -249,6 +252,7 @@ export class TestCluster implements AsyncDisposable {
    * reach all servers, or only those in `options.clients`.
    */
   partition(groups: readonly (readonly ServerId[])[], options: { readonly clients?: readonly ServerId[] } = {}): void {
+    checkSetupArguments('partition(groups, options)', options, arguments[2]);
     const groupOf = new Map(groups.flatMap((ids, group) => ids.map((id) => [this.server(id).id, group] as const)));
     const reached = options.clients && new Set(options.clients);
     this.#network.cut((from, to) => {

@@ -6,3 +6,4 @@ export { formatEntryName, lockEntryOf, nextEntryNumber, parseEntryName, type Ent
 export { PING_RECEIVING } from './call-frames.js';
 export { LEVEL_OF_CLOCK_STEPS } from './levels.js';
 export { SERVER_REMOVED } from './error-codes.js';
+export { misplacedArgument } from './misplaced-argument.js';

@@ -1,7 +1,7 @@
 import type { CallOptions } from '../base/api/call-options.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkSetupArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
 import { badArguments, flag, show, wholeNumber } from '../base/options/validate.js';
 import { BackupServers } from './backup-servers.js';
@@ -37,6 +37,7 @@ export async function saveBackup(
   to: string | BackupStream,
   options: SaveBackupOptions = {},
 ): Promise<SavedBackup> {
+  checkSetupArguments('saveBackup(client, to, options)', options, arguments[3]);
   checkCallOptions('saveBackup', options, ['fresh', 'keep']);
   const call = { signal: options.signal, timeoutMs: options.timeoutMs };
   let fresh = flag('fresh', options.fresh, false);

@@ -15,7 +15,7 @@ import type { Route } from '../engine/cluster/router.js';
 import { openSession } from './session/open-session.js';
 import type { Session, SessionOptions } from './api/session.js';
 import type { ZklSession } from './session/zkl-session.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { Caller } from '../engine/caller.js';
 import type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.js';
 import type { ConnectOptions } from '../base/api/call-options.js';
@@ -93,7 +93,8 @@ export class ZklClient extends ZklCalls implements Client {
     return this.#historyListeners.add(callback);
   }
 
-  async session(options: SessionOptions = {}): Promise<Session> {
+  async session(options: SessionOptions = {}, extra?: unknown): Promise<Session> {
+    checkArguments('session(options)', options, extra);
     (options as Revealing | null)?.[REVEAL]?.(this[INTERNALS]);
     if (!this.#mayOpenSessions) throw closedError();
     this.#opener ??= new Caller(this.#clusterAccess, 'sessions');
@@ -105,7 +106,8 @@ export class ZklClient extends ZklCalls implements Client {
     return session;
   }
 
-  async connect(options: ConnectOptions = {}): Promise<ServerInfo> {
+  async connect(options: ConnectOptions = {}, extra?: unknown): Promise<ServerInfo> {
+    checkArguments('connect(options)', options, extra);
     checkCallOptions('connect', options, ['serverId']);
     const { serverId, ...call } = options;
     if (serverId === null) this.#pin(undefined);

@@ -10,7 +10,7 @@ import {
 import type { CallOptions } from '../base/api/call-options.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import type { Caller } from '../engine/caller.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
 import { requireHeader } from '../engine/cluster/question.js';
@@ -77,6 +77,7 @@ export class Inspector {
 
   /** Returns the status of every member. Needs the right `observe`. */
   async overview(options: CallOptions = {}): Promise<Overview> {
+    checkArguments('overview(options)', options, arguments[1]);
     checkCallOptions('overview', options, []);
     return this.#access.read({ method: overview, isNew: true, result: toOverview }, options);
   }
@@ -86,6 +87,7 @@ export class Inspector {
    * Needs the right `observe`, and a server of release 0.4 or later.
    */
   async listClients(options: CallOptions = {}): Promise<ClientList> {
+    checkArguments('listClients(options)', options, arguments[1]);
     checkCallOptions('listClients', options, []);
     return this.#access.read({ method: listClients, isNew: true, result: toClientList }, options);
   }
@@ -95,6 +97,7 @@ export class Inspector {
    * ephemeral znodes outside of the client's root are left out.
    */
   async listSessions(options: ListSessionsOptions = {}): Promise<SessionPage> {
+    checkArguments('listSessions(options)', options, arguments[1]);
     checkCallOptions('listSessions', options, ['sessionIds', 'pageSize', 'cursor', 'ephemeralsMax']);
     const { sessionIds } = options;
     if (sessionIds !== undefined && !Array.isArray(sessionIds))
@@ -140,6 +143,7 @@ export class Inspector {
    * locks come last, if `path` is the root of its client, or lies at or below its `/redlock`.
    */
   async listLocks(path = '/', options: ListLocksOptions = {}): Promise<LockPage> {
+    checkArguments('listLocks(path, options)', options, arguments[2]);
     checkCallOptions('listLocks', options, ['contended', 'contains', 'pageSize', 'cursor', 'entriesMax']);
     const request = {
       path: this.#caller.rooted(path),
@@ -158,6 +162,7 @@ export class Inspector {
    * `read` at `path`.
    */
   async describeZnode(path: string, options: CallOptions = {}): Promise<ZnodeDescription> {
+    checkArguments('describeZnode(path, options)', options, arguments[2]);
     checkCallOptions('describeZnode', options, []);
     const request = { path: this.#caller.rooted(path) };
     const result = ({ container, ttlMs, changesSinceMs }: DescribeZnodeResponse): ZnodeDescription => ({
@@ -173,6 +178,7 @@ export class Inspector {
    * or a ZooKeeper ACL. Needs the right `read` at `path`.
    */
   async listAttributes(path: string, options: ListAttributesOptions = {}): Promise<AttributesPage> {
+    checkArguments('listAttributes(path, options)', options, arguments[2]);
     checkCallOptions('listAttributes', options, ['cursor', 'atLeast']);
     const request = {
       path: this.#caller.rooted(path),
@@ -205,6 +211,7 @@ export class Inspector {
    * @returns False if the session did not exist.
    */
   async endSession(sessionId: bigint, options: EndSessionOptions = {}): Promise<boolean> {
+    checkArguments('endSession(sessionId, options)', options, arguments[2]);
     checkCallOptions('endSession', options, ['onProgress']);
     return (await this.endSessions([sessionId], options)) > 0;
   }
@@ -216,6 +223,7 @@ export class Inspector {
    * @returns How many of them existed.
    */
   async endSessions(sessionIds: readonly bigint[], options: EndSessionOptions = {}): Promise<number> {
+    checkArguments('endSessions(sessionIds, options)', options, arguments[2]);
     checkCallOptions('endSessions', options, ['onProgress']);
     if (!Array.isArray(sessionIds)) throw badArguments(`Invalid sessionIds: ${show(sessionIds)}`, 'Pass an array');
     const left = new Set(Array.from(sessionIds, requireSessionId));

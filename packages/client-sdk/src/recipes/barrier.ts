@@ -1,12 +1,13 @@
 import type { Calls } from '../client/api/calls.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { onlyKnown } from '../base/options/validate.js';
+import { flag, onlyKnown } from '../base/options/validate.js';
 import type { AcquireOptions } from './internal/holding.js';
 import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -27,6 +28,7 @@ export class Barrier {
 
   /** @param calls - A client, or a session. */
   constructor(calls: Calls, path: string) {
+    checkArguments('new Barrier(calls, path)', undefined, arguments[2]);
     this.#calls = calls;
     this.path = path;
   }
@@ -38,8 +40,9 @@ export class Barrier {
    *   a session. Default: false.
    */
   async raise(options: { readonly ephemeral?: boolean | undefined } = {}): Promise<boolean> {
+    checkArguments('raise(options)', options, arguments[1]);
     onlyKnown('raise', options, ['ephemeral']);
-    const mode = options.ephemeral === true ? 'ephemeral' : 'persistent';
+    const mode = flag('ephemeral', options.ephemeral || undefined, false) ? 'ephemeral' : 'persistent';
     const { created, stat } = await afterHandovers(this.#calls, this.path, () =>
       this.#calls.create(this.path, null, { mode, ifAbsent: true }),
     );
@@ -70,6 +73,7 @@ export class Barrier {
 
   /** Resolves when the barrier does not exist. */
   async wait(options: AcquireOptions = {}): Promise<void> {
+    checkArguments('wait(options)', options, arguments[1]);
     using limit = limitOf('wait', this.path, options, this.#calls, 'event');
     const { signal } = limit;
     await this.#untilLifted(signal);

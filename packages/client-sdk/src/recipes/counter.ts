@@ -3,6 +3,7 @@ import type { ReadCallOptions } from '../base/api/call-options.js';
 import { type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import type { TypedNode, TypedValue, UpdateOptions, UpdateResult } from '../client/typed-znode/typed-node.js';
 import { isZklError } from '../base/api/zkl-error.js';
+import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 
 const integers: Codec<bigint> = {
   encode: (value) => String(value),
@@ -27,10 +28,12 @@ export class Counter {
 
   /** @param calls - A client, or a session. */
   constructor(calls: Calls, path: string) {
+    checkArguments('new Counter(calls, path)', undefined, arguments[2]);
     this.#node = calls.node(path, integers);
   }
 
   async get(options: ReadCallOptions = {}): Promise<bigint> {
+    checkArguments('get(options)', options, arguments[1]);
     try {
       return (await this.#node.get(options)).value;
     } catch (error) {
@@ -41,6 +44,7 @@ export class Counter {
 
   /** Adds a number. Resolves with the new value. */
   async add(by: bigint | number = 1n, options: Omit<UpdateOptions, 'create'> = {}): Promise<bigint> {
+    checkArguments('add(by, options)', options, arguments[2]);
     const { value } = await this.#node.update((now) => (now ?? 0n) + BigInt(by), { ...options, create: true });
     return value;
   }
@@ -55,11 +59,13 @@ export class AtomicValue<T> {
 
   /** @param codec - A codec or schema, as for `client.node`. */
   constructor(calls: Calls, path: string, codec: Codec<T> | StandardSchema<T>) {
+    checkArguments('new AtomicValue(calls, path, codec)', undefined, arguments[3]);
     this.#node = calls.node(path, codec);
   }
 
   /** Reads the value. Resolves with undefined if it has never been set. */
   async get(options: ReadCallOptions = {}): Promise<TypedValue<T> | undefined> {
+    checkArguments('get(options)', options, arguments[1]);
     try {
       return await this.#node.get(options);
     } catch (error) {
@@ -76,7 +82,10 @@ export class AtomicValue<T> {
     fn: (value: T | undefined) => T | Promise<T>,
     options: Omit<UpdateOptions, 'create'> = {},
   ): Promise<UpdateResult<T>> {
-    return this.#node.update(fn, { ...options, create: true });
+    return (
+      refuseArguments('update(fn, options)', options, arguments[2]) ??
+      this.#node.update(fn, { ...options, create: true })
+    );
   }
 
   /**
@@ -84,6 +93,7 @@ export class AtomicValue<T> {
    * has.
    */
   async compareAndSet(seen: Pick<TypedValue<T>, 'stat'> | undefined, value: T): Promise<boolean> {
+    checkArguments('compareAndSet(seen, value)', undefined, arguments[2]);
     try {
       if (seen === undefined) await this.#node.create(value);
       else await this.#node.set(value, { mzxid: seen.stat.mzxid, version: seen.stat.version });

@@ -8,6 +8,7 @@ import { countContenders, readFront } from './lock-queue/queue-front.js';
 import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-aborted.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { handOver, takeOver } from './internal/hand-over.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -33,6 +34,7 @@ export class DoubleBarrier {
    * @param size - The number of participants, at least 1. All participants must use the same value.
    */
   constructor(session: Session, path: string, size: number) {
+    checkArguments('new DoubleBarrier(session, path, size)', undefined, arguments[3]);
     this.#session = session;
     this.path = path;
     this.size = size;
@@ -40,6 +42,7 @@ export class DoubleBarrier {
 
   /** Registers this participant, and waits until all participants have entered. */
   async enter(options: AcquireOptions = {}): Promise<void> {
+    checkArguments('enter(options)', options, arguments[1]);
     using limit = limitOf('enter', this.path, options, this.#session, 'event');
     const { signal } = limit;
     const join = (): Promise<Contender> =>
@@ -58,6 +61,7 @@ export class DoubleBarrier {
 
   /** Reports that this participant is done, and waits until all participants are. */
   async leave(options: AcquireOptions = {}): Promise<void> {
+    checkArguments('leave(options)', options, arguments[1]);
     using limit = limitOf('leave', this.path, options, this.#session, 'event');
     const { signal } = limit;
     using either = joinSignals([signal, this.#session.signal]);

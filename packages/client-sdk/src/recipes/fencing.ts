@@ -8,6 +8,7 @@ import { decodeText } from '../engine/codec/data.js';
 import { INTERNALS } from '../client/internals.js';
 import { internalsOf } from './internal/internals-of.js';
 import { compoundWrite } from '../client/compound-write.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
@@ -81,6 +82,7 @@ export class TokenGuard {
  *   `token` is not a token), and the common errors.
  */
 export async function fencedSet(calls: Calls, path: string, data: DataInput, token: bigint): Promise<void> {
+  checkArguments('fencedSet(calls, path, data, token)', undefined, arguments[4]);
   // `calls` may be a wrapper of the client.
   await compoundWrite({ [INTERNALS]: internalsOf(calls) }, () =>
     withToken(calls, path, requireToken(token), (transaction) => transaction.set(path, data)),
@@ -99,6 +101,7 @@ export type FencedValue = Pick<GetResult, 'data' | 'stat' | 'text'>;
  *   `token` is not a token), and the common errors.
  */
 export async function fencedGet(calls: Calls, path: string, token: bigint): Promise<FencedValue> {
+  checkArguments('fencedGet(calls, path, token)', undefined, arguments[3]);
   const result = await withToken(calls, path, requireToken(token), (transaction) => transaction.get(path));
   if (result?.kind !== 'got') throw new Error(`The server did not return the data of ${path}`);
   const { data, stat } = result;

@@ -6,6 +6,7 @@ import { ensureFolder } from './internal/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 /** A member of a group. */
 export interface Member {
@@ -43,6 +44,7 @@ export class Group {
 
   /** @param calls - A client, or a session. */
   constructor(calls: Calls, path: string) {
+    checkArguments('new Group(calls, path)', undefined, arguments[2]);
     this.#calls = calls;
     this.path = path;
   }
@@ -53,6 +55,7 @@ export class Group {
    * @throws {@link ZklError} `NODE_EXISTS` if the name is taken.
    */
   async join(session: Session, name: string, data = ''): Promise<void> {
+    checkArguments('join(session, name, data)', undefined, arguments[3]);
     for (;;) {
       try {
         await session.create(`${this.path}/${name}`, data, { mode: 'ephemeral' });
@@ -69,6 +72,7 @@ export class Group {
    * new session. Call `close` on the result to leave.
    */
   stay(client: Pick<Client, 'session'>, name: string, data = ''): PersistentEphemeral {
+    checkArguments('stay(client, name, data)', undefined, arguments[3]);
     return new PersistentEphemeral(client, `${this.path}/${name}`, data);
   }
 

@@ -1,4 +1,4 @@
-import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
@@ -85,6 +85,7 @@ export class LeaderElection {
   readonly #lock: Lock;
 
   constructor(session: Session, path: string, options: LeaderElectionOptions = {}) {
+    checkArguments('new LeaderElection(session, path, options)', options, arguments[3]);
     onlyKnown('LeaderElection', options, ['data']);
     this.#session = session;
     this.path = path;
@@ -95,6 +96,7 @@ export class LeaderElection {
 
   /** Joins the election, and waits until this candidate is the leader. */
   async lead(options: AcquireOptions = {}): Promise<Holding> {
+    checkArguments('lead(options)', options, arguments[1]);
     checkCallOptions('lead', options, []);
     return this.#lock.acquire(options);
   }
@@ -109,6 +111,7 @@ export class LeaderElection {
   async *leaders(
     options: { readonly signal?: AbortSignal | undefined } = {},
   ): AsyncGenerator<LeaderInfo | undefined, void, undefined> {
+    checkArguments('leaders(options)', options, arguments[1]);
     onlyKnown('leaders', options, ['signal']);
     this.#session.signal.throwIfAborted();
     try {
@@ -165,6 +168,7 @@ export function leaderTerms(
   checkClient('leaderTerms', client, 'session');
   if (typeof options === 'function')
     throw badArguments('leaderTerms takes no callback', 'Write: for await (const term of leaderTerms(client, path))');
+  checkArguments('leaderTerms(client, path, options)', options, arguments[3]);
   onlyKnown('leaderTerms', options, ['data', 'onLeader', 'sessionTimeoutMs', 'signal']);
   requirePath(path);
   const { onLeader } = options;

@@ -1,7 +1,7 @@
 import { LockService, type AcquireResponse } from '@zkl/protocol/lean-lock';
 import type { CallOptions } from '../base/api/call-options.js';
 import { isZklError, makeError } from '../base/api/zkl-error.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { JoinedSignal } from '../base/signals/join-signals.js';
@@ -81,6 +81,7 @@ export async function acquireLease(
   path: string,
   options: LeaseOptions,
 ): Promise<HeldLease | RefusedLease> {
+  checkArguments('acquireLease(client, path, options)', options, arguments[3]);
   const caller = callerOf(client);
   const { clusterAccess } = caller;
   const { terms, untilMs, timeoutMs } = readOptions(caller, path, options);
@@ -157,6 +158,7 @@ export async function acquireLease(
  *   the earlier `validUntilMs` still applies.
  */
 export async function renewLease(client: Client, lease: string, options: CallOptions = {}): Promise<HeldLease> {
+  checkArguments('renewLease(client, lease, options)', options, arguments[3]);
   checkLease('renewLease', lease, options);
   let sentAtMs = 0;
   const request = () => {
@@ -189,6 +191,7 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
  * this call's `timeoutMs`.
  */
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
+  checkArguments('releaseLease(client, lease, options)', options, arguments[3]);
   checkLease('releaseLease', lease, options);
   const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true };
   const caller = callerOf(client);

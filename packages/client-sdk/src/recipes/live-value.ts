@@ -6,7 +6,7 @@ import { badArguments, onlyKnown, wholeNumber } from '../base/options/validate.j
 import { requirePath } from '../base/options/path.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
-import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { convert, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { TIMEOUT_MS_MAX } from '../engine/shared/resolve-options.js';
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
@@ -104,8 +104,7 @@ export function liveValue<T, C>(
  */
 export function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>>;
 export async function liveValue<T>(client: Client, path: string, options: LiveValueOptions<T>): Promise<LiveValue<T>> {
-  checkClient('liveValue', client, 'watch');
-  const { signal, waitMs } = resolveOptions(path, options);
+  const { signal, waitMs } = resolveArguments(client, path, options, arguments[3]);
   const onError = errorHandlerOf(client, path, options.onError);
   const { fallback, decode, writer } = createAccess(client, path, options);
   let validZxid: bigint | undefined;
@@ -169,8 +168,9 @@ export async function liveValue<T>(client: Client, path: string, options: LiveVa
       return zxid >= 0n && watch?.isCurrent === true;
     },
     onChange: (callback) => listeners.add(callback),
-    update: async (fn, call = {}) => untilShown(await writer.update(fn, call)),
-    set: async (value, call = {}) => void (await untilShown(await writer.set(value, current, validZxid, call))),
+    update: async (fn, call = {}, extra?: unknown) => untilShown(await writer.update(fn, call, extra)),
+    set: async (value, call = {}, extra?: unknown) =>
+      void (await untilShown(await writer.set(value, current, validZxid, call, extra))),
     close,
     [Symbol.asyncDispose]: close,
   };
@@ -242,10 +242,14 @@ function editReporterOf(client: Client, path: string): () => void {
   };
 }
 
-function resolveOptions<T>(
+function resolveArguments<T>(
+  client: Client,
   path: string,
   options: LiveValueOptions<T>,
+  extra: unknown,
 ): Pick<LiveValueOptions<T>, 'signal'> & { readonly waitMs: number } {
+  checkClient('liveValue', client, 'watch');
+  checkArguments('liveValue(client, path, options)', options, extra);
   if (typeof options !== 'object' || options === null || !('default' in options))
     throw badArguments('liveValue needs a schema and a default', 'Pass { schema, default } after the path', path);
   onlyKnown('liveValue', options, ['schema', 'default', 'defaultAfterMs', 'onError', 'signal']);

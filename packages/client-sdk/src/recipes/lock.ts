@@ -7,7 +7,7 @@
  * and so does the expiry of the holder's session. `contender.ts` implements the queue; this file
  * adds the public API and re-entrancy.
  */
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { onlyKnown } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
@@ -65,6 +65,7 @@ export class Lock {
 
   /** @param path - The parent znode of the queue entries. It is created on demand. */
   constructor(session: Session, path: string, options: LockOptions = {}) {
+    checkArguments('new Lock(session, path, options)', options, arguments[3]);
     onlyKnown('Lock', options, ['reentrant', 'data']);
     this.#session = session;
     this.path = path;
@@ -78,12 +79,15 @@ export class Lock {
    *   `options.timeoutMs`; {@link ZklError} `SESSION_EXPIRED`, and the common errors.
    */
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
+    checkArguments('acquire(options)', options, arguments[1]);
     checkCallOptions('acquire', options, []);
     return this.#enter() ?? this.#remember((await untilFirst(this.#session, this.#terms, options)).hold());
   }
 
   /** Acquires the lock if it is free. Otherwise resolves with undefined, without queueing. */
-  async tryAcquire({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+  async tryAcquire(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    checkArguments('tryAcquire(options)', options, arguments[1]);
+    const { signal } = options;
     const again = this.#enter();
     if (again !== undefined) return again;
     const holding = await holdIfFree(this.#session, this.#terms, signal);

@@ -3,6 +3,7 @@ import { derivedSignal, withSignal } from '../engine/work/work.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
 import { Lock } from './lock.js';
 import { limitOf } from './internal/until-aborted.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -29,11 +30,13 @@ export class MultiLock {
   readonly #session: Session;
 
   constructor(session: Session, paths: Iterable<string>) {
+    checkArguments('new MultiLock(session, paths)', undefined, arguments[2]);
     this.#session = session;
     this.paths = [...new Set(paths)].sort();
   }
 
   async acquire(options: AcquireOptions = {}): Promise<MultiHolding> {
+    checkArguments('acquire(options)', options, arguments[1]);
     using limit = limitOf('acquire', this.paths.join(', '), options, this.#session);
     const { signal } = limit;
     const held = new Map<string, Holding>();

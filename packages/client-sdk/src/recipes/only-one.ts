@@ -5,7 +5,7 @@ import { badArguments, show, wholeNumber } from '../base/options/validate.js';
 import { Work } from '../engine/work/work.js';
 import { acquireOrUndo } from './internal/acquire-or-undo.js';
 import { createClaim } from './internal/create-claim.js';
-import { checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
 import { reasonOf } from './internal/until-aborted.js';
 import { removeOwn } from './internal/own-znode.js';
 import { drainOf } from './internal/internals-of.js';
@@ -67,6 +67,7 @@ export function onlyOne<This, A extends unknown[], T>(
   options: OnlyOneOptions,
   fn: (this: This, ...args: A) => T | Promise<T>,
 ): (this: This, ...args: A) => Promise<T | undefined> {
+  checkArguments('onlyOne(calls, name, options, fn)', options, arguments[4]);
   if (typeof name !== 'string') throw badArguments(`Invalid job name: ${show(name)}`, 'Pass a string');
   if (name === '' || name.includes('/'))
     throw badArguments(

@@ -7,7 +7,7 @@
  * the handler of an assigned partition while it holds the lock `<path>/partitions/<name>`.
  */
 import type { Client } from '../client/api/client.js';
-import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { findPathProblem, requirePath } from '../base/options/path.js';
 import { badArguments, onlyKnown, show, wholeNumber } from '../base/options/validate.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
@@ -121,6 +121,7 @@ export async function withPartitions<const L extends number | readonly string[]>
   options: PartitionsOptions<PartitionOf<L>> = {},
 ): Promise<void> {
   checkClient('withPartitions', client, 'session');
+  checkArguments('withPartitions(client, path, partitions, handler, options)', options, arguments[5]);
   const running = runningOf.get(client) ?? new Set();
   const settings = { ...settingsOf(path, partitions, handler, options), running };
   runningOf.set(client, running.add(settings));

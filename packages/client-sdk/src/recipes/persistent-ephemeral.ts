@@ -11,6 +11,7 @@ import { untilAborted } from './internal/until-aborted.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 import { closedError } from '../engine/work/drain.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 /**
  * An ephemeral znode that is recreated with a new session whenever its session expires, so that it
@@ -49,6 +50,7 @@ export class PersistentEphemeral implements AsyncDisposable {
    * @param timeoutMs - The session timeout, in milliseconds. Default: that of the client.
    */
   constructor(client: Pick<Client, 'session'>, path: string, data = '', timeoutMs?: number) {
+    checkArguments('new PersistentEphemeral(client, path, data, timeoutMs)', undefined, arguments[4]);
     this.#client = client;
     this.path = path;
     this.#data = data;

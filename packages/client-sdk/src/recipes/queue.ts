@@ -13,6 +13,7 @@ import { queueOf } from './lock-queue/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { handOver, takeOver } from './internal/hand-over.js';
+import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -33,6 +34,7 @@ export interface QueueItem extends Holding {
 
 /** Appends an item to a queue. Needs no session. Resolves when the item is stored durably. */
 export async function enqueue(calls: Calls, path: string, data: DataInput): Promise<void> {
+  checkArguments('enqueue(calls, path, data)', undefined, arguments[3]);
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
   await handOver(calls, path, () => append(calls, path, copy));
@@ -69,16 +71,18 @@ export class Queue {
   readonly #session: Session;
 
   constructor(session: Session, path: string) {
+    checkArguments('new Queue(session, path)', undefined, arguments[2]);
     this.#session = session;
     this.path = path;
   }
 
   put(data: DataInput): Promise<void> {
-    return enqueue(this.#session, this.path, data);
+    return refuseArguments('put(data)', undefined, arguments[1]) ?? enqueue(this.#session, this.path, data);
   }
 
   /** Waits for an item, and claims it. */
   async take(options: AcquireOptions = {}): Promise<QueueItem> {
+    checkArguments('take(options)', options, arguments[1]);
     using limit = limitOf('take', this.path, options, this.#session, 'event');
     const { signal } = limit;
     // Consumers queue for a lock, and only its holder watches the items. A new item therefore wakes

@@ -1,6 +1,7 @@
 import type { Session } from '../client/api/session.js';
 import { holdIfFree, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding } from './internal/holding.js';
+import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -22,27 +23,36 @@ export class ReadWriteLock {
   readonly #session: Session;
 
   constructor(session: Session, path: string) {
+    checkArguments('new ReadWriteLock(session, path)', undefined, arguments[2]);
     this.#session = session;
     this.path = path;
   }
 
   /** Acquires a read lock: waits until no writer is ahead in the queue. */
   async acquireRead(options: AcquireOptions = {}): Promise<Holding> {
+    checkArguments('acquireRead(options)', options, arguments[1]);
     return (await untilFirst(this.#session, this.#reader, options)).hold();
   }
 
   /** Acquires the write lock: waits until no reader or writer is ahead in the queue. */
   async acquireWrite(options: AcquireOptions = {}): Promise<Holding> {
+    checkArguments('acquireWrite(options)', options, arguments[1]);
     return (await untilFirst(this.#session, this.#writer, options)).hold();
   }
 
   /** Acquires a read lock if no writer is in the queue. Otherwise resolves with undefined. */
-  tryAcquireRead({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+  tryAcquireRead(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    const refused = refuseArguments('tryAcquireRead(options)', options, arguments[1]);
+    if (refused !== undefined) return refused;
+    const { signal } = options;
     return holdIfFree(this.#session, this.#reader, signal);
   }
 
   /** Acquires the write lock if the queue is empty. Otherwise resolves with undefined. */
-  tryAcquireWrite({ signal }: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+  tryAcquireWrite(options: Pick<AcquireOptions, 'signal'> = {}): Promise<Holding | undefined> {
+    const refused = refuseArguments('tryAcquireWrite(options)', options, arguments[1]);
+    if (refused !== undefined) return refused;
+    const { signal } = options;
     return holdIfFree(this.#session, this.#writer, signal);
   }
 

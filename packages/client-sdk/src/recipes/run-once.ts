@@ -1,4 +1,4 @@
-import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
@@ -78,6 +78,7 @@ export async function runOnce<T>(
   options: RunOnceOptions = {},
 ): Promise<RunOnceResult<T>> {
   checkClient('runOnce', via);
+  checkArguments('runOnce(via, key, slot, fn, options)', options, arguments[5]);
   checkCallOptions('runOnce', options, ['path', 'keepMs', 'sessionTimeoutMs']);
   const { path = '/run-once', keepMs = KEEP_MS, sessionTimeoutMs, ...acquire } = options;
   if (sessionTimeoutMs !== undefined && !('session' in via))

@@ -1,4 +1,4 @@
-import { checkClient } from '../base/options/call-arguments.js';
+import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
 import { diagnosticsOf, internalsOf } from './internal/internals-of.js';
 import { describeAmbiguity } from './schedule/ambiguity.js';
@@ -57,6 +57,7 @@ export function schedule(
   fn: (run: ScheduledRun) => unknown,
 ): ScheduledJob {
   checkClient('schedule', client, 'session');
+  checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
   const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
   const ambiguity = describeAmbiguity(settings, Date.now());
   if (ambiguity !== undefined)

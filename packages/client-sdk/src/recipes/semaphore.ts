@@ -9,6 +9,7 @@ import { trackWait } from './lock-queue/self-wait.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { takeOver } from './internal/hand-over.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -29,6 +30,7 @@ export class Semaphore {
 
   /** @param permits - At least 1. All clients that use the path must pass the same number. */
   constructor(session: Session, path: string, permits: number) {
+    checkArguments('new Semaphore(session, path, permits)', undefined, arguments[3]);
     if (!Number.isInteger(permits) || permits < 1)
       throw badArguments(`Invalid permits: ${permits}`, 'Pass an integer greater than 0');
     this.#session = session;
@@ -38,6 +40,7 @@ export class Semaphore {
 
   /** Waits for a permit. */
   async acquire(options: AcquireOptions = {}): Promise<Holding> {
+    checkArguments('acquire(options)', options, arguments[1]);
     using limit = limitOf('acquire', this.path, options, this.#session);
     const { signal } = limit;
     const terms = { folder: `${this.path}/permits`, prefix: 'permit-', holder: 'handle' } as const;

@@ -6,6 +6,7 @@ import { diagnosticsOf } from './internal/internals-of.js';
 import { mirrorPatiently } from './internal/lasting.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
+import { checkArguments } from '../base/options/call-arguments.js';
 
 /** An instance of a service. */
 export interface Instance<T> {
@@ -59,6 +60,7 @@ export class ServiceDirectory<T> {
 
   /** @param schema - Validates the values that instances announce. Default: no validation. */
   constructor(client: Client, path: string, schema?: StandardSchema<T>) {
+    checkArguments('new ServiceDirectory(client, path, schema)', undefined, arguments[3]);
     this.#client = client;
     this.path = path;
     this.#codec = schema === undefined ? jsonCodec<T>() : toCodec(schema);
@@ -66,6 +68,7 @@ export class ServiceDirectory<T> {
 
   /** Announces an instance until the result is closed or this process exits. */
   announce(service: string, id: string, value: T): PersistentEphemeral {
+    checkArguments('announce(service, id, value)', undefined, arguments[3]);
     const path = `${this.path}/${service}/${id}`;
     const data = JSON.stringify(value);
     // Only the announcing process can correct a value that every view will omit.

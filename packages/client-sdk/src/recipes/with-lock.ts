@@ -7,7 +7,7 @@ import type { AcquireOptions, Holding, SessionHolding } from './internal/holding
 import { diagnosticsOf, drainOf } from './internal/internals-of.js';
 import { limitOf } from './internal/until-aborted.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
-import { checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
 import { requirePath } from '../base/options/path.js';
 import { Work } from '../engine/work/work.js';
 import { makeError, type ZklError } from '../base/api/zkl-error.js';
@@ -98,6 +98,7 @@ export async function withLock<T>(
   options: Partial<TryLockOptions> = {},
 ): Promise<T | undefined> {
   checkClient('withLock', client, 'session');
+  checkArguments('withLock(client, path, fn, options)', options, arguments[4]);
   requirePath(path);
   checkCallOptions('withLock', options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs']);
   if (typeof fn !== 'function')

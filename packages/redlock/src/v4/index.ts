@@ -4,6 +4,7 @@ import { Leases, Taken, type FreshLease } from '../leases.js';
 import { oneClient } from '../one-client.js';
 import { DEFAULTS, driftOf, waitMsOf, withSettings, type Settings } from '../settings.js';
 import { emitGuarded } from '../emit-guarded.js';
+import { checkArguments } from '@zkl/client-sdk/internal';
 
 /** The options of redlock 4. */
 export type Options = Partial<Omit<Settings, 'automaticExtensionThreshold'>>;
@@ -87,6 +88,7 @@ export class Redlock extends EventEmitter {
   /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, options: Options = {}) {
     super();
+    checkArguments('new Redlock(clients, options)', options, arguments[2]);
     const client = oneClient(clients);
     this.servers = [client];
     this.#settings = withSettings(DEFAULTS, options);
@@ -121,6 +123,7 @@ export class Redlock extends EventEmitter {
     options: Options,
     callback?: Callback<Lock>,
   ): Promise<Lock> {
+    checkArguments('lockWithOptions(resource, ttl, options, callback)', options, arguments[4]);
     return told(this.#lock([resource].flat(), ttl, withSettings(this.#settings, options)), callback);
   }
 
@@ -130,6 +133,7 @@ export class Redlock extends EventEmitter {
     options: Options,
     callback?: Callback<Lock>,
   ): Promise<Lock> {
+    checkArguments('acquireWithOptions(resource, ttl, options, callback)', options, arguments[4]);
     return this.lockWithOptions(resource, ttl, options, callback);
   }
 

@@ -3,6 +3,7 @@ import { compareZxid } from '@zkl/consensus';
 import { zxidToBigint } from '../base/zxid-codec.js';
 import { FollowFolder } from './follow-folder.js';
 import type { LogAppender } from './log-file.js';
+import { checkSetupArguments } from '../base/setup-arguments.js';
 
 /**
  * Access to the cluster that is backed up. `backupSource(client)` from `@zkl/client-sdk/backup`
@@ -61,6 +62,7 @@ const RETRY_POLLS = 5;
  *   errors and non-transient errors of the source. A later call resumes where this one stopped.
  */
 export async function followCluster(source: FollowSource, path: string, options: FollowOptions): Promise<void> {
+  checkSetupArguments('followCluster(source, path, options)', options, arguments[3]);
   for (const name of ['keep', 'everyMs', 'everyBytes', 'pollMs'] as const) {
     const value = options[name] ?? 1;
     if (!Number.isSafeInteger(value) || value < 1) throw new RangeError(`${name} must be an integer above 0`);

@@ -14,6 +14,7 @@ import { simulatedPool } from './postgres.js';
 import { ProcessExit } from './process-globals.js';
 import { remote, sender } from './remote.js';
 import { ScheduledProcess, type Scheduler } from './scheduler.js';
+import { checkSetupArguments } from '../setup-arguments.js';
 
 type Run = { readonly scheduler: Scheduler; readonly injector: FaultInjector; readonly cluster: TestCluster };
 
@@ -72,14 +73,16 @@ export class Application implements Target {
         usesSignal = true;
         return stop.signal;
       },
-      client: (options = {}) => {
+      client: (options = {}, extra?: unknown) => {
+        checkSetupArguments('client(options)', options, extra);
         const reserved = ['endpoints', 'connect', 'telemetry'].find((key) => Reflect.get(options, key) !== undefined);
         if (reserved !== undefined) throw new TestClusterError('BAD_ARGUMENTS', `p.client() sets ${reserved} itself`);
         return process.enter(() => createClient({ ...options, endpoints: cluster.endpoints }));
       },
       remote: (target) => remote(send, target),
       postgres: (pool) => simulatedPool(send, process, pool),
-      run: (file, options) => {
+      run: (file, options, extra?: unknown) => {
+        checkSetupArguments('run(file, options)', options, extra);
         isFile = true;
         return runEntryFile(process, file, options);
       },

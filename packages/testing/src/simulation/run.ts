@@ -10,6 +10,7 @@ import { startJobs, type JobPlan } from './scheduled-jobs.js';
 import { running, Scheduler } from './scheduler.js';
 import { siteOf } from './trace.js';
 import { expectProgress } from './watchdog.js';
+import { checkSetupArguments } from '../setup-arguments.js';
 
 /** Few ticks, because they are most of the work of an idle cluster. */
 const TIMING = { tickMs: 100, heartbeatMs: 200, electionTimeoutMs: 1_000 };
@@ -93,7 +94,8 @@ function simulationOf(
     get nowMs() {
       return scheduler.nowMs;
     },
-    process: (name, main, options = {}) => {
+    process: (name, main, options = {}, extra?: unknown) => {
+      checkSetupArguments('process(name, main, options)', options, extra);
       const { restartOnCrash = false, ...unknown } = options;
       check(
         typeof name === 'string' && applications.every((app) => app.name !== name),

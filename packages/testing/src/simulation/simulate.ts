@@ -9,6 +9,7 @@ import { planJobs } from './scheduled-jobs.js';
 import { running } from './scheduler.js';
 import { withSourcePositions } from './source-maps.js';
 import { difference, excerpt, format } from './trace.js';
+import { checkSetupArguments } from '../setup-arguments.js';
 
 type Perform = (seed: number, only?: Injected) => Promise<Run>;
 
@@ -23,6 +24,7 @@ const OPTIONS = ['seeds', 'budgetMs', 'seed', 'minimise', 'ioTimeoutMs', 'onTrac
  *   proves nothing: no fault took effect, or it is not repeatable.
  */
 export async function simulate(scenario: Scenario, options: SimulateOptions = {}): Promise<SimulateResult> {
+  checkSetupArguments('simulate(scenario, options)', options, arguments[2]);
   check(typeof scenario === 'function', 'scenario', scenario, 'a function');
   const { seed: only = seedOfEnvironment(), budgetMs, seeds = 20 } = validate(options);
   check(budgetMs === undefined || options.seeds === undefined, 'budgetMs', budgetMs, 'left out if seeds is given');

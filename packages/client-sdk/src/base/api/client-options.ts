@@ -21,6 +21,7 @@ export interface ClientLogFields {
    * - `duplicate_schedule`: this client already has a job of that name.
    * - `clock_skew`: a schedule found this machine's clock far from that of the leader.
    * - `timeout_shortened`: the cluster granted a shorter session timeout than was requested.
+   * - `suspicious_argument`: a value is permitted, but probably a mistake.
    * - `waits_for_itself`: this process waits for a lock that it holds, or runs a recipe twice.
    */
   readonly event: string;

@@ -1,3 +1,4 @@
+import { misplacedArgument } from '@zkl/wire/internal';
 import { badArguments, onlyKnown, show } from './validate.js';
 
 /**
@@ -24,4 +25,31 @@ export function checkCallOptions(call: string, options: unknown, names: readonly
 export function checkClient(call: string, client: unknown, method?: string): void {
   if (typeof client !== 'object' || client === null || (method !== undefined && !(method in client)))
     throw badArguments(`Invalid client for ${call}: ${show(client)}`, 'Pass the client as the first argument');
+}
+
+/**
+ * Rejects an argument that would be dropped: see {@link misplacedArgument}. Exported functions read
+ * `extra` from `arguments`, because a parameter would become part of their public type.
+ *
+ * @throws {@link BadArgumentsError}
+ */
+export function checkArguments(usage: string, options: unknown, extra: unknown, isSetup = false): void {
+  const problem = misplacedArgument(usage, options, extra, isSetup);
+  if (problem !== undefined) throw badArguments(problem);
+}
+
+/** {@link checkArguments} for a function that configures a client or a job. */
+export function checkSetupArguments(usage: string, options: unknown, extra: unknown): void {
+  checkArguments(usage, options, extra, true);
+}
+
+/** The message of {@link checkSetupArguments}, for a package with its own class of errors. */
+export function setupProblem(usage: string, options: unknown, extra: unknown): string | undefined {
+  return misplacedArgument(usage, options, extra, true);
+}
+
+/** {@link checkArguments} for a function that returns a promise but is not `async`. */
+export function refuseArguments(usage: string, options: unknown, extra: unknown): Promise<never> | undefined {
+  const problem = misplacedArgument(usage, options, extra);
+  return problem === undefined ? undefined : Promise.reject(badArguments(problem));
 }

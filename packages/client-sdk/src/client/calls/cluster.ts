@@ -8,7 +8,7 @@ import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/v
 import { requireEndpoint } from '../../base/options/endpoint-address.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
 import type { Question } from '../../engine/cluster/question.js';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { refuseArguments, checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Identity } from '../../base/api/credentials.js';
 import type { ClusterApi } from '../api/client.js';
 import type { StatusOptions } from '../../base/api/call-options.js';
@@ -43,11 +43,12 @@ export class Cluster implements ClusterApi {
     this.#clusterAccess = clusterAccess;
   }
 
-  status(options: StatusOptions = {}): Promise<ServerStatus> {
-    return this.#askServer('cluster.status', STATUS, options);
+  status(options: StatusOptions = {}, extra?: unknown): Promise<ServerStatus> {
+    return refuseArguments('status(options)', options, extra) ?? this.#askServer('cluster.status', STATUS, options);
   }
 
-  async statusAll(options: CallOptions = {}): Promise<readonly ServerStatusReport[]> {
+  async statusAll(options: CallOptions = {}, extra?: unknown): Promise<readonly ServerStatusReport[]> {
+    checkArguments('statusAll(options)', options, extra);
     checkCallOptions('cluster.statusAll', options, []);
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, STATUS_ALL_TIMEOUT_MS);
     const startedAtMs = performance.now();
@@ -59,7 +60,8 @@ export class Cluster implements ClusterApi {
     return onePerServer(reports).sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
   }
 
-  async whoami(options: CallOptions = {}): Promise<Identity> {
+  async whoami(options: CallOptions = {}, extra?: unknown): Promise<Identity> {
+    checkArguments('whoami(options)', options, extra);
     checkCallOptions('cluster.whoami', options, []);
     const question = { method: AuthService.method.whoAmI, isNew: true, result: toIdentity };
     const identity = await this.#clusterAccess.read(question, options);
@@ -67,11 +69,12 @@ export class Cluster implements ClusterApi {
     return identity;
   }
 
-  members(options: StatusOptions = {}): Promise<ClusterMembers> {
-    return this.#askServer('cluster.members', MEMBERS, options);
+  members(options: StatusOptions = {}, extra?: unknown): Promise<ClusterMembers> {
+    return refuseArguments('members(options)', options, extra) ?? this.#askServer('cluster.members', MEMBERS, options);
   }
 
-  async removeMembers(serverIds: readonly number[], options: CallOptions = {}): Promise<void> {
+  async removeMembers(serverIds: readonly number[], options: CallOptions = {}, extra?: unknown): Promise<void> {
+    checkArguments('removeMembers(serverIds, options)', options, extra);
     checkCallOptions('cluster.removeMembers', options, []);
     if (!Array.isArray(serverIds)) throw badArguments(`Invalid server ids: ${show(serverIds)}`, 'Pass an array');
     const asked = { serverIds: Array.from(serverIds, (id: number) => requireServerId('serverId', id)) };
@@ -81,7 +84,8 @@ export class Cluster implements ClusterApi {
     );
   }
 
-  async transferLeadership(serverId?: number, options: CallOptions = {}): Promise<number> {
+  async transferLeadership(serverId?: number, options: CallOptions = {}, extra?: unknown): Promise<number> {
+    checkArguments('transferLeadership(serverId, options)', options, extra);
     checkCallOptions('cluster.transferLeadership', options, []);
     const asked = { serverId: serverId === undefined ? 0 : requireServerId('serverId', serverId) };
     // Without a named successor, each repetition would transfer leadership once more.
@@ -92,13 +96,15 @@ export class Cluster implements ClusterApi {
     );
   }
 
-  async level(options: CallOptions = {}): Promise<ClusterLevel> {
+  async level(options: CallOptions = {}, extra?: unknown): Promise<ClusterLevel> {
+    checkArguments('level(options)', options, extra);
     checkCallOptions('cluster.level', options, []);
     return this.#clusterAccess.read({ method: getLevel, route: LEADER, result: toClusterLevel }, options);
   }
 
   /** Safe to retry, because setting a plan is idempotent. */
-  async planLevel(plan: LevelPlan, options: CallOptions = {}): Promise<ClusterLevel> {
+  async planLevel(plan: LevelPlan, options: CallOptions = {}, extra?: unknown): Promise<ClusterLevel> {
+    checkArguments('planLevel(plan, options)', options, extra);
     checkCallOptions('cluster.planLevel', options, []);
     if (!Object.hasOwn(LEVEL_PLANS, plan))
       throw badArguments(`Invalid feature level plan: ${show(plan)}`, 'Pass wait, now or hold');
@@ -109,13 +115,15 @@ export class Cluster implements ClusterApi {
     );
   }
 
-  async limits(options: CallOptions = {}): Promise<ClusterLimits> {
+  async limits(options: CallOptions = {}, extra?: unknown): Promise<ClusterLimits> {
+    checkArguments('limits(options)', options, extra);
     checkCallOptions('cluster.limits', options, []);
     return this.#clusterAccess.read({ method: getLimits, result: toClusterLimits }, options);
   }
 
   /** Safe to retry, because setting limits is idempotent. */
-  async setLimits(limits: Partial<ClusterLimits>, options: CallOptions = {}): Promise<ClusterLimits> {
+  async setLimits(limits: Partial<ClusterLimits>, options: CallOptions = {}, extra?: unknown): Promise<ClusterLimits> {
+    checkArguments('setLimits(limits, options)', options, extra);
     checkCallOptions('cluster.setLimits', options, []);
     onlyKnown('the limits', limits, ['valueBytesMax', 'sessionsMax']);
     const { valueBytesMax, sessionsMax } = limits;

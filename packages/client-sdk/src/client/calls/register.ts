@@ -3,7 +3,7 @@ import { toRegisterGuessResult, toRegisterReadResult, toRegisterWriteResult } fr
 import type { CallOptions } from '../../base/api/call-options.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { attempt } from '../../base/attempt.js';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import type { Caller } from '../../engine/caller.js';
 import type { ReadCallOptions } from '../../base/api/call-options.js';
 import type { RegisterApi } from '../api/client.js';
@@ -21,8 +21,9 @@ export class Register implements RegisterApi {
     this.#caller = caller;
   }
 
-  write(value: Uint8Array | string, options: CallOptions = {}): Promise<RegisterWriteResult> {
+  write(value: Uint8Array | string, options: CallOptions = {}, extra?: unknown): Promise<RegisterWriteResult> {
     return attempt(() => {
+      checkArguments('write(value, options)', options, extra);
       checkCallOptions('register.write', options, []);
       const bytes = this.#encode(value);
       const command = { kind: 'registerWrite', value: bytes } as const;
@@ -30,15 +31,17 @@ export class Register implements RegisterApi {
     });
   }
 
-  read(options: ReadCallOptions = {}): Promise<RegisterReadResult> {
+  read(options: ReadCallOptions = {}, extra?: unknown): Promise<RegisterReadResult> {
     return attempt(() => {
+      checkArguments('read(options)', options, extra);
       checkCallOptions('register.read', options, READ_OPTION_NAMES);
       return this.#caller.read({ kind: 'register' }, REGISTER_PATH, toRegisterReadResult, options);
     });
   }
 
-  guess(value: Uint8Array | string, options: CallOptions = {}): Promise<RegisterGuessResult> {
+  guess(value: Uint8Array | string, options: CallOptions = {}, extra?: unknown): Promise<RegisterGuessResult> {
     return attempt(() => {
+      checkArguments('guess(value, options)', options, extra);
       checkCallOptions('register.guess', options, []);
       const bytes = this.#encode(value);
       const command = { kind: 'registerGuess', value: bytes } as const;

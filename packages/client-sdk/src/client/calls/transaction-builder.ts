@@ -7,11 +7,17 @@ import {
   type Reply,
   type TransactionOperation,
 } from '@zkl/wire';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { INTERNALS, type Internals } from '../internals.js';
 import type { Caller } from '../../engine/caller.js';
 import type { DataInput } from '../../base/api/call-options.js';
-import { requireIfAbsent, requireSessionFor, requireVersion, resolveCreateMode } from './znode-arguments.js';
+import {
+  reportUndefinedData,
+  requireIfAbsent,
+  requireSessionFor,
+  requireVersion,
+  resolveCreateMode,
+} from './znode-arguments.js';
 import { decodeText, encodeData, ownBytes } from '../../engine/codec/data.js';
 import { expectKind, toStat } from '../../engine/codec/results.js';
 import { toBigint, toZxid } from '../../base/zxid.js';
@@ -50,7 +56,8 @@ export class TransactionBuilder implements Transaction {
     this.#caller = caller;
   }
 
-  when(path: string, condition: Condition): Transaction {
+  when(path: string, condition: Condition, extra?: unknown): Transaction {
+    checkArguments('when(path, condition)', undefined, extra);
     this.#mayGrow();
     const rooted = this.#rooted(path);
     const [[name, given] = [], ...others] = Object.entries(condition ?? {}) as [keyof Condition, unknown][];
@@ -69,7 +76,9 @@ export class TransactionBuilder implements Transaction {
     return this;
   }
 
-  create(path: string, data?: DataInput, options: TransactionCreateOptions = {}): Transaction {
+  create(path: string, data?: DataInput, options: TransactionCreateOptions = {}, extra?: unknown): Transaction {
+    // 0 is ZooKeeper's number for the default mode.
+    checkArguments('create(path, data, options)', options || {}, extra);
     onlyKnown('create', options, ['mode', 'sequential', 'ttlMs', 'ifAbsent']);
     const { mode, ttlMs } = resolveCreateMode(options);
     requireSessionFor(this.#caller, mode, path);
@@ -78,16 +87,25 @@ export class TransactionBuilder implements Transaction {
     return this.#add({ kind: 'create', path: rooted, data: this.#data(data, path), mode, ttlMs, ifAbsent });
   }
 
-  set(path: string, data: DataInput, options: { readonly version?: number | undefined } = {}): Transaction {
+  set(
+    path: string,
+    data: DataInput,
+    options: { readonly version?: number | undefined } = {},
+    extra?: unknown,
+  ): Transaction {
+    checkArguments('set(path, data, options)', options, extra);
     const expectedVersion = versionOf(options);
+    if (data === undefined) reportUndefinedData(this.#caller, path);
     return this.#add({ kind: 'set', path: this.#rooted(path), data: this.#data(data, path), expectedVersion });
   }
 
-  delete(path: string, options: { readonly version?: number | undefined } = {}): Transaction {
+  delete(path: string, options: { readonly version?: number | undefined } = {}, extra?: unknown): Transaction {
+    checkArguments('delete(path, options)', options, extra);
     return this.#add({ kind: 'delete', path: this.#rooted(path), expectedVersion: versionOf(options) });
   }
 
-  deleteRecursive(path: string, options: { readonly version?: number | undefined } = {}): Transaction {
+  deleteRecursive(path: string, options: { readonly version?: number | undefined } = {}, extra?: unknown): Transaction {
+    checkArguments('deleteRecursive(path, options)', options, extra);
     return this.#add({ kind: 'deleteRecursive', path: this.#rooted(path), expectedVersion: versionOf(options) });
   }
 
@@ -115,7 +133,8 @@ export class TransactionBuilder implements Transaction {
     return this.#add({ kind: 'exists', path: this.#rooted(path) });
   }
 
-  async commit(options: CallOptions = {}): Promise<TransactionResult> {
+  async commit(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
+    checkArguments('commit(options)', options, extra);
     const result = await this.run(options);
     if (result.committed) return result;
     const steps = result.branch === 'then' ? this.#then : this.#else;
@@ -142,7 +161,8 @@ export class TransactionBuilder implements Transaction {
     });
   }
 
-  async run(options: CallOptions = {}): Promise<TransactionResult> {
+  async run(options: CallOptions = {}, extra?: unknown): Promise<TransactionResult> {
+    checkArguments('run(options)', options, extra);
     checkCallOptions('transaction', options, []);
     this.#mayGrow();
     this.#sent = true;

@@ -39,9 +39,10 @@ import type {
   WriteResult,
 } from '../../base/api/results.js';
 import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, refuseArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import {
   childrenQuery,
+  reportUndefinedData,
   requireIfAbsent,
   requireSessionFor,
   requireVersion,
@@ -78,8 +79,9 @@ export abstract class ZklCalls implements Calls {
 
   abstract readonly [INTERNALS]: Internals;
 
-  create(path: string, data?: DataInput, options: CreateOptions = {}): Promise<CreateResult> {
+  create(path: string, data?: DataInput, options: CreateOptions = {}, extra?: unknown): Promise<CreateResult> {
     return attempt(() => {
+      checkArguments('create(path, data, options)', options, extra);
       checkCallOptions('create', options, ['sequential', 'mode', 'ttlMs', 'ifAbsent', 'parents']);
       (options as Revealing)[REVEAL]?.(this[INTERNALS]);
       const { mode, ttlMs } = resolveCreateMode(options);
@@ -99,19 +101,26 @@ export abstract class ZklCalls implements Calls {
     });
   }
 
-  get(path: string, options: GetOptions = {}): Promise<GetResult> {
+  get(path: string, options: GetOptions = {}, extra?: unknown): Promise<GetResult> {
+    const refused = refuseArguments('get(path, options)', options, extra);
+    if (refused !== undefined) return refused;
     if (options?.at !== undefined) return getZnodeAt(this.caller, path, options);
     return this.#readPath('get', path, toGetResult, options);
   }
 
-  history(path: string, options: HistoryOptions = {}): Promise<ZnodeHistory> {
-    return attempt(() => readHistory(this.caller, path, options));
+  history(path: string, options: HistoryOptions = {}, extra?: unknown): Promise<ZnodeHistory> {
+    return (
+      refuseArguments('history(path, options)', options, extra) ??
+      attempt(() => readHistory(this.caller, path, options))
+    );
   }
 
-  set(path: string, data: DataInput, options: ConditionalWriteOptions = {}): Promise<SetResult> {
+  set(path: string, data: DataInput, options: ConditionalWriteOptions = {}, extra?: unknown): Promise<SetResult> {
     return attempt(() => {
+      checkArguments('set(path, data, options)', options, extra);
       checkCallOptions('set', options, ['version', 'mzxid']);
       requirePath(path);
+      if (data === undefined) reportUndefinedData(this.caller, path);
       const expectedVersion = requireVersion(options.version);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const command = { kind: 'set', path: this.caller.rooted(path), data: bytes ?? null, expectedVersion } as const;
@@ -119,18 +128,21 @@ export abstract class ZklCalls implements Calls {
     });
   }
 
-  put(path: string, data: DataInput, options: CallOptions = {}): Promise<PutResult> {
+  put(path: string, data: DataInput, options: CallOptions = {}, extra?: unknown): Promise<PutResult> {
     return attempt(() => {
+      checkArguments('put(path, data, options)', options, extra);
       checkCallOptions('put', options, []);
       requirePath(path);
+      if (data === undefined) reportUndefinedData(this.caller, path);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const command = { kind: 'put', path: this.caller.rooted(path), data: bytes ?? null } as const;
       return this.caller.write(command, path, bytes?.byteLength ?? 0, toPutResult, options);
     });
   }
 
-  delete(path: string, options: ConditionalWriteOptions = {}): Promise<WriteResult> {
+  delete(path: string, options: ConditionalWriteOptions = {}, extra?: unknown): Promise<WriteResult> {
     return attempt(() => {
+      checkArguments('delete(path, options)', options, extra);
       checkCallOptions('delete', options, ['version', 'mzxid']);
       requirePath(path);
       const expectedVersion = requireVersion(options.version);
@@ -139,8 +151,13 @@ export abstract class ZklCalls implements Calls {
     });
   }
 
-  deleteRecursive(path: string, options: ConditionalWriteOptions = {}): Promise<DeleteRecursiveResult> {
+  deleteRecursive(
+    path: string,
+    options: ConditionalWriteOptions = {},
+    extra?: unknown,
+  ): Promise<DeleteRecursiveResult> {
     return attempt(() => {
+      checkArguments('deleteRecursive(path, options)', options, extra);
       checkCallOptions('deleteRecursive', options, ['version', 'mzxid']);
       requirePath(path);
       const expectedVersion = requireVersion(options.version);
@@ -149,16 +166,21 @@ export abstract class ZklCalls implements Calls {
     });
   }
 
-  exists(path: string, options: ReadCallOptions = {}): Promise<Stat | undefined> {
-    return this.#readPath('exists', path, toExistsResult, options);
+  exists(path: string, options: ReadCallOptions = {}, extra?: unknown): Promise<Stat | undefined> {
+    return (
+      refuseArguments('exists(path, options)', options, extra) ??
+      this.#readPath('exists', path, toExistsResult, options)
+    );
   }
 
-  children(path: string, options: ChildrenOptions = {}): AsyncIterable<Child> {
+  children(path: string, options: ChildrenOptions = {}, extra?: unknown): AsyncIterable<Child> {
+    checkArguments('children(path, options)', options, extra);
     return iterateChildren(this, path, options);
   }
 
-  listChildren(path: string, options: ChildrenOptions = {}): Promise<ChildrenPage> {
+  listChildren(path: string, options: ChildrenOptions = {}, extra?: unknown): Promise<ChildrenPage> {
     return attempt(() => {
+      checkArguments('listChildren(path, options)', options, extra);
       checkCallOptions('listChildren', options, CHILDREN_OPTION_NAMES);
       const query = childrenQuery(path, options);
       return this.caller.read(
@@ -170,16 +192,21 @@ export abstract class ZklCalls implements Calls {
     });
   }
 
-  count(path: string, options: ReadCallOptions = {}): Promise<CountResult> {
-    return this.#readPath('count', path, toCountResult, options);
+  count(path: string, options: ReadCallOptions = {}, extra?: unknown): Promise<CountResult> {
+    return (
+      refuseArguments('count(path, options)', options, extra) ?? this.#readPath('count', path, toCountResult, options)
+    );
   }
 
-  quota(path: string, options: ReadCallOptions = {}): Promise<QuotaResult> {
-    return this.#readPath('quota', path, toQuotaResult, options);
+  quota(path: string, options: ReadCallOptions = {}, extra?: unknown): Promise<QuotaResult> {
+    return (
+      refuseArguments('quota(path, options)', options, extra) ?? this.#readPath('quota', path, toQuotaResult, options)
+    );
   }
 
-  setQuota(path: string, quota: Quota | null, options: CallOptions = {}): Promise<WriteResult> {
+  setQuota(path: string, quota: Quota | null, options: CallOptions = {}, extra?: unknown): Promise<WriteResult> {
     return attempt(() => {
+      checkArguments('setQuota(path, quota, options)', options, extra);
       checkCallOptions('setQuota', options, []);
       requirePath(path);
       if (quota !== null) {
@@ -204,16 +231,23 @@ export abstract class ZklCalls implements Calls {
   multiRead<const R extends readonly MultiReadItem[]>(
     reads: R,
     options: ReadCallOptions = {},
+    extra?: unknown,
   ): Promise<MultiReadResult<R>> {
-    return attempt(() => multiRead(this.caller, reads, options));
+    return (
+      refuseArguments('multiRead(reads, options)', options, extra) ??
+      attempt(() => multiRead(this.caller, reads, options))
+    );
   }
 
-  watch(path: string, options: WatchOptions = {}): Watch {
+  watch(path: string, options: WatchOptions = {}, extra?: unknown): Watch {
+    checkArguments('watch(path, options).forEach(listener)', typeof extra === 'function' ? extra : options, extra);
     return new ZklWatch(this.caller, path, options);
   }
 
-  mirror(path: string, options: MirrorOptions = {}): Promise<Mirror> {
-    return attempt(() => openMirror(this.caller, path, options));
+  mirror(path: string, options: MirrorOptions = {}, extra?: unknown): Promise<Mirror> {
+    return (
+      refuseArguments('mirror(path, options)', options, extra) ?? attempt(() => openMirror(this.caller, path, options))
+    );
   }
 
   node<T>(path: string, codec: Codec<T> | StandardSchema<T>): TypedNode<T> {

@@ -9,6 +9,8 @@ import { ZklSession } from './zkl-session.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 const SECRET_BYTES = 32;
+/** A session timeout up to this, which the servers had to raise, was probably meant in seconds. */
+const SUSPICIOUS_TIMEOUT_MS = 120;
 
 /**
  * Implements {@link Client.session}. The client generates the session's secret, and sends it only
@@ -33,6 +35,10 @@ export async function openSession(
     ...INTERNAL_CALL,
     signal: options.signal,
   });
+  if (timeoutMs <= SUSPICIOUS_TIMEOUT_MS && opened.timeoutMs > timeoutMs + 1) {
+    const what = `A session timeout of ${timeoutMs} ms was raised to ${opened.timeoutMs} ms: pass milliseconds, not seconds`;
+    opener.clusterAccess.options.diagnostics.reportSuspicious('timeout', what);
+  }
   const session = new ZklSession(opener.clusterAccess, {
     id: opened.session,
     secret,

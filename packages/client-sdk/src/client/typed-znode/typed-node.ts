@@ -1,4 +1,4 @@
-import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
 import type { CreateOptions } from '../../base/api/call-options.js';
@@ -66,11 +66,13 @@ export class TypedNode<T> {
 
   /** Creates the znode. */
   async create(value: T, options: CreateOptions = {}): Promise<CreateResult> {
+    checkArguments('create(value, options)', options, arguments[2]);
     return compoundWrite(this.#calls, async () => this.#calls.create(this.path, await this.#encode(value), options));
   }
 
   /** Reads the value. */
   async get(options: ReadCallOptions = {}): Promise<TypedValue<T>> {
+    checkArguments('get(options)', options, arguments[1]);
     const { data, stat, zxid, serverId, leaderId } = await this.#calls.get(this.path, options);
     return { value: await this.#decode(data), stat, zxid, serverId, leaderId };
   }
@@ -80,6 +82,7 @@ export class TypedNode<T> {
    * fields that are unchanged, or that the schema lacks, keep their stored value.
    */
   async set(value: T, options: ConditionalWriteOptions = {}): Promise<SetResult> {
+    checkArguments('set(value, options)', options, arguments[2]);
     return compoundWrite(this.#calls, () => this.#set(value, options));
   }
 
@@ -98,6 +101,7 @@ export class TypedNode<T> {
 
   /** Replaces the value, or creates the znode with its missing parents. */
   async put(value: T, options: CallOptions = {}): Promise<PutResult> {
+    checkArguments('put(value, options)', options, arguments[2]);
     return compoundWrite(this.#calls, async () => this.#calls.put(this.path, await this.#encode(value), options));
   }
 
@@ -125,6 +129,7 @@ export class TypedNode<T> {
     fn: (value: never, stat: never) => T | Promise<T>,
     options: UpdateOptions = {},
   ): Promise<UpdateResult<T>> {
+    checkArguments('update(fn, options)', options, arguments[2]);
     checkCallOptions('update', options, ['create']);
     return updateZnode(this.#calls, this.path, {
       ifMissing: flag('create', options.create, false) ? 'create' : 'reject',
@@ -144,6 +149,7 @@ export class TypedNode<T> {
    * is closed.
    */
   watch(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<TypedEvent<T>, void, undefined> {
+    checkArguments('watch(options)', options, arguments[1]);
     const watch = this.#calls.watch(this.path, { ...options, scope: 'node', data: true, snapshot: true });
     return new TypedWatch(watch, (data) => this.#decode(data));
   }

@@ -29,6 +29,7 @@ import type { ReadyOptions, Watch, WatchEvent, WatchOptions, WatchStep } from '.
 import { closedError, type Drain } from '../../engine/work/drain.js';
 import { interrupt, type Task } from '../../engine/work/tasks.js';
 import { isInternalCall } from '../../base/internal-call.js';
+import { refuseArguments } from '../../base/options/call-arguments.js';
 
 const OPTION_NAMES = [
   'scope',
@@ -140,7 +141,9 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     return this.#pipeline?.isCurrent(this) === true;
   }
 
-  ready(options: ReadyOptions = {}): Promise<bigint> {
+  ready(options: ReadyOptions = {}, extra?: unknown): Promise<bigint> {
+    const refused = refuseArguments('ready(options)', options, extra);
+    if (refused !== undefined) return refused;
     onlyKnown('ready', options, ['timeoutMs']);
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, this.#caller.clusterAccess.options.timeoutMs);
     this.#start();

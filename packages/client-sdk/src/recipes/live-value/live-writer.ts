@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { GetResult } from '../../base/api/results.js';
 import { makeError } from '../../base/api/zkl-error.js';
-import { checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
 import { badArguments, show, wholeNumber } from '../../base/options/validate.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
@@ -39,7 +39,8 @@ export class LiveWriter<T> {
   }
 
   /** Implements `LiveValue.update`. */
-  update(fn: (value: T) => T | Promise<T>, options: CallOptions): Promise<UpdateResult<T>> {
+  update(fn: (value: T) => T | Promise<T>, options: CallOptions, extra: unknown): Promise<UpdateResult<T>> {
+    checkArguments('update(fn, options)', options, extra);
     checkCallOptions('update', options, []);
     if (typeof fn !== 'function') throw badArguments(`Invalid function for update: ${show(fn)}`, 'Pass a function');
     return updateZnode(this.#client, this.#path, {
@@ -60,7 +61,9 @@ export class LiveWriter<T> {
     shown: ProtectedValue<T>,
     shownZxid: bigint | undefined,
     options: CallOptions,
+    extra: unknown,
   ): Promise<UpdateResult<T>> {
+    checkArguments('set(value, options)', options, extra);
     checkCallOptions('set', options, []);
     const defaultMs = diagnosticsOf(this.#client).timeoutMs;
     const timeoutMs = wholeNumber('timeoutMs', options.timeoutMs, 1, TIMEOUT_MS_MAX, defaultMs);

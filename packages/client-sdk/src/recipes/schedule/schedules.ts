@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import { checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
@@ -54,11 +54,13 @@ export class Schedules {
 
   /** Resolves with all jobs, sorted by name. One in a subfolder is named like `billing/mail`. */
   async list(options: CallOptions = {}): Promise<JobStatus[]> {
+    checkArguments('list(options)', options, arguments[1]);
     checkCallOptions('list', options, []);
     return await findJobs(this.#calls, this.path, { options, now: Date.now });
   }
 
   async get(name: string, options: CallOptions = {}): Promise<JobStatus> {
+    checkArguments('get(name, options)', options, arguments[2]);
     checkCallOptions('get', options, []);
     return statusOf(name, jobPath(this.path, name), await this.#read(name, options), Date.now());
   }
@@ -68,6 +70,7 @@ export class Schedules {
    * stored. If a run is due or waits for a retry, that one starts. Requests do not add up.
    */
   async runNow(name: string, options: CallOptions = {}): Promise<void> {
+    checkArguments('runNow(name, options)', options, arguments[2]);
     await this.#command(name, options, (steps, path) => steps.create(`${path}/${RUN_NOW}`, null, { ifAbsent: true }));
   }
 
@@ -79,6 +82,7 @@ export class Schedules {
    * @throws {@link BadArgumentsError} if that time has not failed, or another run has not ended.
    */
   async retry(name: string, options: RetryOptions = {}): Promise<Date> {
+    checkArguments('retry(name, options)', options, arguments[2]);
     checkCallOptions('retry', options, ['scheduledAt']);
     const { scheduledAt, ...call } = options;
     if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
@@ -100,6 +104,7 @@ export class Schedules {
 
   /** Lets no further attempt start, and cancels a request of `runNow`. A running one continues. */
   async pause(name: string, options: CallOptions = {}): Promise<void> {
+    checkArguments('pause(name, options)', options, arguments[2]);
     const data = JSON.stringify({ from: (await this.#readPause(name, options)).from });
     await this.#command(name, options, (steps, path) => {
       const [paused, request] = [`${path}/${PAUSED}`, `${path}/${RUN_NOW}`];
@@ -113,6 +118,7 @@ export class Schedules {
 
   /** Ends a pause, whose times are recorded as skipped. One that was due before it stays due. */
   async resume(name: string, options: CallOptions = {}): Promise<void> {
+    checkArguments('resume(name, options)', options, arguments[2]);
     const { czxid, ...pause } = await this.#readPause(name, options);
     if (czxid === undefined) return;
     await this.#command(name, options, (steps, path) =>
@@ -130,6 +136,7 @@ export class Schedules {
    *   while other jobs are stored below it.
    */
   async remove(name: string, options: CallOptions = {}): Promise<void> {
+    checkArguments('remove(name, options)', options, arguments[2]);
     const path = jobPath(this.path, name);
     const refuse = (why: string, hint: string, cause?: unknown): ZklError => {
       const message = `The job ${show(name)} was not removed, because ${why}`;

@@ -1,0 +1,8 @@
+import { misplacedArgument } from '@zkl/wire/internal';
+import { ServerError } from './server-error.js';
+
+/** Rejects an argument that would be dropped: see {@link misplacedArgument}. */
+export function checkSetupArguments(usage: string, options: unknown, extra: unknown): void {
+  const problem = misplacedArgument(usage, options, extra, true);
+  if (problem !== undefined) throw new ServerError('CONFIGURATION', problem);
+}
