@@ -9,10 +9,11 @@ export function defaultWarning(message: string, event: string, cause: unknown): 
 
 /**
  * The stack frames and the cause of an application's error. Its other properties are omitted,
- * because they can hold credentials. zkl's own errors name their cause in the message.
+ * because they can hold credentials. zkl's own errors name their cause in the message, except
+ * `LOCK_LOST`, whose cause can be the error of the lock's function.
  */
 function originOf(error: unknown): string {
-  if (isZklError(error)) return '';
+  if (isZklError(error) && error.code !== 'LOCK_LOST') return '';
   const { stack, cause } = Object(error) as Readonly<Record<string, unknown>>;
   const lines = typeof stack === 'string' ? stack.split('\n').filter((line) => line.startsWith('    at ')) : [];
   if (cause !== undefined) lines.push(`Caused by: ${errorText(cause)}`);

@@ -10,6 +10,7 @@ export { REVEAL, type Revealing } from './client/internals.js';
 export { RELEASED } from './recipes/internal/holding.js';
 export { handOver, takeOver } from './recipes/internal/hand-over.js';
 export { INTERNAL_CALL } from './base/internal-call.js';
+export { errorText, loggableError } from './base/error-text.js';
 export { Drain } from './engine/work/drain.js';
 export { deferredCloseOf, diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Logger } from '@nestjs/common';
 import type { Client } from '@zkl/client-sdk';
-import { derivedSignal, diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
+import { derivedSignal, diagnosticsOf, Drain, drainOf, Work, errorText, loggableError } from '@zkl/client-sdk/internal';
 import { leaderTerms, type Holding } from '@zkl/client-sdk/recipes/leader-election';
 import { onAbort } from '@zkl/client-sdk/signals';
 
@@ -43,8 +43,8 @@ export class Leaderships {
         return;
       } catch (error) {
         this.#logger.error(
-          `${name}: this instance gave up leadership because its method failed: ${String(error)}`,
-          error,
+          `${name}: this instance gave up leadership because its method failed: ${errorText(error)}`,
+          loggableError(error),
         );
         await delay(PAUSE_MS, undefined, { signal }).catch(() => undefined);
       }

@@ -62,11 +62,19 @@ function forNest(fields: object, message: string): unknown[] {
   return [`${message} ${toJson(fields)}`];
 }
 
-/** Plain JSON rejects BigInts, and omits the message of an error. */
+/**
+ * Plain JSON rejects BigInts, and omits the message of an error. An error's own `toJSON` is ignored,
+ * because it may return credentials.
+ */
 function toJson(fields: object): string {
-  return JSON.stringify(fields, (_, value: unknown) => {
-    if (typeof value === 'bigint') return String(value);
-    if (!(value instanceof Error)) return value;
-    return { code: (value as { code?: unknown }).code, message: value.message, stack: value.stack };
+  const seen = new Set<Error>();
+  return JSON.stringify(fields, function (this: Readonly<Record<string, unknown>>, key, value: unknown) {
+    const original = this[key];
+    if (!(original instanceof Error)) return typeof value === 'bigint' ? String(value) : value;
+    const { name, code, message, stack, cause, errors } = original as AggregateError & { code?: unknown };
+    // Causes can form a cycle.
+    if (seen.has(original)) return message;
+    seen.add(original);
+    return { name, code, message, stack, cause, errors };
   });
 }

@@ -25,7 +25,10 @@ export interface ClientLogFields {
    * - `waits_for_itself`: this process waits for a lock that it holds, or runs a recipe twice.
    */
   readonly event: string;
-  /** The cause, under the name at which pino expects an error. */
+  /**
+   * The cause, under the name at which pino expects an error. An error of the application is copied
+   * with only its name, message, code, stack and causes.
+   */
   readonly err?: unknown;
   readonly path?: string;
 }

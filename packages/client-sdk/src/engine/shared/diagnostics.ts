@@ -10,6 +10,7 @@ import type { ClientLogFields } from '../../base/api/client-options.js';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { failureError, historyOfRead, isOfAnyServer, type Problem } from '../../transport/errors/call-failure.js';
+import { loggableError, messageOf } from '../../base/error-text.js';
 
 /** Stands in for a missing logger. It receives only the warnings that must not be missed. */
 export type DefaultWarning = (message: string, event: string, cause: unknown) => void;
@@ -65,7 +66,8 @@ export class Diagnostics {
 
   /** Logs a warning with its cause. */
   log(fields: ClientLogFields, what: string): void {
-    this.#write('warn', fields, withCause(what, fields.err));
+    const { err } = fields;
+    this.#write('warn', err === undefined ? fields : { ...fields, err: loggableError(err) }, withCause(what, err));
   }
 
   /**
@@ -184,6 +186,5 @@ export class Diagnostics {
 }
 
 function withCause(what: string, cause: unknown): string {
-  const text: unknown = typeof cause === 'string' ? cause : (cause as Error | undefined)?.message;
-  return typeof text === 'string' ? `${what}. ${text}` : what;
+  return cause === undefined ? what : `${what}. ${messageOf(cause)}`;
 }
