@@ -1,12 +1,13 @@
 import type { Calls } from '../client/api/calls.js';
 import type { Client } from '../client/api/client.js';
-import { jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
+import { invalidValue, jsonCodec, toCodec, type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import { diagnosticsOf } from './internal/internals-of.js';
 import { mirrorPatiently } from './internal/lasting.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { stringify } from '../client/typed-znode/json-text.js';
 
 /** An instance of a service. */
 export interface Instance<T> {
@@ -70,7 +71,7 @@ export class ServiceDirectory<T> {
   announce(service: string, id: string, value: T): PersistentEphemeral {
     checkArguments('announce(service, id, value)', undefined, arguments[3]);
     const path = `${this.path}/${service}/${id}`;
-    const data = JSON.stringify(value);
+    const data = value === undefined ? undefined : encode(path, value);
     // Only the announcing process can correct a value that every view will omit.
     void this.#decode(path, new TextEncoder().encode(data));
     return new PersistentEphemeral(this.#client, path, data);
@@ -129,5 +130,13 @@ export class ServiceDirectory<T> {
       );
       return undefined;
     }
+  }
+}
+
+function encode(path: string, value: unknown): string {
+  try {
+    return stringify(value);
+  } catch (cause) {
+    throw invalidValue(path, 'The instance was not announced', cause);
   }
 }

@@ -3,7 +3,8 @@ import { decodeText } from '../../engine/codec/data.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import { rewriteJson, type Edit } from './json-rewrite.js';
-import { jsonText } from './json-text.js';
+import { jsonText, stringify } from './json-text.js';
+import { messageOf } from '../../base/error-text.js';
 
 /** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {
@@ -50,7 +51,8 @@ export const textCodec: Codec<string> = { encode: (value) => value, decode: deco
 export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (data) => data ?? new Uint8Array(0) };
 
 /**
- * Stores values as JSON in UTF-8. It also reads UTF-8 and UTF-16 with a byte-order mark.
+ * Stores values as JSON in UTF-8. It also reads UTF-8 and UTF-16 with a byte-order mark. A promise,
+ * `Set` or `Map` in a value is refused with `INVALID_VALUE`.
  *
  * @param schema - Validates values on write and on read. A written value is stored as given. A read
  *   returns the schema's output, with its defaults and transformations applied (such as a string to
@@ -70,8 +72,7 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   };
   const codec: Codec<T> = {
     encode: async (value) => {
-      const text = JSON.stringify(value) as string | undefined;
-      if (text === undefined) throw new TypeError('The value has no JSON representation');
+      const text = stringify(value);
       if (schema !== undefined) await read(text);
       return text;
     },
@@ -117,7 +118,16 @@ export async function convert<R>(path: string, what: string, step: () => R | Pro
   try {
     return await step();
   } catch (cause) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    throw makeError({ code: 'INVALID_VALUE', message: `${what}: ${why}`, outcome: 'rejected', path, cause });
+    throw invalidValue(path, what, cause);
   }
+}
+
+export function invalidValue(path: string, what: string, cause: unknown): Error {
+  return makeError({
+    code: 'INVALID_VALUE',
+    message: `${what}: ${messageOf(cause)}`,
+    outcome: 'rejected',
+    path,
+    cause,
+  });
 }

@@ -51,6 +51,7 @@ export type Outcome<T> =
   | { readonly kind: 'failed'; readonly error: unknown };
 
 /** The adapters that wrap a recipe find the ownership under this key of its argument. */
+const TAKE: unique symbol = Symbol('zkl.take');
 const OWNERSHIP: unique symbol = Symbol.for('zkl.ownership');
 
 /** One run of an application's function. */
@@ -149,45 +150,42 @@ export class Work {
  */
 export class SignalCarrier {
   declare readonly signal: AbortSignal;
-  readonly #take: () => AbortSignal;
+  /** A private field could not be read through a proxy around this object. */
+  declare readonly [TAKE]: () => AbortSignal;
   /** All objects share one getter, because V8 makes an object slow that has a getter of its own. */
   static readonly #signal: PropertyDescriptor = {
     configurable: true,
     enumerable: true,
     get(this: SignalCarrier) {
-      return this.#take();
+      return this[TAKE]();
     },
   };
 
   constructor(take: () => AbortSignal) {
-    this.#take = take;
+    Object.defineProperty(this, TAKE, { configurable: true, value: take });
     Object.defineProperty(this, 'signal', SignalCarrier.#signal);
   }
 
   toJSON(): object {
-    return this.#fields((value) => (typeof value === 'bigint' ? String(value) : value));
+    return fieldsOf(this, (value) => (typeof value === 'bigint' ? String(value) : value));
   }
 
   [INSPECT](): object {
-    return this.#fields((value) => value);
-  }
-
-  #fields(convert: (value: unknown) => unknown): object {
-    const names = Object.keys(this).filter((name) => name !== 'signal');
-    return Object.fromEntries(names.map((name) => [name, convert(Reflect.get(this, name))]));
+    return fieldsOf(this, (value) => value);
   }
 }
 
+function fieldsOf(carrier: SignalCarrier, convert: (value: unknown) => unknown): object {
+  const names = Object.keys(carrier).filter((name) => name !== 'signal');
+  return Object.fromEntries(names.map((name) => [name, convert(Reflect.get(carrier, name))]));
+}
+
 class Argument extends SignalCarrier {
-  readonly #ownership: Ownership | undefined;
+  declare readonly [OWNERSHIP]: Ownership | undefined;
 
   constructor(take: () => AbortSignal, ownership: Ownership | undefined) {
     super(take);
-    this.#ownership = ownership;
-  }
-
-  get [OWNERSHIP](): Ownership | undefined {
-    return this.#ownership;
+    Object.defineProperty(this, OWNERSHIP, { configurable: true, value: ownership });
   }
 }
 

@@ -1,0 +1,69 @@
+import { runInNewContext } from 'node:vm';
+import { createClient, jsonCodec, liveValue, Lock, ServiceDirectory, withLock } from '@zkl/client-sdk';
+import { afterAll, expect, it } from 'vitest';
+import { z } from 'zod';
+import { Cleanup } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
+
+const cleanup = new Cleanup();
+afterAll(() => cleanup[Symbol.asyncDispose]());
+const { baseUrl } = await startServer(cleanup);
+const client = cleanup.use(createClient({ endpoints: [baseUrl] }));
+
+it.for<[string, unknown]>([
+  ['a promise', Promise.resolve(1)],
+  ['a set', new Set([1])],
+  ['a map', new Map([[1, 2]])],
+  ['a set of another realm', runInNewContext('new Set([1])')],
+  ['headers', new Headers({ a: 'b' })],
+])('no write of JSON stores %s as {}', async ([, lost]) => {
+  const value = { users: [{ roles: lost }] };
+  await client.put('/value', '{"kept":1}');
+  const node = client.node('/value', jsonCodec());
+  await using live = await liveValue(client, '/value', { schema: z.unknown(), default: {} });
+  const writes: (() => unknown)[] = [
+    () => node.create(value),
+    () => node.put(value),
+    () => node.set(value),
+    () => node.update(() => value),
+    () => live.set(value),
+    () => live.update(() => value),
+    () => new ServiceDirectory(client, '/services').announce('api', '1', value),
+  ];
+  for (const write of writes)
+    await expect(Promise.resolve().then(write)).rejects.toThrow(/^INVALID_VALUE.*users\.0\.roles has no JSON/);
+  await expect(node.put(lost)).rejects.toThrow('The value has no JSON');
+  expect((await client.get('/value')).text()).toBe('{"kept":1}');
+});
+
+it('put stores all other values as JSON.stringify does', async () => {
+  class Point {
+    x = 1;
+  }
+  const tags = Object.assign(new Set(['a']), { toJSON: () => ['a'] });
+  const value = [new Date(0), new Point(), tags, {}, [], NaN, Buffer.from('a'), { gone: undefined }];
+  await client.node('/other', jsonCodec()).put(value);
+  expect((await client.get('/other')).text()).toBe(JSON.stringify(value));
+});
+
+it('all methods of a client can be bound', async () => {
+  await using bound = createClient({ endpoints: [baseUrl] });
+  for (let at = Reflect.getPrototypeOf(bound); at !== null; at = Reflect.getPrototypeOf(at)) {
+    for (const name of Object.getOwnPropertyNames(at)) {
+      const member: unknown = Reflect.get(bound, name);
+      if (typeof member === 'function') Reflect.set(bound, name, member.bind(bound));
+    }
+  }
+  expect(await withLock(bound, '/bound', () => bound.exists.call(undefined, '/bound'))).toBeDefined();
+});
+
+it('an argument and a handle work behind a proxy', async () => {
+  const check = (held: { signal: AbortSignal; token: bigint }): void => {
+    const proxy = new Proxy(held, {});
+    expect(proxy.signal).toBe(held.signal);
+    expect(JSON.stringify(proxy)).toBe(`{"token":"${held.token}"}`);
+  };
+  await withLock(client, '/proxied', check);
+  await using session = await client.session();
+  check(await new Lock(session, '/proxied').acquire());
+});
