@@ -27,7 +27,7 @@ afterAll(async () => {
 });
 
 test.each([
-  ['client-sdk', /^the report is made here, with token \d+\n$/],
+  ['client-sdk', /^the report is made here, with token \d+\ncalling Exists\n$/],
   ['consensus', /^server [123] leads, and the list has length 1\n$/],
   ['log-store', /^\[ 'milk', 'eggs' \]\n$/],
   ['protocol', /^server 1 answers\n$/],

@@ -117,7 +117,7 @@ function pageQuery({ path, pageSize, startAfter, withStat, withData }: ListChild
 function singleQuery({ kind }: ReadOperation): SingleQuery {
   if (kind.case === 'listChildren') return pageQuery(kind.value);
   if (kind.case === 'exists') return queryOf(QUERY_EXISTS, kind.value.path);
-  return queryOf(QUERY_GET, kind.value?.path ?? '');
+  return queryOf(QUERY_GET, kind.case === 'get' ? kind.value.path : '');
 }
 
 function pageFailure({ path, pageSize }: ListChildrenRequest): Failure | undefined {
