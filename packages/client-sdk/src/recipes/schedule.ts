@@ -59,7 +59,7 @@ export function schedule(
   checkClient('schedule', client, 'session');
   checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
   const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
-  const ambiguity = describeAmbiguity(settings, Date.now());
+  const ambiguity = describeAmbiguity({ cron: options.cron, timeZone: settings.timeZone }, Date.now());
   if (ambiguity !== undefined)
     diagnosticsOf(client).report(
       { event: 'ambiguous_schedule', path: settings.path },

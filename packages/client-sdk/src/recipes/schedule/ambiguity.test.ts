@@ -6,7 +6,8 @@ import { Timetable } from './timetable.js';
 const SATURDAY_MS = Date.parse('2030-01-05T07:20Z');
 const settings = (cron: string, timeZone?: string) =>
   settingsOf('job', { cron, timeZone }, () => undefined, 'instance');
-const warningOf = (cron: string, timeZone?: string) => describeAmbiguity(settings(cron, timeZone), SATURDAY_MS);
+const warningOf = (cron: string, timeZone?: string) =>
+  describeAmbiguity({ ...settings(cron, timeZone), cron }, SATURDAY_MS);
 
 function timesOf(cron: string) {
   const timetable = new Timetable(settings(cron));
@@ -21,7 +22,10 @@ it.each([
   ['0 0 9 ? * 1,5-7', '0 0 9 ? * MON,FRI-SUN', '0 0 9 ? * SUN,THU-SAT'],
   ['0 0 9 ? * 1/2', '0 0 9 ? * MON-SAT/2', '0 0 9 ? * SUN-SAT/2'],
   ['0 0 9 1-7 * MON', '0 9 1-7 * MON', '0 0 9 1-7 * +MON'],
-  ['0 9 */1 * 1', '0 9 1-31/1 * 1', '0 9 */1 * +1'],
+  ['0 9 */1 * 1', '0 9 * * *', '0 9 */1 * +1'],
+  ['0 0 1 * 0-6', '0 0 * * *', '0 0 1 * +0-6'],
+  ['0 0 1-31 * MON', '0 0 * * *', '0 0 1-31 * +MON'],
+  ['0 9 * * 1/2', '0 9 * * MON,WED,FRI', '0 9 * * SUN,MON,WED,FRI'],
   ['0 9 13 * */2', '0 9 13 * 0-6/2', '0 9 13 * +*/2'],
   ['? 9 * * *', '* 9 * * *', '* 9 * * *'],
 ])('%s is spelled %s, or %s for its other meaning', (cron, same, other) => {

@@ -1,6 +1,7 @@
 /** Expressions and zones that mean something else in another scheduler. */
+import { CronPattern } from 'croner';
 import { badArguments, show } from '../../base/options/validate.js';
-import { joinCron, splitCron, type CronFields } from './cron-fields.js';
+import { joinCron, splitCron, withExplicitRanges, type CronFields } from './cron-fields.js';
 import type { Expression } from './job-record.js';
 import { Timetable } from './timetable.js';
 
@@ -31,9 +32,13 @@ export function rejectShiftedFields(cron: string): void {
 
 /** Says how a valid expression is read, and how to spell it. Undefined if it is unambiguous. */
 export function describeAmbiguity(expression: Expression, nowMs: number): string | undefined {
-  const fields = splitCron(expression.cron);
+  const fields = splitCron(withExplicitRanges(expression.cron));
   const sentences = [
-    fields && (describeWeekdayNumbers(fields) ?? describeDayAndWeekday(fields) ?? describeQuestionMark(fields)),
+    fields &&
+      (describeWeekdayNumbers(fields) ??
+        describeWeekdayRange(fields, expression.cron) ??
+        describeDayAndWeekday(fields) ??
+        describeQuestionMark(fields)),
     describeZone(expression.timeZone),
   ].filter((sentence) => sentence !== undefined);
   return sentences.length === 0 ? undefined : [...sentences, describeTimes(expression, nowMs)].join('. ');
@@ -48,15 +53,34 @@ function describeWeekdayNumbers(fields: CronFields): string | undefined {
   return `Weekday 1 is Monday in zkl, but Sunday in Quartz. Write ${own} to keep these times, or ${quartz} for those of Quartz`;
 }
 
-/** Spring requires both fields to match. So does crontab, if one of them begins with `*`. */
+/** In `@nestjs/schedule`, a step such as `1/2` continues to 7, and `SUN` is always 0. */
+function describeWeekdayRange(fields: CronFields, written: string): string | undefined {
+  if (/[?+#]/.test(written) || /L/i.test(fields.weekday)) return undefined;
+  const theirs = splitCron(written)!
+    .weekday.replace(/(?<=^|,)(\w+)(?=\/)/g, '$1-7')
+    .replace(/(?<=^|,)(0|SUN)-SUN/gi, '0-0');
+  const [own, nest] = [fields.weekday, theirs].map((field) => spell({ ...fields, weekday: weekdaysOf(field).join() }));
+  if (own === nest) return undefined;
+  return `@nestjs/schedule ends this range of weekdays on another day. Write ${own} to keep these times, or ${nest} for its weekdays`;
+}
+
+/**
+ * Spring requires both fields to match. So does crontab, if one of them begins with `*`, and
+ * `@nestjs/schedule`, if one of them lists all its values.
+ */
 function describeDayAndWeekday(fields: CronFields): string | undefined {
   const { second, day, weekday, year } = fields;
   const isOpen = (field: string): boolean => /^[*?](,|$)/.test(field);
   if (isOpen(day) || isOpen(weekday) || weekday.startsWith('+')) return undefined;
-  if (second === '' && !/[*?]/.test(day + weekday)) return undefined;
+  const hasAllDays = new CronPattern(`0 0 ${day} * *`).day.every(Boolean);
+  const hasAllWeekdays = !/[#L]/i.test(weekday) && weekdaysOf(weekday).length === 7;
+  if (hasAllDays && hasAllWeekdays) return undefined;
+  const isDaily = hasAllDays || hasAllWeekdays;
+  if (!isDaily && second === '' && !/[*?]/.test(day + weekday)) return undefined;
   const crontab = { second: '', day: day.replace(/[*?]/g, '1-31'), weekday: weekday.replace(/[*?]/g, '0-6'), year: '' };
-  const either =
-    /^0*$/.test(second) && /^\*?$/.test(year) ? `write ${spell({ ...fields, ...crontab })}` : 'use two jobs';
+  const fitsCrontab = /^0*$/.test(second) && /^\*?$/.test(year);
+  const same = spell({ ...fields, ...(isDaily ? { day: '*', weekday: '*' } : crontab) });
+  const either = isDaily || fitsCrontab ? `write ${same}` : 'use two jobs';
   const both = spell({ ...fields, weekday: `+${weekday}` });
   return `zkl runs it if the day or the weekday matches, but other schedulers require both. Write ${both} to require both, or ${either} to keep these times`;
 }
@@ -85,6 +109,11 @@ function describeTimes(expression: Expression, nowMs: number): string {
     times.push(`${day} ${local.format(ms)} ${offset}`);
   }
   return times.length === 0 ? 'It has no further times' : `Its next times are ${times.join(', ')}`;
+}
+
+function weekdaysOf(field: string): string[] {
+  const { dayOfWeek } = new CronPattern(`0 0 * * ${field}`);
+  return WEEKDAYS.slice(0, 7).filter((_, index) => dayOfWeek[index]);
 }
 
 /** @param sunday - The number of the first day of the week. */
