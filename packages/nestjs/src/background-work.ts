@@ -1,28 +1,33 @@
 import type { OnApplicationBootstrap, OnModuleDestroy } from '@nestjs/common';
 import type { DiscoveryService } from '@nestjs/core';
-import type { Client, ScheduledJob } from '@zkl/client-sdk';
+import { schedule, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { diagnosticsOf, Drain, drainOf, Work } from '@zkl/client-sdk/internal';
+import { findJobs, type Job } from './jobs.js';
 import { Leaderships } from './leaderships.js';
-import { Providers } from './providers.js';
-import { SCHEDULES, startJobs, type JobDefinition } from './scheduled.js';
+import { whenDestroyed, type Lifecycle } from './lifecycle.js';
+import { Providers, type Decorated } from './providers.js';
 import { LEADERSHIP } from './while-leading.js';
 
 /**
- * Runs the `@Scheduled` and `@WhileLeading` methods, from application bootstrap until the shutdown
+ * Runs the `@Scheduled` and `@WhileLeading` methods, from the end of the start until the shutdown
  * begins. They stop before the client does, while their providers still work.
  */
 export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #client: Client;
   readonly #discovery: DiscoveryService;
+  readonly #lifecycle: Lifecycle;
+  readonly #cronJobs: boolean | undefined;
   readonly #leaderships: Leaderships;
   /** Limits the wait for the jobs, which `ScheduledJob.close` does not. */
   readonly #drain: Drain;
   #jobs: ReadonlyMap<ScheduledJob, string> = new Map();
   #stopped: Promise<void> | undefined;
 
-  constructor(client: Client, discovery: DiscoveryService) {
+  constructor(client: Client, discovery: DiscoveryService, lifecycle: Lifecycle, cronJobs: boolean | undefined) {
     this.#client = client;
     this.#discovery = discovery;
+    this.#lifecycle = lifecycle;
+    this.#cronJobs = cronJobs;
     this.#leaderships = new Leaderships(client);
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
   }
@@ -33,33 +38,24 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   }
 
   onApplicationBootstrap(): void {
-    if (this.stopping.aborted) return;
     const providers = new Providers(this.#discovery);
-    this.#jobs = startJobs(this.#client, providers.methodsWith<JobDefinition[]>(SCHEDULES, '@Scheduled'));
+    const jobs = findJobs(providers, this.#cronJobs);
     const elections = providers.methodsWith<string>(LEADERSHIP, '@WhileLeading');
-    for (const { instance, method, value } of elections) this.#leaderships.join(value, method.bind(instance));
-    const leaders = new Set(elections.map(({ instance }) => instance));
-    for (const instance of providers.singletons)
-      if (instance !== this) this.#stopBefore(instance, leaders.has(instance));
+    this.#lifecycle.set(this, { start: () => this.#start(jobs, elections), stop: () => this.#stop() });
   }
 
   async onModuleDestroy(): Promise<void> {
     await Promise.all([this.#stop(), this.#leaderships.close()]);
   }
 
-  /**
-   * Nest has no hook for the beginning of a shutdown, and destroys global modules such as ours
-   * last. So whichever provider it destroys first stops the work, and none is destroyed under a
-   * running job. A leader's method may need its provider's hook to finish, so both run together.
-   */
-  #stopBefore(instance: Partial<OnModuleDestroy>, isLeader: boolean): void {
-    const own = typeof instance.onModuleDestroy === 'function' ? instance.onModuleDestroy.bind(instance) : undefined;
-    if (own === undefined && !isLeader) return;
-    Reflect.defineProperty(instance, 'onModuleDestroy', {
-      value: () => Promise.all([this.#stop().then(own), isLeader && this.#leaderships.close()]),
-      configurable: true,
-      writable: true,
-    });
+  #start(jobs: readonly Job[], elections: readonly Decorated<string>[]): void {
+    if (this.stopping.aborted) return;
+    this.#jobs = new Map(jobs.map(({ name, options, fn }) => [schedule(this.#client, name, options, fn), name]));
+    for (const { instance, wrapper, method, value } of elections) {
+      const left = this.#leaderships.join(value, method.bind(instance));
+      // The method may need its provider's hook in order to finish, so it is not awaited earlier.
+      whenDestroyed(wrapper, () => Promise.race([left, this.#leaderships.close()]));
+    }
   }
 
   /** Starts no more work, and resolves when the running jobs have finished or are overdue. */

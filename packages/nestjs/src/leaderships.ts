@@ -23,10 +23,10 @@ export class Leaderships {
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
   }
 
-  /** Joins an election, and calls the method in each term. */
-  join(name: string, method: (signal: AbortSignal) => unknown): void {
+  /** Joins an election, and calls the method in each term. Resolves when it has left. */
+  join(name: string, method: (signal: AbortSignal) => unknown): Promise<void> {
     const task = { name: `The method with @WhileLeading for ${name}` };
-    void new Work(this.#drain, task).run(() => this.#lead(name, method));
+    return new Work(this.#drain, task).run(() => this.#lead(name, method));
   }
 
   /** Aborts the signals, and resolves when the methods have returned or are overdue. */

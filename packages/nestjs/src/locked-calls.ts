@@ -14,6 +14,7 @@ import {
 import { withLock, type Held, type WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
 import { joinSignals, onAbort } from '@zkl/client-sdk/signals';
 import { closeIfUnreachable } from './close-if-unreachable.js';
+import { LockWaits } from './lock-waits.js';
 
 /** A lock that is held. */
 interface Lock {
@@ -53,11 +54,11 @@ export class LockedCalls implements OnApplicationShutdown {
   readonly #ownClient: Client | undefined;
   /** Drains only these calls, for a client that the application closes itself. */
   readonly #drain: Drain;
-  readonly #stopping: AbortSignal | undefined;
+  readonly #waits: LockWaits | undefined;
 
   /** @param stopping - Aborted when the application begins to shut down. */
   constructor(client: Client, isOwn: boolean, stopping?: AbortSignal) {
-    this.#stopping = stopping;
+    this.#waits = stopping && new LockWaits(client, stopping);
     this.#ownClient = isOwn ? client : undefined;
     this.#drain = new Drain(diagnosticsOf(client), drainOf(client).timeoutMs);
     if (isOwn && stopping !== undefined) onAbort(stopping, () => void closeIfUnreachable(client));
@@ -96,7 +97,9 @@ export class LockedCalls implements OnApplicationShutdown {
     const isNested = this.#drain.enclosing().length > 0;
     const stop = this.#drain.workSignal();
     let lock: Lock | undefined;
+    using limit = this.#waits?.begin();
     const hold = (own: Held): Promise<unknown> => {
+      limit?.[Symbol.dispose]();
       const held = withSignal(
         { token: own.token },
         derivedSignal(() => [own.signal, stop]),
@@ -104,35 +107,13 @@ export class LockedCalls implements OnApplicationShutdown {
       return enter((lock = { client, path, held, isLost: () => hasEnded(own) }), method);
     };
     const task = { name: `The method with @Locked for ${path}`, path };
-    using limit = this.#limitWait();
-    using wait = joinSignals([limit.signal, isNested ? undefined : this.#drain.closing]);
+    using wait = joinSignals([limit?.signal, isNested ? undefined : this.#drain.closing]);
     const { signal } = wait;
     try {
       return await new Work(this.#drain, task).run(() => withLock(client, path, hold, { ...options, signal }));
     } finally {
       if (lock !== undefined) forget(lock);
     }
-  }
-
-  /**
-   * Ends a wait for a lock when it has lasted for `drainTimeoutMs` of a shutdown. Nest closes the
-   * client only after its HTTP server, which waits for every accepted request without a limit.
-   */
-  #limitWait(): Disposable & { readonly signal: AbortSignal } {
-    const stopping = this.#stopping;
-    const limit = new AbortController();
-    let timer: NodeJS.Timeout | undefined;
-    const start = (): void => {
-      timer = setTimeout(() => limit.abort(stopping?.reason), this.#drain.timeoutMs).unref();
-    };
-    const unsubscribe = stopping && onAbort(stopping, start);
-    return {
-      signal: limit.signal,
-      [Symbol.dispose]() {
-        unsubscribe?.();
-        clearTimeout(timer);
-      },
-    };
   }
 }
 

@@ -5,8 +5,9 @@ import { BackgroundWork } from './background-work.js';
 import { ZKL_CLIENT } from './client.js';
 import { ClusterHealth } from './health.js';
 import { KeepAlive } from './keep-alive.js';
+import { Lifecycle, LifecycleModule } from './lifecycle.js';
 import { LockedCalls } from './locked-calls.js';
-import { clientFor, configurable, hasClient, type ZklModuleOptions } from './options.js';
+import { clientFor, configurable, cronJobsOf, hasClient, type ZklModuleOptions } from './options.js';
 
 /**
  * Provides a zkl client to the whole application. Import it once, in the root module.
@@ -30,13 +31,14 @@ export class ZklModule extends configurable.ConfigurableModuleClass {
 
 const options = configurable.MODULE_OPTIONS_TOKEN;
 Module({
-  imports: [DiscoveryModule],
+  imports: [DiscoveryModule, LifecycleModule],
   providers: [
     { provide: ZKL_CLIENT, inject: [options], useFactory: clientFor },
     {
       provide: BackgroundWork,
-      inject: [ZKL_CLIENT, DiscoveryService],
-      useFactory: (client: Client, discovery: DiscoveryService) => new BackgroundWork(client, discovery),
+      inject: [options, ZKL_CLIENT, DiscoveryService, Lifecycle],
+      useFactory: (given: ZklModuleOptions, client: Client, discovery: DiscoveryService, lifecycle: Lifecycle) =>
+        new BackgroundWork(client, discovery, lifecycle, cronJobsOf(given)),
     },
     {
       provide: LockedCalls,

@@ -14,6 +14,7 @@ async function timeoutOf(module: DynamicModule): Promise<number> {
 
 it.each<[ZklModuleOptions, number]>([
   [{}, 1_111],
+  [{ cronJobs: false }, 1_111],
   [{ timeoutMs: 2_222 }, 2_222],
   ['zkl://127.0.0.1:1/?timeoutMs=3333', 3_333],
   [{ endpoints: ['127.0.0.1:1'] }, 10_000],
@@ -34,3 +35,8 @@ it.each([[undefined], [null], [''], [['127.0.0.1:1']], [{ endpoints: undefined }
     await expect(timeoutOf(ZklModule.forRoot(given as never))).rejects.toThrow((error as Error).message);
   },
 );
+
+it('the module refuses text as cronJobs', async () => {
+  const module = ZklModule.forRoot({ endpoints: ['127.0.0.1:1'], cronJobs: 'false' as never });
+  await expect(timeoutOf(module)).rejects.toThrow("Invalid cronJobs for ZklModule: 'false'");
+});

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { ConfigurableModuleBuilder, Logger, type ConfigurableModuleHost } from '@nestjs/common';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
 import { parseEndpoints } from '@zkl/client-sdk/internal';
@@ -9,9 +10,10 @@ import { parseEndpoints } from '@zkl/client-sdk/internal';
  */
 export type ZklModuleOptions =
   | string
-  | NodeClientOptions
-  | Omit<NodeClientOptions, 'endpoints'>
-  | { readonly client: Client };
+  | ((NodeClientOptions | Omit<NodeClientOptions, 'endpoints'> | { readonly client: Client }) & {
+      /** Whether this process runs `@Scheduled` jobs, as in `ScheduleModule`. Default: true. */
+      readonly cronJobs?: boolean | undefined;
+    });
 
 /**
  * Nest's standard `forRoot` and `forRootAsync`, and the injection token of their options. The type
@@ -30,7 +32,16 @@ export function clientFor(given: ZklModuleOptions): Client {
   if (hasClient(given)) return given.client;
   const options = (typeof given === 'string' ? parseEndpoints(given) : given) as NodeClientOptions;
   // `createClient` reports any other value, such as the undefined of a missing variable.
-  return createClient(isRecord(options) ? { ...options, logger: options.logger ?? new Logger('ZklModule') } : options);
+  if (!isRecord(options)) return createClient(options);
+  const { cronJobs: _, ...rest }: NodeClientOptions & { readonly cronJobs?: unknown } = options;
+  return createClient({ ...rest, logger: options.logger ?? new Logger('ZklModule') });
+}
+
+/** @throws if the option is not a boolean, such as the text of an environment variable. */
+export function cronJobsOf(given: ZklModuleOptions): boolean | undefined {
+  const cronJobs: unknown = isRecord(given) ? given.cronJobs : undefined;
+  if (cronJobs === undefined || typeof cronJobs === 'boolean') return cronJobs;
+  throw new TypeError(`Invalid cronJobs for ZklModule: ${inspect(cronJobs)}. Pass true or false`);
 }
 
 function isRecord(value: unknown): value is object {

@@ -2,9 +2,13 @@ import { Logger } from '@nestjs/common';
 import { MetadataScanner, type DiscoveryService } from '@nestjs/core';
 import type { AnyMethod } from './wrap-method.js';
 
+/** Nest's record of a provider or controller. */
+export type Wrapper = ReturnType<DiscoveryService['getProviders']>[number];
+
 /** A method of a provider, with the value that a decorator has stored as its metadata. */
 export interface Decorated<T> {
   readonly instance: object;
+  readonly wrapper: Wrapper;
   readonly key: string;
   readonly method: AnyMethod;
   readonly value: T;
@@ -12,34 +16,50 @@ export interface Decorated<T> {
 
 /** The providers and controllers of an application. */
 export class Providers {
-  readonly singletons = new Set<object>();
+  readonly #singletons = new Map<object, Wrapper>();
   /** In any other scope, Nest has only a placeholder whose constructor has not run. */
-  readonly #placeholders = new Set<object>();
+  readonly #placeholders = new Map<object, Wrapper>();
 
   constructor(discovery: DiscoveryService) {
     for (const wrapper of [...discovery.getProviders(), ...discovery.getControllers()]) {
-      const instance = wrapper.instance as unknown;
+      const isSingleton = wrapper.isDependencyTreeStatic() && !wrapper.isTransient;
+      const instance: unknown = isSingleton ? wrapper.instance : placeholderOf(wrapper);
       if (typeof instance !== 'object' || instance === null) continue;
-      (wrapper.isDependencyTreeStatic() && !wrapper.isTransient ? this.singletons : this.#placeholders).add(instance);
+      const found = isSingleton ? this.#singletons : this.#placeholders;
+      // Nest calls the hooks of a provider in its own module, and not in that of an alias.
+      if (!found.has(instance) || found.get(instance)?.isAlias) found.set(instance, wrapper);
     }
+  }
+
+  /** The singleton with this injection token, in whichever module. */
+  get(token: string): object | undefined {
+    return [...this.#singletons].find(([, wrapper]) => wrapper.token === token)?.[0];
   }
 
   /** The singletons' methods that have this metadata. Those of other scopes cause a warning. */
   methodsWith<T>(metadataKey: string, decorator: string): Decorated<T>[] {
-    const find = (instances: Set<object>) => [...instances].flatMap((each) => methodsOf<T>(each, metadataKey));
+    const find = (instances: Map<object, Wrapper>) =>
+      [...instances].flatMap(([instance, wrapper]) => methodsOf<T>(instance, wrapper, metadataKey));
     for (const { instance, key } of find(this.#placeholders))
       new Logger('ZklModule').warn(
         `${key}: ${decorator} is ignored, because ${instance.constructor.name} is request-scoped or transient. Move the method to a singleton provider`,
       );
-    return find(this.singletons);
+    return find(this.#singletons);
   }
 }
 
-function methodsOf<T>(instance: object, metadataKey: string): Decorated<T>[] {
+/** A factory has no placeholder. Only its token can tell the class that it will return. */
+function placeholderOf({ instance, token }: Wrapper): unknown {
+  return instance ?? (typeof token === 'function' ? Object.create((token.prototype ?? null) as object | null) : null);
+}
+
+function methodsOf<T>(instance: object, wrapper: Wrapper, metadataKey: string): Decorated<T>[] {
   const prototype = Object.getPrototypeOf(instance) as object;
   return new MetadataScanner().getAllMethodNames(prototype).flatMap((key) => {
     // The instance may have replaced the method with a bound copy, which has no metadata.
     const value = Reflect.getMetadata(metadataKey, Reflect.get(prototype, key) as object) as T | undefined;
-    return value === undefined ? [] : [{ instance, key, method: Reflect.get(instance, key) as AnyMethod, value }];
+    return value === undefined
+      ? []
+      : [{ instance, wrapper, key, method: Reflect.get(instance, key) as AnyMethod, value }];
   });
 }

@@ -1,7 +1,6 @@
 import 'reflect-metadata';
-import { schedule, type Client, type ScheduledJob, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk';
+import type { ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
 import { settingsOf } from '@zkl/client-sdk/internal';
-import type { Decorated } from './providers.js';
 
 /** The metadata key under which {@link Scheduled} stores a method's jobs. */
 export const SCHEDULES = 'zkl:schedules';
@@ -28,7 +27,8 @@ export type JobDefinition = ScheduledOptions & Pick<ScheduleOptions, 'cron'>;
  * done; to stop early, throw.
  *
  * The job is named `Class.method` unless you pass `name`. Renaming either starts a new job, and
- * leaves the old one overdue until you remove it. The provider must be a singleton.
+ * leaves the old one overdue until you remove it. The application does not start if two jobs have
+ * the same name. The provider must be a singleton.
  *
  * @param cron - An expression with five or six fields, such as a `CronExpression` constant.
  * @throws {@link BadArgumentsError} for an invalid name, expression, zone or option.
@@ -67,29 +67,4 @@ export function Scheduled(
     const others = (Reflect.getMetadata(SCHEDULES, method) ?? []) as JobDefinition[];
     Reflect.defineMetadata(SCHEDULES, [...others, { ...options, cron }], method);
   };
-}
-
-/** Schedules the methods, and returns the jobs with their names. Starts none if it throws. */
-export function startJobs(client: Client, methods: readonly Decorated<JobDefinition[]>[]): Map<ScheduledJob, string> {
-  const jobs = methods.flatMap(({ instance, key, method, value }) => {
-    const called = `${instance.constructor.name}.${key}`;
-    if (Reflect.hasMetadata(ONLY_ONE, method))
-      throw new Error(
-        `${called} has both @Scheduled and @OnlyOne, which would skip a retry and record it as a success. Remove @OnlyOne`,
-      );
-    return value.flatMap(({ name = called, disabled = false, ...options }) =>
-      disabled
-        ? []
-        : { name, options: { ...options, timeZone: options.timeZone ?? localZone(called) }, fn: method.bind(instance) },
-    );
-  });
-  return new Map(jobs.map(({ name, options, fn }) => [schedule(client, name, options, fn), name]));
-}
-
-/** The time zone of the process. An empty or POSIX-style `TZ` has no IANA name. */
-function localZone(called: string): string {
-  const zone = new Intl.DateTimeFormat().resolvedOptions().timeZone as string | undefined;
-  if (zone !== undefined && zone !== 'Etc/Unknown') return zone;
-  if (new Date().getTimezoneOffset() === 0) return 'UTC';
-  throw new Error(`The time zone of this process has no IANA name. Pass timeZone to @Scheduled of ${called}`);
 }

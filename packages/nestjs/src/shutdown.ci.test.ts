@@ -143,6 +143,61 @@ it('lets an accepted request wait for its lock', async () => {
   await Promise.all([closing, holding]);
 });
 
+it('lets a call wait beyond drainTimeoutMs while zkl responds', async () => {
+  const holder = gate();
+  const holding = withLock(client, '/locks/patient', holder.pass);
+  await expect.poll(() => holder.pass).toHaveBeenCalled();
+  const own = cluster.client({ drainTimeoutMs: 10 });
+  // A response without I/O, so that a busy machine is not taken for an outage.
+  const probe = vi.spyOn(own, 'exists').mockResolvedValue(await own.exists('/'));
+  const app = await start({ client: own }, { providers: [Payments, serverOf(() => request)] });
+  const request = app.get(Payments).pay('patient');
+  const closing = app.close();
+  await Promise.race([request, vi.waitUntil(() => probe.mock.calls.length > 12, 60_000)]);
+  holder.open();
+  expect(await request).toBe('patient');
+  await Promise.all([closing, holding]);
+});
+
+it.each([[[1, 2]], [[1, 2, 3]]])('ends without the servers %j, and leaves a given client open', async (ids) => {
+  await using failing = await startTestCluster({ servers: 3, timeoutMs: 60_000 });
+  const own = failing.client({ timeoutMs: 60_000, drainTimeoutMs: 10 });
+  const app = await start({ client: own }, { providers: [Payments, serverOf(() => request)] });
+  await own.exists('/');
+  for (const id of ids) await failing.server(id).kill();
+  const request = app
+    .get(Payments)
+    .pay('never')
+    .catch((error: unknown) => error);
+  await app.close();
+  expect(await request).toMatchObject({ code: 'CLIENT_CLOSED' });
+  expect(own.state).not.toBe('closed');
+});
+
+it("waits for a leader's method that needs its provider's hook, before it destroys imports", async () => {
+  const [consumer, events] = [gate(), [] as string[]];
+  const pool = { provide: 'pool', useValue: { onModuleDestroy: () => events.push('pool closed') } };
+  @Module({ providers: [pool], exports: ['pool'] })
+  class Database {}
+  class Consumer {
+    @WhileLeading('consumer')
+    async consume(): Promise<void> {
+      await consumer.pass();
+      await client.exists('/');
+      events.push('returned');
+    }
+
+    onModuleDestroy(): void {
+      consumer.open();
+    }
+  }
+  const providers = [{ provide: Consumer, inject: ['pool'], useFactory: () => new Consumer() }];
+  const app = await start({ client }, { imports: [Database], providers });
+  await expect.poll(() => consumer.pass).toHaveBeenCalled();
+  await app.close();
+  expect(events).toEqual(['returned', 'pool closed']);
+});
+
 it('ends without a server, although a request waits in a recipe of the injected client', async () => {
   const connect = (): never => {
     throw new Error('down');

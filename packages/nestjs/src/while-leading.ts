@@ -4,9 +4,10 @@ import { SetMetadata, type CustomDecorator } from '@nestjs/common';
 export const LEADERSHIP = 'zkl:leadership';
 
 /**
- * Joins a leader election at application start, and calls the method on the elected instance. The
- * method receives an `AbortSignal`. Once that is aborted, another instance may become the leader,
- * and the method must stop. An instance that loses the leadership joins the election again.
+ * Joins a leader election after all `onApplicationBootstrap` hooks, and calls the method on the
+ * elected instance. The method receives an `AbortSignal`. Once that is aborted, another instance
+ * may become the leader, and the method must stop. An instance that loses the leadership joins the
+ * election again.
  *
  * An instance stays the leader until its session expires or it shuts down, even after the method
  * has returned. If the method throws, another instance takes over.

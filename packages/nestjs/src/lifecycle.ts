@@ -1,0 +1,69 @@
+/**
+ * Nest has no hook for the end of the start or the beginning of a shutdown. Nest 11 and 12 start
+ * modules by descending distance from the root module, global ones first, and destroy them in the
+ * opposite order. This file contains all that depends on that order.
+ */
+import { Logger, Module, type OnApplicationBootstrap, type OnModuleDestroy } from '@nestjs/common';
+import { ModulesContainer } from '@nestjs/core';
+import type { Wrapper } from './providers.js';
+
+/** Work that runs only while the whole application does. */
+interface Service {
+  start(): void;
+  stop(): Promise<void>;
+}
+
+/** Starts services after every other module's start hooks, and stops them before any other hook. */
+export class Lifecycle implements OnApplicationBootstrap, OnModuleDestroy {
+  readonly #services: Map<object, Service> = new Map();
+
+  constructor(modules: ModulesContainer) {
+    // Nest computes the distances before it creates providers, and sorts by them afterwards.
+    for (const module of modules.values()) if (module.metatype === LifecycleModule) module.distance = -1;
+  }
+
+  /** Replaces the owner's earlier service, because a failed start can be repeated. */
+  set(owner: object, service: Service): void {
+    this.#services.set(owner, service);
+  }
+
+  onApplicationBootstrap(): void {
+    // The module sets its service in a hook, and Nest calls no hooks in request scope.
+    if (this.#services.size === 0)
+      new Logger('ZklModule').warn(
+        '@Scheduled and @WhileLeading are ignored, because the options of ZklModule are request-scoped. Inject only singletons in forRootAsync',
+      );
+    for (const service of this.#services.values()) service.start();
+  }
+
+  async onModuleDestroy(): Promise<void> {
+    await Promise.all([...this.#services.values()].map((service) => service.stop()));
+  }
+}
+
+/** Separate from `ZklModule`, whose client must be closed after the hooks of other modules. */
+export class LifecycleModule {}
+Module({
+  providers: [
+    {
+      provide: Lifecycle,
+      inject: [ModulesContainer],
+      useFactory: (modules: ModulesContainer) => new Lifecycle(modules),
+    },
+  ],
+  exports: [Lifecycle],
+})(LifecycleModule);
+
+/**
+ * Makes Nest call and await `hook` together with the provider's `onModuleDestroy`. Does nothing for
+ * a module class with such a method, which Nest calls alone.
+ */
+export function whenDestroyed(provider: Wrapper, hook: () => Promise<unknown>): void {
+  const { host } = provider;
+  if (host === undefined || (host.instance === provider.instance && 'onModuleDestroy' in host.instance)) return;
+  const token = Symbol('a shutdown hook of @zkl/nestjs');
+  host.addProvider({ provide: token, useValue: { onModuleDestroy: hook } });
+  // Nest 12 destroys the providers of one module level by level, dependencies last.
+  if ('hierarchyLevel' in provider)
+    Reflect.set(host.getProviderByKey(token), 'hierarchyLevel', provider.hierarchyLevel);
+}
