@@ -8,6 +8,7 @@ import * as backup from '@zkl/client-sdk/backup';
 import * as inspect from '@zkl/client-sdk/inspect';
 import * as web from '@zkl/client-sdk/web';
 import * as telemetry from '@zkl/client-sdk/web/telemetry';
+import * as nest from '@zkl/nestjs';
 import * as cron from '@zkl/node-cron';
 import * as redlock from '@zkl/redlock';
 import * as redlock4 from '@zkl/redlock/v4';
@@ -32,6 +33,7 @@ const ENTRIES = {
   telemetry,
   backup,
   inspect,
+  nest,
   cron,
   redlock,
   redlock4,
@@ -49,6 +51,7 @@ const INSTANCES = {
   transaction: client.transaction(),
   live: await sdk.liveValue(client, '/live', { schema: codec, default: 1 }),
   watch: client.watch('/'),
+  ZklModule: { forRoot: nest.ZklModule.forRoot.bind(nest.ZklModule) },
   Redlock4: new redlock4.Redlock(client),
 };
 
@@ -113,6 +116,10 @@ const CALLS: [owner: string, names: string, ...args: unknown[]][] = [
   ['backup', 'saveBackup', client, '', OPTIONS],
   ['inspect.Inspector', 'overview listClients listSessions', OPTIONS],
   ['inspect.Inspector', 'listLocks describeZnode listAttributes endSession endSessions', '/a', OPTIONS],
+  ['nest', 'Locked OnlyOne Scheduled', 'a', OPTIONS],
+  ['nest', 'WhileLeading', 'a'],
+  ['nest.ClusterHealth', 'isHealthy', 'zkl', OPTIONS],
+  ['ZklModule', 'forRoot', '127.0.0.1:1'],
   ['cron', 'zklCoordinator', client, OPTIONS],
   ['redlock', 'Redlock', client, OPTIONS],
   ['redlock.Redlock', 'acquire extend', ['a'], 1_000, OPTIONS],
@@ -147,6 +154,7 @@ const UNCHECKED: [owner: string, names: string][] = [
   ['backup', 'backupSource renameFile'],
   ['inspect', 'Inspector findPathProblem findDeadlocks escapeControls compareDigests'],
   ['inspect', 'missingClientsNotes clockNotes servingNotes securityNotes'],
+  ['nest', 'ClusterHealth ZklModule'],
   ['redlock', 'Lock'],
   ['redlock.Lock', 'extend'],
   ['redlock4', 'Lock'],

@@ -1,4 +1,5 @@
 import { isZklError, type Client } from '@zkl/client-sdk';
+import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /** The result format of a `@nestjs/terminus` health indicator. */
 export type ClusterHealthResult<K extends string> = Record<
@@ -26,6 +27,7 @@ export class ClusterHealth {
     key: K,
     options: { readonly timeoutMs?: number } = {},
   ): Promise<ClusterHealthResult<K>> {
+    checkSetupArguments('isHealthy(key, options)', options, arguments[2]);
     const { timeoutMs = 1_000 } = options;
     try {
       // A linearizable read succeeds only if a majority responds.

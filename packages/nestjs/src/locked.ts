@@ -2,6 +2,7 @@ import type { WithLockOptions } from '@zkl/client-sdk/recipes/with-lock';
 import { clientOf, giveOptional } from './client.js';
 import { LockedCalls } from './locked-calls.js';
 import { wrapMethod } from './wrap-method.js';
+import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /** The property in which Nest injects the application's {@link LockedCalls}. */
 const calls = Symbol('the locked calls of @zkl/nestjs');
@@ -40,6 +41,7 @@ export function Locked<A extends never[]>(
   name: string | ((...args: A) => string),
   options: Pick<WithLockOptions, 'timeoutMs' | 'sessionTimeoutMs'> = {},
 ): MethodDecorator {
+  checkSetupArguments('Locked(name, options)', options, arguments[2]);
   const decorate = wrapMethod(
     (method, called) =>
       async function (this: { readonly [calls]?: LockedCalls }, ...args) {

@@ -8,6 +8,7 @@ import { KeepAlive } from './keep-alive.js';
 import { Lifecycle, LifecycleModule } from './lifecycle.js';
 import { LockedCalls } from './locked-calls.js';
 import { clientFor, configurable, cronJobsOf, hasClient, type ZklModuleOptions } from './options.js';
+import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /**
  * Provides a zkl client to the whole application. Import it once, in the root module.
@@ -25,6 +26,9 @@ export class ZklModule extends configurable.ConfigurableModuleClass {
   /** Takes what `createClient` takes: nothing, options or a connection string. Or `{ client }`. */
   static override forRoot(...given: [options?: ZklModuleOptions]): DynamicModule {
     // As in `createClient`, an explicit undefined is an error.
+    // Nest awaits a promise, and `createClient` reports a value that is no object.
+    const url = given[0] instanceof URL ? given[0] : undefined;
+    checkSetupArguments('forRoot({ endpoints, ...options })', url, arguments[1]);
     return this.forRootAsync({ useFactory: () => (given.length === 0 ? {} : given[0]!) });
   }
 }

@@ -1,5 +1,5 @@
 import type { Client } from '@zkl/client-sdk';
-import { drainOf } from '@zkl/client-sdk/internal';
+import { checkSetupArguments, drainOf } from '@zkl/client-sdk/internal';
 import { onlyOne, type OnlyOneOptions } from '@zkl/client-sdk/recipes/only-one';
 import { BackgroundWork } from './background-work.js';
 import { clientOf, giveOptional } from './client.js';
@@ -38,6 +38,7 @@ const background = Symbol('the background work of @zkl/nestjs');
  * ```
  */
 export function OnlyOne(name: string, options: OnlyOneOptions): MethodDecorator {
+  checkSetupArguments('OnlyOne(name, options)', options, arguments[2]);
   const decorate = wrapMethod((method, called, decorated) => {
     // Validate the options now, so that mistakes are reported when the class is defined.
     onlyOne({} as Client, name, options, method);

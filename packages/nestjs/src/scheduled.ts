@@ -1,6 +1,6 @@
 import 'reflect-metadata';
 import type { ScheduledRun, ScheduleOptions } from '@zkl/client-sdk';
-import { settingsOf } from '@zkl/client-sdk/internal';
+import { checkSetupArguments, settingsOf } from '@zkl/client-sdk/internal';
 
 /** The metadata key under which {@link Scheduled} stores a method's jobs. */
 export const SCHEDULES = 'zkl:schedules';
@@ -56,6 +56,7 @@ export function Scheduled(
   key: string | symbol,
   descriptor: TypedPropertyDescriptor<M>,
 ) => void {
+  checkSetupArguments('Scheduled(cron, options)', options, arguments[2]);
   return (prototype, key, descriptor) => {
     const method = descriptor?.value;
     const called = `${prototype.constructor.name}.${String(key)}`;

@@ -1,4 +1,5 @@
 import { SetMetadata, type CustomDecorator } from '@nestjs/common';
+import { checkSetupArguments } from '@zkl/client-sdk/internal';
 
 /** The metadata key under which {@link WhileLeading} stores the name of the election. */
 export const LEADERSHIP = 'zkl:leadership';
@@ -34,4 +35,7 @@ export const LEADERSHIP = 'zkl:leadership';
  * }
  * ```
  */
-export const WhileLeading = (name: string): CustomDecorator => SetMetadata(LEADERSHIP, name);
+export function WhileLeading(name: string): CustomDecorator {
+  checkSetupArguments('WhileLeading(name)', undefined, arguments[1]);
+  return SetMetadata(LEADERSHIP, name);
+}
