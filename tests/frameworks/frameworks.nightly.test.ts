@@ -16,7 +16,7 @@ const ORDERS_MAX = 5_000;
 
 const shared = new Cleanup();
 let tarballs: string[];
-beforeAll(async () => void (tarballs = await packClients(shared)));
+beforeAll(async () => void (tarballs = await packClients(shared)), COMPILE_MS);
 afterAll(() => shared[Symbol.asyncDispose]());
 
 /** Keeps several orders in flight at an instance, until the result is called. */
@@ -40,9 +40,8 @@ describe.each(FRAMEWORKS)('$name', { tags: ['signals'], timeout: COMPILE_MS }, (
   beforeAll(async () => {
     project = await createProject(shared, framework.dependencies, tarballs);
     await save(project, framework, 0);
-    if (build === undefined) return;
     const env = await environmentWithoutCluster(shared);
-    await runProgram(process.execPath, build, { cwd: project, env, timeout: COMPILE_MS });
+    for (const args of build) await runProgram(process.execPath, args, { cwd: project, env, timeout: COMPILE_MS });
   }, 2 * COMPILE_MS);
 
   const deployed = () => production?.start(project) ?? development;

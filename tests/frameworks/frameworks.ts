@@ -1,14 +1,15 @@
 /** How each framework is installed, built and started. Commands are arguments of Node.js. */
 import { basename } from 'node:path';
-import ts from 'typescript';
 import { guideFiles, nestFiles, type Files } from './sources.js';
+import { bundledProject, compiledProject, TYPE_CHECK, TYPESCRIPT } from './typescript.js';
 
 export interface Framework {
   readonly name: string;
   readonly dependencies: Readonly<Record<string, string>>;
   readonly job: string;
   readonly files: (version: number) => Files;
-  readonly build?: readonly string[];
+  /** The commands of a build, one of which checks the types. */
+  readonly build: readonly (readonly string[])[];
   readonly development: readonly string[];
   /** After a save, `development` restarts the process, reloads modules, or keeps the old jobs. */
   readonly onSave: 'restart' | 'reload' | 'keep';
@@ -35,10 +36,12 @@ export const OFFLINE_ENVIRONMENT = {
 
 const express: Framework = {
   name: 'Express under PM2',
-  dependencies: { express: '5.3.0', pm2: '7.0.4' },
+  dependencies: { ...TYPESCRIPT, '@types/express': '5.0.6', express: '5.3.0', pm2: '7.0.4' },
   job: 'report',
-  files: (version) => guideFiles(['server.mjs', 'shut-down.mjs', 'ecosystem.config.cjs'], version),
-  development: ['--watch', 'server.mjs'],
+  files: (version) =>
+    compiledProject('module', guideFiles(['server.ts', 'shut-down.ts', 'ecosystem.config.cjs'], version)),
+  build: [TYPE_CHECK],
+  development: ['--watch', 'dist/server.js'],
   onSave: 'restart',
   production: {
     // This is PM2's daemon in the foreground, where it cannot outlive the test.
@@ -51,30 +54,31 @@ const express: Framework = {
 const VITE = '../node_modules/vite/bin/vite.js';
 const vite: Framework = {
   name: 'Vite',
-  dependencies: { vite: '8.4.6' },
+  dependencies: { ...TYPESCRIPT, vite: '8.4.6' },
   job: 'report',
-  files: (version) => ({
-    ...guideFiles(['zkl.mjs'], version),
-    'entry.mjs': `
+  files: (version) =>
+    bundledProject({
+      ...guideFiles(['zkl.ts'], version),
+      'entry.ts': `
       import { withLock } from '@zkl/client-sdk';
-      import { placeOrder } from './orders.mjs';
-      import { client, getFlags } from './zkl.mjs';
-      export async function render({ method }) {
+      import { placeOrder } from './orders';
+      import { client, getFlags } from './zkl';
+      export async function render({ method }: { method: string }) {
         if (method === 'POST') return JSON.stringify(await withLock(client, '/locks/orders', placeOrder));
         return 'The checkout is ' + (await getFlags()).checkout;
       }`,
-    'vite.config.mjs': `
+      'vite.config.mjs': `
       function configureServer(server) {
         server.middlewares.use((request, response, next) => {
-          server.ssrLoadModule('/entry.mjs').then(({ render }) => render(request)).then((text) => response.end(text), next);
+          server.ssrLoadModule('/entry.ts').then(({ render }) => render(request)).then((text) => response.end(text), next);
         });
       }
       export default {
         server: { host: process.env.HOST, port: Number(process.env.PORT), strictPort: true },
         plugins: [{ name: 'render', configureServer }],
       };`,
-  }),
-  build: [VITE, 'build', '--ssr', 'entry.mjs'],
+    }),
+  build: [TYPE_CHECK, [VITE, 'build', '--ssr', 'entry.ts']],
   development: [VITE],
   onSave: 'reload',
 };
@@ -82,14 +86,21 @@ const vite: Framework = {
 const NEXT = '../node_modules/next/dist/bin/next';
 const next: Framework = {
   name: 'Next.js',
-  dependencies: { next: '16.5.3', react: '19.3.1', 'react-dom': '19.3.1' },
+  dependencies: { ...TYPESCRIPT, '@types/react': '19.3.4', next: '16.5.3', react: '19.3.1', 'react-dom': '19.3.1' },
   job: 'report',
-  files: (version) => ({
-    ...guideFiles(['lib/zkl.js', 'lib/start.js', 'instrumentation.js', 'app/page.js', 'app/orders/route.js'], version),
-    // The starter's layout would download fonts.
-    'app/layout.js': 'export default function Layout({ children }) { return <html><body>{children}</body></html>; }',
-    // `agentUpgrade` is an update check. The other one starts only when a browser connects.
-    'next.config.js': `
+  files: (version) =>
+    bundledProject({
+      ...guideFiles(
+        ['lib/zkl.ts', 'lib/start.ts', 'instrumentation.ts', 'app/page.tsx', 'app/orders/route.ts'],
+        version,
+      ),
+      // The starter's layout would download fonts.
+      'app/layout.tsx': `
+      export default function Layout({ children }: { children: React.ReactNode }) {
+        return <html><body>{children}</body></html>;
+      }`,
+      // `agentUpgrade` is an update check. The other one starts only when a browser connects.
+      'next.config.js': `
       const root = require('node:path').dirname(__dirname);
       module.exports = {
         output: 'standalone',
@@ -98,29 +109,17 @@ const next: Framework = {
         agentRules: false,
         experimental: { agentUpgrade: false, cpus: 1 },
       };`,
-  }),
-  build: [NEXT, 'build'],
+    }),
+  build: [[NEXT, 'build']],
   development: [NEXT, 'dev', '--hostname', OFFLINE_ENVIRONMENT.HOST],
   onSave: 'keep',
   production: { start: (project) => [`.next/standalone/${basename(project)}/server.js`], signal: 'SIGTERM' },
 };
 
-/** Compiles to CommonJS, as Nest's starter does. */
-function compile(files: Files): Files {
-  const compilerOptions = {
-    module: ts.ModuleKind.CommonJS,
-    target: ts.ScriptTarget.ES2023,
-    experimentalDecorators: true,
-    emitDecoratorMetadata: true,
-  };
-  return Object.fromEntries(
-    Object.entries(files).map(([name, text]) => [name.replace(/\.ts$/, '.js'), ts.transpile(text, compilerOptions)]),
-  );
-}
-
 const nest: Framework = {
   name: 'NestJS',
   dependencies: {
+    ...TYPESCRIPT,
     '@nestjs/common': '12.6.0',
     '@nestjs/core': '12.6.0',
     '@nestjs/platform-express': '12.6.3',
@@ -128,11 +127,12 @@ const nest: Framework = {
     rxjs: '7.8.2',
   },
   job: 'Jobs.report',
-  files: (version) => compile(nestFiles(version)),
+  files: (version) => compiledProject('commonjs', nestFiles(version)),
+  build: [TYPE_CHECK],
   // `nest start --watch` also restarts the process, but installs a whole toolchain.
-  development: ['--watch', 'main.js'],
+  development: ['--watch', 'dist/main.js'],
   onSave: 'restart',
-  production: { start: () => ['main.js'], signal: 'SIGTERM' },
+  production: { start: () => ['dist/main.js'], signal: 'SIGTERM' },
 };
 
 export const FRAMEWORKS: readonly Framework[] = [express, vite, next, nest];

@@ -12,12 +12,12 @@ import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 const CACHE = join(process.env['XDG_CACHE_HOME'] ?? join(homedir(), '.cache'), 'zkl', 'frameworks');
 const INSTALL = ['install', '--ignore-scripts', '--no-audit', '--no-fund', '--no-package-lock', '--no-update-notifier'];
 
-/** Returns the tarballs. They lack only the type declarations, which take most of a build. */
+/** Returns the tarballs. Their type declarations are slow to build, so this uses Nx's cache. */
 export async function packClients(cleanup: Cleanup): Promise<string[]> {
   const directory = await temporaryDirectory(cleanup);
   const names = ['@zkl/client-sdk', '@zkl/nestjs'];
-  const workspaces = names.map((name) => `--workspace=${name}`);
-  await runProgram('npm', ['run', 'build', ...workspaces, '--', '--no-dts'], { cwd: ROOT });
+  const only = [`--projects=${names.join(',')}`, '--excludeTaskDependencies'];
+  await runProgram('npm', ['run', 'build', '--', ...only], { cwd: ROOT });
   return (await packAll(directory, names)).map(({ filename }) => join(directory, filename));
 }
 

@@ -35,22 +35,22 @@ const callOf = (path: string, version: number, signal = 'null'): string =>
 /** These files of the guide as they are printed, its jobs, and what it calls "your own code". */
 export function guideFiles(names: readonly string[], version: number): Files {
   const jobs = edit(
-    blockOf(GUIDE, 'jobs.mjs'),
+    blockOf(GUIDE, 'jobs.ts'),
     ["'0 3 * * *'", RARE_CRON],
     ["method: 'POST',", `$& body: ${bodyOf(version)},`],
-    ['startJobs(client) {', '$& void lead(client);'],
+    ['startJobs(client: Client) {', '$& void lead(client);'],
   );
   return {
     ...Object.fromEntries(names.map((name) => [name, blockOf(GUIDE, name)])),
-    'jobs.mjs': `${jobs}
+    'jobs.ts': `${jobs}
       import { leaderTerms } from '@zkl/client-sdk';
-      async function lead(client) {
+      async function lead(client: Client) {
         for await (const { signal } of leaderTerms(client, '/leader')) {
           ${callOf('/leader', version)}
           if (!signal.aborted) await new Promise((resolve) => signal.addEventListener('abort', resolve));
         }
       }`,
-    'orders.mjs': `export async function placeOrder() { ${callOf('/order', version)} return { version: ${version} }; }`,
+    'orders.ts': `export async function placeOrder() { ${callOf('/order', version)} return { version: ${version} }; }`,
   };
 }
 
@@ -58,14 +58,14 @@ export function guideFiles(names: readonly string[], version: number): Files {
 export function nestFiles(version: number): Files {
   const controller = `
     import { Controller, Get, Inject, Post } from '@nestjs/common';
-    import { jsonCodec, liveValue } from '@zkl/client-sdk';
+    import { jsonCodec, liveValue, type Client, type LiveValue } from '@zkl/client-sdk';
     import { InjectClient } from '@zkl/nestjs';
 
     @Controller()
     class Shop {
-      @Inject(Jobs) jobs;
-      @InjectClient() client;
-      flags;
+      @Inject(Jobs) jobs!: Jobs;
+      @InjectClient() client!: Client;
+      flags?: Promise<LiveValue<{ checkout: string }>>;
 
       @Get()
       async page() {
@@ -80,7 +80,7 @@ export function nestFiles(version: number): Files {
       }
     }`;
   return {
-    'main.ts': edit(blockOf(NEST_README, 'main.ts'), [/(app\.listen\(.*)\)/, '$1, process.env.HOST)']),
+    'main.ts': edit(blockOf(NEST_README, 'main.ts'), [/(app\.listen\(.*)\)/, '$1, process.env.HOST!)']),
     'app.module.ts': edit(
       blockOf(NEST_README, 'app.module.ts'),
       [/@Scheduled\('.*?'/, `@Scheduled(${RARE_CRON}`],
