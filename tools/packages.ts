@@ -37,6 +37,11 @@ export function publicNames(): string[] {
   return [...publicPackages().values()].map(({ name }) => name);
 }
 
+/** The peer dependencies of a package that are not zkl's own. */
+export function thirdPartyPeers({ peerDependencies = {} }: Manifest): string[] {
+  return Object.keys(peerDependencies).filter((name) => !name.startsWith('@zkl/'));
+}
+
 /** The import specifiers of a package's entry points, except JSON and proto files. */
 export function entriesOf({ name, exports = {} }: Manifest): string[] {
   return Object.keys(exports)

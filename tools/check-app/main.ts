@@ -14,7 +14,15 @@ import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { libraryEntries, nameInOne, userName } from '../one-package/entries.js';
-import { entriesOf, locationsOf, packAll, packOne, publicPackages, readManifest } from '../packages.js';
+import {
+  entriesOf,
+  locationsOf,
+  packAll,
+  packOne,
+  publicPackages,
+  readManifest,
+  thirdPartyPeers,
+} from '../packages.js';
 import { publishAll } from '../release/publish.js';
 import { runProgram } from '../run-program.js';
 import { checkSize } from './check-size.js';
@@ -53,12 +61,12 @@ async function tryRegistry(manager: Manager, registry: Registry): Promise<void> 
   project.env = { ...project.env, ...registry.env };
   if (!(await install(project, CLIENT))) return;
   await useClient(project, registry);
-  if (!(await install(project, '@zkl/server', '@zkl/testing', NODE_TYPES))) return;
+  if (!(await install(project, '@zkl/server', '@zkl/testing', '@zkl/node-cron', '@zkl/redlock', NODE_TYPES))) return;
   await useLibraries(project);
   await compile(project);
   if (manager !== 'npm') return;
   // The other packages are adapters, which need the library that they adapt.
-  const complete = [...publicPackages().values()].filter(({ peerDependencies }) => peerDependencies === undefined);
+  const complete = [...publicPackages().values()].filter((manifest) => thirdPartyPeers(manifest).length === 0);
   if (await install(project, ...complete.map(({ name }) => name)))
     await checkThoroughly(project, complete.flatMap(entriesOf));
 }

@@ -37,6 +37,9 @@ export async function useLibraries(project: Project): Promise<void> {
   await step('a server in a child process ends with its application', () => tryChild(project));
   await step('bundles of esbuild embed a server', () => tryBundles(project));
   await step('a test cluster survives the loss of its leader', () => project.run(process.execPath, 'cluster.js'));
+  await step("adapters use the application's client, and refuse another release", () =>
+    project.run(process.execPath, 'adapters.js'),
+  );
 }
 
 /** Needs `@types/node` in the project. */

@@ -1,5 +1,5 @@
 import { CHILD } from '../../packages/server/build/helper-files.js';
-import type { Manifest } from '../packages.js';
+import { thirdPartyPeers, type Manifest } from '../packages.js';
 
 /** An entry point that users import, or a command. */
 export interface Entry {
@@ -42,7 +42,7 @@ export function libraryEntries(packages: ReadonlyMap<string, Manifest>): readonl
   return [...packages]
     .filter(([folder]) => !INNER.includes(folder))
     .flatMap(([folder, manifest]) => {
-      const peers = Object.keys(manifest.peerDependencies ?? {});
+      const peers = thirdPartyPeers(manifest);
       return [...sourcesOf(new Map([[folder, manifest]]))]
         .map(([name, source]) => ({ name: nameInOne(name), source, peers }))
         .filter(({ name }) => !OMITTED.includes(name) && !name.startsWith('protocol/'));

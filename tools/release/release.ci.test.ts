@@ -21,6 +21,7 @@ beforeEach(() => {
   write('.', { name: 'zkl', version: '0.2.0', private: true, workspaces: ['packages/*'] });
   write('packages/wire', { name: '@zkl/wire', version: '0.2.0' });
   write('packages/server', { name: '@zkl/server', version: '0.2.0', dependencies: { '@zkl/wire': '0.2.0' } });
+  write('packages/adapter', { name: '@zkl/adapter', version: '0.2.0', peerDependencies: { '@zkl/wire': '~0.2.0' } });
   mkdirSync(join(root, 'deploy'));
   writeFileSync(join(root, 'deploy/kustomization.yaml'), "newTag: '0.2.0'\n");
   git('init', '--quiet');
@@ -45,6 +46,7 @@ it('gives all packages the version, and names the commits since the last release
     version: '0.3.0',
     dependencies: { '@zkl/wire': '0.3.0' },
   });
+  expect(read('packages/adapter/package.json')).toContain('"@zkl/wire": "~0.3.0"');
   expect(read('package-lock.json')).not.toContain('0.2.0');
   expect(read('deploy/kustomization.yaml')).toBe("newTag: '0.3.0'\n");
   expect(read('CHANGELOG.md')).toBe(

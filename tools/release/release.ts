@@ -63,7 +63,7 @@ export function release(root: string, version: string, date: Date): number {
 function withVersion(manifest: string, old: string, version: string): string {
   return manifest
     .replace(`"version": "${old}"`, `"version": "${version}"`)
-    .replaceAll(/("@zkl\/[^"]+": )"([^"]+)"/g, (all, name: string, wanted: string) =>
-      wanted === old ? `${name}"${version}"` : all,
+    .replaceAll(/("@zkl\/[^"]+": "~?)([^"]+)"/g, (all, start: string, wanted: string) =>
+      wanted === old ? `${start}${version}"` : all,
     );
 }

@@ -2,6 +2,7 @@
  * What zkl's other packages need of the client. This entry may change in any release.
  * The console bundles it for browsers, so it must not import modules of Node.js.
  */
+export { checkAdapter } from './check-adapter.js';
 export { CLIENT_INTERCEPTOR, type ClientInterceptor } from './client-interceptor.js';
 export type { ClientObserver } from './engine/shared/client-observer.js';
 export { Operation, type ObservedOperation } from './engine/shared/operation.js';

@@ -1,7 +1,8 @@
 import { inspect } from 'node:util';
 import { ConfigurableModuleBuilder, Logger, type ConfigurableModuleHost } from '@nestjs/common';
 import { createClient, type Client, type NodeClientOptions } from '@zkl/client-sdk';
-import { parseEndpoints } from '@zkl/client-sdk/internal';
+import { checkAdapter, parseEndpoints } from '@zkl/client-sdk/internal';
+import manifest from '../package.json' with { type: 'json' };
 
 /**
  * The options of the module: the argument of `createClient`, or an existing client. Without
@@ -29,6 +30,7 @@ export function hasClient(given: ZklModuleOptions): given is { readonly client: 
 
 /** The application's client, or a new one that reports to Nest's logger by default. */
 export function clientFor(given: ZklModuleOptions): Client {
+  checkAdapter(manifest, hasClient(given) ? given.client : undefined);
   if (hasClient(given)) return given.client;
   const options = (typeof given === 'string' ? parseEndpoints(given) : given) as NodeClientOptions;
   // `createClient` reports any other value, such as the undefined of a missing variable.

@@ -13,7 +13,15 @@
 import type { Client } from '@zkl/client-sdk';
 import { claim } from '@zkl/client-sdk/recipes/claim';
 import type { RunCoordinator } from 'node-cron';
-import { checkSetupArguments, acquireOrUndo, drainOf, REVEAL, type Revealing } from '@zkl/client-sdk/internal';
+import {
+  acquireOrUndo,
+  checkAdapter,
+  checkSetupArguments,
+  drainOf,
+  REVEAL,
+  type Revealing,
+} from '@zkl/client-sdk/internal';
+import manifest from '../package.json' with { type: 'json' };
 
 /** Options of {@link zklCoordinator}. */
 export interface CoordinatorOptions {
@@ -52,6 +60,7 @@ const UNLESS_CLOSING: Revealing = { [REVEAL]: ({ drain }) => drain.closing.throw
 export function zklCoordinator(client: Pick<Client, 'create'>, options: CoordinatorOptions = {}): RunCoordinator {
   checkSetupArguments('zklCoordinator(client, options)', options, arguments[2]);
   const { path = '/cron', timeoutMs } = options;
+  checkAdapter(manifest, client);
   return {
     // The key is the task's name, a colon, and the scheduled time. There is deliberately no
     // `onComplete`: if it released the key, a machine with a slow clock would run the job again.

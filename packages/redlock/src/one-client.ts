@@ -1,4 +1,6 @@
 import type { Client } from '@zkl/client-sdk';
+import { checkAdapter } from '@zkl/client-sdk/internal';
+import manifest from '../package.json' with { type: 'json' };
 
 /**
  * Extracts the single zkl client. It may be passed alone, or in an array as redlock's API expects.
@@ -11,5 +13,6 @@ export function oneClient(given: Client | Iterable<Client>): Client {
       `Redlock needs exactly one client from @zkl/client-sdk, which connects to all servers. It was given ${clients.length} value(s).`,
     );
   }
+  checkAdapter(manifest, client);
   return client;
 }

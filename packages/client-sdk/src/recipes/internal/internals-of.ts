@@ -41,6 +41,16 @@ export function internalsOf(via: object): Internals {
   return ownInternals(via) ?? wrapperOf(via).internals;
 }
 
+/**
+ * Throws as {@link internalsOf} does, but remembers nothing: at an application's start, a wrapper
+ * may not have its client yet.
+ */
+export function checkRelease(via: object): void {
+  const internals = ifPermitted(() => (via as Carrier)[INTERNALS] ?? (via as Carrier).transaction?.()[INTERNALS]);
+  if (internals !== undefined) checked(internals);
+  else refuseEarlierClient(via);
+}
+
 export function diagnosticsOf(via: object): Diagnostics {
   return internalsOf(via).diagnostics;
 }
@@ -91,10 +101,14 @@ export function untilClosing(client: object, own: AbortSignal): AbortSignal {
 function ownInternals(via: object): Internals | undefined {
   const internals = (via as Carrier)[INTERNALS];
   if (internals !== undefined) return checked(internals);
-  // Clients did not state their release before 0.7.
-  if ('caller' in via && 'multiRead' in via)
-    throw otherReleaseError('clientName' in via ? '0.6' : '0.5 or earlier', RELEASE);
+  refuseEarlierClient(via);
   return undefined;
+}
+
+/** Clients did not state their release before 0.7. */
+function refuseEarlierClient(via: object): void {
+  if (ifPermitted(() => 'caller' in via && 'multiRead' in via) === true)
+    throw otherReleaseError('clientName' in via ? '0.6' : '0.5 or earlier', RELEASE);
 }
 
 function checked(internals: Internals): Internals {
