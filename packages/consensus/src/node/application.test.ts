@@ -180,15 +180,51 @@ describe('bytes stay valid', () => {
 describe('a mistake in the state machine', () => {
   it('is named by the constructor if it can be', () => {
     const createWith = (overrides: Overrides) => () => create({ stateMachine: textListWith(overrides) });
-    expect(createWith({ apply: async () => [1] })).toThrow('apply() must be synchronous');
     expect(createWith({ apply: undefined })).toThrow('apply must be a function');
   });
 
-  it.each([
-    ['must be synchronous', () => Promise.resolve([1])],
-    ['one result for each write', () => undefined],
-  ])('stops the node before it acknowledges a write: %s', async (message, apply) => {
+  it.each([false, true])('is one warning if apply is async, with reuseBuffers %s', async (reuseBuffers) => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const stateMachine = textListWith({
+      async apply(block: Block) {
+        return TextList.prototype.apply.call(this, block);
+      },
+    });
+    const node = await start({ stateMachine, reuseBuffers });
+    await node.propose(Buffer.from('a'));
+    await node.propose(Buffer.from('b'));
+    await node.copySource.takeSnapshot(() => undefined);
+    expect(await savedState(node)).toBe('a\nb\n');
+    expect(warn.mock.calls).toEqual([[expect.stringContaining('after an await'), { code: 'ZKL_ASYNC_APPLY' }]]);
+  });
+
+  it('stops the node if apply rejects, also after the warning', async () => {
+    using warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    const cause = new Error('no such account');
+    const apply = vi.fn(() => Promise.resolve([1]));
     const node = await start({ stateMachine: textListWith({ apply }) });
+    await node.propose(Buffer.from('a'));
+    expect(warn).toHaveBeenCalledOnce();
+    apply.mockRejectedValue(cause);
+    await node.propose(Buffer.from('b'));
+    await expect(node.waitForLeader()).rejects.toThrow('apply() rejected');
+    expect(fatal.pop()?.cause).toBe(cause);
+  });
+
+  it('abandons a snapshot that began before apply rejected', async () => {
+    using _warn = vi.spyOn(process, 'emitWarning').mockReturnValue();
+    let fail: (error: Error) => void;
+    const apply = () => new Promise((_, reject) => void (fail = reject));
+    const node = await start({ stateMachine: textListWith({ apply, items: ['partly applied'] }) });
+    await node.propose(Buffer.from('a'));
+    await node.copySource.takeSnapshot(() => fail(new Error('no such account')));
+    expect(fatal.pop()?.message).toContain('no such account');
+    expect(await savedState(node)).toBeUndefined();
+  });
+
+  it('stops the node before it acknowledges a write for which apply returns nothing', async () => {
+    const message = 'one result for each write';
+    const node = await start({ stateMachine: textListWith({ apply: () => undefined }) });
     await expect(node.propose(Buffer.from('a'))).rejects.toMatchObject({ outcome: 'unknown' });
     expect(fatal.pop()?.message).toContain(message);
     await expect(node.waitForLeader()).rejects.toThrow(message);

@@ -6,7 +6,7 @@ import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from
 import type { Clock, LogStore, StateMachine } from './ports.js';
 import { splitSnapshot } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
-import { checkResults } from './usage-checks.js';
+import { ASYNC_APPLY, checkResults, isPromise } from './usage-checks.js';
 
 /** The bytes of log to read at a time, and how long to apply before yielding to the event loop. */
 const READ_BYTES = 1 << 20;
@@ -47,6 +47,7 @@ export class Applier<R> {
   #busy = false;
   #stopped = false;
   #isRunDue = false;
+  #hasWarned = false;
 
   constructor(options: ApplierOptions<R>) {
     this.#options = options;
@@ -170,6 +171,20 @@ export class Applier<R> {
     }
   }
 
+  /**
+   * An async `apply` is correct if it changes the state before its first `await`. The node cannot
+   * check that, so it warns. A rejection is fatal, like an exception from a synchronous `apply`.
+   */
+  #onAsyncApply(results: Promise<unknown>): void {
+    results.catch((cause: unknown) => {
+      const message = `stateMachine.apply() rejected, so a committed block may be partly applied: ${asError(cause).message}`;
+      this.#options.onFatal(new Error(message, { cause }));
+    });
+    if (this.#hasWarned) return;
+    this.#hasWarned = true;
+    process.emitWarning(ASYNC_APPLY, { code: 'ZKL_ASYNC_APPLY' });
+  }
+
   #applyAll(blocks: readonly Block[], upTo: Zxid): void {
     const before = this.#applied;
     for (const block of blocks) {
@@ -182,6 +197,7 @@ export class Applier<R> {
       }
       const wanted = this.#options.resultsWanted(block);
       const results = this.#options.stateMachine.apply(block, wanted);
+      if (isPromise(results)) this.#onAsyncApply(results);
       checkResults(results, wanted);
       this.#applied = endOf(block);
       if (block.members !== undefined) this.#memberList = { zxid: this.#applied, list: block.members };

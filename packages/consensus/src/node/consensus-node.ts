@@ -117,7 +117,11 @@ export class ConsensusNode<R> {
       onRestored: (sizeBytes) => {
         this.#snapshots.newestBytes = sizeBytes;
       },
-      onFatal,
+      onFatal: (error) => {
+        // A snapshot that began before an async `apply` rejected may hold a partly applied block.
+        void this.#snapshots.abandon();
+        onFatal(error);
+      },
     });
     const bytesPerSecond = this.#limits.snapshotBytesPerSecond;
     this.#pacer = new Pacer({ clock, bytesPerSecond, logBytes: () => logStore.bytesSinceSnapshot });

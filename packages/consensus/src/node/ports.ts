@@ -246,7 +246,8 @@ export interface StateMachine<R> {
    * and without gaps. Invalid input must produce an error result, never an exception. If
    * `resultsWanted` is false, as for most blocks on a follower, the return value is ignored and may
    * be empty, but the state must change in the same way. A block with an empty payload, such as a
-   * members block, has no writes. It must be synchronous: the node refuses a promise.
+   * members block, has no writes. It must be synchronous: the node does not await a promise, but
+   * warns once, with the code ZKL_ASYNC_APPLY, and stops if it rejects.
    */
   apply(block: Block, resultsWanted: boolean): readonly R[];
   /**

@@ -1,8 +1,8 @@
 /** Checks of what an application passes to a node, which JavaScript callers get no types for. */
 import type { StateMachine } from './ports.js';
 
-const ASYNC_APPLY =
-  'stateMachine.apply() must be synchronous, but returns a promise. Do asynchronous work before propose() or after it.';
+export const ASYNC_APPLY =
+  'stateMachine.apply() must be synchronous, but returns a promise, which the node does not await. Proposals get no results, and state that changes after an await can be missing from reads and snapshots, or differ between replicas. Do asynchronous work before propose() or after it.';
 
 /** The built-in class of a value. Unlike `instanceof`, it works across realms, such as in Jest. */
 export function classOf(value: unknown): string {
@@ -11,6 +11,10 @@ export function classOf(value: unknown): string {
 
 export function isBytes(value: unknown): boolean {
   return value instanceof Uint8Array || classOf(value) === 'Uint8Array';
+}
+
+export function isPromise(value: unknown): value is Promise<unknown> {
+  return !Array.isArray(value) && classOf(value) === 'Promise';
 }
 
 export function checkBytes(value: unknown, subject: string): void {
@@ -27,12 +31,9 @@ export function checkFunction(value: unknown, subject: string): void {
 /** `snapshot` and `restore` are not checked, because a short-lived node never calls them. */
 export function checkStateMachine(machine: { readonly apply: StateMachine<unknown>['apply'] }): void {
   checkFunction(machine.apply, 'stateMachine.apply');
-  if (classOf(machine.apply) === 'AsyncFunction') throw new TypeError(ASYNC_APPLY);
 }
 
 export function checkResults(results: unknown, isWanted: boolean): void {
-  if (Array.isArray(results)) return;
-  if (classOf(results) === 'Promise') throw new TypeError(ASYNC_APPLY);
   if (isWanted && (results === undefined || results === null)) {
     throw new TypeError('stateMachine.apply() returned nothing. Return an array with one result for each write.');
   }

@@ -3,7 +3,14 @@ import type { Block } from '../core/block.js';
 import { copyBlock } from '../node/copies.js';
 import { joinOperations } from '../node/payload.js';
 import type { StateMachine } from '../node/ports.js';
-import { checkBytes, checkResults, checkSnapshot, checkStateMachine } from '../node/usage-checks.js';
+import {
+  ASYNC_APPLY,
+  checkBytes,
+  checkResults,
+  checkSnapshot,
+  checkStateMachine,
+  isPromise,
+} from '../node/usage-checks.js';
 import { BlockMaker, sampleMemberList } from './log-samples.js';
 
 /** The state machine that `stateMachineSuite` tests, and the writes to test it with. */
@@ -121,6 +128,7 @@ function replicaAfter<M extends Machine>(subject: StateMachineSubject<M>, blocks
 function apply(machine: Machine, block: Block): readonly unknown[] {
   const isWanted = block.members === undefined;
   const results = machine.apply(copyBlock(block), isWanted);
+  if (isPromise(results)) throw new TypeError(ASYNC_APPLY);
   checkResults(results, isWanted);
   if (!isWanted) return [];
   expect(results.length, 'apply() must return one result for each write of the block').toBe(block.count);
