@@ -1,4 +1,4 @@
-import { ZXID_ZERO } from '@zkl/consensus';
+import { endOf, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock } from '@zkl/consensus/testing';
 import { expect, it } from 'vitest';
 import { MemoryDisk } from '../disk/memory-disk.js';
@@ -25,4 +25,24 @@ it('a restore reads the blocks that a restart recovers, wherever the log is cut'
     counts.add(blocks.length);
   }
   expect([...counts]).toEqual([0, 1, 2, 3, 4]);
+});
+
+it('the chunks of a snapshot share a buffer only with reuseBuffers', async () => {
+  const device = new MemoryDisk();
+  const { store } = await openAndRead(device);
+  const block = new BlockMaker().next();
+  await store.write({ blocks: [block] });
+  await store.saveSnapshot(
+    endOf(block),
+    [1, 2, 3].map((fill) => Buffer.alloc(8192, fill)),
+  );
+  await store.close();
+  const { snapshots } = await readStoppedFolder(DIRECTORY, device.attach());
+  for (const options of [undefined, { reuseBuffers: true }]) {
+    const reader = await snapshots[0]!.open(options);
+    const buffers = [];
+    for await (const chunk of reader.chunks) buffers.push(chunk.buffer);
+    await reader.close();
+    expect(new Set(buffers).size < buffers.length).toBe(options !== undefined);
+  }
 });

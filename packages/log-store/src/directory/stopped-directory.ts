@@ -38,8 +38,14 @@ export interface StoppedFolder {
   readonly damage: readonly string[];
   /** The last committed member list and all later ones, oldest first. Empty if there is none. */
   readonly memberLists: readonly LoggedMemberList[];
-  /** The snapshots, newest first. `open` separates a snapshot's member list from its state. */
-  readonly snapshots: readonly { readonly zxid: Zxid; open(): Promise<StateSnapshot> }[];
+  /**
+   * The snapshots, newest first. `open` separates a snapshot's member list from its state. With
+   * `reuseBuffers`, a chunk is valid only until the next is requested.
+   */
+  readonly snapshots: readonly {
+    readonly zxid: Zxid;
+    open(options?: { readonly reuseBuffers?: boolean | undefined }): Promise<StateSnapshot>;
+  }[];
   /**
    * Iterates over the readable blocks after a snapshot's zxid, or after zero. Yields nothing if the
    * log starts later.
@@ -72,7 +78,10 @@ export async function readStoppedFolder(directory: string, disk: Disk = nodeDisk
     committedZxid: maxZxid(log.committed, newest),
     damage: notedDamage === undefined ? faults : [notedDamage, ...faults],
     memberLists: scan.memberLists ?? [],
-    snapshots: snapshots.map((info) => ({ zxid: info.zxid, open: () => openSnapshotState(disk, info, false) })),
+    snapshots: snapshots.map((info) => ({
+      zxid: info.zxid,
+      open: (options) => openSnapshotState(disk, info, options?.reuseBuffers === true),
+    })),
     async *blocksAfter(zxid) {
       let last = zxid;
       while (compareZxid(last, map.base) >= 0 && compareZxid(last, map.last) < 0) {

@@ -91,7 +91,7 @@ function usableSnapshots({ snapshots, firstZxid }: StoppedFolder): Snapshot[] {
 /** Loads a snapshot, or without one returns the empty state. */
 async function stateOf(snapshot: Snapshot | undefined, limits: ClusterLimits): Promise<ZnodeStateMachine> {
   const state = new ZnodeStateMachine({ limits, hashSeed: randomInt(2 ** 32) });
-  const reader = await snapshot?.open();
+  const reader = await snapshot?.open({ reuseBuffers: true });
   if (reader !== undefined) await state.restore(reader.chunks).finally(() => reader.close());
   return state;
 }
