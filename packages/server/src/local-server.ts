@@ -19,7 +19,7 @@ import { optionWarnings } from './options/option-warnings.js';
 import { parseAddress, type MemberAddress, type Members } from './options/members.js';
 import { withServerId, type ServerOptions } from './options/resolve-options.js';
 import { obtainServerId } from './obtain-server-id.js';
-import { peerSecurityOf } from './peer/peer-security.js';
+import { peerSecurityOf } from './peer/connection/peer-security.js';
 import { listenOnePort, type OnePort } from './api/port/one-port.js';
 import { waitForAddress } from './api/port/wait-for-address.js';
 import { ReadyWait } from './ready-wait.js';

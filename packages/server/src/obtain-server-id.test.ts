@@ -3,7 +3,7 @@ import { silentLogger } from './base/logger.js';
 import { obtainServerId } from './obtain-server-id.js';
 import { formatAddress } from './options/members.js';
 import { resolveOptions } from './options/resolve-options.js';
-import type { MemberReply } from './peer/member-request.js';
+import type { MemberReply } from './peer/messages/member-request.js';
 import type { ServerDependencies } from './server-dependencies.js';
 import { RecordedEvents, TestCluster } from './testing/peer-cluster.js';
 

@@ -5,7 +5,7 @@ import type { Owners } from './coordination/owners/owners.js';
 import type { Measures } from './metrics/measures.js';
 import type { MemberAddress } from './options/members.js';
 import type { ServerOptions } from './options/resolve-options.js';
-import type { PeerSecurity } from './peer/peer-security.js';
+import type { PeerSecurity } from './peer/connection/peer-security.js';
 import type { StateMemory } from './replica/digests/digest-checker.js';
 import type { AnnouncementMemory } from './replica/members/own-membership.js';
 import type { ResyncOptions } from './replica/resync.js';

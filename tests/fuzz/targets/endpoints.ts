@@ -17,7 +17,7 @@ import {
 import { createServer, type LogFields, type Logger, type ZklServer } from '@zkl/server';
 import { CLASS_READ } from '@zkl/wire';
 import fc from 'fast-check';
-import { PEER_MAGIC } from '../../../packages/server/src/peer/peer-magic.js';
+import { PEER_MAGIC } from '../../../packages/server/src/peer/frames/peer-magic.js';
 import { must, type FuzzTarget } from '../engine/target.js';
 
 /** The time limit for a response. The requests themselves have a deadline of 300 ms. */

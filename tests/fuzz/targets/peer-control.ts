@@ -5,24 +5,27 @@ import {
   frameHandshakeInfo,
   encodeHandshakeInfo,
   type HandshakeInfoKey,
-} from '../../../packages/server/src/peer/handshake-info-codec.js';
-import { FrameCursor } from '../../../packages/server/src/peer/frame-cursor.js';
-import { FrameWriter } from '../../../packages/server/src/peer/frame-writer.js';
+} from '../../../packages/server/src/peer/messages/handshake-info-codec.js';
+import { FrameCursor } from '../../../packages/server/src/peer/frames/frame-cursor.js';
+import { FrameWriter } from '../../../packages/server/src/peer/frames/frame-writer.js';
 import { PeerError } from '../../../packages/server/src/peer/peer-error.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/empty-handshake-hooks.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../../packages/server/src/peer/connection/empty-handshake-hooks.js';
 import {
   decodeDigestMessage,
   encodeDigestMessage,
   type DigestMessage,
-} from '../../../packages/server/src/peer/digest-codec.js';
-import { decodeControlMessage, encodeControlMessage } from '../../../packages/server/src/peer/control-codec.js';
+} from '../../../packages/server/src/peer/messages/digest-codec.js';
+import {
+  decodeControlMessage,
+  encodeControlMessage,
+} from '../../../packages/server/src/peer/messages/control-codec.js';
 import {
   decodeMemberReply,
   decodeMemberRequest,
   encodeMemberReply,
   encodeMemberRequest,
-} from '../../../packages/server/src/peer/member-request-codec.js';
-import type { MemberReply, MemberRequest } from '../../../packages/server/src/peer/member-request.js';
+} from '../../../packages/server/src/peer/messages/member-request-codec.js';
+import type { MemberReply, MemberRequest } from '../../../packages/server/src/peer/messages/member-request.js';
 import { u32, zxid } from '../../../packages/wire/src/testing/arbitraries.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
 import { sealFrames } from './peer.js';
@@ -35,7 +38,7 @@ const KEY: HandshakeInfoKey = { secret: 'known to both', role: 'dialler', transc
 const FRAME_BYTES_MIN = 9;
 const HEAD_BYTES = FRAME_BYTES_MIN + 32;
 
-const codec = (name: string): string => `packages/server/src/peer/${name}.ts`;
+const codec = (name: string): string => `packages/server/src/peer/messages/${name}.ts`;
 const bytes = fc.uint8Array({ maxLength: 24 });
 const hex = fc.option(
   fc.uint8Array({ minLength: 16, maxLength: 16 }).map((id) => Buffer.from(id).toString('hex')),

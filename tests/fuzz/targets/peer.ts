@@ -14,18 +14,18 @@ import {
   decodeForwards,
   encodeForwardReplies,
   encodeForwards,
-} from '../../../packages/server/src/peer/forward-codec.js';
+} from '../../../packages/server/src/peer/messages/forward-codec.js';
 import {
   checkedBytes,
   FRAME,
   FRAME_FIXED_BYTES,
   HANDSHAKE_FRAME_BYTES_MAX,
-} from '../../../packages/server/src/peer/frame.js';
-import { FrameCursor } from '../../../packages/server/src/peer/frame-cursor.js';
-import { FrameReader } from '../../../packages/server/src/peer/frame-reader.js';
-import { FrameWriter } from '../../../packages/server/src/peer/frame-writer.js';
-import * as handshake from '../../../packages/server/src/peer/handshake-codec.js';
-import { decodeMessage, encodeMessage } from '../../../packages/server/src/peer/message-codec.js';
+} from '../../../packages/server/src/peer/frames/frame.js';
+import { FrameCursor } from '../../../packages/server/src/peer/frames/frame-cursor.js';
+import { FrameReader } from '../../../packages/server/src/peer/frames/frame-reader.js';
+import { FrameWriter } from '../../../packages/server/src/peer/frames/frame-writer.js';
+import * as handshake from '../../../packages/server/src/peer/messages/handshake-codec.js';
+import { decodeMessage, encodeMessage } from '../../../packages/server/src/peer/messages/message-codec.js';
 import { PeerError, REFUSAL_CODES } from '../../../packages/server/src/peer/peer-error.js';
 import {
   decodeSnapshotAlive,
@@ -34,7 +34,7 @@ import {
   encodeSnapshotAlive,
   encodeSnapshotChunk,
   encodeSnapshotEnd,
-} from '../../../packages/server/src/peer/snapshot-codec.js';
+} from '../../../packages/server/src/peer/messages/snapshot-codec.js';
 import {
   decodeMoved,
   decodeTouch,
@@ -42,7 +42,7 @@ import {
   encodeMoved,
   encodeTouch,
   encodeTouchAck,
-} from '../../../packages/server/src/peer/touch-codec.js';
+} from '../../../packages/server/src/peer/messages/touch-codec.js';
 import { zxid, u32, u53 } from '../../../packages/wire/src/testing/arbitraries.js';
 import { Random } from '../engine/random.js';
 import { codeOf, must, type FuzzTarget } from '../engine/target.js';
@@ -210,7 +210,14 @@ const peerFiles = (...names: string[]): string[] => names.map((name) => `package
 
 const frames: FuzzTarget = {
   name: 'peer-frames',
-  covers: peerFiles('frame-reader', 'frame-cursor', 'message-codec', 'forward-codec', 'touch-codec', 'snapshot-codec'),
+  covers: peerFiles(
+    'frames/frame-reader',
+    'frames/frame-cursor',
+    'messages/message-codec',
+    'messages/forward-codec',
+    'messages/touch-codec',
+    'messages/snapshot-codec',
+  ),
   valid: fc.array(frame, { minLength: 1, maxLength: 4 }).map((list) => new Uint8Array(Buffer.concat(list))),
   seal: sealFrames,
   run: (input) => {
@@ -284,7 +291,7 @@ function judgeHandshake(bytes: Buffer): string {
 
 const handshakes: FuzzTarget = {
   name: 'peer-handshake',
-  covers: peerFiles('handshake-codec'),
+  covers: peerFiles('messages/handshake-codec'),
   valid: fc
     .oneof(
       hello.map((one) => handshake.encodeHello(one).frame),

@@ -5,7 +5,7 @@ import { checkKeySet } from '../security/auth/key-set.js';
 import { WatchedFiles } from '../base/watched-files.js';
 import { silentLogger, type Logger } from '../base/logger.js';
 import { printableOptions } from '../options/resolve-options.js';
-import { watchSecrets } from '../peer/peer-security.js';
+import { watchSecrets } from '../peer/connection/peer-security.js';
 import { checkTls } from '../security/tls/check-tls.js';
 import { addOptionFlags, loadOptionsAndWarn, printWarning } from './option-flags.js';
 

@@ -1,9 +1,9 @@
 import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
 import { isWildcard } from '../options/member-options.js';
 import { formatAddress, parseAddress, type MemberAddress } from '../options/members.js';
-import type { PeerAddress } from './dial.js';
+import type { PeerAddress } from './connection/dial.js';
 import { describeFormerOwner, isFormerOwner } from './former-owner.js';
-import type { HandshakeInfo } from './handshake-info.js';
+import type { HandshakeInfo } from './messages/handshake-info.js';
 import { PeerError } from './peer-error.js';
 import type { TcpPeerTransportOptions } from './transport-options.js';
 

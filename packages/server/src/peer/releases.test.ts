@@ -1,13 +1,13 @@
 import type * as crypto from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';
-import { FrameCursor } from './frame-cursor.js';
-import { FRAME } from './frame.js';
-import type { FrameSocket } from './frame-socket.js';
-import { decodeChallenge, decodeHello, decodeHelloVersions } from './handshake-codec.js';
-import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './handshake.js';
-import { EMPTY_HANDSHAKE_HOOKS } from './empty-handshake-hooks.js';
-import { PEER_MAGIC } from './peer-magic.js';
+import { FrameCursor } from './frames/frame-cursor.js';
+import { FRAME } from './frames/frame.js';
+import type { FrameSocket } from './connection/frame-socket.js';
+import { decodeChallenge, decodeHello, decodeHelloVersions } from './messages/handshake-codec.js';
+import { acceptHandshake, dialHandshake, PEER_PROTOCOL_VERSIONS, type LocalIdentity } from './connection/handshake.js';
+import { EMPTY_HANDSHAKE_HOOKS } from './connection/empty-handshake-hooks.js';
+import { PEER_MAGIC } from './frames/peer-magic.js';
 import { meaningOf } from '../testing/test-frame-meaning.js';
 
 const releases = new URL('../../testdata/releases/', import.meta.url);

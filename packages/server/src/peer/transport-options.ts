@@ -1,11 +1,11 @@
 import type { ServerId } from '@zkl/consensus';
 import type { Logger } from '../base/logger.js';
 import type { MemberAddress } from '../options/members.js';
-import type { PeerAddress } from './dial.js';
-import type { VersionRange } from './handshake-codec.js';
-import type { HandshakeHooks } from './handshake.js';
+import type { PeerAddress } from './connection/dial.js';
+import type { VersionRange } from './messages/handshake-codec.js';
+import type { HandshakeHooks } from './connection/handshake.js';
 import type { PeerLimits } from './peer-limits.js';
-import type { PeerSecurity } from './peer-security.js';
+import type { PeerSecurity } from './connection/peer-security.js';
 
 /** Options of a `TcpPeerTransport`. */
 export interface TcpPeerTransportOptions {

@@ -1,4 +1,4 @@
-import type { HandshakeHooks } from '../peer/handshake.js';
+import type { HandshakeHooks } from '../peer/connection/handshake.js';
 import { PeerError } from '../peer/peer-error.js';
 import type { DigestChecker } from './digests/digest-checker.js';
 import type { TcpPeerTransport } from '../peer/tcp-peer-transport.js';

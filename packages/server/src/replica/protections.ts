@@ -1,6 +1,6 @@
 import type { ServerId } from '@zkl/consensus';
 import type { ServerOptions } from '../options/resolve-options.js';
-import { VERSION_WITH_MEMBERS } from '../peer/handshake.js';
+import { VERSION_WITH_MEMBERS } from '../peer/connection/handshake.js';
 import type { ClusterView } from './cluster-view.js';
 import { hexOf } from './identity/ids.js';
 import { countingIds } from './members/counting-ids.js';

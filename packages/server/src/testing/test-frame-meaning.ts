@@ -1,11 +1,11 @@
-import { decodeControlMessage } from '../peer/control-codec.js';
-import { decodeDigestMessage } from '../peer/digest-codec.js';
-import { decodeForwardReplies, decodeForwards } from '../peer/forward-codec.js';
-import { FRAME } from '../peer/frame.js';
-import { FrameCursor } from '../peer/frame-cursor.js';
-import { decodeMessage } from '../peer/message-codec.js';
-import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from '../peer/snapshot-codec.js';
-import { decodeMoved, decodeTouch, decodeTouchAck } from '../peer/touch-codec.js';
+import { decodeControlMessage } from '../peer/messages/control-codec.js';
+import { decodeDigestMessage } from '../peer/messages/digest-codec.js';
+import { decodeForwardReplies, decodeForwards } from '../peer/messages/forward-codec.js';
+import { FRAME } from '../peer/frames/frame.js';
+import { FrameCursor } from '../peer/frames/frame-cursor.js';
+import { decodeMessage } from '../peer/messages/message-codec.js';
+import { decodeSnapshotAlive, decodeSnapshotChunk, decodeSnapshotEnd } from '../peer/messages/snapshot-codec.js';
+import { decodeMoved, decodeTouch, decodeTouchAck } from '../peer/messages/touch-codec.js';
 
 /**
  * Decodes a post-handshake frame into a plain value that tests compare with recorded fixtures.

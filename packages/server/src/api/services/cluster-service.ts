@@ -4,7 +4,7 @@ import type { NodeStatus, ServerId, Zxid } from '@zkl/consensus';
 import { Role, StatusResponseSchema, type ClusterService, type StatusResponse } from '@zkl/protocol';
 import type { PolicyStatus } from '../../security/auth/policy-status.js';
 import type { ClusterUuids } from '../../replica/cluster-uuid.js';
-import type { StateVerdict } from '../../peer/digest-codec.js';
+import type { StateVerdict } from '../../peer/messages/digest-codec.js';
 import type { DigestPoint } from '../../replica/digests/digest-ring.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
 import type { TlsStatus } from '../../security/tls/tls-status.js';

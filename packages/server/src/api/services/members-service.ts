@@ -11,7 +11,7 @@ import {
 import { badArguments, rejected } from '../../base/failure.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import type { MemberRequest } from '../../peer/member-request.js';
+import type { MemberRequest } from '../../peer/messages/member-request.js';
 import type { Replica } from '../../replica/replica.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { permitOf } from '../rpc/rpc-call.js';

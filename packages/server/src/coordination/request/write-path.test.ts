@@ -2,7 +2,7 @@
 import type { RefusalReason, Status, Zxid } from '@zkl/consensus';
 import { encodeResult, type Result } from '@zkl/state-machine';
 import { describe, expect, it } from 'vitest';
-import type { ForwardReply } from '../../peer/forward-reply.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalReply } from '../../base/proposal.js';
 import { submitWrite, type WritePathDependencies, type WriteReply } from './write-path.js';

@@ -1,6 +1,6 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, type Result } from '@zkl/state-machine';
-import type { ForwardReply } from '../../peer/forward-reply.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { GiveUp } from './deadline.js';
 import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';

@@ -1,6 +1,6 @@
 import type { RefusalReason, Zxid } from '@zkl/consensus';
 import type { ZnodeStateMachine } from '@zkl/state-machine';
-import type { SessionTouch } from '../../peer/touch-codec.js';
+import type { SessionTouch } from '../../peer/messages/touch-codec.js';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { Owners } from '../owners/owners.js';
 import type { ReplicatedLimits } from '../owners/replicated-limits.js';

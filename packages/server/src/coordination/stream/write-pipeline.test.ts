@@ -1,7 +1,7 @@
 import type { NodeStatus } from '@zkl/consensus';
 import { encodeResult, ZXID_ZERO, type Result, type Stat } from '@zkl/wire';
 import { afterEach, describe, expect, it } from 'vitest';
-import type { ForwardReply } from '../../peer/forward-reply.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import { until } from '../../testing/peer-cluster.js';
 import { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalReply } from '../../base/proposal.js';

@@ -1,6 +1,6 @@
 import type { ServerId, Zxid } from '@zkl/consensus';
 import { decodeResult, zxidOfSetResult, type ErrorCode, type Result } from '@zkl/wire';
-import type { ForwardReply } from '../../peer/forward-reply.js';
+import type { ForwardReply } from '../../peer/messages/forward-reply.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import type { ProposalRefusal, ProposalReply } from '../../base/proposal.js';
 import { afterRefusal, leaderForWrites, Backoff, type AfterRefusal } from '../request/write-rule.js';

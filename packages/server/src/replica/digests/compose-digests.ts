@@ -1,6 +1,6 @@
 import { create } from '@bufbuild/protobuf';
 import { peerV1 } from '@zkl/protocol';
-import { statePointFromMessage, statePointToMessage } from '../../peer/digest-codec.js';
+import { statePointFromMessage, statePointToMessage } from '../../peer/messages/digest-codec.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { DigestChecker, type DigestCheckerDependencies } from './digest-checker.js';
 

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import { silentLogger } from '../../base/logger.js';
-import type { DigestMessage } from '../../peer/digest-codec.js';
+import type { DigestMessage } from '../../peer/messages/digest-codec.js';
 import { DigestRing } from './digest-ring.js';
 import { DigestChecker, type StateMemory } from './digest-checker.js';
 import { Witness } from './witness.js';

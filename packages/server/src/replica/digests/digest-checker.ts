@@ -2,7 +2,7 @@ import { compareZxid, formatZxid, type NodeStatus, type ServerId, type Zxid } fr
 import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import type { Logger } from '../../base/logger.js';
-import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/digest-codec.js';
+import type { StatePoint, StateVerdict, DigestMessage } from '../../peer/messages/digest-codec.js';
 import type { DigestRing } from './digest-ring.js';
 import { DigestComparator, type ResyncOrder, type ComparisonResult } from './digest-comparator.js';
 import type { Witness } from './witness.js';

@@ -1,5 +1,5 @@
 import { compareZxid, type ServerId } from '@zkl/consensus';
-import type { StatePoint, StateVerdict } from '../../peer/digest-codec.js';
+import type { StatePoint, StateVerdict } from '../../peer/messages/digest-codec.js';
 import type { Membership } from '../membership.js';
 import type { Witness } from './witness.js';
 

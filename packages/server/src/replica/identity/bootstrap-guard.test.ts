@@ -1,6 +1,6 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { BootstrapGuard } from './bootstrap-guard.js';
 import type { ServerInfo } from './find-mismatch.js';
 

@@ -1,7 +1,7 @@
 import { compareZxid, ZXID_ZERO, type LogStore, type ServerId } from '@zkl/consensus';
 import { ServerError } from '../../base/server-error.js';
 import { PeerError } from '../../peer/peer-error.js';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import type { Membership } from '../membership.js';
 import type { ServerInfo } from './find-mismatch.js';
 

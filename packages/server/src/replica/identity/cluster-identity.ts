@@ -2,7 +2,7 @@ import { compareZxid, maxZxid, ZXID_ZERO, type NodeStatus, type RecoveredLog, ty
 import { encodeCommand } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { formatAddress } from '../../options/members.js';
-import type { HandshakeHooks } from '../../peer/handshake.js';
+import type { HandshakeHooks } from '../../peer/connection/handshake.js';
 import { PeerError } from '../../peer/peer-error.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
 import { VERSION } from '../../base/version.js';
@@ -12,7 +12,7 @@ import { describeEmptyDirectories } from './empty-directories.js';
 import { checkMembers, hasData, hasLogged, isFresh, isUnfinishedOldRestore } from './recovered-log.js';
 import { BootstrapGuard } from './bootstrap-guard.js';
 import { hexOf, newClusterUuid, newDataIncarnation } from './ids.js';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import { ReportedLists } from './reported-lists.js';
 import { StartupCheck } from './startup-check.js';
 import { StoredUuid } from './stored-uuid.js';

@@ -1,8 +1,8 @@
 import { ZnodeStateMachine } from '@zkl/state-machine';
 import { expect, it } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
-import type { ControlMessage } from '../../peer/control-codec.js';
-import { PeerHandlers } from '../../peer/peer-handlers.js';
+import type { ControlMessage } from '../../peer/messages/control-codec.js';
+import { PeerHandlers } from '../../peer/session/peer-handlers.js';
 import { Membership } from '../membership.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { composeIdentity } from './compose-identity.js';

@@ -1,6 +1,6 @@
 import { ZXID_ZERO } from '@zkl/consensus';
 import { describe, expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { findMismatch, type ServerInfo } from './find-mismatch.js';
 
 const LIMITS = { valueBytesMax: 1_000, sessionsMax: 10 };

@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import { PeerError } from '../../peer/peer-error.js';
 import type { ClusterView } from '../cluster-view.js';
 import type { ReplicaCore } from '../replica-core.js';

@@ -3,7 +3,7 @@ import type { ZnodeStateMachine } from '@zkl/state-machine';
 import type { ServerError } from '../../base/server-error.js';
 import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
-import type { StatePoint } from '../../peer/digest-codec.js';
+import type { StatePoint } from '../../peer/messages/digest-codec.js';
 import type { TcpPeerTransport } from '../../peer/tcp-peer-transport.js';
 import type { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';

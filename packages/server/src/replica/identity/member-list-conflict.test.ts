@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { MemberListConflict } from './member-list-conflict.js';
 import type { ServerInfo } from './find-mismatch.js';
 

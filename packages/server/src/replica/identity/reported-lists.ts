@@ -1,5 +1,5 @@
 import { compareZxid, ZXID_ZERO, type ServerId, type Zxid } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import type { Membership } from '../membership.js';
 
 /** Tracks the latest logged member list that this server or a peer of its cluster has. */

@@ -2,7 +2,7 @@ import { ZXID_ZERO, type RecoveredLog } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import { resolveOptions } from '../../options/resolve-options.js';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
 import { Membership } from '../membership.js';
 import type { ResyncOptions } from '../resync.js';
 import { logList, memberListOf } from '../../testing/test-member-lists.js';

@@ -1,5 +1,5 @@
 import { hasForgotten, type RecoveredLog, type ServerId } from '@zkl/consensus';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import type { Mismatch, ServerInfo } from './find-mismatch.js';
 import type { ClusterIdentityOptions } from './identity-options.js';
 import { LogThrottle } from './log-throttle.js';

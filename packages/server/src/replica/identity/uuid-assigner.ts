@@ -1,6 +1,6 @@
 import type { NodeStatus, ServerId } from '@zkl/consensus';
 import { encodeCommand, HISTORY_ID_BYTES } from '@zkl/wire';
-import type { ControlMessage } from '../../peer/control-codec.js';
+import type { ControlMessage } from '../../peer/messages/control-codec.js';
 import type { Membership } from '../membership.js';
 import { randomId } from './ids.js';
 

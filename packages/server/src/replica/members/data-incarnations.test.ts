@@ -1,6 +1,6 @@
 import { expect, it, vi } from 'vitest';
-import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/empty-handshake-hooks.js';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import { EMPTY_HANDSHAKE_HOOKS } from '../../peer/connection/empty-handshake-hooks.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import { Membership } from '../membership.js';
 import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { DataIncarnations, isReplaced, type DataIncarnationsDependencies } from './data-incarnations.js';

@@ -1,6 +1,6 @@
 import { compareZxid, ZXID_ZERO, type Member, type ServerId } from '@zkl/consensus';
 import { LEVEL_OF_CHECKPOINTS } from '@zkl/wire';
-import type { HandshakeInfo } from '../../peer/handshake-info.js';
+import type { HandshakeInfo } from '../../peer/messages/handshake-info.js';
 import { PeerError } from '../../peer/peer-error.js';
 import type { ClusterIdentity } from '../identity/cluster-identity.js';
 import type { ReplicaCore } from '../replica-core.js';

@@ -1,8 +1,13 @@
 import type { ServerId } from '@zkl/consensus';
 import { outcomeUnknown, rejected, type Failure } from '../../base/failure.js';
 import { formatAddress, type MemberAddress } from '../../options/members.js';
-import type { RemoteIdentity } from '../../peer/handshake.js';
-import { NO_LEADER, type LeaderReply, type MemberReply, type MemberRequest } from '../../peer/member-request.js';
+import type { RemoteIdentity } from '../../peer/connection/handshake.js';
+import {
+  NO_LEADER,
+  type LeaderReply,
+  type MemberReply,
+  type MemberRequest,
+} from '../../peer/messages/member-request.js';
 import type { ReplicaCore } from '../replica-core.js';
 import type { MembersController } from './members-controller.js';
 import { refused, retry } from './plan-change.js';

@@ -2,7 +2,7 @@ import type { MemberChange, ServerId } from '@zkl/consensus';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import { resolveOptions } from '../../options/resolve-options.js';
-import type { RemoteIdentity } from '../../peer/handshake.js';
+import type { RemoteIdentity } from '../../peer/connection/handshake.js';
 import { Membership } from '../membership.js';
 import { logList, memberListOf } from '../../testing/test-member-lists.js';
 import { MembersController, type MembersControllerDependencies } from './members-controller.js';

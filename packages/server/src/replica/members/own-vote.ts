@@ -1,5 +1,5 @@
 import type { ServerId } from '@zkl/consensus';
-import { VERSION_WITH_REPORTS } from '../../peer/handshake.js';
+import { VERSION_WITH_REPORTS } from '../../peer/connection/handshake.js';
 import type { ReplicaCore } from '../replica-core.js';
 import type { MemberReports } from './member-reports.js';
 

@@ -11,7 +11,7 @@ import type { ErrorCode } from '@zkl/wire';
 import { isWildcard } from '../../options/member-options.js';
 import { isLoopback, parseAddress } from '../../options/members.js';
 import { describeFormerOwner } from '../../peer/former-owner.js';
-import type { LeaderReply } from '../../peer/member-request.js';
+import type { LeaderReply } from '../../peer/messages/member-request.js';
 
 /** What a leader does with a request: it replies at once, or replies `id` after a change. */
 export type Plan = LeaderReply | ({ readonly kind: 'change'; readonly id: ServerId } & Omit<MemberChange, 'basedOn'>);

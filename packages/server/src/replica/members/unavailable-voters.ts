@@ -4,7 +4,7 @@
  */
 
 import type { ServerId } from '@zkl/consensus';
-import type { LeaderReply } from '../../peer/member-request.js';
+import type { LeaderReply } from '../../peer/messages/member-request.js';
 import type { ReplicaCore } from '../replica-core.js';
 import { refused } from './plan-change.js';
 

@@ -1,0 +1,135 @@
+import type { Socket } from 'node:net';
+import type { Logger } from '../../base/logger.js';
+import { HANDSHAKE_FRAME_BYTES_MAX } from '../frames/frame.js';
+import { FrameSocket } from './frame-socket.js';
+import { acceptHandshake, afterMagic, type LocalIdentity, type IncomingPeer } from './handshake.js';
+import { isMisconfiguration, isRoutine, PeerError, peerErrorOf } from '../peer-error.js';
+import type { ResolvedPeerLimits } from '../peer-limits.js';
+
+/**
+ * Repeated refusals with the same remote host and error code are logged once per interval, and at
+ * debug level otherwise.
+ */
+const LOG_INTERVAL_MS = 10_000;
+/** How many (host, error code) pairs the log throttle remembers before it is reset. */
+const LOG_MEMORY_MAX = 1_024;
+
+/**
+ * Runs the handshake on incoming peer connections, with a timeout and a limit on concurrent
+ * handshakes.
+ */
+export class Acceptor {
+  readonly #local: LocalIdentity;
+  readonly #limits: ResolvedPeerLimits;
+  readonly #logger: Logger;
+  readonly #admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
+  readonly #pending = new Set<FrameSocket>();
+  readonly #logged = new Map<string, number>();
+  #stopped = false;
+
+  /**
+   * @param options - `admit` is called for each authenticated peer, while reading from its socket
+   *   is paused. It accepts the connection, or resolves with the reason to refuse it.
+   */
+  constructor(options: {
+    readonly local: LocalIdentity;
+    readonly limits: ResolvedPeerLimits;
+    readonly logger: Logger;
+    readonly admit: (frames: FrameSocket, incoming: IncomingPeer) => Promise<PeerError | undefined>;
+  }) {
+    this.#local = options.local;
+    this.#limits = options.limits;
+    this.#logger = options.logger;
+    this.#admit = options.admit;
+  }
+
+  /**
+   * Takes over an incoming connection. `head` holds the bytes already read from the socket,
+   * starting with the peer protocol's magic bytes.
+   */
+  accept(socket: Socket, head: Buffer): void {
+    let first: Buffer;
+    try {
+      first = afterMagic(head);
+    } catch {
+      socket.on('error', () => undefined);
+      socket.destroy();
+      return;
+    }
+    const sizes = { frameBytesMax: HANDSHAKE_FRAME_BYTES_MAX, bufferedBytesMax: this.#limits.bufferedBytesMax };
+    const frames = new FrameSocket(socket, sizes, first);
+    if (this.#stopped) {
+      frames.refuse(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
+      return;
+    }
+    this.#dropOldestIfFull();
+    this.#pending.add(frames);
+    void this.#handshake(frames);
+  }
+
+  /** Aborts the handshakes in progress and refuses all further connections. */
+  stop(): void {
+    this.#stopped = true;
+    for (const frames of this.#pending)
+      frames.close(new PeerError('STOPPING', 'the server is shutting down and accepts no peer connections'));
+  }
+
+  /**
+   * Drops the oldest pending handshake if the limit is reached. A real peer finishes in
+   * milliseconds, so the oldest is the most likely to be stuck or hostile.
+   */
+  #dropOldestIfFull(): void {
+    if (this.#pending.size < this.#limits.handshakesMax) return;
+    for (const oldest of this.#pending) {
+      oldest.refuse(
+        new PeerError('OVERLOADED', 'too many peer handshakes are in progress, so the oldest one was dropped'),
+      );
+      this.#pending.delete(oldest);
+      return;
+    }
+  }
+
+  async #handshake(frames: FrameSocket): Promise<void> {
+    const { handshakeTimeoutMs } = this.#limits;
+    const timer = setTimeout(() => {
+      frames.close(
+        new PeerError('HANDSHAKE_TIMEOUT', `an incoming peer handshake timed out after ${handshakeTimeoutMs} ms`),
+      );
+    }, handshakeTimeoutMs);
+    let incoming: IncomingPeer | undefined;
+    try {
+      incoming = await acceptHandshake(frames, this.#local);
+      frames.frameBytesMax = this.#limits.frameBytesMax;
+    } catch (error) {
+      this.#refuse(frames, peerErrorOf(error, 'MALFORMED_FRAME'));
+      return;
+    } finally {
+      this.#pending.delete(frames);
+      clearTimeout(timer);
+    }
+    if (incoming === undefined) {
+      frames.end(new PeerError('LINK_CLOSED', 'the peer only queried the handshake info, so the connection is closed'));
+      return;
+    }
+    // Outside the `try`, so that a bug in `admit` is not reported as a protocol error by the peer.
+    const refusal = await this.#admit(frames, incoming);
+    if (refusal !== undefined) this.#refuse(frames, refusal);
+  }
+
+  #refuse(frames: FrameSocket, error: PeerError): void {
+    frames.refuse(error);
+    const nowMs = performance.now();
+    const key = `${frames.remote.slice(0, frames.remote.lastIndexOf(':'))} ${error.code}`;
+    const loggedMs = this.#logged.get(key);
+    const fields = { event: 'peer_refused', address: frames.remote, code: error.code };
+    if (loggedMs !== undefined && nowMs - loggedMs < LOG_INTERVAL_MS) {
+      this.#logger.debug(fields, error.message);
+      return;
+    }
+    if (this.#logged.size >= LOG_MEMORY_MAX) this.#logged.clear();
+    this.#logged.set(key, nowMs);
+    if (isMisconfiguration(error.code)) this.#logger.error(fields, error.message);
+    else if (isRoutine(error.code)) this.#logger.info(fields, error.message);
+    else this.#logger.warn(fields, error.message);
+  }
+}
