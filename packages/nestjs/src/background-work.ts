@@ -6,6 +6,7 @@ import { findJobs, type Job } from './jobs.js';
 import { Leaderships } from './leaderships.js';
 import { whenDestroyed, type Lifecycle } from './lifecycle.js';
 import { Providers, type Decorated } from './providers.js';
+import { reportUnfinishedStart } from './unfinished-start.js';
 import { LEADERSHIP } from './while-leading.js';
 
 /**
@@ -22,6 +23,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   readonly #drain: Drain;
   #jobs: ReadonlyMap<ScheduledJob, string> = new Map();
   #stopped: Promise<void> | undefined;
+  #cancelReport: (() => void) | undefined;
 
   constructor(client: Client, discovery: DiscoveryService, lifecycle: Lifecycle, cronJobs: boolean | undefined) {
     this.#client = client;
@@ -41,6 +43,10 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
     const providers = new Providers(this.#discovery);
     const jobs = findJobs(providers, this.#cronJobs);
     const elections = providers.methodsWith<string>(LEADERSHIP, '@WhileLeading');
+    const methods = [...jobs.map(({ source }) => source), ...elections];
+    const names = methods.map(({ instance, key }) => `${instance.constructor.name}.${key}`);
+    this.#cancelReport?.();
+    if (names.length > 0) this.#cancelReport = reportUnfinishedStart(names);
     this.#lifecycle.set(this, { start: () => this.#start(jobs, elections), stop: () => this.#stop() });
   }
 
@@ -49,6 +55,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
   }
 
   #start(jobs: readonly Job[], elections: readonly Decorated<string>[]): void {
+    this.#cancelReport?.();
     if (this.stopping.aborted) return;
     this.#jobs = new Map(jobs.map(({ name, options, fn }) => [schedule(this.#client, name, options, fn), name]));
     for (const { instance, wrapper, method, value } of elections) {
@@ -60,6 +67,7 @@ export class BackgroundWork implements OnApplicationBootstrap, OnModuleDestroy {
 
   /** Starts no more work, and resolves when the running jobs have finished or are overdue. */
   #stop(): Promise<void> {
+    this.#cancelReport?.();
     if (this.#stopped !== undefined) return this.#stopped;
     for (const [job, name] of this.#jobs)
       void new Work(this.#drain, { name: `The job ${name}` }).run(() => job.close());
