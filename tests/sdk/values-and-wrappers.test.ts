@@ -67,3 +67,9 @@ it('an argument and a handle work behind a proxy', async () => {
   await using session = await client.session();
   check(await new Lock(session, '/proxied').acquire());
 });
+
+it.each(['redis', 'zkl', 'zkls', 'zkl+srv', 'https'])('the error for a %s address omits its password', (scheme) => {
+  const address = `${scheme}://user:secret@127.0.0.1:1`;
+  for (const input of [address, { endpoints: [address] }])
+    expect(() => createClient(input)).toThrow(/^BAD_ARGUMENTS(?!.*secret).*@127\.0\.0\.1:1/);
+});

@@ -1,5 +1,5 @@
 import type { ClientOptions } from '../api/client-options.js';
-import { badArguments, show } from './validate.js';
+import { badArguments, show, showAddress } from './validate.js';
 
 /** The maximum length of a connection string. */
 const CHARS_MAX = 16_384;
@@ -42,11 +42,14 @@ export function parseConnectionString(text: string): Record<string, unknown> {
     text.length > CHARS_MAX ? null : /^(?:(zkls?(?:\+srv)?):\/\/)?([^?#]*)(?:\?([^#]*))?$/i.exec(text.trim());
   const [, scheme = 'zkl', servers = '', query = ''] = match ?? [];
   if (match === null || servers.includes('://')) {
-    throw badArguments(`${show(text)} is not a connection string`, 'Use zkl://host:port,host:port/?option=value');
+    throw badArguments(
+      `${showAddress(text)} is not a connection string`,
+      'Use zkl://host:port,host:port/?option=value',
+    );
   }
   const { endpoints, root } = parseServers(servers);
   if (endpoints.length === 0)
-    throw badArguments(`The connection string ${show(text)} names no server`, 'Use zkl://host:port,host:port');
+    throw badArguments(`The connection string ${showAddress(text)} names no server`, 'Use zkl://host:port,host:port');
   const before = { zkls: 'https://', 'zkl+srv': 'zkl+srv://', 'zkls+srv': 'zkls+srv://' }[scheme.toLowerCase()] ?? '';
   return {
     endpoints: endpoints.map((endpoint) => `${before}${endpoint}`),

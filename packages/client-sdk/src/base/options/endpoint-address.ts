@@ -1,4 +1,4 @@
-import { badArguments, show } from './validate.js';
+import { badArguments, showAddress } from './validate.js';
 import { isClusterName, serviceNameOf } from './service-name.js';
 
 /** The maximum length of an endpoint. */
@@ -48,7 +48,7 @@ export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): E
   const parsed = typeof text === 'string' ? parseEndpoint(text, protocol) : undefined;
   if (parsed !== undefined) return parsed;
   throw badArguments(
-    `${show(text)} is not an endpoint`,
+    `${showAddress(text)} is not an endpoint`,
     'Use host:port, [ipv6]:port, http://host:port or https://host:port',
   );
 }
@@ -59,5 +59,5 @@ function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
   const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
   // The port 80 is a placeholder: the SRV records supply the real ports.
   if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
-  throw badArguments(`${show(text)} is not a valid SRV name`, 'Use zkl+srv://name without a port');
+  throw badArguments(`${showAddress(text)} is not a valid SRV name`, 'Use zkl+srv://name without a port');
 }
