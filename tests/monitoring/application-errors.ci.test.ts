@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { format, inspect } from 'node:util';
+import { runInNewContext } from 'node:vm';
 import { createClient, schedule, Schedules, ZklError, type ClientOptions } from '@zkl/client-sdk';
 import axios from 'axios';
 import { pino } from 'pino';
@@ -27,6 +28,12 @@ const caught = (error: unknown): unknown => error;
 const ofAxios = await axios.post(url, MARKER, { headers: request.headers, proxy: false }).catch(caught);
 const cyclic = new Error('cyclic');
 cyclic.cause = cyclic;
+const unreadable = (field: string): Error =>
+  Object.defineProperty(new Error('declined'), field, {
+    get() {
+      throw new Error(MARKER);
+    },
+  });
 /** Each thrown value, with what the log and the job's record must say. */
 const THROWN: [string, unknown, string][] = [
   ['axios', ofAxios, 'status code 503'],
@@ -42,6 +49,10 @@ const THROWN: [string, unknown, string][] = [
   ['an object', { status: 402, error: 'declined', ...request }, 'status 402, error'],
   ['an unknown object', request, 'an object with method, headers, body'],
   ['a cycle', cyclic, 'cyclic'],
+  ['another realm', Object.assign(runInNewContext('new Error("foreign")') as Error, request), 'foreign'],
+  ['an unreadable cause', unreadable('cause'), 'declined'],
+  ['an unreadable stack', unreadable('stack'), 'declined'],
+  ['an unreadable message', unreadable('message'), 'cannot be read'],
 ];
 
 type Write = (...values: unknown[]) => void;

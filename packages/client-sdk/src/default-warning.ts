@@ -1,9 +1,10 @@
 import { isZklError } from './base/api/zkl-error.js';
 import { errorText } from './base/error-text.js';
+import { ifPermitted } from './base/if-permitted.js';
 
 /** Reports a background failure of a client that has no logger, as a process warning. */
 export function defaultWarning(message: string, event: string, cause: unknown): void {
-  const detail = originOf(cause);
+  const detail = ifPermitted(() => originOf(cause));
   process.emitWarning(message, { type: 'ZklWarning', code: `ZKL_${event.toUpperCase()}`, ...(detail && { detail }) });
 }
 

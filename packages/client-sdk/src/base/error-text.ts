@@ -1,8 +1,10 @@
 /**
  * What zkl shows of an application's error: its name, message, code, stack and causes. Other
- * properties can hold credentials, as the request in an error of axios does.
+ * properties can hold credentials, as the request in an error of axios does. No export throws,
+ * because a job's failure must be recorded whatever the getters of its error do.
  */
 import { isZklError, makeError } from './api/zkl-error.js';
+import { ifPermitted } from './if-permitted.js';
 import { show } from './options/validate.js';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -15,12 +17,16 @@ const LISTED_MAX = 5;
 
 /** A function can throw any value. The cause matters, because `fetch` only says that it failed. */
 export function errorText(error: unknown, depth = 0): string {
-  const { cause } = Object(error) as Fields;
+  const cause = ifPermitted(() => (error as Fields | undefined)?.['cause']);
   return messageOf(error) + (cause === undefined || depth > 1 ? '' : `: ${errorText(cause, depth + 1)}`);
 }
 
 /** The message of a thrown value, or else its code or a description. */
 export function messageOf(error: unknown): string {
+  return ifPermitted(() => describe(error)) ?? 'a value that cannot be read';
+}
+
+function describe(error: unknown): string {
   const fields = Object(error) as Fields;
   const text = [error, fields['message'], fields['code']].find((each) => typeof each === 'string' && each !== '');
   if (text !== undefined || fields !== error) return (text as string | undefined) ?? show(error);
@@ -35,6 +41,10 @@ export function messageOf(error: unknown): string {
 /** A copy of a thrown value that any logger may print whole. */
 export function loggableError(error: unknown, depth = 0): unknown {
   if (Object(error) !== error) return error;
+  return ifPermitted(() => copyOf(error, depth)) ?? messageOf(error);
+}
+
+function copyOf(error: unknown, depth: number): Error {
   const { name, code, stack, cause, errors } = error as Fields;
   const inner = (each: unknown): unknown => (depth < DEPTH_MAX ? loggableError(each, depth + 1) : messageOf(each));
   const message = messageOf(error);

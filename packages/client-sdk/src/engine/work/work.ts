@@ -22,6 +22,7 @@
  * steps, see `transport/node/exit-guard.ts`.
  */
 import { isZklError } from '../../base/api/zkl-error.js';
+import { ifPermitted } from '../../base/if-permitted.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { callerInterruption, closedError, type Drain } from './drain.js';
 import { INSPECT, SignalUse } from './signal-use.js';
@@ -51,8 +52,8 @@ export type Outcome<T> =
   | { readonly kind: 'failed'; readonly error: unknown };
 
 /** The adapters that wrap a recipe find the ownership under this key of its argument. */
-const TAKE: unique symbol = Symbol('zkl.take');
 const OWNERSHIP: unique symbol = Symbol.for('zkl.ownership');
+const TAKE: unique symbol = Symbol('zkl.take');
 
 /** One run of an application's function. */
 export class Work {
@@ -106,7 +107,7 @@ export class Work {
       return interruption ? { kind: 'interrupted', value, reason: interruption.reason } : { kind: 'succeeded', value };
     } catch (error) {
       const interruption = this.#finish();
-      return interruption && isAbortError(error, interruption.reason)
+      return interruption && ifPermitted(() => isAbortError(error, interruption.reason))
         ? { kind: 'aborted', error, reason: interruption.reason }
         : { kind: 'failed', error };
     }
