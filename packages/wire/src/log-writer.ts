@@ -63,8 +63,8 @@ function forNest(fields: object, message: string): unknown[] {
 }
 
 /**
- * Plain JSON rejects BigInts, and omits the message of an error. An error's own `toJSON` is ignored,
- * because it may return credentials.
+ * Plain JSON rejects BigInts, and omits the message of an error. An error's own `toJSON` is
+ * ignored, because it may return credentials.
  */
 function toJson(fields: object): string {
   const seen = new Set<Error>();

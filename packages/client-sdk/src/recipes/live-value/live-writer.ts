@@ -39,7 +39,7 @@ export class LiveWriter<T> {
   }
 
   /** Implements `LiveValue.update`. */
-  update(fn: (value: T) => T | Promise<T>, options: CallOptions, extra: unknown): Promise<UpdateResult<T>> {
+  update(fn: (value: T) => T | Promise<T>, options: CallOptions, extra?: unknown): Promise<UpdateResult<T>> {
     checkArguments('update(fn, options)', options, extra);
     checkCallOptions('update', options, []);
     if (typeof fn !== 'function') throw badArguments(`Invalid function for update: ${show(fn)}`, 'Pass a function');
@@ -61,7 +61,7 @@ export class LiveWriter<T> {
     shown: ProtectedValue<T>,
     shownZxid: bigint | undefined,
     options: CallOptions,
-    extra: unknown,
+    extra?: unknown,
   ): Promise<UpdateResult<T>> {
     checkArguments('set(value, options)', options, extra);
     checkCallOptions('set', options, []);
