@@ -26,7 +26,19 @@ interface CoreLivenessContext extends Omit<PermanentFaultContext<CoreServer>, Ow
   describe(): string;
 }
 
-/** The liveness mode of the core level. Times are multiples of the election timeout. */
+/**
+ * The liveness mode of the core level. Times are multiples of the election timeout.
+ *
+ * These properties hold for a healthy majority with fast disks:
+ *
+ * - `majority-commits`: commits are at most 3 apart, and at most 20 during the recovery. Among slow
+ *   disks they may be one write of the leader apart, if its disk is at most six times slower.
+ * - `leader-is-stable`: no new epoch begins.
+ * - `majority-serves`: linearizable reads are served. Every healthy server keeps up, unless a
+ *   faulty server leads.
+ * - `serving-is-current`: a server that may have clients is at most 6 behind.
+ * - `no-queue-grows`: the queue of a stopped disk does not grow, except as `mayQueue` allows.
+ */
 export class CoreLiveness {
   readonly #context: CoreLivenessContext;
   readonly #injection: PermanentFaultContext<CoreServer>;

@@ -169,7 +169,27 @@ const NO_MEMBER_LIST: Partial<Settings> = { ...LOST_DISKS, members: { ...RANDOM_
 
 /**
  * The bugs that the core level must detect: ZooKeeper's known bugs in protocol, log and driver, and
- * violations of zkl's own rules. docs/internals/planted-bugs.md describes each.
+ * violations of zkl's own rules. reference/bug-descriptions.ts describes each.
+ *
+ * `driver-saves-undurable-state` is detected only at the core level, because the real log store
+ * abandons a snapshot when the log is truncated to before it.
+ *
+ * Some rules are a second line of defence, so disabling one of them alone has no observable effect:
+ *
+ * - `commit-beyond-matched`: after synchronisation, a learner's log ends where the leader's does,
+ *   so it has no blocks beyond the matched position. If `sync-keeps-tail` disables that first
+ *   defence, the check that each block follows its predecessor fails.
+ * - `skip-history-check`: the election already prefers the most recent history. If `elect-by-id`
+ *   disables that too, data is lost.
+ * - `keep-releases`: messages left over from a previous role carry an old attempt number, so the
+ *   receiver ignores them. If `accept-stale-attempts` disables that too, a server is asked to
+ *   truncate committed blocks.
+ * - `promise-twice`: two leaders choose the same epoch only if no member of the second leader's
+ *   quorum had promised it to the first. A second promise therefore decides nothing, unless a
+ *   member of that quorum crashes between its FOLLOWERINFO and its ACKEPOCH.
+ * - `lead-on-a-ghost-vote`: without this rule, a server that lost its disk may be elected by votes
+ *   that refer to its lost log. Discovery stops it, and it does not count towards its own quorum,
+ *   so the rule only saves a round.
  */
 export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('vote-with-committed', 1, 500, 'ZOOKEEPER-2845'),

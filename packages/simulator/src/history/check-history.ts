@@ -41,6 +41,11 @@ export interface HistoryReport {
  * responses, and ignores their zxids. A replay performs the calls on a model in zxid order, and
  * compares every response. Separate checkers cover real-time order, exactly-once writes, client
  * order, watches, sessions, locks and digests.
+ *
+ * Both ways have a budget, and some cases cannot be decided: the numbers of unobserved sequential
+ * creates, transactions of unknown outcome that left no visible trace, and ephemeral znodes whose
+ * re-creation was hidden by later writes. The node and world levels count these, and report
+ * `undecided histories: n of m`.
  */
 export function checkHistory(history: readonly HistoryRecord[], options: CheckOptions = {}): HistoryReport {
   const calls = history.filter(isCall);

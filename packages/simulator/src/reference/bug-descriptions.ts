@@ -61,7 +61,11 @@ export const CORE_DESCRIPTIONS: BugDescriptions = {
   'join-without-member-list': 'A server joins without configured members while the log has no member list.',
 };
 
-/** Bugs in the core that random runs seldom find. Each is switched on by a scenario test. */
+/**
+ * Bugs in the core that random runs seldom find. Each is switched on by a scenario test.
+ *
+ * Its story in packages/consensus/testdata starts with `cluster <size> without <switch>`.
+ */
 export const STORY_DESCRIPTIONS: BugDescriptions = {
   'skip-trial-block': 'The joint list is proposed before the new voters have stored the trial block.',
   'observer-supports-older-log': 'A server that is not a candidate votes for a log that is behind its own.',

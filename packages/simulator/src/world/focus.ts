@@ -1,6 +1,12 @@
 /**
  * Worlds that spend a whole run on one property of sessions. Its violations need long delays or
  * large backlogs at the right moment, which the ordinary mix of faults almost never produces.
+ *
+ * - Deadlines (seeds 18, 38, 58 and so on): clients extend sessions in every way, through the
+ *   leader and through followers. Each direction of each connection changes its latency and stalls,
+ *   heartbeats wait behind large values, connections and servers fail, and unary calls arrive
+ *   twice. See `checkers/holder-deadline.ts`.
+ * - A slow client (seeds 19, 39, 59 and so on): see `slow-client.ts`.
  */
 import { Random, UNITS_PER_MS } from '@zkl/testing/virtual-time';
 import { USUAL_BOUNDS } from './bounds.js';

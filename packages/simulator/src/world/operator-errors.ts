@@ -46,6 +46,13 @@ const NOTICED_AFTER_MS = [200, 1_500] as const;
  * Injects operator errors into the data directory or the options of one server. That happens only
  * while all servers are healthy, and no other fault is injected meanwhile: an old copy of a data
  * directory can be detected only if a peer that knows the later state is reachable.
+ *
+ * - A server with another cluster's data directory, a different member list or different limits
+ *   must not serve. A member list in the log replaces the configured one, and a cluster that has
+ *   stored nothing yet accepts any directory.
+ * - A server on an older copy of its data directory counts towards a quorum only after a leader has
+ *   repaired it.
+ * - A server whose state has diverged must move its data aside and resync.
  */
 export class OperatorErrors {
   readonly #context: OperatorErrorContext;

@@ -17,6 +17,8 @@ const NOTICE_MS = 8_000;
 /**
  * Ends a run by replacing all data directories with older copies. A client has taken a lock and
  * mirrored a value since the copy. It must lose both, and then be able to work again.
+ *
+ * No rollback may be reported to a client that has not seen a lost write.
  */
 export function* rollBack(scenario: ScenarioContext, { isCold, isOlderSdk, downMs, idleMs }: RollbackSettings): Events {
   const { servers } = scenario;

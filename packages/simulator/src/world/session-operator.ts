@@ -8,6 +8,7 @@ import type { WorldServer } from './server.js';
 /**
  * An operator who ends random sessions with `Inspector.endSession`, until the client is killed. The
  * checkers make no exception for these sessions: their locks must never have two holders.
+ * A session that is reported as gone must have been removed by a committed write.
  *
  * @param ending - Receives the id of each such session.
  */

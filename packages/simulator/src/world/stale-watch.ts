@@ -13,6 +13,8 @@ const STEP_MS = 20;
  * Ends a run by cutting off the server of a mirror for longer than any fault lasts. After a bound,
  * the mirror must have the writes of the other servers or report that it is not current. It must
  * then become current by itself, on another server.
+ *
+ * The bound is two election timeouts and `leaderGraceMs`, or 17 s for a frozen server.
  */
 export function* cutOffWatch(scenario: ScenarioContext, stale: StaleWatchSettings): Events {
   const { servers, settings, network } = scenario;

@@ -50,7 +50,11 @@ export class Scenes<V extends FaultyServer> {
     yield* this[scene]();
   }
 
-  /** On every link, a large value takes longer than the election timeout. */
+  /**
+   * On every link, a large value takes longer than the election timeout.
+   *
+   * It must be committed, and no new epoch may begin.
+   */
   *largeWrites(): Events {
     const context = this.#context;
     const { random, syncTimeouts } = context;
@@ -66,7 +70,11 @@ export class Scenes<V extends FaultyServer> {
     }
   }
 
-  /** The links to one follower deliver each message in time, but cannot carry all the writes. */
+  /**
+   * The links to one follower deliver each message in time, but cannot carry all the writes.
+   *
+   * It may be 6 `syncTimeouts` + 2 behind, unless its clients know that it is not current.
+   */
   *slowFollower(): Events {
     const context = this.#context;
     const { random, servers, syncTimeouts } = context;
@@ -85,7 +93,11 @@ export class Scenes<V extends FaultyServer> {
     }
   }
 
-  /** The leader's bytes keep arriving, but a large value would take longer than a session lasts. */
+  /**
+   * The leader's bytes keep arriving, but a large value would take longer than a session lasts.
+   *
+   * Reads must be at most 2 `syncTimeouts` + 6 apart.
+   */
   *slowLeader(): Events {
     const context = this.#context;
     const { random, servers, syncTimeouts } = context;
@@ -97,7 +109,11 @@ export class Scenes<V extends FaultyServer> {
     yield* this.#expectReads('slow-leader-is-replaced', 2 * gapMax, gapMax);
   }
 
-  /** The leader's links deliver each message in time, but writes pile up behind them. */
+  /**
+   * The leader's links deliver each message in time, but writes pile up behind them.
+   *
+   * Another server must lead after 7 `syncTimeouts` + 4.
+   */
   *congestedLeader(): Events {
     const context = this.#context;
     const { random, servers, syncTimeouts } = context;
@@ -111,7 +127,11 @@ export class Scenes<V extends FaultyServer> {
     this.#require(this.#leader() !== leader, 'slow-leader-is-replaced', 'writes keep piling up on the leader');
   }
 
-  /** The largest values saturate all links, of 5 to 10 Mbit/s by default. An election follows. */
+  /**
+   * The largest values saturate all links, of 5 to 10 Mbit/s by default. An election follows.
+   *
+   * Reads must be at most 3 `syncTimeouts` + 6 apart. In a world, only a nightly test runs this.
+   */
   *electionInFlood(): Events {
     const context = this.#context;
     const { random, servers, network, syncTimeouts } = context;
@@ -132,7 +152,11 @@ export class Scenes<V extends FaultyServer> {
     yield* this.#expectReads('election-is-short', 8 * syncTimeouts + 6, 3 * syncTimeouts + 6);
   }
 
-  /** One disk fails. Later so many followers stop that the leader's quorum needs that server. */
+  /**
+   * One disk fails. Later so many followers stop that the leader's quorum needs that server.
+   *
+   * Reads must be at most 5 apart.
+   */
   *badDiskAndOutage(): Events {
     const context = this.#context;
     const { random, servers, network, syncTimeouts } = context;
@@ -150,7 +174,11 @@ export class Scenes<V extends FaultyServer> {
     yield* this.#expectReads('withdrawal-keeps-reads', 6 * syncTimeouts, 5);
   }
 
-  /** All disks are so slow that an election would take long, and then the leader's hangs. */
+  /**
+   * All disks are so slow that an election would take long, and then the leader's hangs.
+   *
+   * Reads must be at most 5 apart.
+   */
   *stallAmongSlowDisks(): Events {
     const context = this.#context;
     const { random, servers, electionTimeout, syncTimeouts } = context;

@@ -10,7 +10,11 @@ const FAILURE = new Error('the handler fails on purpose');
 /** The workers that outlast the faults, so that the checker can wait for a balanced assignment. */
 const lastWorkers = new WeakMap<WorldClient, SimulatedWorker[]>();
 
-/** Replaces a worker again and again while the faults last, and leaves the last one running. */
+/**
+ * Replaces a worker again and again while the faults last, and leaves the last one running.
+ *
+ * A handler whose session has ended must find its abort signal fired.
+ */
 export async function partitionsActor(client: WorldClient, settings: PartitionSettings): Promise<void> {
   for (;;) {
     const worker = new SimulatedWorker(client, settings);

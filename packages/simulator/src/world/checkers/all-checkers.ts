@@ -22,7 +22,18 @@ import { zookeeperSessions } from './zookeeper-sessions.js';
 import { zookeeperWatches } from './zookeeper-watches.js';
 import { zookeeperWrites } from './zookeeper-writes.js';
 
-/** The checkers of every property that a simulation of whole servers and clients must satisfy. */
+/**
+ * The checkers of every property that a simulation of whole servers and clients must satisfy.
+ *
+ * `WorldCluster` adds these:
+ *
+ * - No process exits, no promise is rejected and no call fails without a cause.
+ * - 30 simulated seconds after the faults stop, all servers agree, every client is served, and
+ *   every watch has caught up.
+ * - After the faults stop, exactly the wanted servers are members, at their addresses. Observers
+ *   have replaced lost voters, and are promoted as far as the number of voters stays odd. Clients
+ *   are still served after the removed servers have stopped.
+ */
 export const ALL_WORLD_CHECKERS: readonly WorldCheckerFactory[] = [
   equalReplicas,
   timeFollowsLeader,

@@ -3,6 +3,9 @@ import { showZxid, type WorldChecker, type WorldView } from '../checker.js';
 /**
  * No holder relies on a session or a lease beyond the leader's deadline for it. A wrong extension
  * shows here at once, whereas `client-knows-first` sees it only if all later heartbeats are lost.
+ *
+ * It does not see an error within the holder's margin of 5%, or sessions with `endsWithConnection`.
+ * A new way to extend a session needs a call in `actors/holder-actor.ts`.
  */
 export function holderDeadline(world: WorldView): WorldChecker {
   return {

@@ -4,6 +4,8 @@ import type { WorkerRecord } from '../records.js';
 /**
  * After the faults have ended, every partition that a running worker lists gets one owner, and the
  * partitions become balanced. `oneHolder` checks exclusion and fencing tokens throughout the run.
+ *
+ * Balanced means that no worker keeps a partition that a worker with two fewer could take.
  */
 export function partitionsAreShared(): WorldChecker {
   const workers: WorkerRecord[] = [];

@@ -35,7 +35,21 @@ interface WorldLivenessContext extends Omit<PermanentFaultContext<WorldServer>, 
 /** The SDK's default. Slow disks prolong elections, and then sessions get more. */
 const SESSION_TIMEOUT_MS = 10_000;
 
-/** The liveness mode of the world level. Times are multiples of the election timeout. */
+/**
+ * The liveness mode of the world level. Times are multiples of the election timeout.
+ *
+ * These properties hold for a healthy majority with fast disks:
+ *
+ * - `majority-commits`: acknowledged writes are at most 5 apart.
+ * - `leader-is-stable`: no new epoch begins.
+ * - `majority-serves`: a mirror that may use any server is at most 10 behind.
+ * - `watch-is-current`: a mirror is at most 10 behind, or reports that it is not current.
+ * - `lock-is-handed-over`: each contender gets the lock within 10.
+ * - `live-session-survives`: no session with the default timeout ends, even during the recovery.
+ * - `ready-can-write`: a server with a hung or full disk is not ready, unless it leads while all
+ *   disks are slow.
+ * - `no-queue-grows`: the queue of a stopped disk does not grow, except as `mayQueue` allows.
+ */
 export class WorldLiveness {
   readonly #context: WorldLivenessContext;
   readonly #injection: PermanentFaultContext<WorldServer>;

@@ -4,7 +4,6 @@ import { PLANTED_BUGS } from '../core/planted-bugs.js';
 import { PLANTED_NODE_BUGS } from '../node/planted-bugs.js';
 import { PLANTED_WORLD_BUGS } from '../world/planted-bugs.js';
 import { CORE_DESCRIPTIONS, NODE_DESCRIPTIONS, STORY_DESCRIPTIONS, WORLD_DESCRIPTIONS } from './bug-descriptions.js';
-import { plantedBugsPage } from './planted-bugs-page.js';
 
 it.each([
   { level: 'core', bugs: PLANTED_BUGS, descriptions: CORE_DESCRIPTIONS },
@@ -21,8 +20,4 @@ it('every bug that is described for scenario tests is switched on by a scenario'
     (name) => /^cluster \d+ without (.*)$/m.exec(readFileSync(new URL(name, directory), 'utf8'))?.[1]!.split(' ') ?? [],
   );
   expect(switches).toEqual(expect.arrayContaining(Object.keys(STORY_DESCRIPTIONS)));
-});
-
-it('the page of planted bugs is up to date', async () => {
-  await expect(plantedBugsPage()).toMatchFileSnapshot('../../../../docs/internals/planted-bugs.md');
 });
