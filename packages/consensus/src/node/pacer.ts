@@ -36,6 +36,10 @@ export interface PacerOptions {
  * - Each byte appended to the log allows one more byte. So copy-on-write data does not pile up in
  *   memory, and a transfer is never slower than the log that it must catch up with.
  * - Snapshot work gets at most a fifth of the event loop's time, so a busy machine slows it down.
+ *
+ * Reading old log blocks for a learner uses the same budget. The trade-off is that a large state
+ * takes longer to reach a new server, and more log is retained and replayed. `npm run bench --
+ * compare --rows snapshot,transfer` measures the effect on writers.
  */
 export class Pacer {
   readonly #options: PacerOptions;

@@ -61,7 +61,11 @@ const DISK_FULL_PAUSE_MS = 30_000;
 /**
  * Takes a snapshot whenever the log has grown enough, and streams the newest one to learners whose
  * next blocks were purged. Both are rate-limited, so that the disk, the event loop and the network
- * remain available for writes (docs/internals/decisions/0009-runtime-settings.md).
+ * remain available for writes.
+ *
+ * Deleting a large snapshot briefly stalls the log on a file system mounted with `discard`. The
+ * file is not shrunk gradually, because it may still be open for reading, and because the other
+ * servers form a quorum during the stall.
  */
 export class Snapshots {
   readonly #options: SnapshotsOptions;

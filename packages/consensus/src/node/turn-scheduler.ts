@@ -9,6 +9,9 @@ export const LIGHT_WRITES_MAX = 2;
  * Decides when the next turn runs. Normally it waits until the event loop has read all sockets, so
  * that their inputs share the turn. Under a light load nothing would join, and the wait only costs
  * time.
+ *
+ * One write at a time has a flat profile, so only running the path fewer times makes it faster. The
+ * trade-off is that the first write of a burst gets a block of its own.
  */
 export class TurnScheduler {
   readonly #clock: Pick<Clock, 'nextTurn' | 'soon'>;

@@ -8,6 +8,9 @@ const SHARE = 0.75;
  * Paces the preallocation of the next segment by the growth of the current one. Zero-filling a
  * whole segment at once would delay log writes for milliseconds, and on all servers at the same
  * moment, because their logs grow alike.
+ *
+ * Reusing old segments would avoid the zero-filling, but recovery relies on the zeros to
+ * distinguish a torn write from damage.
  */
 export class GrowthPace {
   readonly #from: number;

@@ -29,6 +29,8 @@ export function returnMemoryAfterDeletes(server: { readonly dataBytes: number },
 /**
  * V8 measures memory during the next full collection, and starts one within 20 s, which serves all
  * waiting requests. Unlike `gc()`, it marks incrementally, so a large heap does not stall writes.
+ *
+ * Node.js marks this API as experimental.
  */
 async function requestCollection(): Promise<void> {
   // oxlint-disable-next-line typescript/unbound-method

@@ -7,7 +7,7 @@ type Flags = Readonly<Record<string, number | true>>;
  * Lets the old generation, and the buffers that V8 counts with it, grow further between major
  * garbage collections. The server keeps its data off the V8 heap, so the heap is small (about 25
  * MiB). With V8's default, network buffers trigger four major collections per second, which free
- * little and pause all writes. See docs/internals/decisions/0009-runtime-settings.md.
+ * little and pause all writes. The trade-off is about 40 MB more memory.
  */
 const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
 
@@ -18,6 +18,9 @@ const COLLECT_LATER: Flags = { '--heap-growing-percent': 150 };
  *
  * Up to V8 11 the threshold is measured in executed bytecode (default 67,584), and later in calls
  * (default 3,000).
+ *
+ * The compilations delay a few of the first writes. With still lower thresholds, V8 discards too
+ * much of its code.
  */
 const COMPILE_SOONER_BY_BYTECODE: Flags = { '--interrupt-budget': 20_000 };
 const COMPILE_SOONER_BY_CALLS: Flags = { '--invocation-count-for-turbofan': 900 };

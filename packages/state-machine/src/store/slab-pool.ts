@@ -29,6 +29,8 @@ interface Region {
  * So all but the first few are parts of large buffers, called regions. A region is returned after
  * its remaining slabs have been copied to others, which changes no record's address. The next
  * full garbage collection then unmaps it.
+ *
+ * The trade-off is that deleting scattered data copies some slabs.
  */
 export class SlabPool {
   readonly #slabBytes: number;

@@ -42,6 +42,9 @@ interface Sample {
 /**
  * Keeps the leader's log queue short. Nothing can overtake a write that has a zxid, so a backlog
  * waits here instead, where its senders take turns.
+ *
+ * Each sender may always have 8 KiB in flight. This needs no owners, so it also works behind one
+ * address, but thousands of small senders bypass the window.
  */
 export class WriteWindow {
   readonly limits: WriteWindowLimits;
@@ -123,6 +126,9 @@ export class WriteWindow {
  * A fixed window would limit the throughput of distant servers and slow disks. So it grows with
  * the bandwidth-delay product: what the cluster commits in the latency of a write without a queue.
  * As in TCP BBR, an occasional probe drains the queue, in case that latency was overestimated.
+ *
+ * The estimate of the latency cannot rise during a flood, or servers would take each other's queues
+ * for distance. If the latency does rise then, the flood runs slower than it could.
  */
 class WindowSize {
   bytes: number;

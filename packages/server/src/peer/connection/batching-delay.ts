@@ -10,6 +10,8 @@ const IDLE_WAIT_MS = 1;
  * The delay is twice the gap between the last two urgent writes. If that exceeds `WAIT_MS_MAX`,
  * the next write would come too late. The frame then waits only `IDLE_WAIT_MS`, so that the client
  * gets its reply before the peers wake up and compete with it for a core.
+ *
+ * The trade-off is that followers learn of a commit slightly later.
  */
 export class BatchingDelay {
   #lastWriteMs = -Infinity;
