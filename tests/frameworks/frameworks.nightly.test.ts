@@ -1,3 +1,9 @@
+/**
+ * Runs the code blocks of docs/frameworks.md and of the NestJS adapter's README in the real
+ * frameworks. The server lets no session expire, so a shutdown that relies on the session timeout
+ * fails. The first run installs the frameworks into `~/.cache/zkl/frameworks`, which you may
+ * delete.
+ */
 // The manual's programs in real frameworks, with zkl installed from its tarballs.
 import { setTimeout as delay } from 'node:timers/promises';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';

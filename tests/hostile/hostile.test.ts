@@ -1,3 +1,8 @@
+/**
+ * One process attacks a server while a normal client reads and writes. Every call of that client
+ * must get a response. The server must not exit, log an internal error, exceed its bounds on
+ * memory, or leak connections.
+ */
 import { fork, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';

@@ -50,7 +50,11 @@ export interface TrialOptions {
   readonly onChange?: (change: Change) => void;
 }
 
-/** Moves a cluster from release to release under load, one server at a time and the leader last. */
+/**
+ * Moves a cluster from release to release under load, one server at a time and the leader last.
+ *
+ * Meanwhile clients write, hold a lock and watch, and no call may fail.
+ */
 export async function changeReleases({ releases, sdk, jobSdk, rate, onChange }: TrialOptions): Promise<TrialReport> {
   const [first, ...others] = releases as [ServerProgram, ...ServerProgram[]];
   await using cleanup = new Cleanup();

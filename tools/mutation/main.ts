@@ -1,6 +1,17 @@
 /**
  * `npx nx mutate tools` tries a seeded sample of small changes to the sources, and lists those that
- * no test notices. See docs/internals/testing.md.
+ * no test notices. It is not part of `.ci/run`, because a run takes many minutes.
+ *
+ * If a survivor could lose data, give a lock two holders or grant access, add a short test for its
+ * kind of mistake. Others may remain, such as those that change only speed, so survivors do not
+ * fail the target. Take a rate only from mutants for which nobody has written tests (`--from`).
+ * Mutants that change no behaviour count as missed.
+ *
+ * - The tests first run once, to find those in which each mutant changes something. A mutant
+ *   without any is "not reached". The simulator and the other tiers take no part.
+ * - If tests remain after `--budget`, the mutant is "over budget", and does not count as killed.
+ * - While the mutated sources are unchanged, a run continues from `reports/mutation`, and tries
+ *   only new or edited tests on the survivors. Delete that directory after you remove a test.
  */
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';

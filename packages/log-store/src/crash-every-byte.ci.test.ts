@@ -1,3 +1,9 @@
+/**
+ * Records the disk operations of a log store and simulates a power loss at each of them, and within
+ * each write after every byte and with each sector missing. Writes that are in flight together are
+ * also torn together. The store must recover the state before the step, after it, or a prefix of
+ * it, and must report no damage.
+ */
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
 import { SECTOR_BYTES } from './base/format.js';

@@ -1,6 +1,18 @@
 /**
  * `npx nx robustness tests`: injects faults into a cluster of real processes under load, and checks
  * the history of operations. It can also check a saved history.
+ *
+ * An anomaly ends the run with a non-zero exit code, keeps the history, data directories and logs,
+ * and prints the command that repeats the check. The faults are injected from outside the
+ * unmodified server, without root:
+ *
+ * - No fault destroys the data of a majority.
+ * - Network faults come from a TCP proxy on every connection, so packet loss is a stall of at least
+ *   200 ms. When a partition ends, held bytes arrive late or the connection breaks.
+ * - Disk and clock faults come from a preloaded module. A failed write leaves half of its bytes. A
+ *   failed write or sync, or a read-only disk, must make the server exit immediately with code 3.
+ *
+ * A scenario repeats one fault, and checks a target that assumes a quiet machine.
  */
 import { parseArgs } from 'node:util';
 import { checkHistory } from '@zkl/simulator/history';
