@@ -1,6 +1,13 @@
 /**
  * `npx nx lab-figures tests`: measures the lab page's performance, and compares its trace hashes
  * with those of Node.js.
+ *
+ * It needs an otherwise idle machine, and installs the other Node.js versions with npm. The
+ * targets:
+ *
+ * - 1 s to the first animated message, with a cold cache at 10 Mbit/s.
+ * - 60 frames/s with 4 ms of script each, during a burst of messages among 7 servers.
+ * - After 10,000 events, 50 ms to step back, and 150 ms for an action in the past.
  */
 import { execFileSync } from 'node:child_process';
 import { gzipSync } from 'node:zlib';

@@ -1,4 +1,23 @@
-/** A moment of a run, and its encoding as a URL fragment. */
+/**
+ * A moment of a run, and its encoding as a URL fragment.
+ *
+ * The fragment has these fields:
+ *
+ * - `seed=4`: a cluster without random faults.
+ * - `storm=45`: seed 45 of `npm run vopr -- --level core`, which prints such a link for each
+ *   failure.
+ * - `servers=7`: 1 to 9 servers.
+ * - `members=on`, `members=off`: whether the members change during a storm; without it, the seed
+ *   decides.
+ * - `do=TIME:ACTION,…`: up to 500 of `kill.N`, `start.N`, `freeze.N`, `wake.N`, `part.N`, `join.N`,
+ *   `cut.N-M`, `mend.N-M`, `bugs.NAMES`. With `seed`, `voters.345` asks the leader to make servers
+ *   3, 4 and 5 the voters, and the others observers.
+ * - `at=4100`: the moment, in quarters of a simulated millisecond; without it, a storm opens
+ *   shortly before its failure.
+ * - `bugs=a+b`: planted bugs that are enabled from the start.
+ * - `rules=off`: the run continues after an invariant is violated.
+ * - `lesson=2`, `story=NAME&slide=3`: a lesson; a slide of a story.
+ */
 
 /**
  * The end of virtual time, after about 25 minutes of playback. It limits memory and replay time.
