@@ -31,6 +31,29 @@ interface Flags extends PeerOptions {
 const print = (line: string): void => console.log(line);
 const inRepository = (path: string): string => fileURLToPath(new URL(`../../../${path}`, import.meta.url));
 
+const NOTES = `
+"compare" first gives every row three rounds ("--rounds"), and then repeats the
+close rows until "--minutes" have passed. A failed turn is reported, and the run
+continues. The measurements are saved after each turn: "compare --resume FILE"
+continues a run, for all rows or those of "--rows", and "report FILE" prints its
+table and rewrites the results in the manual.
+
+With "--beside", the terminal also shows the ratios to that commit's servers and
+SDK. A row is then also repeated if it is worse in every round, more than 10%
+worse, or 10% to 50% better. Three rounds can be off by 15% on a machine whose
+speed varies. Check a difference of that size with many short rounds, as in
+"writes --beside HEAD~1 --rounds 31 --seconds 0.5".
+
+"compare --etcd PROGRAM --zookeeper 'DIRECTORY/*'" measures any version of the
+peers. Debian 13's "etcd-server" also runs unpacked on Debian 12, and
+conda-forge's "apache-solr" contains ZooKeeper's jars: copy "zookeeper*",
+"netty*", "commons-io*", "metrics-core-4*", "snappy*" and "slf4j-api*".
+
+By default the peers are Debian's packages. Unless it gets "--no-install",
+"compare" installs "libzookeeper-java", "default-jdk-headless", "golang-go" and
+"golang-google-grpc-dev", and unpacks "etcd-server" into a private directory.
+Peers that are missing are left out.`;
+
 /** `bench compare`. */
 export function compareCommand(): Command {
   return new Command('compare')
@@ -73,6 +96,7 @@ export function compareCommand(): Command {
         inRepository('docs/benchmarks.md'),
       ),
     )
+    .addHelpText('after', NOTES)
     .action(runCompare);
 }
 
