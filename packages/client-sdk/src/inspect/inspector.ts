@@ -54,11 +54,13 @@ const MODES = new Map<ProtoMode, LockMode>([
  * @example
  * ```ts
  * import { createClient } from '@zkl/client-sdk';
- * import { Inspector } from '@zkl/client-sdk/inspect';
+ * import { escapeControls, Inspector } from '@zkl/client-sdk/inspect';
  *
  * await using client = createClient('zkl://127.0.0.1:7001');
  * const { locks } = await new Inspector(client).listLocks('/locks', { contended: true });
- * for (const { path, holders } of locks) console.log(path, holders[0]?.session?.client?.name);
+ * for (const { path, holders } of locks) {
+ *   console.log(escapeControls(`${path}: ${holders[0]?.session?.client?.name}`));
+ * }
  * ```
  */
 export class Inspector {
@@ -141,6 +143,9 @@ export class Inspector {
    * `path`: those of the SDK's recipes, of Curator and of kazoo. Needs the right `read` at `path`.
    * The queue of a scheduled job is listed only if `path` is that queue. The redlock adapter's
    * locks come last, if `path` is the root of its client, or lies at or below its `/redlock`.
+   *
+   * With more than 250,000 holders and waiters in the cluster, the call fails with
+   * `TOO_MANY_NODES`. Each counts once for every 256 characters of its path.
    */
   async listLocks(path = '/', options: ListLocksOptions = {}): Promise<LockPage> {
     checkArguments('listLocks(path, options)', options, arguments[2]);

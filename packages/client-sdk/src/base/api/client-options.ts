@@ -4,25 +4,40 @@ import type { Credentials } from './credentials.js';
 export interface ClientLogFields {
   /**
    * - `connection_failed`: a new client has tried every endpoint without success.
-   * - `connection_lost`, `connection_restored`: the start and the end of an outage or a failover.
-   * - `still_waiting`: a wait has been failing for the client's `timeoutMs`, and continues.
+   * - `connection_lost`: a connection that is needed broke, or its server cannot serve; once for
+   *   each outage or failover.
+   * - `connection_restored`: the outage is over; logged with `info`.
    * - `session_expired`: a session has expired.
    * - `lock_lost`: a lock, a leadership, a permit or a partition was lost while it was held.
+   * - `still_waiting`: a watch or a recipe has been failing for the client's `timeoutMs`, and keeps
+   *   trying; once for each outage.
+   * - `live_value_failed`: a live value without `onError` has invalid data, or its watch was
+   *   refused.
+   * - `live_value_edited`: the application edited `value` in place, which was undone; once for each
+   *   live value.
+   * - `callback_failed`: a listener threw or rejected, or a partition handler did after its signal
+   *   was aborted.
+   * - `invalid_data`: a service instance or an assignment of partitions is invalid, and is ignored.
+   * - `recipe_failed`: a znode cannot be announced or released, a job cannot be scheduled, a mirror
+   *   or a view has stopped, or the watch for `onLeader` failed.
    * - `handover_timed_out`: a release stopped waiting for the client's writes, or a new holder for
    *   its watches.
-   * - `live_value_failed`: a live value has invalid data, or cannot be watched.
-   * - `live_value_edited`: the application edited a live value in place, which was undone.
-   * - `callback_failed`: a listener or a handler of the application threw or rejected.
-   * - `invalid_data`: a recipe ignores a znode whose data are invalid.
-   * - `recipe_failed`: a recipe or a mirror met an error in the background.
-   * - `still_running`: a function has not returned in time after its signal was aborted.
+   * - `still_running`: a function has not returned one session timeout after its signal was
+   *   aborted, or `drainTimeoutMs` after `close()`; or a job has returned, but its success is not
+   *   recorded by then.
    * - `job_failed`: an attempt of a scheduled job has failed.
-   * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers.
-   * - `duplicate_schedule`: this client already has a job of that name.
-   * - `clock_skew`: a schedule found this machine's clock far from that of the leader.
-   * - `timeout_shortened`: the cluster granted a shorter session timeout than was requested.
-   * - `suspicious_argument`: a value is permitted, but probably a mistake.
-   * - `waits_for_itself`: this process waits for a lock that it holds, or runs a recipe twice.
+   * - `ambiguous_schedule`: a job's expression or zone means other times in other schedulers; once
+   *   for each call of `schedule`.
+   * - `duplicate_schedule`: `schedule` was called for a job that this client already has, so both
+   *   functions take turns. Rename one, or after a hot reload close the old client first.
+   * - `clock_skew`: a schedule found this machine's clock over a minute away from the leader's.
+   * - `suspicious_argument`: a session timeout looks like seconds, or a write's data is
+   *   `undefined`; once each.
+   * - `timeout_shortened`: the servers granted a shorter session timeout than was requested; once
+   *   for each value.
+   * - `waits_for_itself`: for `timeoutMs`, this process has run an election, a worker or an
+   *   announcement twice, or waited for a lock that it holds. After a hot reload, close the old
+   *   module's client.
    */
   readonly event: string;
   /**
@@ -123,6 +138,8 @@ export interface ClientOptions {
    * Send all calls over one bidirectional stream. If false, the client sends a series of separate
    * requests, as it does in browsers; use this behind proxies that cannot forward streams. Default:
    * true in Node.js. Browsers do not support bidirectional streams.
+   *
+   * Behind an HTTP/1.1 proxy, import `createClient` from `@zkl/client-sdk/web` instead.
    */
   readonly stream?: boolean | undefined;
   /**
