@@ -109,7 +109,11 @@ export class CoreLiveness {
     if (scene === 'stallAmongSlowDisks') yield* this.#exceedUnwrittenLimit();
   }
 
-  /** The usual writes are too small to reach the limit of a leader that stays without its disk. */
+  /**
+   * The usual writes are too small to reach the limit of a leader that stays without its disk.
+   *
+   * These reach twice that limit, and the leader may commit at most one write beyond it.
+   */
   *#exceedUnwrittenLimit(): Events {
     const context = this.#context;
     const { servers, settings, committed, workload } = context;

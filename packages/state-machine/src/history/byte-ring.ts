@@ -6,6 +6,9 @@ export type Relocation = (offset: number) => number;
 /**
  * A ring buffer of bytes. A *mark* is the total number of bytes written so far, modulo 2^32. The
  * data written at a mark stays valid until `size` bytes have been written since that mark.
+ *
+ * The change history grows it only as far as its changes need. The trade-off is that growing moves
+ * the oldest bytes. It never shrinks.
  */
 export class ByteRing {
   readonly bytes: Uint8Array;
