@@ -10,11 +10,14 @@ const sources = new URL('../../packages/server/src/', import.meta.url);
 const read = (path: string): string => readFileSync(new URL(path, sources), 'utf8');
 const sorted = (texts: readonly string[]): string[] => [...new Set(texts)].sort();
 
+function sectionOf(path: string, heading: string): string {
+  const page = read(`../../../docs/${path}`);
+  return page.split('\n## ').find((text) => text.startsWith(heading)) ?? '';
+}
+
 /** The rows below a heading, with the names in their first cell. No cell may be empty. */
 function rowsOf(path: string, heading: string): { readonly names: string[]; readonly second: string }[] {
-  const page = read(`../../../docs/${path}`);
-  const section = page.split('\n## ').find((text) => text.startsWith(heading)) ?? '';
-  return [...section.matchAll(/^\| (`.*) \|$/gm)].flatMap(([, row = '']) => {
+  return [...sectionOf(path, heading).matchAll(/^\| (`.*) \|$/gm)].flatMap(([, row = '']) => {
     const [first = '', ...cells] = row.split('|').map((cell) => cell.trim());
     return cells.length < 2 || cells.includes('') ? [] : { names: first.match(/\w+/g) ?? [], second: cells[0] ?? '' };
   });
@@ -66,7 +69,7 @@ function messagesIn(file: string, text: string): string[] {
   });
 }
 
-it('has a row for each warning and error of the log, with its levels, and for no other', () => {
+it('lists each warning and error of the log, with its levels, and no other', () => {
   const logged = ['./', '../../zookeeper/src/']
     .flatMap((directory) =>
       readdirSync(new URL(directory, sources), { recursive: true, encoding: 'utf8' }).map((file) =>
@@ -75,8 +78,9 @@ it('has a row for each warning and error of the log, with its levels, and for no
     )
     .filter((file) => file.endsWith('.ts') && !/\btest\b|\.bench\./.test(file))
     .flatMap((file) => messagesIn(file, read(file)));
-  const listed = rowsOf('reference/log-events.md', 'Warnings and errors').flatMap(({ names, second }) =>
-    names.flatMap((event) => second.split(', ').map((level) => `${event} ${level}`)),
+  const items = sectionOf('reference/log-events.md', 'Warnings and errors').matchAll(/^- \*\*(\w+):(.*(?:\n .*)*)/gm);
+  const listed = [...items].flatMap(([, level, names = '']) =>
+    [...names.matchAll(/`(\w+)`/g)].map(([, event]) => `${event} ${level}`),
   );
   expect(logged).toContain('disk_full error');
   expect(listed.sort()).toEqual(sorted(logged));

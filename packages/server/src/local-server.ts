@@ -215,7 +215,10 @@ export class LocalServer implements ServerBackend {
     onAddressWait?.(() => this.stop(true));
     const opened = await waitForAddress(listen, ({ message }) => {
       this.#addressWait = `This server is waiting for its address: ${message}.`;
-      this.#logger.warn({ event: 'waits_for_address', host }, `${message}; retrying every second`);
+      this.#logger.warn(
+        { event: 'waits_for_address', host },
+        `${message}; retrying every second. If this lasts, correct the name in DNS, or set host to "*"`,
+      );
     });
     if (this.#isStopping()) throw new ServerError('INTERNAL', 'the server was stopped before it started listening');
     onAddressWait?.(undefined);
@@ -273,7 +276,10 @@ export class LocalServer implements ServerBackend {
       this.#logger.error({ event: 'anew_without_room', reason }, message);
       return;
     }
-    this.#logger.warn({ event: 'begins_anew', reason, setAside }, `resyncing: ${reason}`);
+    this.#logger.warn(
+      { event: 'begins_anew', reason, setAside },
+      `resyncing: ${reason}. Do not stop any other server until this one is ready`,
+    );
     await run.end({
       graceful: true,
       graceMs: Math.min(this.#context.options.timing.shutdownGraceMs, RESYNC_GRACE_MS),
@@ -323,7 +329,10 @@ export class LocalServer implements ServerBackend {
     this.#ready.reject(reason);
     this.#failed.resolve(reason);
     this.stop(false).catch((stopError: unknown) => {
-      this.#logger.error({ event: 'stop_failed', error: stopError }, 'could not stop cleanly after a fatal error');
+      this.#logger.error(
+        { event: 'stop_failed', error: stopError },
+        'could not stop cleanly after a fatal error: fix its cause, and restart the application if the server is embedded',
+      );
     });
   }
 }

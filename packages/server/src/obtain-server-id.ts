@@ -90,7 +90,10 @@ async function join(joining: Joining, files: WatchedFiles): Promise<ServerId> {
   dependencies.onAddressWait?.(async () => stopping.abort());
   const listener = await (dependencies.waitForAddress === true
     ? waitForAddress(listen, ({ message }) =>
-        logger.warn({ event: 'waits_for_address', host }, `${message}; retrying every second`),
+        logger.warn(
+          { event: 'waits_for_address', host },
+          `${message}; retrying every second. If this lasts, correct the name in DNS, or set host to "*"`,
+        ),
       )
     : listen());
   // A liveness probe must not end the wait. If this port cannot be opened, the start reports that.

@@ -122,7 +122,9 @@ export class ServerRun {
     const { options, logger } = this.#context;
     const hasPeers = membership.voters.join() !== String(membership.selfId) || identity.isListBehind;
     if (hasPeers || (options.initialClusterState === 'existing' && options.acceptsNewMembers)) {
-      const advice = hasPeers ? '' : '. If the cluster has no other voter, stop this one and run "zkl-server restore"';
+      const advice = hasPeers
+        ? '. Do not stop any other server until then, and check the disk'
+        : '. If the cluster has no other voter, stop this one and run "zkl-server restore"';
       logger.warn(
         { event: 'log_damaged', damage },
         `stored data is missing or damaged: this server does not vote until a leader has repaired its log (${damage})${advice}`,

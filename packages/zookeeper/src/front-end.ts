@@ -67,7 +67,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
     } catch (error) {
       this.#shared.log.error(
         { event: 'zookeeper_connection_failed', address: socket.remoteAddress, error },
-        'an internal error closed the connection of a ZooKeeper client',
+        'an internal error closed the connection of a ZooKeeper client, whose writes in progress may have been applied: report this line with its stack trace',
       );
       socket.destroy();
     }

@@ -122,7 +122,10 @@ export class BackupSender {
   giveUp(reason: string): void {
     if (this.#transfer === undefined) return;
     const { caller, offset: bytes } = this.#transfer;
-    this.#logger.warn({ event: 'backup_given_up', caller, bytes }, `a backup was aborted: ${reason}`);
+    this.#logger.warn(
+      { event: 'backup_given_up', caller, bytes },
+      `a backup was aborted: ${reason}. The command tries another server: check whether it succeeded. If a snapshot or the log is damaged, restart this server`,
+    );
     this.#end(this.#transfer);
   }
 

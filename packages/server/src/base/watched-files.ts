@@ -134,7 +134,10 @@ export class WatchedFiles {
       const reason = error instanceof Error ? error.message : String(error);
       if (reason === entry.failure || !this.#entries.has(entry)) return;
       entry.failure = reason;
-      this.#logger.error({ event: 'reload_failed', what, reason }, `${reason}. The previous content stays in effect`);
+      this.#logger.error(
+        { event: 'reload_failed', what, reason },
+        `${reason}. The previous content stays in effect: fix the file before the next restart, which may otherwise fail`,
+      );
     }
   }
 }

@@ -46,7 +46,10 @@ class ServerHost {
 
   /** A blocked application may delay the report, and the server must not serve meanwhile. */
   onDefect(error: Error): void {
-    this.#logger.fatal({ event: 'defect', error }, 'uncaught exception: the process exits');
+    this.#logger.fatal(
+      { event: 'defect', error },
+      'uncaught exception: the process exits. Report this line with its stack trace',
+    );
     send({ kind: 'failed', error: toPlainError(error) }, () => process.exit(1));
     this.#server?.stop(false).catch(() => undefined);
   }

@@ -20,7 +20,7 @@ export function returnMemoryAfterDeletes(server: { readonly dataBytes: number },
     requestCollection().catch((error: unknown) =>
       logger.warn(
         { event: 'memory_return_failed', error },
-        'cannot request a garbage collection: the memory of deleted data stays in use until Node.js runs one',
+        'cannot request a garbage collection: the memory of deleted data stays in use until Node.js runs one. Report this line with the version of Node.js',
       ),
     );
   }, CHECK_INTERVAL_MS).unref();

@@ -33,7 +33,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   if (emptyFile !== undefined) {
     log.logger.warn(
       { event: 'config_empty', file: emptyFile },
-      `the configuration file ${emptyFile} contains no options: using the defaults`,
+      `the configuration file ${emptyFile} contains no options: using the defaults. Without members, this server forms its own cluster: check whatever writes or mounts the file`,
     );
   }
   const exit = (code: number): never => {
@@ -59,7 +59,10 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   );
   onHangUp(log, () => void server?.reload());
   process.on('uncaughtException', (error) => {
-    log.logger.fatal({ event: 'defect', error }, 'uncaught exception: the process exits');
+    log.logger.fatal(
+      { event: 'defect', error },
+      'uncaught exception: the process exits. Report this line with its stack trace',
+    );
     exit(1);
   });
   try {

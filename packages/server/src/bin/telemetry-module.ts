@@ -43,6 +43,9 @@ async function flush(shutdown: Exports['shutdown'], logger: Logger): Promise<voi
   try {
     await Promise.race([shutdown?.(), tooLate()]);
   } catch (error) {
-    logger.warn({ event: 'telemetry_lost', error }, 'the last spans and metrics may not have been sent');
+    logger.warn(
+      { event: 'telemetry_lost', error },
+      'the last spans and metrics may not have been sent: check that the collector is running and reachable',
+    );
   }
 }

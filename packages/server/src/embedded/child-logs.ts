@@ -25,7 +25,7 @@ export function forwardingLogger(send: (line: LogLine, onSent: () => void) => vo
     dropped = 0;
     logger.warn(
       { event: 'log_lines_dropped', count },
-      `dropped ${count} log lines that the application did not read in time`,
+      `dropped ${count} log lines that the application did not read in time, which may include audit lines: find what blocks the application`,
     );
   };
   const scoped = (scopes: LogLine['scopes']): Logger => {

@@ -84,7 +84,7 @@ export class Conditions {
     if (status.snapshotsRefused !== undefined && before?.snapshotsRefused === undefined) {
       logger.warn(
         { event: 'snapshot_without_room', dataFolder },
-        `the disk of ${dataFolder} has no space for a snapshot, so the log cannot be purged and will fill the disk: free some space`,
+        `the disk of ${dataFolder} has no space for a snapshot, so the log cannot be purged and will fill the disk: free as much space as the data takes`,
       );
     }
     if (status.withdrawn !== undefined && before?.withdrawn === undefined) {
@@ -136,7 +136,7 @@ export class Conditions {
       const { logger, dataFolder } = this.#options;
       logger.error(
         { event: 'disk_full', dataFolder },
-        `the disk of ${dataFolder} is full: this server cannot store writes; free some space, and it recovers automatically`,
+        `the disk of ${dataFolder} is full: this server cannot store writes; free some space, and it recovers automatically. Never remove log files`,
       );
     } else if (this.#isFull) {
       this.#diskTimer ??= setTimeout(() => {
@@ -211,7 +211,7 @@ export class Conditions {
     const limit = reason === 'too-many-connections' ? 'limits.connectionsMax' : 'limits.connectionsPerAddressMax';
     this.#options.logger.warn(
       { event: 'connections_refused', reason, count: this.#refused },
-      `rejecting new connections: the limit ${limit} is reached`,
+      `rejecting new connections: the limit ${limit} is reached. Look for an application that does not close its clients, or raise the limit. Behind a proxy, all clients share one address`,
     );
     this.#refused = 0;
   }

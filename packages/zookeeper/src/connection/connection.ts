@@ -303,7 +303,7 @@ export class Connection implements SessionConnection {
     this.#shared.counters.refusedConnects += 1;
     this.#shared.log.warn(
       { event: 'zookeeper_connect_refused', address: this.#socket.remoteAddress, reason },
-      'a ZooKeeper client got no session',
+      'a ZooKeeper client got no session, which is normal during an election or after its session has expired',
     );
   }
 
@@ -311,14 +311,14 @@ export class Connection implements SessionConnection {
     if (!this.#isAttached) return;
     this.#shared.log.warn(
       { event: 'zookeeper_connection_dropped', address: this.#socket.remoteAddress, reason },
-      'closed the connection of a ZooKeeper client, which may reconnect with its session',
+      'closed the connection of a ZooKeeper client, which may reconnect with its session: if this is frequent, check that the client reads its responses, and that the leader is reachable',
     );
   }
 
   #logFailure(error: unknown): void {
     this.#shared.log.error(
       { event: 'zookeeper_connection_failed', address: this.#socket.remoteAddress, error },
-      'an internal error closed the connection of a ZooKeeper client',
+      'an internal error closed the connection of a ZooKeeper client, whose writes in progress may have been applied: report this line with its stack trace',
     );
   }
 }

@@ -276,7 +276,7 @@ export class RequestQueue {
     this.#shared.counters.oversizedResponses += 1;
     this.#shared.log.warn(
       { event: 'zookeeper_response_oversized', path: path?.slice(0, 256), bytes },
-      "a response exceeds 1 MiB, so ZooKeeper's Java client drops its connection unless jute.maxbuffer is raised",
+      "a response exceeds 1 MiB, so ZooKeeper's Java client drops its connection unless jute.maxbuffer is raised: raise it, or reduce the znode's children or data",
     );
   }
 }

@@ -238,7 +238,7 @@ export class PlainGrpc implements RpcCalls {
       if (error instanceof ConnectError) throw error;
       this.#options.logger.error(
         { event: 'defect', method: desc.name, error },
-        'a request failed with an unexpected error; this is a bug in zkl',
+        'a request failed with an unexpected error; this is a bug in zkl. A write may have been applied. Report this line with its stack trace',
       );
       throw new ConnectError('internal error', Code.Internal);
     }

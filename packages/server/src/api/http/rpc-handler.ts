@@ -164,7 +164,7 @@ function onFailed(logger: Logger, handler: UniversalHandler, error: unknown, res
   }
   logger.warn(
     { event: 'request_failed', method: handler.method.name, service: handler.service.typeName, error },
-    'a request could not be read, or its response could not be sent',
+    'a request could not be read, or its response could not be sent: if this repeats, check the client or proxy that calls this method',
   );
 }
 

@@ -176,7 +176,7 @@ export class Owner {
     this.#floodLoggedAtMs = nowMs;
     this.table.logger.warn(
       { event: 'connection_flooded', owner: this.name, reason },
-      `closing a connection of ${this.name}: ${reason}`,
+      `closing a connection of ${this.name}: ${reason}. Fix that client; deadlines that are too short also cause resets`,
     );
   }
 

@@ -153,12 +153,15 @@ export class PeerSession {
       // The message cannot be encoded. Close the connection, because the protocol does not tolerate
       // a gap in the message stream.
       const fault = peerErrorOf(error, 'MALFORMED_FRAME');
-      this.#context.logger.error({
-        event: 'peer_message_unsendable',
-        peer: this.peer,
-        kind: message.kind,
-        error: fault,
-      });
+      this.#context.logger.error(
+        {
+          event: 'peer_message_unsendable',
+          peer: this.peer,
+          kind: message.kind,
+          error: fault,
+        },
+        'a message could not be encoded, so the peer connection is reopened; this is a bug in zkl: report this line',
+      );
       queueMicrotask(() => frames.close(fault));
       return;
     }

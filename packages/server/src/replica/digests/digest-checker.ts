@@ -201,7 +201,7 @@ export class DigestChecker {
     const at = formatZxid(point.zxid);
     logger.warn(
       { event: 'anew_refused', leader: from, zxid: at },
-      `ignoring the leader's order to resync: it does not prove that a majority had a different state at zxid ${at}`,
+      `ignoring the leader's order to resync: it does not prove that a majority had a different state at zxid ${at}. This server keeps its data: compare the digests in "zkl status", and report a bug if this repeats`,
     );
   }
 
@@ -221,12 +221,12 @@ export class DigestChecker {
     if (verdict === 'differs') {
       logger.error(
         { event: 'state_diverged' },
-        "this server's state has diverged from the majority: it rejects clients, and will resync when the leader orders it",
+        "this server's state has diverged from the majority: it rejects clients, and will resync when the leader orders it. Test its memory and disk",
       );
     } else if (verdict === 'undecided') {
       logger.error(
         { event: 'states_differ' },
-        'the servers have diverged and no state has a majority, not counting states that were copied from another server. All of them keep serving: compare their digests with zkl status, and see the troubleshooting guide',
+        'the servers have diverged and no state has a majority, not counting states that were copied from another server. All of them keep serving: bring back any absent server with its data, compare the digests with zkl status, and see the troubleshooting guide',
       );
     } else if (before !== 'unknown') {
       logger.info({ event: 'state_agrees' }, "this server's state matches the majority again");
@@ -244,7 +244,10 @@ export class DigestChecker {
     const newIn = (now: readonly ServerId[], then: readonly ServerId[] = []): readonly ServerId[] =>
       now.filter((other) => other !== id && !then.includes(other));
     for (const peer of newIn(result.differing, before?.differing)) {
-      logger.error({ event: 'peer_state_diverged', peer }, `server ${peer}'s state has diverged from the majority`);
+      logger.error(
+        { event: 'peer_state_diverged', peer },
+        `server ${peer}'s state has diverged from the majority: test its memory and disk`,
+      );
     }
     for (const peer of newIn(result.divergedAgain, before?.divergedAgain)) {
       logger.error(

@@ -170,7 +170,7 @@ export class StartupCheck {
     const reason = `server ${id} has seen this server acknowledge more than its data directory holds: ${options.dataFolder} is an older copy`;
     logger.error(
       { event: 'older_copy', peer: id },
-      `${reason}. This server does not vote until a leader has repaired it`,
+      `${reason}. This server does not vote until a leader has repaired it. Never put back a copy of a data directory or volume`,
     );
     return reason;
   }

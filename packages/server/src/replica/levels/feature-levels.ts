@@ -357,7 +357,8 @@ export class FeatureLevels {
       .catch((error: unknown) => {
         // Peers refuse an unprepared server, so no later write would report the failed disk.
         if (error instanceof LogStoreError && error.code === 'DISK_FAILED') return this.#dependencies.onFatal(error);
-        const message = 'could not prepare the data directory for the next feature level; will retry';
+        const message =
+          'could not prepare the data directory for the next feature level; will retry. The cluster stays at its level until then: free some space if the disk is full';
         this.#dependencies.logger.warn({ event: 'level_not_prepared', clusterLevel: level, error }, message);
       })
       .finally(() => {

@@ -83,7 +83,10 @@ export class DataIncarnations {
     if (!isReplaced(own, theirs)) return this.refusalOf(from, theirs);
     const reason = `server ${from} lists another data directory for this server: ${options.dataFolder} has been replaced`;
     if (own.address.toLowerCase() === own.listedAddress.toLowerCase()) {
-      logger.error({ event: 'older_copy', peer: from }, `${reason}. It does not vote until a leader has repaired it`);
+      logger.error(
+        { event: 'older_copy', peer: from },
+        `${reason}. It does not vote until a leader has repaired it. Never put back a copy of a data directory or volume`,
+      );
       resync({ reason, setAside: false, damage: reason });
     }
     return new PeerError('DUPLICATE_SERVER', reason);
