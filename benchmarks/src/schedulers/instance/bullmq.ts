@@ -40,14 +40,14 @@ export function createScheduler({ ports, isTuned }: Settings): Scheduler {
         queues.push(queue);
         queue.on('error', ({ message }) => console.error(message));
         await queue.setGlobalConcurrency(1);
-        // An upsert replaces the pending run with the next one, even if the pending run is overdue.
-        if (!isTuned || !(await queue.getJobScheduler(job.id)))
-          await queue.upsertJobScheduler(job.id, { pattern: job.cron, tz: 'UTC' }, TEMPLATE);
         const worker = new bullMq.Worker(job.id, (_job, _token, signal) => work(job, signal), workerOptions);
         workers.push(worker);
         worker.on('error', ({ message }) => console.error(message));
         worker.on('lockRenewalFailed', (ids) => ids.forEach((id) => worker.cancelJob(id)));
         await worker.waitUntilReady();
+        // An upsert replaces an overdue run with the next one, so the worker must take it first.
+        if (!isTuned || !(await queue.getJobScheduler(job.id)))
+          await queue.upsertJobScheduler(job.id, { pattern: job.cron, tz: 'UTC' }, TEMPLATE);
       }
     },
     async hasOpenRun() {
