@@ -17,15 +17,32 @@ it.each([
   ['a time after a clock was far ahead', [600, FUTURE, 605, 610], 607, 3, 0],
   ['a time while a clock was far ahead', [600, FUTURE, 605, 610], 602, 1, 1],
   ['a log that starts in the future', [FUTURE, 605, 610], 607, 2, 0],
-  ['a time after both clocks', [600, 650, 605, 610, 720], 660, 4, 0],
   ['a time before a clock was far behind', [9_600, 9_610, 1, 9_620], 9_607, 1, 0],
-  ['a time after a clock was far behind', [9_600, 9_610, 1, 9_620], 9_615, 3, 0],
+  ['a time after a clock was corrected', [600, 540, 605, 610], 607, 3, 0],
   ['a time within the skew of an election', [600, 600.04, 600.01, 601], 600.02, 1, 0],
 ])('finds the write for %s', (_, times, time, counter, warnings) => {
   const search = searchOf(times, time);
   expect(search.resolve()).toMatchObject({ zxid: { counter }, warnings: { length: warnings } });
   expect(search.earliest).toMatchObject({ zxid: { counter } });
 });
+
+it.each([
+  [[600, 650, 605, 610, 720], 660, 4],
+  [[9_600, 9_610, 1, 9_620], 9_615, 3],
+])('starts a range before the writes of %j whose clock may have been behind', (times, time, counter) => {
+  const search = searchOf(times, time);
+  expect(search.resolve()).toMatchObject({ zxid: { counter }, warnings: [] });
+  expect(search.earliest).toMatchObject({ zxid: { counter: 2 } });
+});
+
+it.each([[[600, 605, 545, 610]], [[600, 605, 545]]])(
+  'refuses a time before the start of %j, and hides no write',
+  (times) => {
+    const search = searchOf(times, 590);
+    expect(() => search.resolve()).toThrow(/log starts at 0x100000001 .* Give a zxid: 0x100000003/);
+    expect(search.earliest).toBeUndefined();
+  },
+);
 
 it('finds no write before the first', () => {
   expect(searchOf([600, 605], 599).resolve()).toBeUndefined();

@@ -43,6 +43,10 @@ export class TimeSearch {
   /** The first write from the future, and the first gap, since `#lastPossible`. */
   #future: Moment | undefined;
   #gap: Error | undefined;
+  /** The first write that is after the time, and not from the future. */
+  #firstAfter: Moment | undefined;
+  /** The last write before `#firstAfter` whose clock was not behind that of an earlier write. */
+  #lastBefore: FoundWrite | undefined;
 
   constructor(timeMs: number, nowMs = Date.now()) {
     this.#timeMs = timeMs;
@@ -77,6 +81,10 @@ export class TimeSearch {
     const isStepIgnored = beforeMs - timeMs <= SKEW_MS_MAX || timeMs < this.#firstMs - DAY_MS;
     const next = { zxid, chain, timeMs: isStepIgnored ? Math.max(beforeMs, timeMs) : timeMs };
     if (next.timeMs > this.#timeMs) this.#crossings.push(...this.#crossingTo(next));
+    if (timeMs > this.#timeMs) this.#firstAfter ??= next;
+    const highestMs = this.#lastBefore?.timeMs ?? 0;
+    if (this.#firstAfter === undefined && highestMs - timeMs <= SKEW_MS_MAX)
+      this.#lastBefore = { ...next, timeMs: Math.max(highestMs, timeMs) };
     this.#lastPossible = next;
     this.#future = this.#gap = undefined;
   }
@@ -86,24 +94,32 @@ export class TimeSearch {
     this.#gap ??= reason;
   }
 
-  /** The earliest write that the time may stand for. Undefined if all writes are after the time. */
+  /**
+   * The earliest write that the time may stand for: those after a step back may be later than their
+   * times say. Undefined if the log starts after the time.
+   */
   get earliest(): FoundWrite | undefined {
-    return this.#all[0];
+    return this.#lastBefore;
   }
 
   /**
    * The only write that the time stands for. Undefined if all writes are after the time.
    *
-   * @throws BackupError if there are several; the reason of a gap that contains the time.
+   * @throws BackupError if there are several, or if the log reaches the time only by a step back;
+   *   the reason of a gap that contains the time.
    */
   resolve(): (FoundWrite & { readonly warnings: readonly string[] }) | undefined {
     const all = this.#all;
-    if (all.length > 1) {
-      const time = new Date(this.#timeMs).toISOString();
-      const choices = all.slice(0, CROSSINGS_SHOWN_MAX).map(showCrossing).join('; or ');
-      throw unusable(`the leader's clock was set back, and passed ${time} more than once. Give a zxid: ${choices}`);
-    }
     if (all[0] === undefined) return undefined;
+    const start = this.#lastBefore === undefined ? this.#firstAfter : undefined;
+    if (all.length > 1 || start !== undefined) {
+      const time = new Date(this.#timeMs).toISOString();
+      const why =
+        start === undefined
+          ? `the leader's clock was set back, and passed ${time} more than once`
+          : `the log starts at ${showMoment(start)}, and reaches ${time} only after the leader's clock was set back`;
+      throw unusable(`${why}. Give a zxid: ${all.slice(0, CROSSINGS_SHOWN_MAX).map(showCrossing).join('; or ')}`);
+    }
     const { next, gap, ...found } = all[0];
     if (gap !== undefined) throw gap;
     if (next === undefined || !this.#isFuture(next.timeMs)) return { ...found, warnings: [] };
