@@ -64,6 +64,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   ListSessions: [{}, 'ops monitor'],
   ListClients: [{}, 'ops monitor'],
   ListLocks: [at, READERS],
+  ListJobs: [at, GRANTED],
   DescribeZnode: [at, READERS],
   ListAttributes: [at, READERS],
   EndSession: [{ sessionId: 1n }, 'ops'],

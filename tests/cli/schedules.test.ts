@@ -1,10 +1,11 @@
 // Tests `zkl schedules`, and the grants and audit lines of scheduled jobs.
+import { once } from 'node:events';
 import { createClient, Lock, schedule, Schedules, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { fileWith, startGuarded, tokenOf, untilRisen, type Guarded } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
-import { RARELY, storeJob } from '../support/stored-job.js';
+import { backdateAttempt, RARELY, storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
 import { startZkl, zkl, type Run } from './run-zkl.js';
 
@@ -21,6 +22,8 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const as = (caller: string, ...words: string[]): Promise<Run> =>
   zkl(words, { environment: { ZKL_ENDPOINTS: guarded.baseUrl, ZKL_TOKEN: tokenOf(caller) } });
+
+const inChroot = (path: string): string[] => ['--endpoints', `zkl://${new URL(guarded.baseUrl).host}${path}`];
 
 function expectAudit(fields: object): void {
   expect(guarded.events('audit')).toContainEqual(expect.objectContaining(fields));
@@ -149,4 +152,62 @@ test("a job's queue is listed as a lock only by its own path", async () => {
     { locks: 1, deadlocks: [] },
   ]);
   expect((await new Inspector(client).listLocks('/queues/a/runners')).locks).toMatchObject([{ waiterCount: 1 }]);
+});
+
+test('the list has the jobs at every path within the grants, under names that the commands accept', async () => {
+  const [own, foreign] = ['/top/app/shop/schedules/bills', '/top/app-secret/bills'];
+  for (const parent of ['/top/app/shop', '/top/app/shop/schedules', '/top/app-secret']) await client.put(parent, '');
+  for (const path of [own, foreign]) await storeJob(client, path);
+  const all = await as('reader', 'schedules', '--check');
+  for (const path of [own, foreign]) expect(all.stdout).toContain(`${path}: No running process`);
+  const granted = await as('app', 'schedules', '--check');
+  expect([all.code, granted.code]).toEqual([1, 1]);
+  expect(granted.stdout).toMatch(new RegExp(`${own}: .*within your grants`, 's'));
+  expect(granted.stdout).not.toContain(foreign);
+  expect((await as('app', 'schedules', 'pause', own)).code).toBe(0);
+  expect((await as('app', 'schedules', own, '--json')).json()).toMatchObject([{ name: own, isPaused: true }]);
+  const rooted = await as('app', ...inChroot('/top/app/shop'), 'schedules', '--json');
+  expect(rooted.json()).toMatchObject([{ name: 'bills' }, { jobs: 1 }]);
+});
+
+test('a list of several pages has each job once', async () => {
+  await client.put('/paged', '');
+  const names = Array.from({ length: 600 }, (_, index) => `/${(index * 7) % 600}-${'x'.repeat(900)}`);
+  await Promise.all(names.map((name) => storeJob(client, `/paged${name}`)));
+  const lines = (await as('ops', ...inChroot('/paged'), 'schedules', '--json')).json();
+  expect(lines).toMatchObject([...names.sort().map((name) => ({ name })), { jobs: 600 }]);
+});
+
+test('an interruption is shown, and the error of a time and its retry only once', async () => {
+  const failed = { scheduledAt: 0, attempts: 1, outcome: 'failed', error: 'full' };
+  await storeJob(client, '/twice', { runs: [failed, { ...failed, isRetry: true, interruptions: 2 }] });
+  const { stdout } = await as('ops', 'schedules', '/twice');
+  expect(stdout.match(/error for/g)).toHaveLength(1);
+  expect(stdout).toContain('failed (retry), interrupted 2 times');
+});
+
+test('a hung run shows its age beside the usual duration, and ending its session repeats it', async () => {
+  const runs = [200, 9_000, 300].map((durationMs) => ({
+    scheduledAt: 0,
+    attempts: 1,
+    outcome: 'succeeded',
+    durationMs,
+  }));
+  await storeJob(client, '/hung', { runs });
+  const options = { cron: RARELY, path: '/', sessionTimeoutMs: 3_000 };
+  await using job = schedule(client, 'hung', options, async ({ attempt, signal }) => {
+    if (attempt === 1) await once(signal, 'abort');
+    signal.throwIfAborted();
+  });
+  await job.ready;
+  const jobs = new Schedules(client, '/');
+  await jobs.runNow('hung');
+  await backdateAttempt(client, '/hung', 900_000);
+  expect((await as('ops', 'schedules', '/hung')).stdout).toMatch(/running long.*15 min.* so far, usually 300 ms/s);
+  const check = await as('ops', 'schedules', '/hung', '--check');
+  expect([check.code, check.stdout]).toEqual([0, expect.stringContaining('/hung: running for 15 min')]);
+  const session = `0x${(await new Inspector(client).listLocks('/hung/runners')).locks[0]!.holders[0]!.sessionId.toString(16)}`;
+  expect((await as('ops', 'locks', '/hung/runners')).stdout).toContain(session);
+  expect((await as('ops', 'sessions', 'end', session)).code).toBe(0);
+  await until(async () => (await jobs.get('hung')).lastSuccessAt);
 });

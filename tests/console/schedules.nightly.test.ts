@@ -5,7 +5,7 @@ import { describe, expect, it, vi } from 'vitest';
 import { startGuarded, tokenOf, untilRisen } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
-import { RARELY, storeJob } from '../support/stored-job.js';
+import { backdateAttempt, RARELY, storeJob } from '../support/stored-job.js';
 import { expectAccessible, expectNoOverflow, hasChromium, screenshot, signIn, useChromium } from './harness.js';
 
 const DAY_MS = 86_400_000;
@@ -79,6 +79,43 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await page.getByText('No lock is held').waitFor();
   });
 
+  it('the console shows jobs under a chroot and a hung run, and cuts off nothing with long names', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { console: 'on' });
+    await cleanup.use(createClient({ endpoints: [baseUrl] })).create('/shop', null);
+    const client = cleanup.use(
+      createClient({ endpoints: [baseUrl], chroot: '/shop', logger: false, drainTimeoutMs: 100 }),
+    );
+    await client.create('/schedules', null);
+    const name = `monthly_invoices_${'0f3a9c1e'.repeat(8)}`;
+    const error = `No response from https://example.org/${'segment'.repeat(30)}`;
+    const failed = { ...pastRuns(1)[0], outcome: 'failed', error, instance: name, interruptions: 1 };
+    await storeJob(client, `/schedules/${name}`, { runs: [failed], timeZone: 'America/Argentina/Buenos_Aires' });
+    await storeJob(client, '/schedules/export', { runs: pastRuns(3) });
+    await schedule(client, 'export', { cron: RARELY }, ({ signal }) => once(signal, 'abort')).ready;
+    await new Schedules(client).runNow('export');
+    await backdateAttempt(client, '/schedules/export', 900_000);
+
+    const page = await open(baseUrl, '', { timezoneId: 'Asia/Tokyo' });
+    const expectAllInView = async (view: string): Promise<void> => {
+      await page.getByText('failed, interrupted once').waitFor();
+      for (const width of [360, 1_030, 1_280]) {
+        await page.setViewportSize({ width, height: 800 });
+        await screenshot(page, `${view}-${width}`);
+        const scrolls = `[...document.querySelectorAll('html, .job-table')].some((e) => e.scrollWidth > e.clientWidth)`;
+        expect.soft(await page.evaluate(scrolls), `${view} at ${width} px`).toBe(false);
+      }
+    };
+    await page.getByText('longer than usual: /shop/schedules/export').waitFor();
+    await page.getByRole('link', { name: 'Show the jobs' }).click();
+    await page.getByRole('row', { name: /running long.* so far, usually 1 min 24 s/ }).waitFor();
+    await page.getByText('Times are in UTC.').waitFor();
+    await expectAllInView('long-list');
+    await page.getByRole('link', { name }).click();
+    await page.getByRole('heading', { name }).waitFor();
+    await expectAllInView('long-job');
+  });
+
   it('the console offers the commands only with the grant write, and they are audited', async () => {
     await using cleanup = new Cleanup();
     const { baseUrl, events, as } = await startGuarded(cleanup, { console: 'on', audit: { level: 'changes' } });
@@ -89,10 +126,10 @@ describe.skipIf(!hasChromium)('the schedules page', () => {
     await job.ready;
     const page = await open(baseUrl, '#/schedules');
     await signIn(page, tokenOf('reader'));
-    await page.getByText('No job is scheduled').waitFor();
+    await page.getByRole('link', { name: `${path}/daily mail` }).waitFor();
     await page.getByLabel('Parent path').fill(path);
     await page.keyboard.press('Enter');
-    await page.getByRole('link', { name: 'daily mail' }).click();
+    await page.getByRole('link', { name: 'daily mail', exact: true }).click();
     await page.getByText('No run is on record').waitFor();
     expect(await page.getByRole('main').getByRole('button').count()).toBe(0);
 

@@ -18,9 +18,16 @@ export { clientVariable, parseEndpoints } from './environment.js';
 export { isDisconnected } from './inspect/is-disconnected.js';
 export { derivedSignal, hasEnded, withSignal, Work } from './engine/work/work.js';
 export { outsideTasks } from './engine/work/tasks.js';
-export { describeInstances, describeRun, jobStates, lastRunOf } from './inspect/job-summary.js';
+export {
+  describeInstances,
+  describeRun,
+  describeTook,
+  isRunningLong,
+  jobStates,
+  lastRunOf,
+} from './inspect/job-summary.js';
 export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
-export { findJobs } from './recipes/schedule/find-jobs.js';
+export { listJobs } from './inspect/list-jobs.js';
 export { settingsOf } from './recipes/schedule/settings.js';
 export { statusOf } from './recipes/schedule/status.js';
 export { conflictNote } from './inspect/conflict-note.js';

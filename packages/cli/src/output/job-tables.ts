@@ -1,4 +1,11 @@
-import { describeInstances, describeRun, jobStates, lastRunOf } from '@zkl/client-sdk/internal';
+import {
+  describeInstances,
+  describeRun,
+  describeTook,
+  isRunningLong,
+  jobStates,
+  lastRunOf,
+} from '@zkl/client-sdk/internal';
 import type { JobRun, JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { showName } from './bytes.js';
 import type { JsonObject } from './output.js';
@@ -19,10 +26,10 @@ export function formatJobs(jobs: readonly JobStatus[], style: Style, columns?: n
       String(job.instances.length),
       showTime(last?.scheduledAt),
       last === undefined ? '' : showName(describeRun(last)),
-      showDuration(last),
+      showDuration(job, last),
     ];
   });
-  return formatTable(head, rows, style, { columns, optional: ['took', 'schedule', 'instances', 'outcome'] });
+  return formatTable(head, rows, style, { columns, optional: ['took', 'schedule', 'instances', 'last run', 'next'] });
 }
 
 /** One job with its runs. Their errors follow the table, because they are too long for a column. */
@@ -35,13 +42,18 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
     String(run.attempts || ''),
     showName(run.instance ?? ''),
     showTime(run.startedAt),
-    showDuration(run),
+    showDuration(job, run),
     showTime(run.until),
   ]);
   const repair = (time: Date): string => {
     const latest = job.runs.find(({ scheduledAt }) => scheduledAt.getTime() === time.getTime());
     return latest?.outcome === 'succeeded' ? ' (repaired by a retry)' : '';
   };
+  const errors = job.runs.flatMap(({ scheduledAt, error }) =>
+    error === undefined
+      ? []
+      : `${style.quiet(`error for ${showTime(scheduledAt)}${repair(scheduledAt)}:`)} ${showName(error)}`,
+  );
   return [
     fact('job', showName(job.name)),
     fact('state', showState(job, style)),
@@ -53,11 +65,8 @@ export function formatJob(job: JobStatus, style: Style, columns?: number): strin
     rows.length === 0
       ? 'no runs on record'
       : formatTable(head, rows, style, { columns, optional: ['started', 'skipped until', 'attempts'] }),
-    ...job.runs.flatMap(({ scheduledAt, error }) =>
-      error === undefined
-        ? []
-        : `${style.quiet(`error for ${showTime(scheduledAt)}${repair(scheduledAt)}:`)} ${showName(error)}`,
-    ),
+    // A time and its retry often fail with the same error.
+    ...new Set(errors),
   ].join('\n');
 }
 
@@ -66,14 +75,22 @@ export function formatProblems({ name, problems }: JobStatus, style: Style): str
   return problems.map(({ message }) => style.bad(showName(`${name}: ${message}`)));
 }
 
+/** A line for a run that may hang, because a narrow table has no column for its age. */
+export function formatLongRun(job: JobStatus, style: Style): string[] {
+  if (!isRunningLong(job, Date.now())) return [];
+  return [style.warn(`${showName(job.name)}: running for ${showDuration(job, job.runs[0])}`)];
+}
+
 /** Times become ISO 8601 strings, and missing values null. */
 export function jsonJob(job: JobStatus): JsonObject {
   return JSON.parse(JSON.stringify(job, (_, value: unknown) => value ?? null)) as JsonObject;
 }
 
 function showState(job: JobStatus, style: Style): string {
-  const color = job.problems.length > 0 ? style.bad : job.isPaused ? style.warn : style.good;
-  return color(jobStates(job).join(', '));
+  const text = jobStates(job, Date.now()).join(', ');
+  if (job.problems.length > 0) return style.bad(text);
+  if (job.isPaused || isRunningLong(job, Date.now())) return style.warn(text);
+  return job.runs[0]?.outcome === 'running' ? text : style.good(text);
 }
 
 function showExpression({ cron, timeZone }: JobStatus): string {
@@ -84,9 +101,6 @@ export function showTime(time: Date | undefined): string {
   return time?.toISOString().replace(/\.\d+/, '') ?? '';
 }
 
-function showDuration(run: JobRun | undefined): string {
-  if (run?.outcome === 'running' && run.startedAt !== undefined)
-    return `${formatSpan(Math.max(0, Date.now() - run.startedAt.getTime()))} so far`;
-  if (run?.durationMs === undefined) return '';
-  return run.durationMs < 1_000 ? `${run.durationMs} ms` : formatSpan(run.durationMs);
+function showDuration(job: JobStatus, run: JobRun | undefined): string {
+  return run === undefined ? '' : describeTook(job, run, Date.now(), formatSpan);
 }

@@ -10,13 +10,15 @@ export const MemberRole = { UNSPECIFIED: 0, VOTER: 1, OBSERVER: 2 } as const;
 export type MemberRole = full.MemberRole;
 export const ClientsState = { UNSPECIFIED: 0, COMPLETE: 1, PARTIAL: 2, NO_RESPONSE: 3, EARLIER_RELEASE: 4 } as const;
 export type ClientsState = full.ClientsState;
+export const Consistency = { UNSPECIFIED: 0, LINEARIZABLE: 1, LOCAL: 2 } as const;
+export type Consistency = full.Consistency;
 export const Role = { UNSPECIFIED: 0, LOOKING: 1, FOLLOWING: 2, LEADING: 3 } as const;
 export type Role = full.Role;
 export const LockMode = { UNSPECIFIED: 0, EXCLUSIVE: 1, READ: 2, WRITE: 3, PERMIT: 4 } as const;
 export type LockMode = full.LockMode;
 
 const registry = /*@__PURE__*/ describeOutline({
-  enums: { LevelPlan, MemberRole, ClientsState, Role, LockMode },
+  enums: { LevelPlan, MemberRole, ClientsState, Consistency, Role, LockMode },
   messages: {
     OverviewRequest: {
     },
@@ -62,6 +64,17 @@ const registry = /*@__PURE__*/ describeOutline({
       locks: [2,"LockInfo","repeated"],
       nextCursor: 9,
       sessions: [4,"SessionInfo","repeated"],
+    },
+    ListJobsRequest: {
+      path: 9,
+      read: "ReadOptions",
+      cursor: 9,
+    },
+    ListJobsResponse: {
+      header: "ResponseHeader",
+      paths: [2,9,"repeated"],
+      nextCursor: 9,
+      isPartial: 8,
     },
     DescribeZnodeRequest: {
       path: 9,
@@ -161,6 +174,11 @@ const registry = /*@__PURE__*/ describeOutline({
       waiterCount: 13,
       isElection: 8,
       conflictingKinds: [7,9,"repeated"],
+    },
+    ReadOptions: {
+      consistency: "Consistency",
+      atLeastZxid: 4,
+      history: 12,
     },
     ZnodeAttributes: {
       path: 9,
@@ -289,6 +307,7 @@ const registry = /*@__PURE__*/ describeOutline({
       ListSessions: [],
       ListClients: [],
       ListLocks: [],
+      ListJobs: [],
       DescribeZnode: [],
       ListAttributes: [],
       EndSession: [],
@@ -312,6 +331,10 @@ export type ListLocksRequest = full.ListLocksRequest;
 export const ListLocksRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListLocksRequest") as typeof full.ListLocksRequestSchema;
 export type ListLocksResponse = full.ListLocksResponse;
 export const ListLocksResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListLocksResponse") as typeof full.ListLocksResponseSchema;
+export type ListJobsRequest = full.ListJobsRequest;
+export const ListJobsRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListJobsRequest") as typeof full.ListJobsRequestSchema;
+export type ListJobsResponse = full.ListJobsResponse;
+export const ListJobsResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListJobsResponse") as typeof full.ListJobsResponseSchema;
 export type DescribeZnodeRequest = full.DescribeZnodeRequest;
 export const DescribeZnodeRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DescribeZnodeRequest") as typeof full.DescribeZnodeRequestSchema;
 export type DescribeZnodeResponse = full.DescribeZnodeResponse;
@@ -342,6 +365,8 @@ export type ServerClients = full.ServerClients;
 export const ServerClientsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ServerClients") as typeof full.ServerClientsSchema;
 export type LockInfo = full.LockInfo;
 export const LockInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockInfo") as typeof full.LockInfoSchema;
+export type ReadOptions = full.ReadOptions;
+export const ReadOptionsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ReadOptions") as typeof full.ReadOptionsSchema;
 export type ZnodeAttributes = full.ZnodeAttributes;
 export const ZnodeAttributesSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ZnodeAttributes") as typeof full.ZnodeAttributesSchema;
 export type Member = full.Member;

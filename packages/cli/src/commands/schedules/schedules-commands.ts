@@ -1,11 +1,13 @@
-import type { CallOptions } from '@zkl/client-sdk';
+import { posix } from 'node:path';
+import { isZklError, type CallOptions } from '@zkl/client-sdk';
+import { listJobs, SCHEDULES_PATH } from '@zkl/client-sdk/internal';
 import { Schedules, type JobStatus } from '@zkl/client-sdk/recipes/schedule';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { showName } from '../../output/bytes.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatJob, formatJobs, formatProblems, jsonJob, showTime } from '../../output/job-tables.js';
+import { formatJob, formatJobs, formatLongRun, formatProblems, jsonJob, showTime } from '../../output/job-tables.js';
 import type { JsonObject, Output } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 
@@ -17,7 +19,7 @@ export const pathOption = {
 
 const showOptions = [
   { flags: '--check', summary: 'print only problems; exit with 1 if there is one, or if no job is found' },
-  pathOption,
+  { ...pathOption, summary: 'the parent znode of the jobs (default: list all that you may read)' },
 ] as const satisfies readonly OptionSpec[];
 
 /** The commands that show and control the scheduled jobs of all clients. */
@@ -29,7 +31,8 @@ export const schedulesCommands: readonly CommandSpec[] = [
     teaches:
       "Shows the jobs of `zkl schedule` and of the SDK's `schedule`, with times in UTC. A job has a " +
       'problem if it has failed, is overdue, has no instance or a damaged record, or if its instances have ' +
-      'had different expressions for over an hour. A job in a subfolder is named FOLDER/NAME. With --json, ' +
+      'had different expressions for over an hour. A job in a subfolder is named FOLDER/NAME, and ' +
+      'one outside /schedules by its full path. With --json, ' +
       "each job is one line with the fields of the SDK's JobStatus, and a list ends with a summary.",
     examples: ['schedules', 'schedules backup', 'schedules --check'],
     options: showOptions,
@@ -95,7 +98,8 @@ function action(
     run: async (context, args, options) => {
       // The parent command accepts --check, which a user of `apply` may take for a dry run.
       if ('check' in options) throw new UsageError(`\`${command}\` has no --check`, 'Use `schedules NAME --check`.');
-      const { text, ...fields } = await perform(await schedulesOf(context, options), args, callOptions(context));
+      const { schedules, name } = await locate(context, args[0] ?? '', options.path);
+      const { text, ...fields } = await perform(schedules, [name, ...args.slice(1)], callOptions(context));
       context.output.answer({ command, name: args[0] ?? '', ...fields }, () => text);
     },
   });
@@ -146,8 +150,43 @@ function failedTimes({ runs }: JobStatus): Date[] {
   return failed.map(({ scheduledAt }) => scheduledAt).reverse();
 }
 
-async function schedulesOf({ connection }: Context, options: OptionValues<[typeof pathOption]>): Promise<Schedules> {
-  return new Schedules(await connection.client(), options.path);
+/** Resolves a name as the list shows it, which may be a full path. */
+async function locate(
+  { connection }: Context,
+  name: string,
+  path: string | undefined,
+): Promise<{ readonly schedules: Schedules; readonly name: string }> {
+  const client = await connection.client();
+  return path === undefined && name.startsWith('/')
+    ? { schedules: new Schedules(client, posix.dirname(name)), name: posix.basename(name) }
+    : { schedules: new Schedules(client, path), name };
+}
+
+interface Listing {
+  readonly jobs: readonly JobStatus[];
+  /** Why the alerts may count further jobs. */
+  readonly limit?: string | undefined;
+}
+
+async function readOne(context: Context, given: string, path: string | undefined): Promise<JobStatus> {
+  const { schedules, name } = await locate(context, given, path);
+  return { ...(await schedules.get(name, callOptions(context))), name: given };
+}
+
+async function readAll(context: Context, path: string | undefined): Promise<Listing> {
+  const client = await context.connection.client();
+  const options = callOptions(context);
+  if (path !== undefined) return { jobs: await new Schedules(client, path).list(options) };
+  try {
+    const { jobs, isPartial } = await listJobs(client, undefined, options, Date.now);
+    // A caller who may read no job must get NO_AUTH, and not an empty list.
+    if (isPartial && jobs.length === 0) await client.exists(SCHEDULES_PATH, options);
+    return { jobs, limit: isPartial ? 'within your grants' : undefined };
+  } catch (error) {
+    if (!isZklError(error, 'UNIMPLEMENTED')) throw error;
+    const limit = `under ${SCHEDULES_PATH}; a server before 0.8 needs --path / to find all`;
+    return { jobs: await new Schedules(client).list(options), limit };
+  }
 }
 
 async function show(
@@ -159,17 +198,18 @@ async function show(
   const isCheck = options.check === true;
   // A closed standard output ends the process with this code. The result of `main` replaces it.
   if (isCheck) process.exitCode ??= EXIT_FAILED;
-  const schedules = await schedulesOf(context, options);
-  const job = name === undefined ? undefined : await schedules.get(name, callOptions(context));
+  const { path } = options;
+  const job = name === undefined ? undefined : await readOne(context, name, path);
   if (job !== undefined && !isCheck) {
     output.answer({ command: 'schedules', ...jsonJob(job) }, () => formatJob(job, output.style, output.columns));
     return EXIT_OK;
   }
-  const jobs = job === undefined ? await schedules.list(callOptions(context)) : [job];
+  const listing = job === undefined ? await readAll(context, path) : { jobs: [job] };
+  const { jobs } = listing;
   // A wrong path or cluster must not look healthy.
   if (isCheck && jobs.length === 0)
-    throw new CommandError('NO_JOBS', `there are no jobs under ${schedules.path}`, 'Check --path and --endpoints.');
-  showList(output, schedules.path, jobs, isCheck);
+    throw new CommandError('NO_JOBS', `there are ${summarize(listing, path)}`, 'Check --path and --endpoints.');
+  showList(output, path, listing, isCheck);
   return isCheck && jobs.some(hasProblems) ? EXIT_FAILED : EXIT_OK;
 }
 
@@ -177,18 +217,26 @@ function hasProblems({ problems }: JobStatus): boolean {
   return problems.length > 0;
 }
 
-function showList(output: Output, path: string, jobs: readonly JobStatus[], onlyProblems: boolean): void {
+function summarize({ jobs, limit }: Listing, path: string | undefined): string {
+  const note = limit === undefined ? '' : ` (${limit})`;
+  if (jobs.length === 0) return path === undefined ? `no jobs${note}` : `no jobs under ${showName(path)}`;
   const paused = jobs.filter(({ isPaused }) => isPaused).length;
+  const problems = `${jobs.filter(hasProblems).length || 'none'} with problems`;
+  return `${countOf(jobs.length, 'job', 'jobs')}, ${problems}${paused > 0 ? `, ${paused} paused` : ''}${note}`;
+}
+
+function showList(output: Output, path: string | undefined, listing: Listing, onlyProblems: boolean): void {
+  const { jobs, limit } = listing;
   const troubled = jobs.filter(hasProblems);
   if (output.json)
     for (const job of onlyProblems ? troubled : jobs)
       output.answer({ command: 'schedules', ...jsonJob(job) }, () => '');
-  output.answer({ command: 'schedules', path, jobs: jobs.length, withProblems: troubled.length }, () => {
-    if (jobs.length === 0) return `no jobs under ${showName(path)}`;
-    return [
-      ...(onlyProblems ? [] : [formatJobs(jobs, output.style, output.columns)]),
-      ...troubled.flatMap((job) => formatProblems(job, output.style)),
-      `${countOf(jobs.length, 'job', 'jobs')}, ${troubled.length || 'none'} with problems${paused > 0 ? `, ${paused} paused` : ''}`,
-    ].join('\n');
-  });
+  const counts = { jobs: jobs.length, withProblems: troubled.length, ...(limit !== undefined && { isPartial: true }) };
+  output.answer({ command: 'schedules', path: path ?? SCHEDULES_PATH, ...counts }, () =>
+    [
+      ...(onlyProblems || jobs.length === 0 ? [] : [formatJobs(jobs, output.style, output.columns)]),
+      ...jobs.flatMap((job) => [...formatProblems(job, output.style), ...formatLongRun(job, output.style)]),
+      summarize(listing, path),
+    ].join('\n'),
+  );
 }

@@ -12,36 +12,32 @@ export interface JobSearch {
   readonly options: CallOptions;
   /** The clock that decides what is overdue. */
   readonly now: () => number;
-  /** Is called before a subfolder is listed, and can end the search by throwing. */
-  readonly onFolder?: (childCount: number) => void;
 }
 
 /** All jobs below `parent` at any depth, sorted by their names, which are relative paths. */
 export async function findJobs(
   calls: Pick<Calls, 'multiRead' | 'children'>,
   parent: string,
-  { options, now, onFolder }: JobSearch,
+  { options, now }: JobSearch,
 ): Promise<JobStatus[]> {
   const prefix = parent === '/' ? '/' : `${parent}/`;
-  const unread: { readonly path: string; readonly childCount: number }[] = [];
+  const unread: string[] = [];
   const jobs: JobStatus[] = [];
   const list = async (folder: string): Promise<void> => {
     try {
       for await (const { name, stat } of calls.children(folder, { ...options, withStat: true })) {
-        if (stat?.numChildren)
-          unread.push({ path: `${folder === '/' ? '' : folder}/${name}`, childCount: stat.numChildren });
+        if (stat?.numChildren) unread.push(`${folder === '/' ? '' : folder}/${name}`);
       }
     } catch (error) {
       if (!isZklError(error, 'NO_NODE')) throw error;
     }
   };
-  const read = async ({ path, childCount }: (typeof unread)[number]): Promise<void> => {
+  const read = async (path: string): Promise<void> => {
     const znodes = await readJob(calls, path, options);
     if (znodes !== undefined && !znodes.isUnmarked) {
       jobs.push(statusOf(path.slice(prefix.length), path, znodes, now()));
       if (!znodes.isFolder) return;
     }
-    onFolder?.(childCount);
     await list(path);
   };
   await list(parent);

@@ -18,6 +18,8 @@ export interface JobRun {
   /** Whether `retry` started it. The failure that it repeats is a run of its own. */
   readonly isRetry: boolean;
   readonly attempts: number;
+  /** How often a shutdown has interrupted it. These starts are not among its `attempts`. */
+  readonly interruptions: number;
   /** The name of the client that made the latest attempt. */
   readonly instance: string | undefined;
   readonly startedAt: Date | undefined;
@@ -150,6 +152,7 @@ function toRun(run: Omit<EndedRun, 'outcome'>, outcome: JobRun['outcome']): JobR
     isManual: run.isManual === true,
     isRetry: run.isRetry === true,
     attempts,
+    interruptions: run.interruptions ?? 0,
     instance,
     startedAt: toDate(run.startedAt),
     durationMs,

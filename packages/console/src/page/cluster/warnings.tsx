@@ -36,6 +36,10 @@ export function Warnings({ overview }: { readonly overview: Overview }) {
   const troubled = jobs.flatMap(({ name, problems, states }) =>
     problems.length > 0 ? `${name} (${states.join(', ')})` : [],
   );
+  const long = jobs.flatMap(({ name, problems, isRunningLong }) =>
+    isRunningLong && problems.length === 0 ? name : [],
+  );
+  if (long.length > 0) warnings.push([`scheduled jobs are running much longer than usual: ${listPaths(long)}`, 'warn']);
   if (jobsError !== undefined && outage.value === undefined)
     warnings.push([`the scheduled jobs could not be checked: ${messageOf(jobsError)}`, 'warn']);
   if (warnings.length + deadlocked.length + stuck.size + troubled.length === 0) return null;

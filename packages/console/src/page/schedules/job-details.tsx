@@ -49,12 +49,12 @@ export const JobDetails = ({ job }: { readonly job: Job }) => (
       </div>
     </dl>
     <section class="card job-table" tabindex={0} aria-label="Recent runs">
-      {job.runs.length === 0 ? <Empty title="No run is on record" /> : <RunTable runs={job.runs} />}
+      {job.runs.length === 0 ? <Empty title="No run is on record" /> : <RunTable job={job} />}
     </section>
   </>
 );
 
-const RunTable = ({ runs }: { readonly runs: readonly JobRun[] }) => (
+const RunTable = ({ job }: { readonly job: Job }) => (
   <table>
     <thead>
       <tr>
@@ -66,13 +66,13 @@ const RunTable = ({ runs }: { readonly runs: readonly JobRun[] }) => (
         <th>Took</th>
       </tr>
     </thead>
-    {runs.map((run) => (
-      <RunRows run={run} />
+    {job.runs.map((run) => (
+      <RunRows job={job} run={run} />
     ))}
   </table>
 );
 
-const RunRows = ({ run }: { readonly run: JobRun }) => (
+const RunRows = ({ job, run }: { readonly job: Job; readonly run: JobRun }) => (
   <tbody>
     <tr>
       <td>
@@ -87,10 +87,12 @@ const RunRows = ({ run }: { readonly run: JobRun }) => (
       <td>
         <Outcome run={run} />
       </td>
-      <td>{run.attempts || ''}</td>
-      <td>{escapeControls(run.instance ?? '')}</td>
-      <td>{run.startedAt && <Time at={run.startedAt} />}</td>
-      <td>{durationOf(run)}</td>
+      <td data-label="Attempts">{run.attempts || ''}</td>
+      <td data-label="Instance" class="job-instance">
+        {escapeControls(run.instance ?? '')}
+      </td>
+      <td data-label="Started">{run.startedAt && <Time at={run.startedAt} />}</td>
+      <td data-label="Took">{durationOf(job, run)}</td>
     </tr>
     {run.error !== undefined && (
       <tr>

@@ -1,5 +1,5 @@
 /** The facts that both the list and a job's own view show. */
-import { describeRun } from '@zkl/client-sdk/internal';
+import { describeRun, describeTook } from '@zkl/client-sdk/internal';
 import type { JobRun } from '@zkl/client-sdk/web';
 import { ago, duration, escapeControls, shortDuration } from '../format.js';
 import { serverNowMs } from '../frame/cluster-state.js';
@@ -14,8 +14,10 @@ const TONES: Readonly<Record<JobRun['outcome'], string>> = {
 };
 
 export function State({ job }: { readonly job: Job }) {
-  const isDelayed = job.isPaused || job.runs[0]?.outcome === 'waiting';
-  const tone = job.problems.length > 0 ? 'bad' : isDelayed ? 'warn' : 'good';
+  const outcome = job.runs[0]?.outcome;
+  const isDelayed = job.isPaused || job.isRunningLong || outcome === 'waiting';
+  const usualTone = outcome === 'running' ? '' : 'good';
+  const tone = job.problems.length > 0 ? 'bad' : isDelayed ? 'warn' : usualTone;
   return <span class={`session-state ${tone}`}>{job.states.join(', ')}</span>;
 }
 
@@ -46,9 +48,4 @@ export function TimeFromNow({ at }: { readonly at: Date | undefined }) {
   );
 }
 
-export function durationOf({ outcome, startedAt, durationMs }: JobRun): string {
-  if (outcome === 'running' && startedAt !== undefined)
-    return `${duration(serverNowMs() - startedAt.getTime())} so far`;
-  if (durationMs === undefined) return '';
-  return durationMs < 1_000 ? `${durationMs} ms` : duration(durationMs);
-}
+export const durationOf = (job: Job, run: JobRun): string => describeTook(job, run, serverNowMs(), duration);

@@ -12,7 +12,7 @@ import type { Job } from './read-jobs.js';
 const PAGE_SIZE = 50;
 
 interface JobListProps {
-  /** Undefined for the default paths. */
+  /** Undefined for all jobs. */
   readonly path: string | undefined;
   readonly jobs: readonly Job[] | undefined;
   readonly isStale: boolean;
@@ -33,7 +33,7 @@ export function JobList({ path, jobs, isStale }: JobListProps) {
         </div>
         <input
           aria-label="Parent path"
-          placeholder="Another parent path"
+          placeholder="Parent path"
           defaultValue={path}
           onKeyDown={({ key, currentTarget }) =>
             key === 'Enter' && navigate('schedules', currentTarget.value.replace(/^\/?/, '/'))
@@ -47,8 +47,8 @@ export function JobList({ path, jobs, isStale }: JobListProps) {
           {jobs.length > 0 ? (
             <Empty title="No job matches" />
           ) : (
-            <Empty title={`No job is scheduled at ${escapeControls(path ?? 'the default path')}`}>
-              Try <code>zkl schedule demo --cron '* * * * *' -- date</code>, or enter another parent path.
+            <Empty title={`No job is scheduled${path === undefined ? '' : ` at ${escapeControls(path)}`}`}>
+              Try <code>zkl schedule demo --cron '* * * * *' -- date</code>.
             </Empty>
           )}
         </div>
@@ -60,7 +60,9 @@ export function JobList({ path, jobs, isStale }: JobListProps) {
 
 function titleOf(jobs: readonly Job[]): string {
   const troubled = jobs.filter(({ problems }) => problems.length > 0).length;
-  return `${plural(jobs.length, 'job')}, ${troubled === 0 ? 'none' : count(troubled)} with problems.`;
+  const long = jobs.filter(({ isRunningLong }) => isRunningLong).length;
+  const note = long === 0 ? '' : `, ${count(long)} running long`;
+  return `${plural(jobs.length, 'job')}, ${troubled === 0 ? 'none' : count(troubled)} with problems${note}.`;
 }
 
 const JobTable = ({ jobs }: { readonly jobs: readonly Job[] }) => (
@@ -97,19 +99,19 @@ function JobRows({ job }: { readonly job: Job }) {
         <td>
           <State job={job} />
         </td>
-        <td>
+        <td data-label="Schedule">
           <Expression job={job} />
         </td>
-        <td>
+        <td data-label="Next run">
           <TimeFromNow at={job.nextAt} />
         </td>
-        <td>
+        <td data-label="Last run">
           <TimeFromNow at={last?.scheduledAt} />
         </td>
-        <td>
-          {last && <Outcome run={last} />} <small>{last && durationOf(last)}</small>
+        <td data-label={last && 'Outcome'}>
+          {last && <Outcome run={last} />} <small>{last && durationOf(job, last)}</small>
         </td>
-        <td>{count(job.instances.length)}</td>
+        <td data-label="Instances">{count(job.instances.length)}</td>
       </tr>
       {job.problems.map(({ kind, message }) => (
         <tr key={kind}>

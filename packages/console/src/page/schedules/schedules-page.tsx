@@ -1,4 +1,5 @@
 import { messageOf } from '../format.js';
+import { may } from '../frame/connection.js';
 import { route } from '../frame/router.js';
 import { JobDetails } from './job-details.js';
 import { JobList } from './job-list.js';
@@ -17,7 +18,7 @@ function JobsAt({ path }: { readonly path: string | undefined }) {
     <main class="page schedules">
       {error !== undefined && <p class="notice spaced">The jobs could not be read: {messageOf(error)}</p>}
       {job ? <JobDetails job={job} /> : <JobList path={path} jobs={jobs} isStale={error !== undefined} />}
-      <p class="footnote">Times are in this browser's zone, {new Intl.DateTimeFormat().resolvedOptions().timeZone}.</p>
+      <p class="footnote">Times are in UTC.{!may('read', path ?? '/') && ' Only jobs within your grants are shown.'}</p>
     </main>
   );
 }

@@ -13,6 +13,7 @@ import { toConnectError } from '../rpc/connect-error.js';
 import { permitOf } from '../rpc/rpc-call.js';
 import { EventLoopBudget } from './event-loop-budget.js';
 import type { HistorySource } from './history-service.js';
+import { listJobs } from './list-jobs.js';
 import { listRedlocks } from './list-redlocks.js';
 import { overviewCall, type OverviewDependencies } from './overview.js';
 import { pathFailure } from './request-checks.js';
@@ -49,6 +50,7 @@ export function inspectService(dependencies: Dependencies): ServiceImpl<typeof p
     }),
     listSessions: (request, context) => inspector.listSessions(request, context),
     listLocks: (request, context) => inspector.listLocks(request, context),
+    listJobs: (request, context) => inspector.listJobs(request, context),
     describeZnode: (request, context) => inspector.describeZnode(request, context),
     listAttributes: (request, context) => inspector.listAttributes(request, context),
     endSession: (request, context) => inspector.endSession(request, context),
@@ -97,8 +99,7 @@ class Inspector {
     const header = await unary.read(context, LOCAL, (current) => permit?.check(NEEDS.locks, path) ?? current, invalid);
     const index = this.#lockIndex();
     for (const until = this.#dependencies.memory.history.end; ;) {
-      await this.#steps.take(1);
-      if (context.signal.aborted || performance.now() > deadlineMs) this.#fail(rejected('THROTTLED'));
+      await this.#nextStep(context, deadlineMs);
       const progress = index.advance(until);
       if (progress === 'tooLarge') this.#fail(TOO_MANY_LOCKS);
       if (progress === 'ready') break;
@@ -128,6 +129,18 @@ class Inspector {
       nextCursor: rest.next,
       sessions,
     });
+  }
+
+  async listJobs(request: p.ListJobsRequest, context: HandlerContext): Promise<p.ListJobsResponse> {
+    const { unary, options } = this.#dependencies;
+    const path = request.path || '/';
+    const prefix = path === '/' ? path : `${path}/`;
+    const deadlineMs = deadlineOf(context.timeoutMs(), options.timing.requestTimeoutMs);
+    const header = await unary.read(context, request.read, (current) => current, pathFailure(path, false));
+    const mayRead = (at: string): boolean => permitOf(context)?.allows(NEEDS.jobs, at) ?? true;
+    const isWanted = (job: string): boolean => job.startsWith(prefix) && mayRead(job);
+    const page = await listJobs(unary.state, request.cursor, isWanted, () => this.#nextStep(context, deadlineMs));
+    return create(p.ListJobsResponseSchema, { header, ...page, isPartial: !mayRead(path) });
   }
 
   async describeZnode({ path }: p.DescribeZnodeRequest, context: HandlerContext): Promise<p.DescribeZnodeResponse> {
@@ -185,6 +198,11 @@ class Inspector {
       permitOf(context)?.auditEndSession(session, 'code' in result ? result.code : undefined);
     if ('code' in result) this.#fail(result);
     return create(p.EndSessionResponseSchema, { header, expiresInMs: result.expiresInMs! });
+  }
+
+  async #nextStep(context: HandlerContext, deadlineMs: number): Promise<void> {
+    await this.#steps.take(1);
+    if (context.signal.aborted || performance.now() > deadlineMs) this.#fail(rejected('THROTTLED'));
   }
 
   #find(sessionIds: readonly bigint[]): SessionAnswer[] {

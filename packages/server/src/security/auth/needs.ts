@@ -52,7 +52,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ClusterService', 'any grant', 'ListMembers', 'GetLimits'),
   ...methods('zkl.v1.ClusterService', 'observe', 'Status', 'GetLevel'),
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits', 'RemoveMembers', 'TransferLeadership'),
-  ...methods('zkl.v1.InspectService', 'any grant', 'ListLocks', 'DescribeZnode', 'ListAttributes'),
+  ...methods('zkl.v1.InspectService', 'any grant', 'ListLocks', 'ListJobs', 'DescribeZnode', 'ListAttributes'),
   ...methods('zkl.v1.InspectService', 'observe', 'Overview', 'ListSessions', 'ListClients'),
   ...methods('zkl.v1.InspectService', 'operate', 'EndSession'),
   ...methods('zkl.v1.BackupService', 'operate', 'Backup', 'ReadLog'),
@@ -147,6 +147,7 @@ export const NEEDS = {
   callers: { method: 'GetHistory', need: 'observe' },
   describe: { method: 'DescribeZnode', rights: READ },
   attributes: { method: 'ListAttributes', rights: READ },
+  jobs: { method: 'ListJobs', rights: READ },
   locks: { method: 'ListLocks', rights: READ },
   /** The names, callers and addresses of lock holders and waiters. */
   clients: { method: 'ListLocks', need: 'observe' },

@@ -8,7 +8,7 @@ import type { GenEnum, GenFile, GenMessage, GenService } from "@bufbuild/protobu
 import { enumDesc, fileDesc, messageDesc, serviceDesc } from "@bufbuild/protobuf/codegenv2";
 import type { Level, ListMembersResponse, MemberRole, Role, StatusResponse } from "./cluster_pb.js";
 import { file_zkl_v1_cluster } from "./cluster_pb.js";
-import type { ResponseHeader } from "./common_pb.js";
+import type { ReadOptions, ResponseHeader } from "./common_pb.js";
 import { file_zkl_v1_common } from "./common_pb.js";
 import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCLcAQoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLHAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQiFAoSTGlzdENsaWVudHNSZXF1ZXN0ImUKE0xpc3RDbGllbnRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiYKB3NlcnZlcnMYAiADKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyJtCg1TZXJ2ZXJDbGllbnRzEhEKCXNlcnZlcl9pZBgBIAEoDRIjCgVzdGF0ZRgCIAEoDjIULnprbC52MS5DbGllbnRzU3RhdGUSJAoHY2xpZW50cxgDIAMoCzITLnprbC52MS5DbGllbnRVc2FnZSKHAgoLQ2xpZW50VXNhZ2USDgoGY2FsbGVyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSEwoLY29ubmVjdGlvbnMYAyABKA0SEAoIc2Vzc2lvbnMYBCABKA0SDwoHd2F0Y2hlcxgFIAEoDRIUCgxtZW1vcnlfYnl0ZXMYBiABKAESGwoTcmVxdWVzdHNfcGVyX3NlY29uZBgHIAEoARIbChNmYWlsdXJlc19wZXJfc2Vjb25kGAggASgBEhAKCHJlcXVlc3RzGAkgASgBEhAKCGZhaWx1cmVzGAogASgBEhAKCHJlZnVzYWxzGAsgASgBEhkKEWF0dGFjaGVkX3Nlc3Npb25zGAwgASgNIn0KEExpc3RMb2Nrc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIRCglwYWdlX3NpemUYAiABKA0SDgoGY3Vyc29yGAMgASgJEhEKCWNvbnRlbmRlZBgEIAEoCBIQCghjb250YWlucxgFIAEoCRITCgtlbnRyaWVzX21heBgGIAEoDSKYAQoRTGlzdExvY2tzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEh8KBWxvY2tzGAIgAygLMhAuemtsLnYxLkxvY2tJbmZvEhMKC25leHRfY3Vyc29yGAMgASgJEiUKCHNlc3Npb25zGAQgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvIrwBCghMb2NrSW5mbxIMCgRwYXRoGAEgASgJEiIKB2hvbGRlcnMYAiADKAsyES56a2wudjEuTG9ja0VudHJ5EiIKB3dhaXRlcnMYAyADKAsyES56a2wudjEuTG9ja0VudHJ5EhQKDGhvbGRlcl9jb3VudBgEIAEoDRIUCgx3YWl0ZXJfY291bnQYBSABKA0SEwoLaXNfZWxlY3Rpb24YBiABKAgSGQoRY29uZmxpY3Rpbmdfa2luZHMYByADKAkijwEKCUxvY2tFbnRyeRIMCgRwYXRoGAEgASgJEh4KBG1vZGUYAiABKA4yEC56a2wudjEuTG9ja01vZGUSEgoKc2Vzc2lvbl9pZBgDIAEoBBINCgVjenhpZBgEIAEoBBIVCg1jcmVhdGVkX2F0X21zGAUgASgBEhEKBGRhdGEYBiABKAxIAIgBAUIHCgVfZGF0YSIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDKrBAoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJRCg1EZXNjcmliZVpub2RlEhwuemtsLnYxLkRlc2NyaWJlWm5vZGVSZXF1ZXN0Gh0uemtsLnYxLkRlc2NyaWJlWm5vZGVSZXNwb25zZSIDkAIBElQKDkxpc3RBdHRyaWJ1dGVzEh0uemtsLnYxLkxpc3RBdHRyaWJ1dGVzUmVxdWVzdBoeLnprbC52MS5MaXN0QXR0cmlidXRlc1Jlc3BvbnNlIgOQAgESSAoKRW5kU2Vzc2lvbhIZLnprbC52MS5FbmRTZXNzaW9uUmVxdWVzdBoaLnprbC52MS5FbmRTZXNzaW9uUmVzcG9uc2UiA5ACAkIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_cluster, file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCLcAQoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLHAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQiFAoSTGlzdENsaWVudHNSZXF1ZXN0ImUKE0xpc3RDbGllbnRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiYKB3NlcnZlcnMYAiADKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyJtCg1TZXJ2ZXJDbGllbnRzEhEKCXNlcnZlcl9pZBgBIAEoDRIjCgVzdGF0ZRgCIAEoDjIULnprbC52MS5DbGllbnRzU3RhdGUSJAoHY2xpZW50cxgDIAMoCzITLnprbC52MS5DbGllbnRVc2FnZSKHAgoLQ2xpZW50VXNhZ2USDgoGY2FsbGVyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSEwoLY29ubmVjdGlvbnMYAyABKA0SEAoIc2Vzc2lvbnMYBCABKA0SDwoHd2F0Y2hlcxgFIAEoDRIUCgxtZW1vcnlfYnl0ZXMYBiABKAESGwoTcmVxdWVzdHNfcGVyX3NlY29uZBgHIAEoARIbChNmYWlsdXJlc19wZXJfc2Vjb25kGAggASgBEhAKCHJlcXVlc3RzGAkgASgBEhAKCGZhaWx1cmVzGAogASgBEhAKCHJlZnVzYWxzGAsgASgBEhkKEWF0dGFjaGVkX3Nlc3Npb25zGAwgASgNIn0KEExpc3RMb2Nrc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIRCglwYWdlX3NpemUYAiABKA0SDgoGY3Vyc29yGAMgASgJEhEKCWNvbnRlbmRlZBgEIAEoCBIQCghjb250YWlucxgFIAEoCRITCgtlbnRyaWVzX21heBgGIAEoDSKYAQoRTGlzdExvY2tzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEh8KBWxvY2tzGAIgAygLMhAuemtsLnYxLkxvY2tJbmZvEhMKC25leHRfY3Vyc29yGAMgASgJEiUKCHNlc3Npb25zGAQgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvIrwBCghMb2NrSW5mbxIMCgRwYXRoGAEgASgJEiIKB2hvbGRlcnMYAiADKAsyES56a2wudjEuTG9ja0VudHJ5EiIKB3dhaXRlcnMYAyADKAsyES56a2wudjEuTG9ja0VudHJ5EhQKDGhvbGRlcl9jb3VudBgEIAEoDRIUCgx3YWl0ZXJfY291bnQYBSABKA0SEwoLaXNfZWxlY3Rpb24YBiABKAgSGQoRY29uZmxpY3Rpbmdfa2luZHMYByADKAkijwEKCUxvY2tFbnRyeRIMCgRwYXRoGAEgASgJEh4KBG1vZGUYAiABKA4yEC56a2wudjEuTG9ja01vZGUSEgoKc2Vzc2lvbl9pZBgDIAEoBBINCgVjenhpZBgEIAEoBBIVCg1jcmVhdGVkX2F0X21zGAUgASgBEhEKBGRhdGEYBiABKAxIAIgBAUIHCgVfZGF0YSJSCg9MaXN0Sm9ic1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zEg4KBmN1cnNvchgDIAEoCSJyChBMaXN0Sm9ic1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchINCgVwYXRocxgCIAMoCRITCgtuZXh0X2N1cnNvchgDIAEoCRISCgppc19wYXJ0aWFsGAQgASgIIiQKFERlc2NyaWJlWm5vZGVSZXF1ZXN0EgwKBHBhdGgYASABKAkifAoVRGVzY3JpYmVabm9kZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhgKEGNoYW5nZXNfc2luY2VfbXMYBCABKAEiTAoVTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0EgwKBHBhdGgYASABKAkSDgoGY3Vyc29yGAIgASgJEhUKDWF0X2xlYXN0X3p4aWQYAyABKAQilQEKFkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEicKBnpub2RlcxgCIAMoCzIXLnprbC52MS5abm9kZUF0dHJpYnV0ZXMSEwoLbmV4dF9jdXJzb3IYAyABKAkSFQoNZmVhdHVyZV9sZXZlbBgEIAEoDSJ1Cg9abm9kZUF0dHJpYnV0ZXMSDAoEcGF0aBgBIAEoCRINCgVjenhpZBgCIAEoBBIRCgljb250YWluZXIYAyABKAgSDgoGdHRsX21zGAQgASgEEhEKCWhhc19xdW90YRgFIAEoCBIPCgdoYXNfYWNsGAYgASgIIjgKEUVuZFNlc3Npb25SZXF1ZXN0EhIKCnNlc3Npb25faWQYASABKAQSDwoHaGlzdG9yeRgCIAEoDCJqChJFbmRTZXNzaW9uUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhoKDWV4cGlyZXNfaW5fbXMYAiABKA1IAIgBAUIQCg5fZXhwaXJlc19pbl9tcyqmAQoMQ2xpZW50c1N0YXRlEh0KGUNMSUVOVFNfU1RBVEVfVU5TUEVDSUZJRUQQABIaChZDTElFTlRTX1NUQVRFX0NPTVBMRVRFEAESGQoVQ0xJRU5UU19TVEFURV9QQVJUSUFMEAISHQoZQ0xJRU5UU19TVEFURV9OT19SRVNQT05TRRADEiEKHUNMSUVOVFNfU1RBVEVfRUFSTElFUl9SRUxFQVNFEAQqfQoITG9ja01vZGUSGQoVTE9DS19NT0RFX1VOU1BFQ0lGSUVEEAASFwoTTE9DS19NT0RFX0VYQ0xVU0lWRRABEhIKDkxPQ0tfTU9ERV9SRUFEEAISEwoPTE9DS19NT0RFX1dSSVRFEAMSFAoQTE9DS19NT0RFX1BFUk1JVBAEMu8ECg5JbnNwZWN0U2VydmljZRJCCghPdmVydmlldxIXLnprbC52MS5PdmVydmlld1JlcXVlc3QaGC56a2wudjEuT3ZlcnZpZXdSZXNwb25zZSIDkAIBEk4KDExpc3RTZXNzaW9ucxIbLnprbC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GhwuemtsLnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlIgOQAgESSwoLTGlzdENsaWVudHMSGi56a2wudjEuTGlzdENsaWVudHNSZXF1ZXN0GhsuemtsLnYxLkxpc3RDbGllbnRzUmVzcG9uc2UiA5ACARJFCglMaXN0TG9ja3MSGC56a2wudjEuTGlzdExvY2tzUmVxdWVzdBoZLnprbC52MS5MaXN0TG9ja3NSZXNwb25zZSIDkAIBEkIKCExpc3RKb2JzEhcuemtsLnYxLkxpc3RKb2JzUmVxdWVzdBoYLnprbC52MS5MaXN0Sm9ic1Jlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -832,6 +832,75 @@ export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 17);
 
 /**
+ * @generated from message zkl.v1.ListJobsRequest
+ */
+export type ListJobsRequest = Message<"zkl.v1.ListJobsRequest"> & {
+  /**
+   * Lists the jobs below this path, at any depth. It need not exist. Default: the root.
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * @generated from field: zkl.v1.ReadOptions read = 2;
+   */
+  read?: ReadOptions | undefined;
+
+  /**
+   * The next_cursor of the previous page, from any server, or empty for the first page.
+   *
+   * @generated from field: string cursor = 3;
+   */
+  cursor: string;
+};
+
+/**
+ * Describes the message zkl.v1.ListJobsRequest.
+ * Use `create(ListJobsRequestSchema)` to create a new message.
+ */
+export const ListJobsRequestSchema: GenMessage<ListJobsRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 18);
+
+/**
+ * @generated from message zkl.v1.ListJobsResponse
+ */
+export type ListJobsResponse = Message<"zkl.v1.ListJobsResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * Sorted. A job that exists during the whole listing appears exactly once.
+   *
+   * @generated from field: repeated string paths = 2;
+   */
+  paths: string[];
+
+  /**
+   * Empty after the last page.
+   *
+   * @generated from field: string next_cursor = 3;
+   */
+  nextCursor: string;
+
+  /**
+   * The caller may not read the whole path, so there may be further jobs.
+   *
+   * @generated from field: bool is_partial = 4;
+   */
+  isPartial: boolean;
+};
+
+/**
+ * Describes the message zkl.v1.ListJobsResponse.
+ * Use `create(ListJobsResponseSchema)` to create a new message.
+ */
+export const ListJobsResponseSchema: GenMessage<ListJobsResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 19);
+
+/**
  * @generated from message zkl.v1.DescribeZnodeRequest
  */
 export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
@@ -846,7 +915,7 @@ export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
  * Use `create(DescribeZnodeRequestSchema)` to create a new message.
  */
 export const DescribeZnodeRequestSchema: GenMessage<DescribeZnodeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 18);
+  messageDesc(file_zkl_v1_inspect, 20);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeResponse
@@ -882,7 +951,7 @@ export type DescribeZnodeResponse = Message<"zkl.v1.DescribeZnodeResponse"> & {
  * Use `create(DescribeZnodeResponseSchema)` to create a new message.
  */
 export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 19);
+  messageDesc(file_zkl_v1_inspect, 21);
 
 /**
  * @generated from message zkl.v1.ListAttributesRequest
@@ -915,7 +984,7 @@ export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
  * Use `create(ListAttributesRequestSchema)` to create a new message.
  */
 export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 20);
+  messageDesc(file_zkl_v1_inspect, 22);
 
 /**
  * @generated from message zkl.v1.ListAttributesResponse
@@ -954,7 +1023,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
  * Use `create(ListAttributesResponseSchema)` to create a new message.
  */
 export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 21);
+  messageDesc(file_zkl_v1_inspect, 23);
 
 /**
  * ZnodeAttributes holds what the stat of a znode does not show.
@@ -1004,7 +1073,7 @@ export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
  * Use `create(ZnodeAttributesSchema)` to create a new message.
  */
 export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 22);
+  messageDesc(file_zkl_v1_inspect, 24);
 
 /**
  * @generated from message zkl.v1.EndSessionRequest
@@ -1030,7 +1099,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 23);
+  messageDesc(file_zkl_v1_inspect, 25);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -1055,7 +1124,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 24);
+  messageDesc(file_zkl_v1_inspect, 26);
 
 /**
  * @generated from enum zkl.v1.ClientsState
@@ -1194,6 +1263,17 @@ export const InspectService: GenService<{
     methodKind: "unary";
     input: typeof ListLocksRequestSchema;
     output: typeof ListLocksResponseSchema;
+  },
+  /**
+   * Returns one page of the paths of the scheduled jobs that the caller may read. These are the
+   * jobs that the metric zkl_jobs counts. Needs a quorum, unless the read is local.
+   *
+   * @generated from rpc zkl.v1.InspectService.ListJobs
+   */
+  listJobs: {
+    methodKind: "unary";
+    input: typeof ListJobsRequestSchema;
+    output: typeof ListJobsResponseSchema;
   },
   /**
    * Returns what the stat of a znode does not show. The znode need not exist.
