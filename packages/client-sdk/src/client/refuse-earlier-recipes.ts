@@ -2,7 +2,7 @@ import { ZklCalls } from './calls/zkl-calls.js';
 import { otherReleaseError, RELEASE } from './internals.js';
 
 /** Getters would also throw in code that visits all members of a client, to bind or wrap them. */
-const GUARD: object = new Proxy(
+const GUARD: object = /* @__PURE__ */ new Proxy(
   {},
   {
     get(target, name, receiver): unknown {

@@ -4,17 +4,16 @@
  * hands work on waits for the writes that its client made before, and whoever receives it waits
  * until its watches show them. Other clients are blocked meanwhile, so both waits have a limit.
  */
-import { compareZxids } from '@zkl/wire';
 import { onAbort } from '../base/signals/on-abort.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
-import { toZxid } from '../base/zxid.js';
+import type { WatchProgress } from './stream/watch-progress.js';
 
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {
   readonly clusterAccess: ClusterAccess;
-  readonly pipeline: { readonly progress: PipelineProgress };
+  readonly pipeline: { readonly progress: PipelineProgress; readonly watchProgress: WatchProgress | undefined };
 }
 
 /** Options of one wait. */
@@ -58,7 +57,9 @@ export class Handover {
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
     const { writing, compoundWrites } = this.#caller.clusterAccess.activity;
-    const others = [...writing].filter((progress) => this.#isOther(progress, options));
+    const others = [...writing].filter(
+      (progress) => options.bypassesStream || progress !== this.#caller.pipeline.progress,
+    );
     const writes = others.map((progress) => progress.untilWritten(this.#limitMs));
     // The previous wait keeps handovers in order, such as two items that are put into a queue.
     const parts = [...writes, compoundWrites.finished, this.#lastWait].filter((part) => part !== undefined);
@@ -76,26 +77,15 @@ export class Handover {
   /** Call after the reply or the event that grants work, before the application gets it. */
   untilWatchesCatchUp(path: string, options: HandoverOptions = {}): Promise<void> | undefined {
     const { clusterAccess, pipeline } = this.#caller;
-    const { activity, seen } = clusterAccess;
-    if (this.#hasEnded || activity.watching.size === 0) return undefined;
-    const eventZxid = toZxid(pipeline.progress.eventZxid);
-    const zxid = compareZxids(eventZxid, seen.zxid) > 0 ? eventZxid : seen.zxid;
-    const parts = [...activity.watching].map(async (progress) => {
-      if (this.#isOther(progress, options)) await progress.untilReceived(zxid, this.#limitMs);
-      await progress.untilApplied();
-    });
-    const problem = "watches had not caught up. They may not show the previous holder's writes yet";
-    return this.#limit(parts, path, options, `${problem}: read with get what must be current`);
+    if (this.#hasEnded) return undefined;
+    const wait = pipeline.watchProgress?.catchUp(clusterAccess.seen.zxid, this.#limitMs, options.bypassesStream);
+    return wait && this.#limit(wait.parts, path, options, wait.problem);
   }
 
   /** Ends all waits, because the client or session is ending. */
   end(): void {
     this.#hasEnded = true;
     for (const end of this.#ends) end();
-  }
-
-  #isOther(progress: PipelineProgress, { bypassesStream = false }: HandoverOptions): boolean {
-    return bypassesStream || progress !== this.#caller.pipeline.progress;
   }
 
   #limit(

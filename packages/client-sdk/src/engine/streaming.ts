@@ -3,6 +3,7 @@ import { ConnectionPair } from './cluster/connection-pair.js';
 import { attach } from './stream/attach-stream.js';
 import { exchangeOverStream } from './stream/exchange-over-stream.js';
 import { SharedWindow } from './stream/shared-window.js';
+import { WatchProgress } from './stream/watch-progress.js';
 
 /**
  * The parts that only a client with sockets of its own needs. Its entry passes them in, so that
@@ -14,6 +15,14 @@ export interface Streaming {
   readonly ClientStreams: typeof ClientStreams;
   readonly ConnectionPair: typeof ConnectionPair;
   readonly SharedWindow: typeof SharedWindow;
+  readonly WatchProgress: typeof WatchProgress;
 }
 
-export const STREAMING: Streaming = { attach, exchangeOverStream, ClientStreams, ConnectionPair, SharedWindow };
+export const STREAMING: Streaming = {
+  attach,
+  exchangeOverStream,
+  ClientStreams,
+  ConnectionPair,
+  SharedWindow,
+  WatchProgress,
+};

@@ -55,6 +55,7 @@ import type { Rounds } from '../cluster/rounds.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
 import { isInternalCall } from '../../base/internal-call.js';
 import { PipelineProgress } from './pipeline-progress.js';
+import type { WatchProgress } from './watch-progress.js';
 
 /**
  * After a long outage, reconnection attempts can be a second apart. A new call waits at most this
@@ -74,6 +75,7 @@ const UNBLOCK_RETRY_MS = 100;
  */
 export class OperationPipeline implements StreamConnectionEvents {
   readonly progress: PipelineProgress;
+  readonly watchProgress: WatchProgress | undefined;
   readonly #options: PipelineDependencies;
   readonly #connection: StreamConnection;
   readonly #identity = new WriteIdentity();
@@ -122,6 +124,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     const limits = { ...options.options, ...(isForWatches && { readsInFlightMax: Infinity }) };
     this.#queue = options.window?.createQueue(limits, () => this.#flushLater()) ?? new OperationQueue(limits);
     this.progress = new PipelineProgress(options.activity, this.#queue, this);
+    this.watchProgress = options.streaming && new options.streaming.WatchProgress(options.activity.watching, this);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
     this.#writer = new OperationWriter({
       identity: this.#identity,
@@ -221,7 +224,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#preferLeader();
     this.#watches.add(watch);
     // A request that carries watches cannot take a probe, and a new one would restart snapshots.
-    if (this.#watchRequests === undefined) this.progress.onWatchAdded(watch);
+    if (this.#watchRequests === undefined) this.watchProgress?.onAdded(watch);
     this.#holdForWatches();
   }
 
@@ -230,7 +233,7 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Unregisters a watch. */
   removeWatch(watch: StreamWatch): void {
     this.#watches.remove(watch);
-    this.progress.onWatchRemoved(watch);
+    this.watchProgress?.onRemoved(watch);
     this.#holdForWatches();
   }
 
@@ -264,7 +267,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    */
   onHistory(kind: HistoryChange['kind']): void {
     if (this.isOpen) this.#connection.move();
-    this.progress.eventZxid = 0n;
+    this.watchProgress?.onHistory();
     for (const operation of kind === 'replaced' ? this.#queue.takeBuilding() : []) {
       if (!operation.settled) this.#callers.reject(operation, replacedError(historyOf(operation)));
     }
@@ -281,6 +284,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.options.diagnostics.onIdle(this);
     this.#callers.close();
     this.progress.onEnd();
+    this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
       if (!operation.settled) this.#callers.reject(operation, error(operation));
     }
@@ -398,7 +402,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     for (const { failure, watchIds } of batches) {
       if (failure && watchIds.length === 0) this.#told[failure.code] = failure.hint;
     }
-    this.progress.onEvents(batches);
+    this.watchProgress?.onEvents(batches);
     this.#watches.tell(batches);
   }
 
@@ -537,7 +541,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   /** Records that an operation in flight has received its reply. */
   #answered(operation: Operation, { zxid }: Reply): void {
     this.#queue.onAnswered(operation);
-    this.progress.onAnswered(operation, zxid);
+    this.progress.onAnswered(operation);
+    this.watchProgress?.onAnswered(operation, zxid);
     this.#options.router.preference.countCall();
     if (operation.isWrite) this.#identity.answered(operation.requestId);
   }

@@ -1,0 +1,46 @@
+import type { Zxid } from '@zkl/wire';
+import { isZklError } from '../../base/api/zkl-error.js';
+
+/** What {@link ReplyWaits} needs from its pipeline. */
+export interface Prober {
+  /** Makes a local read, whose reply follows those of all earlier calls. */
+  probe(atLeast: Zxid | undefined, timeoutMs: number): Promise<void>;
+}
+
+/** Waits for conditions that the replies of one pipeline fulfil in order. */
+export class ReplyWaits {
+  readonly #pipeline: Prober;
+  readonly #checks = new Set<() => boolean>();
+
+  constructor(pipeline: Prober) {
+    this.#pipeline = pipeline;
+  }
+
+  /** Later waits need later replies, so a reply checks only the oldest ones. */
+  onReply(): void {
+    if (this.#checks.size > 0) for (const check of this.#checks) if (!check()) break;
+  }
+
+  /**
+   * Any reply can end the wait, so that it need not last for a whole burst of calls. The probe
+   * makes sure that there is a reply.
+   */
+  until(isReached: () => boolean, atLeast: Zxid | undefined, limitMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const end = (): void => {
+        this.#checks.delete(check);
+        resolve();
+      };
+      const check = (): boolean => {
+        if (!isReached()) return false;
+        end();
+        return true;
+      };
+      this.#checks.add(check);
+      // The probe outlasts the limit, so that its timeout is not mistaken for progress.
+      this.#pipeline.probe(atLeast, 2 * limitMs).then(end, (error: unknown) => {
+        if (!isZklError(error, 'CLIENT_OVERLOADED')) end();
+      });
+    });
+  }
+}
