@@ -44,7 +44,7 @@ export function loggableError(error: unknown, depth = 0): unknown {
   return ifPermitted(() => copyOf(error, depth)) ?? messageOf(error);
 }
 
-function copyOf(error: unknown, depth: number): Error {
+function copyOf(error: unknown, depth: number): object {
   const { name, code, stack, cause, errors } = error as Fields;
   const inner = (each: unknown): unknown => (depth < DEPTH_MAX ? loggableError(each, depth + 1) : messageOf(each));
   const message = messageOf(error);
