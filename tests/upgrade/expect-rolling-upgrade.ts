@@ -1,6 +1,7 @@
 import { spawnSync } from 'node:child_process';
-import { openDataFolder } from '@zkl/log-store';
+import { nodeDisk, openDataFolder } from '@zkl/log-store';
 import { expect } from 'vitest';
+import { writeFormat } from '../../packages/log-store/src/directory/identity.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import type { Sdk } from './clients.js';
 import type { JobSdk } from './deployed-job.js';
@@ -31,8 +32,9 @@ export async function startOnFormat(
   const directory = await temporaryDirectory(cleanup);
   const store = await openDataFolder(directory, { clusterId: 'zkl', serverId: 1 });
   await store.open();
-  await store.raiseFormat(format);
   await store.close();
+  // The store itself refuses a format that is later than this release's.
+  await writeFormat(nodeDisk(), directory, format);
   const args = [release.server.file, '--data-folder', directory, '--port', '0', '--log-format', 'json'];
   const { status, stdout, stderr } = spawnSync(process.execPath, args, { encoding: 'utf8', timeout: 60_000 });
   return { status, output: stdout + stderr };

@@ -3,13 +3,21 @@ import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startRelease, type ServerProgram } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
-import { isInHistory, PREVIOUS_RELEASE, RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5 } from './release-source.js';
+import {
+  isInHistory,
+  PREVIOUS_RELEASE,
+  RELEASE_0_1,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  RELEASE_0_5,
+  RELEASE_0_6,
+} from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
 
 describe
   .skipIf(!isInHistory(RELEASE_0_1.commit))
-  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, PREVIOUS_RELEASE])(
+  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, PREVIOUS_RELEASE])(
   'clients of release $name and of this release',
   (release) => {
     let last: BuiltRelease;

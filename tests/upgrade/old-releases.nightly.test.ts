@@ -1,6 +1,7 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import type { JobSdk } from './deployed-job.js';
 import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
 import { BuiltRelease } from './programs.js';
 import {
@@ -11,6 +12,7 @@ import {
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
+  RELEASE_0_6,
   type Release,
 } from './release-source.js';
 
@@ -21,7 +23,7 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, PREVIOUS_RELEASE])(
+  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, PREVIOUS_RELEASE])(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
     async (release) => {
       const built = await build(release);
@@ -33,6 +35,11 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     'no call of a current client fails during a rolling upgrade from release $name and a rollback',
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );
+
+  it('in a rolling upgrade from release 0.6, no call of a current client fails, and a job has no gap', async () => {
+    const built = await build(RELEASE_0_6);
+    await expectRollingUpgrade(built, { createClient, Lock }, (await import(built.sdkModule)) as JobSdk);
+  });
 
   it('a server of release 0.1 refuses a data directory of a later format, and says why', async () => {
     const { status, output } = await startOnFormat(await build(RELEASE_0_1), 2);
