@@ -246,6 +246,28 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a, server_id: '1', owner: billing }
             exp_annotations: { summary: 'a: a shared limit refuses billing' }
+  - interval: 30s
+    name: restart loops with few polls, long downloads or no polls; followers that are busy, distant or stopped
+    input_series:
+      - { series: 'zkl_requests_total{cluster_id="few",method="ReadLog",code="OK"}', values: '0+3x60' }
+      - { series: 'zkl_requests_total{cluster_id="long",method="ReadLog",code="OK"}', values: '0+90x60' }
+      - { series: 'zkl_backup_sent_timestamp_seconds{cluster_id="long"}', values: '0+30x60' }
+      - { series: 'zkl_backup_sent_timestamp_seconds{cluster_id="none"}', values: '0+30x60' }
+      - { series: 'zkl_requests_total{cluster_id="busy",method="ReadLog",code="OK"}', values: '0+145x60' }
+      - { series: 'zkl_backup_sent_timestamp_seconds{cluster_id="busy"}', values: '0+30x60' }
+      - { series: 'zkl_requests_total{cluster_id="distant",method="ReadLog",code="OK"}', values: '0+60x60' }
+      - { series: 'zkl_requests_total{cluster_id="stopped",method="ReadLog",code="OK"}', values: '0+145x10 1450x50' }
+    alert_rule_test:
+      - { eval_time: 14m, alertname: ZklBackupFollowFailing }
+      - eval_time: 30m
+        alertname: ZklBackupFollowFailing
+        exp_alerts:
+          - exp_labels: { severity: warning, cluster_id: few }
+            exp_annotations: { summary: 'few: zkl backup follow keeps failing' }
+          - exp_labels: { severity: warning, cluster_id: long }
+            exp_annotations: { summary: 'long: zkl backup follow keeps failing' }
+          - exp_labels: { severity: warning, cluster_id: none }
+            exp_annotations: { summary: 'none: zkl backup follow keeps failing' }
   - interval: 1m
     name: a copy of the log stops; one goes on with another server
     input_series:

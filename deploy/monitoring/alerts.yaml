@@ -92,6 +92,19 @@ groups:
         for: 5m
         labels: { severity: warning }
         annotations: { summary: '{{ $labels.cluster_id }}: zkl backup follow has stopped' }
+      # A `zkl backup follow` in a restart loop still polls or downloads a backup at each start,
+      # which satisfies the two rules above. It polls far less than the usual 5 times a second, or
+      # somewhat less while it downloads one backup after another.
+      - alert: ZklBackupFollowFailing
+        expr: >-
+          (sum by (cluster_id) (rate(zkl_requests_total{method="ReadLog",code="OK"}[10m])) > 0) < 1
+          or (
+          sum by (cluster_id) (changes(zkl_backup_sent_timestamp_seconds[10m])) > 12
+          unless sum by (cluster_id) (rate(zkl_requests_total{method="ReadLog",code="OK"}[10m])) > 4
+          )
+        for: 15m
+        labels: { severity: warning }
+        annotations: { summary: '{{ $labels.cluster_id }}: zkl backup follow keeps failing' }
       - alert: ZklScrapeFails
         expr: up{job="zkl"} == 0
         for: 5m
