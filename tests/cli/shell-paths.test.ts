@@ -186,3 +186,10 @@ test('`get --raw` ends its line only on a terminal', async () => {
   expect((await one('get', '/raw', '--raw')).stdout).toBe('hello');
   expect((await start(['get', '/raw', '--raw'], true).ended).stdout).toBe('hello\n');
 });
+
+test("the shell's help begins with the first steps, and lists them once", async () => {
+  const names = (await script('help')).stdout.match(/(?<=^ {2})\w+/gm) ?? [];
+  expect(names.slice(0, 4)).toEqual(['connect', 'write', 'guess', 'read']);
+  expect(names.slice(4)).toContain('get');
+  expect(names.slice(4)).not.toContain('guess');
+});

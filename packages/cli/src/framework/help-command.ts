@@ -21,9 +21,20 @@ export function helpCommand(table: () => readonly CommandSpec[]): CommandSpec {
       const [only] = found;
       if (found.length === 1 && only && wanted !== '')
         return output.verbatim({}, () => explain(only, output.style, output.columns));
-      output.answer({}, () => list(found, output.style, output.columns));
+      output.answer({}, () => list(shell ? withFirstSteps(found) : found, output.style, output.columns));
     },
   };
+}
+
+/** The commands that a newcomer to the shell tries first, in that order. */
+const FIRST_STEPS: readonly string[] = ['connect', 'write', 'guess', 'read'];
+
+function withFirstSteps(commands: readonly CommandSpec[]): CommandSpec[] {
+  const first = FIRST_STEPS.flatMap((name) => commands.filter((spec) => spec.name === name));
+  return [
+    ...first.map((spec) => ({ ...spec, group: 'First steps' })),
+    ...commands.filter((spec) => !first.includes(spec)),
+  ];
 }
 
 /** `get <path>`. */
