@@ -1,6 +1,7 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { Logger } from '../base/logger.js';
+import { cgroupMemoryBytes } from './cgroup-memory.js';
 
 const MIB = 1024 * 1024;
 
@@ -49,8 +50,7 @@ export function warnIfMemoryLow(logger: Logger): void {
 
 /** The memory of the machine, or the cgroup (v1 or v2) limit of this process if that is lower. */
 function memoryBytes(): number {
-  const constrained = process.constrainedMemory();
-  return constrained > 0 ? Math.min(constrained, totalmem()) : totalmem();
+  return Math.min(totalmem(), process.constrainedMemory() || Infinity, cgroupMemoryBytes());
 }
 
 function dataBytesFor(memory: number): number {
