@@ -1,11 +1,10 @@
-import pino from 'pino';
 import { expect, it, onTestFinished, vi } from 'vitest';
+import { LogOutput } from './log-output.js';
 import { createProcessLogger } from './logger.js';
 
 it('escapes in JSON lines what a terminal would interpret, without changing the values', () => {
   let output = '';
-  const destination = { on: () => undefined, write: (line: string) => (output += line) };
-  const spy = vi.spyOn(pino, 'destination').mockReturnValue(destination as never);
+  const spy = vi.spyOn(LogOutput.shared, 'write').mockImplementation((line) => void (output += line));
   onTestFinished(() => spy.mockRestore());
   const path = '/a\n\u001b\u007f\u009b2K\u2028\u202e';
   createProcessLogger({ level: 'info', format: 'json' }).logger.child({}).warn({ event: 'audit', path }, path);

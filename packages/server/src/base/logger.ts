@@ -1,5 +1,6 @@
 import pino from 'pino';
 import { escapeControls } from './escape-controls.js';
+import { LogOutput } from './log-output.js';
 import { prettyStream } from './pretty-stream.js';
 
 /**
@@ -45,15 +46,9 @@ export type LogFormat = (typeof LOG_FORMATS)[number];
  */
 export interface ProcessLogger {
   readonly logger: Logger;
-  /** Writes all buffered lines synchronously. */
+  /** Writes all buffered lines synchronously. Drops them if the reader stalls for 3 seconds. */
   flush(): void;
 }
-
-/**
- * Maximum size of the log lines buffered for a slow reader. Further lines are dropped, so that
- * logging cannot exhaust the server's memory.
- */
-const LOG_BUFFERED_BYTES_MAX = 16 * 1024 * 1024;
 
 /**
  * Creates a logger that writes to standard output, either as JSON or as human-readable lines
@@ -70,24 +65,12 @@ export function createProcessLogger(options: { level: LogLevel; format: LogForma
     // sequence.
     hooks: { streamWrite: (line) => `${escapeControls(line.trimEnd())}\n` },
   };
-  const destination = pino.destination({ dest: 1, sync: false, maxLength: LOG_BUFFERED_BYTES_MAX });
-  // Ignore write errors such as EPIPE: the server keeps serving if the reader of its log exits.
-  destination.on('error', () => undefined);
+  const destination = LogOutput.shared;
   const logger = pino(
     settings,
     pretty ? prettyStream((line) => destination.write(line), process.stdout.isTTY) : destination,
   );
-  return {
-    logger,
-    flush: () => {
-      try {
-        destination.flushSync();
-      } catch {
-        // Standard output is not open yet or already closed, so the error cannot be reported
-        // anywhere.
-      }
-    },
-  };
+  return { logger, flush: () => destination.flush() };
 }
 
 const nothing = (): void => undefined;
