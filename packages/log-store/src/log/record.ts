@@ -93,7 +93,10 @@ export function decodeRecord(bytes: Uint8Array, offset = 0): DecodedRecord {
   const view = new DataView(bytes.buffer, bytes.byteOffset + offset, RECORD_HEADER_BYTES);
   if (view.getUint32(4, true) !== checksum(bytes, offset + 8, end)) throw invalid('its checksum is wrong');
   const kind = view.getUint32(44, true);
-  if (kind !== KIND_WRITES && kind !== KIND_MEMBERS) throw invalid(`it has the unknown kind ${kind}`);
+  if (kind !== KIND_WRITES && kind !== KIND_MEMBERS) {
+    // The field lets readers of backups tell a later release's record from a damaged one.
+    throw Object.assign(invalid(`it has the unknown kind ${kind}`), { unknownKind: kind });
+  }
   const start = offset + RECORD_HEADER_BYTES;
   const block: Block = {
     epoch: view.getUint32(12, true),

@@ -1,7 +1,7 @@
 /**
  * - `BACKUP_DAMAGED`: data is corrupt or missing. The message names the file and the byte range.
- * - `BACKUP_UNUSABLE`: the path does not exist, is not a backup, or does not contain the requested
- *   state.
+ * - `BACKUP_UNUSABLE`: the path does not exist, is not a backup, needs a later release, or does not
+ *   contain the requested state.
  */
 export type BackupErrorCode = 'BACKUP_DAMAGED' | 'BACKUP_UNUSABLE';
 
@@ -18,6 +18,13 @@ export class BackupError extends Error {
 
 export function unusable(message: string): BackupError {
   return new BackupError('BACKUP_UNUSABLE', message);
+}
+
+/** The error for intact data that only a later release can read. */
+export function needsUpgrade(reason: string, release?: string): BackupError {
+  return unusable(
+    `${reason}: upgrade this program to ${release === undefined ? "the servers' release" : `release ${release}`}`,
+  );
 }
 
 /** Returns a `catch` handler that converts a file system error to a BackupError naming `path`. */

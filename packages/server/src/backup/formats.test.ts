@@ -62,7 +62,8 @@ describe('format 1', () => {
   it.each<[Partial<BackupHead>, RegExp]>([
     [{ digest: '0123456789abcdef' }, /the server had 0123456789abcdef/],
     [{ zxid: { epoch: 9, counter: 9 } }, /does not end at 0x900000009/],
-    [{ level: 99, release: '9.0.0' }, /level 99.*use release 9.0.0/],
+    [{ level: 99, release: '9.0.0' }, /level 99.*upgrade this program to release 9.0.0/],
+    [{ level: 99, digest: 'of another form' }, /level 99.*upgrade this program/],
     [{ clusterId: '\u001b[2J' }, /header is malformed/],
     [
       {
@@ -83,7 +84,7 @@ describe('format 1', () => {
     ['compressed', gzipSync(BACKUP)],
     ['UTF-16', Buffer.from('\ufeffZKLB and so on', 'utf16le')],
     ['log file of "zkl backup follow"', LOG],
-    ['format 2', openingOf('backup', 2)],
+    ['format 2, but this release reads format 1: upgrade this program', openingOf('backup', 2)],
   ])('says what another file is: %s', async (told, bytes) => {
     await expect(readBackup(bytes)).rejects.toThrow(told);
   });

@@ -3,10 +3,11 @@
 import { createHash } from 'node:crypto';
 import { open } from 'node:fs/promises';
 import { crc32 } from 'node:zlib';
-import { BackupError, unreadable, unusable } from './backup-error.js';
+import { BackupError, needsUpgrade, unreadable, unusable } from './backup-error.js';
 
 export const FRAME = { head: 1, snapshot: 2, blocks: 3, foot: 4, digest: 5 } as const;
 export const MAGIC = { backup: 'ZKLB', log: 'ZKLW' } as const;
+const FRAME_KIND_MAX = Math.max(...Object.values(FRAME));
 const FORMAT = 1;
 const OPENING_BYTES = 12;
 const HEADER_BYTES = 16;
@@ -109,7 +110,7 @@ export class FrameReader {
       if (!isAlike(0) && !isAlike(8)) throw unusable(`${this.name} is not a zkl ${what}: ${guess(found)}`);
       const format = found.length === OPENING_BYTES ? found.readUInt32LE(4) : FORMAT;
       if (!found.equals(openingOf(what, format))) throw this.damaged('the preamble is corrupt');
-      throw unusable(`${this.name} has format ${format}, but this release reads format ${FORMAT}: use a later release`);
+      throw needsUpgrade(`${this.name} has format ${format}, but this release reads format ${FORMAT}`);
     }
     this.#hash.update(found);
     const frame = await this.next();
@@ -135,6 +136,7 @@ export class FrameReader {
     this.#checksum = checksum;
     this.#wholeBytes = this.#end;
     const kind = header.readUInt32LE(0);
+    if (kind > FRAME_KIND_MAX) throw needsUpgrade(`${this.name} has a frame of the newer type ${kind}`);
     if (kind !== FRAME.foot) this.#hash.update(header).update(body);
     return { kind, body };
   }

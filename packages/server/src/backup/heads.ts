@@ -8,8 +8,8 @@ import {
   type LevelPlan,
 } from '@zkl/wire';
 import { z } from 'zod';
-import { unusable } from './backup-error.js';
 import type { FrameReader } from './frames.js';
+import { newerLevel } from './newer-level.js';
 
 /** The header of a backup file. */
 export interface BackupHead {
@@ -79,9 +79,8 @@ const memberList = z
   })
   .refine((list) => memberListFault(list) === undefined);
 const logHead = z.object({ history, after: zxid });
-const backupHead = z.object({
-  release: name,
-  level: count,
+const backupOrigin = z.object({ release: name, level: count });
+const backupHead = backupOrigin.extend({
   plan: z.enum(LEVEL_PLANS),
   clusterId: name,
   history,
@@ -106,11 +105,11 @@ export function encodeHead(head: BackupHead | LogHead): Uint8Array {
 
 /** Reads and validates the header of a backup file. */
 export async function beginBackup(frames: FrameReader): Promise<BackupHead> {
-  const head = parse(frames, backupHead, await frames.begin('backup'));
-  if (head.level <= LEVEL_MAX) return head;
-  throw unusable(
-    `${frames.name} has feature level ${head.level}, but this release supports only up to ${LEVEL_MAX}: use release ${head.release}`,
-  );
+  const body = await frames.begin('backup');
+  // The level is checked first, because a newer one may change the other fields.
+  const { level, release } = parse(frames, backupOrigin, body);
+  if (level > LEVEL_MAX) throw newerLevel(frames.name, level, release);
+  return parse(frames, backupHead, body);
 }
 
 /** Reads and validates the header of a log file. */

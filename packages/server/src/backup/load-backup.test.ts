@@ -1,15 +1,20 @@
-import { mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { crc32 } from 'node:zlib';
 import { joinOperations, ZXID_ZERO, type Block, type Zxid } from '@zkl/consensus';
 import { ZnodeStateMachine } from '@zkl/state-machine';
-import { encodeCommand } from '@zkl/wire';
-import { afterEach, beforeEach, expect, it } from 'vitest';
+import { encodeCommand, LEVEL_MAX } from '@zkl/wire';
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
+import { inspectFollowFolder } from '../bin/inspect-follow.js';
 import { encodeBackup } from './backup-file.js';
 import { followPath } from './follow-files.js';
+import { FollowFolder } from './follow-folder.js';
+import { FRAME, FrameWriter, withFrames } from './frames.js';
 import { loadBackup } from './load-backup.js';
 import { LogAppender } from './log-file.js';
 import { joinRecords } from './records.js';
+import { replayChanges } from './replay-changes.js';
 import { verifyBackup } from './verify-backup.js';
 
 const WRONG = 'ff'.repeat(8);
@@ -126,4 +131,52 @@ it('dates a backup by its saving if its state has only a time from the future', 
   await save(state);
   const loaded = await loadBackup(followPath(folder, 1, zxidAt(2), 'zklb'), { timeMs: 1 });
   expect(loaded.state.digest).toBe(state.digest);
+});
+
+const UPGRADE = { code: 'BACKUP_UNUSABLE', message: expect.stringContaining('upgrade this program') as unknown };
+
+async function expectUpgradeAdvice(): Promise<void> {
+  const visitor = { onState: vi.fn(), onChange: vi.fn(), onGap: vi.fn() };
+  await expect(verifyBackup(folder)).rejects.toMatchObject(UPGRADE);
+  await expect(loadBackup(folder)).rejects.toMatchObject(UPGRADE);
+  await expect(loadBackup(folder, { timeMs: 9 })).rejects.toMatchObject(UPGRADE);
+  await expect(replayChanges(folder, undefined, visitor)).rejects.toMatchObject(UPGRADE);
+}
+
+it('asks for an upgrade at a newer feature level, but restores up to it and keeps copying', async () => {
+  await save(stateAt(1));
+  await append(2);
+  const { limits } = stateAt(1).rules;
+  const history = { id: new Uint8Array(16).fill(1) };
+  const raise = encodeCommand({ kind: 'raiseLevel', level: LEVEL_MAX + 1, limits, history });
+  await log.append(joinRecords([{ ...blockAt(3), payload: joinOperations([raise], raise.byteLength) }]), WRONG);
+  await expectUpgradeAdvice();
+  expect((await loadBackup(folder, { zxid: zxidAt(2) })).state.digest).toBe(stateAt(2).digest);
+
+  onTestFinished(() => void vi.restoreAllMocks());
+  vi.spyOn(console, 'log').mockReturnValue();
+  const warn = vi.spyOn(console, 'error').mockReturnValue();
+  await inspectFollowFolder(folder, {});
+  expect(warn.mock.calls).toEqual([[UPGRADE.message]]);
+
+  await using followed = await FollowFolder.open(folder);
+  await followed.resume();
+  expect(followed.log?.last).toEqual(zxidAt(3));
+});
+
+it.each([
+  ['frame', 99],
+  ['record', FRAME.blocks],
+])('asks for an upgrade at an intact %s of an unknown kind', async (_, frameKind) => {
+  await save(stateAt(1));
+  const record = Buffer.from(joinRecords([blockAt(2)]));
+  record.writeUInt32LE(99, 44);
+  record.writeUInt32LE(crc32(record.subarray(8)), 4);
+  const file = followPath(folder, 1, zxidAt(1), 'zklw');
+  const { checksum } = await withFrames(file, (frames) => frames.begin('log').then(() => frames.position));
+  await appendFile(file, Buffer.concat(new FrameWriter(checksum).frame(frameKind, record)));
+  await expectUpgradeAdvice();
+  await expect(inspectFollowFolder(folder, {})).rejects.toMatchObject({ ...UPGRADE, code: 'CONFIGURATION' });
+  await using followed = await FollowFolder.open(folder);
+  await expect(followed.resume()).rejects.toMatchObject(UPGRADE);
 });

@@ -6,6 +6,7 @@ import { renameFile, nodeDisk } from '@zkl/log-store';
 import { BackupError } from './backup-error.js';
 import { FRAME, FrameWriter, openingOf, withFrames, type FrameReader } from './frames.js';
 import { beginLog, encodeHead, type LogHead } from './heads.js';
+import { newerLevelIn } from './newer-level.js';
 import { splitRecords } from './records.js';
 
 /** Callbacks that receive the contents of a log file, in order. */
@@ -47,7 +48,12 @@ export async function decodeLog(frames: FrameReader, wanted: LogHead, visitor: L
       if (frame.kind !== FRAME.blocks) throw frames.damaged('a frame has an unexpected type');
       for (const block of splitRecords(frame.body, last)) {
         last = endOf(block);
-        if (visitor.onBlock?.(block) === false) return last;
+        try {
+          if (visitor.onBlock?.(block) === false) return last;
+        } catch (error) {
+          // A newer feature level stops only a reader that applies it. The log can still be copied.
+          throw newerLevelIn(block, frames.name) ?? error;
+        }
       }
     }
     return last;

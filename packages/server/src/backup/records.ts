@@ -1,5 +1,6 @@
 import { chainFault, endOf, formatZxid, type Block, type Zxid } from '@zkl/consensus';
 import { decodeRecord, recordOf } from '@zkl/log-store';
+import { needsUpgrade } from './backup-error.js';
 
 /** Encodes blocks as concatenated log records. */
 export function joinRecords(blocks: readonly Block[]): Uint8Array {
@@ -15,7 +16,7 @@ export function splitRecords(bytes: Uint8Array, after: Zxid): Block[] {
   // does not.
   const plain = new Uint8Array(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   for (let at = 0, last = after; at < plain.byteLength;) {
-    const { block, end } = decodeRecord(plain, at);
+    const { block, end } = decodeKnownRecord(plain, at);
     const fault = chainFault(block, last);
     if (fault !== undefined) throw new Error(`the block after ${formatZxid(last)} does not continue the log: ${fault}`);
     blocks.push(block);
@@ -23,4 +24,13 @@ export function splitRecords(bytes: Uint8Array, after: Zxid): Block[] {
     at = end;
   }
   return blocks;
+}
+
+function decodeKnownRecord(bytes: Uint8Array, offset: number): ReturnType<typeof decodeRecord> {
+  try {
+    return decodeRecord(bytes, offset);
+  } catch (error) {
+    const { unknownKind } = error as { readonly unknownKind?: number };
+    throw unknownKind === undefined ? error : needsUpgrade(`the log has a record of the newer kind ${unknownKind}`);
+  }
 }

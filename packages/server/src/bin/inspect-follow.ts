@@ -4,6 +4,7 @@ import { listFollowFiles } from '../backup/follow-files.js';
 import { withFrames } from '../backup/frames.js';
 import { beginLog } from '../backup/heads.js';
 import { decodeLog } from '../backup/log-file.js';
+import { newerLevelIn } from '../backup/newer-level.js';
 import { restoreError } from '../backup/restore/restore-checks.js';
 import { describeMemberList, recordPrinter } from './inspect-records.js';
 
@@ -17,6 +18,8 @@ export async function inspectFollowFolder(folder: string, { json = false, record
   const onBlock = (block: Block): boolean => {
     if (block.members !== undefined) lists.set(formatZxid(endOf(block)), block.members);
     if (records) printer.onBlock?.(block);
+    const newer = newerLevelIn(block, `the log after ${formatZxid(endOf(block))}`);
+    if (newer !== undefined) console.error(`zkl-server: ${newer.message}`);
     return true;
   };
   try {
