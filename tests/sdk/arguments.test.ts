@@ -81,7 +81,7 @@ const CALLS: [owner: string, names: string, ...args: unknown[]][] = [
   ['watch', 'ready', OPTIONS],
   ['live', 'set update', work, OPTIONS],
   ['sdk', 'acquireLease releaseLease renewLease claim leaderTerms liveValue', client, '/a', OPTIONS],
-  ['sdk', 'schedule onlyOne', client, 'job', OPTIONS, work],
+  ['sdk', 'schedule scheduleEach onlyOne', client, 'job', OPTIONS, work],
   ['sdk', 'withLock', client, '/a', work, OPTIONS],
   ['sdk', 'withPartitions runOnce', client, '/a', 1, work, OPTIONS],
   ['sdk', 'enqueue', client, '/a', 'x'],

@@ -47,3 +47,16 @@ it('a runner whose queue entry was replaced writes nothing', async () => {
   await expect(turn.read(session.signal)).rejects.toMatchObject({ code: 'LOCK_LOST' });
   expect((await session.get(path)).text()).toBe('');
 });
+
+it('a later session stores a result only while nobody has taken the attempt over', async () => {
+  const { path, turn } = await start();
+  const current = { scheduledAt: 1, attempts: 1, token: '1' };
+  const save = () => turn.saveThrough(session, current, RECORD, session.signal);
+  const store = (token: string) => session.set(path, JSON.stringify({ ...RECORD, current: { ...current, token } }));
+  await store('1');
+  // The takeover lands between the read and the write.
+  await Promise.all([expect(save()).rejects.toMatchObject({ code: 'LOCK_LOST' }), store('2')]);
+  await store('1');
+  await save();
+  expect((await session.get(path)).text()).toBe(JSON.stringify(RECORD));
+});

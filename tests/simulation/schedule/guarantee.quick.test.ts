@@ -1,7 +1,37 @@
+import { schedule, scheduleEach, Schedules } from '@zkl/client-sdk';
 import { simulate } from '@zkl/testing/simulation';
-import { inject, test } from 'vitest';
+import { expect, inject, test } from 'vitest';
 import { keepsGuarantee } from './guarantee.js';
+import { EPISODES, keepsTenantsJobs } from './tenants.js';
 
 test('a schedule keeps its guarantee under faults', async () => {
   await simulate(keepsGuarantee(), { seeds: inject('isShortRun') ? 1 : 2, ioTimeoutMs: 240_000 });
+});
+
+test("tenants' jobs survive every kind of episode", async () => {
+  await simulate(keepsTenantsJobs(EPISODES), { seeds: 1, ioTimeoutMs: 240_000 });
+});
+
+test('a list removes a job that it never had only after a delay, and no job of schedule', async () => {
+  await simulate(
+    async (sim) => {
+      const client = sim.cluster.client();
+      const [cron, path, work] = ['* * * * * *', '/schedules/tenants', () => undefined];
+      const namesAfter = async (ms: number): Promise<string[]> => {
+        await sim.sleep(ms);
+        return (await new Schedules(client, path).list()).map(({ name }) => name);
+      };
+      const fixed = schedule(client, 'fixed', { cron, path }, work);
+      const before = scheduleEach(client, 'tenants', {}, work);
+      before.set([{ name: 'old', cron }]);
+      await sim.sleep(3_000);
+      await Promise.all([fixed.close(), before.close()]);
+      scheduleEach(client, 'tenants', {}, work).set([]);
+      expect(await namesAfter(15_000)).toEqual(['fixed', 'old']);
+      sim.process('other', (p) => void scheduleEach(p.client(), 'tenants', {}, work).set([]));
+      await sim.faults(10_000, ['outage']);
+      expect(await namesAfter(45_000)).toEqual(['fixed']);
+    },
+    { seeds: 1, ioTimeoutMs: 240_000 },
+  );
 });

@@ -1,20 +1,32 @@
 /** Three instances of a job under faults, wrong clocks and commands, all drawn by seed. */
 import assert from 'node:assert/strict';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { schedule, Schedules, type Client, type ScheduledRun, type Transaction } from '@zkl/client-sdk';
+import {
+  schedule,
+  scheduleEach,
+  Schedules,
+  type Client,
+  type ScheduledJobs,
+  type ScheduledRun,
+  type Transaction,
+} from '@zkl/client-sdk';
 import type { Scenario } from '@zkl/testing/simulation';
 import { Random } from '@zkl/testing/virtual-time';
 import { JobLedger, type JobCall } from '../../support/job-ledger.js';
 import { expectFault, startAll } from '../support.js';
 import { Operator } from './operator.js';
 import { ServerClocks } from './server-clocks.js';
+import type { TenantSdk } from './tenant-service.js';
 
 const FAULTS_MS = 60_000;
 
 const cronOf = (periodMs: number): string => `*/${periodMs / 1_000} * * * * *`;
 
-/** @param plant - Changes each transaction of the instances, to plant a bug. */
-export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scenario {
+/**
+ * @param plant - Changes each transaction of the instances, to plant a bug.
+ * @param oldSdk - An earlier release, with which half of the processes start.
+ */
+export function keepsGuarantee(plant?: (transaction: Transaction) => void, oldSdk?: TenantSdk): Scenario {
   return async (sim) => {
     const random = new Random(sim.seed, 9);
     const periodMs = random.pick([2_000, 5_000, 20_000]);
@@ -46,12 +58,25 @@ export function keepsGuarantee(plant?: (transaction: Transaction) => void): Scen
     const ledger = new JobLedger(admin, 'job');
     const operator = new Operator(sim, admin, random, trueMs, periodMs);
     startAll(sim, async (p) => {
-      const client = p.client({ drainTimeoutMs: random.between(100, 5_000) });
+      const old = oldSdk && random.pick([oldSdk, undefined]);
+      const clientOptions = { drainTimeoutMs: random.between(100, 5_000) };
+      const client = old?.createClient(clientOptions) ?? p.client(clientOptions);
       if (plant !== undefined) changeTransactions(client, plant);
       process.once('SIGTERM', () => void client.close());
+      // With a list, a new expression is an edit. Without one, the job is closed and opened again.
+      const hasList = old === undefined && sim.seed % 2 === 0;
+      let list: ScheduledJobs | undefined;
       while (!p.signal.aborted) {
         const { deployedMs } = operator;
-        const job = deployedMs && schedule(client, 'job', { ...options, cron: cronOf(deployedMs) }, work);
+        const cron = deployedMs && cronOf(deployedMs);
+        const job = cron && !hasList && (old?.schedule ?? schedule)(client, 'job', { ...options, cron }, work);
+        if (cron && hasList) {
+          list ??= scheduleEach(client, 'schedules', { ...options, path: '/' }, work);
+          list.set([{ name: 'job', cron }]);
+        } else {
+          await list?.close();
+          list = undefined;
+        }
         do await sleep(random.between(500, 4_000), undefined, { ref: false });
         while (operator.deployedMs === deployedMs);
         if (job) await job.close();

@@ -1,13 +1,19 @@
 import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
-import { diagnosticsOf, internalsOf } from './internal/internals-of.js';
-import { describeAmbiguity } from './schedule/ambiguity.js';
+import { internalsOf } from './internal/internals-of.js';
+import { announce } from './schedule/announce.js';
 import { trackJob } from './schedule/duplicates.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
-import { Timetable } from './schedule/timetable.js';
 
 export type { JobExpression } from './schedule/disagreement.js';
+export {
+  scheduleEach,
+  type JobDefinition,
+  type NamedRun,
+  type ScheduledJobs,
+  type ScheduleEachOptions,
+} from './schedule/schedule-each.js';
 export { Schedules, type RetryOptions } from './schedule/schedules.js';
 export type { ScheduledRun, ScheduleOptions } from './schedule/settings.js';
 export type { JobProblem, JobRun, JobStatus } from './schedule/status.js';
@@ -59,16 +65,8 @@ export function schedule(
   checkClient('schedule', client, 'session');
   checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
   const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
-  const ambiguity = describeAmbiguity({ cron: options.cron, timeZone: settings.timeZone }, Date.now());
-  if (ambiguity !== undefined)
-    diagnosticsOf(client).report(
-      { event: 'ambiguous_schedule', path: settings.path },
-      `The job ${name} has the ambiguous schedule '${options.cron}'. ${ambiguity}`,
-      `${settings.cron} ${settings.timeZone}`,
-    );
-  const onRun = internalsOf(client).observer?.onSchedule?.(settings.path, (ms) => new Timetable(settings).after(ms));
   const untrack = trackJob(client, settings);
-  const runner = new Runner(client, onRun ? { ...settings, fn: (run) => (onRun(), fn(run)) } : settings);
+  const runner = new Runner(client, announce(client, settings, options.cron));
   const close = (): Promise<void> => {
     untrack();
     return runner.close();

@@ -43,7 +43,7 @@ async function attempt(job: (run: ScheduledRun) => unknown, { isCommitted = true
   } as unknown as Turn;
   const fn = (run: ScheduledRun): unknown => step('call', run).then(job);
   const settings = { name: 'job', attempts: 3, retryDelayMs: 1_000, timeoutMs, fn } as JobSettings;
-  void new Attempt(turn, settings, stopping.signal).run({ nowMs: 60_000 } as Reading, PLANNED);
+  void new Attempt(turn, settings, stopping.signal, { retry: vi.fn() }).run({ nowMs: 60_000 } as Reading, PLANNED);
   await vi.advanceTimersByTimeAsync(10_000);
   return { steps, saved };
 }

@@ -8,6 +8,7 @@ import type { Task } from '../../engine/work/tasks.js';
 import { Work } from '../../engine/work/work.js';
 import type { SessionHolding } from '../internal/holding.js';
 import { diagnosticsOf, drainOf, internalsOf } from '../internal/internals-of.js';
+import type { SessionUse } from '../internal/shared-session.js';
 import type { JobRecord } from './job-record.js';
 import { endAttempt, lastSuccessBefore, startAttempt, type Result } from './plan.js';
 import type { JobSettings } from './settings.js';
@@ -20,12 +21,14 @@ export class Attempt {
   readonly #turn: Turn;
   readonly #settings: JobSettings;
   readonly #stopping: AbortSignal;
+  readonly #sessions: Pick<SessionUse, 'retry'>;
   readonly #abort = new AbortController();
   readonly #held: SessionHolding;
   readonly #work: Work;
 
   /** @param stopping - Aborted when the application closes the job or its client. */
-  constructor(turn: Turn, settings: JobSettings, stopping: AbortSignal) {
+  constructor(turn: Turn, settings: JobSettings, stopping: AbortSignal, sessions: Pick<SessionUse, 'retry'>) {
+    this.#sessions = sessions;
     this.#turn = turn;
     this.#settings = settings;
     this.#stopping = stopping;
@@ -58,7 +61,7 @@ export class Attempt {
     this.#work.awaitRecord('result');
     try {
       const ended = endAttempt(record, result, nowMs + durationMs, this.#settings, durationMs);
-      await handOver(this.#turn.session, this.#settings.path, () => this.#turn.save(ended));
+      await this.#save(record, ended, result);
     } catch (err) {
       if (result.kind === 'succeeded')
         diagnosticsOf(this.#turn.session).report(
@@ -66,6 +69,20 @@ export class Attempt {
           `${this.task.name} has finished, but zkl has not confirmed its record, so it may run again`,
         );
       throw err;
+    }
+  }
+
+  /** A session that was given up stays open until the release, so other instances wait for this. */
+  async #save(started: JobRecord, ended: JobRecord, result: Result): Promise<void> {
+    const turn = this.#turn;
+    const { path } = this.#settings;
+    try {
+      await handOver(turn.session, path, () => turn.save(ended));
+    } catch (error) {
+      if (result.kind !== 'succeeded' || !turn.session.signal.aborted || this.#stopping.aborted) throw error;
+      await this.#sessions.retry(this.#stopping, (session) =>
+        handOver(session, path, () => turn.saveThrough(session, started.current!, ended, this.#stopping)),
+      );
     }
   }
 

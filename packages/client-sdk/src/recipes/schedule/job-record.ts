@@ -66,6 +66,18 @@ export interface Disagreement {
   readonly until?: number | undefined;
 }
 
+/** A step of the clock to before the plan: see `clock-step.ts`. */
+interface ClockStep {
+  /** The `plannedAt` before the step. */
+  readonly from: number;
+  /** What the clock showed when the step was noticed. */
+  readonly to: number;
+  /** The step has lasted, and the job has continued from `to`. */
+  readonly isAccepted?: boolean | undefined;
+  /** That of the record before the step. */
+  readonly lastSuccessAt?: number | undefined;
+}
+
 /** Each scheduled time moves from `nextAt` through `dueAt` and `current` to `runs`. */
 export interface JobRecord extends Expression {
   readonly format: typeof FORMAT;
@@ -77,6 +89,7 @@ export interface JobRecord extends Expression {
   /** The `scheduledAt` of the last run that succeeded. */
   readonly lastSuccessAt?: number | undefined;
   readonly disagreement?: Disagreement | undefined;
+  readonly clockStep?: ClockStep | undefined;
   /** The instances among which the last attempt was assigned: see `spread.ts`. */
   readonly instanceSet?: string | undefined;
   /** The latest outcomes, oldest first. */
@@ -144,6 +157,11 @@ function isDisagreement(value: unknown): boolean {
   return isTime(period['since']) && mayHave(period, ['until'], isTime);
 }
 
+function isClockStep(value: unknown): boolean {
+  const step = Object(value) as Fields;
+  return isTime(step['from']) && isTime(step['to']) && mayHave(step, ['lastSuccessAt'], isTime);
+}
+
 function isRecord(fields: Fields): boolean {
   const { format, cron, timeZone, nextAt, plannedAt, runs } = fields;
   return (
@@ -153,6 +171,7 @@ function isRecord(fields: Fields): boolean {
     mayHave(fields, ['plannedAt', 'dueAt', 'lastSuccessAt'], isTime) &&
     mayHave(fields, ['current'], isRun) &&
     mayHave(fields, ['disagreement'], isDisagreement) &&
+    mayHave(fields, ['clockStep'], isClockStep) &&
     Array.isArray(runs) &&
     runs.every((run: Fields) => isRun(run) && isText(run['outcome']))
   );

@@ -14,6 +14,8 @@ export const SCHEDULES_PATH = '/schedules';
 
 /** Has an ephemeral child for each instance of the job. */
 export const INSTANCES = 'instances';
+/** The data of {@link INSTANCES} in a job of `scheduleEach`, which removes no other jobs. */
+export const LISTED_DATA = 'each';
 /** The queue of the instances that wait to run the job. */
 export const RUNNERS = 'runners';
 /** The data of {@link RUNNERS}, by which tools tell it from the queue of a lock. */
@@ -29,6 +31,8 @@ export const RUN_NOW = 'run-now';
 export interface JobInstance extends Expression {
   readonly name: string;
   readonly stat: Stat;
+  /** For how long before this registration the job was missing from the instance's list. */
+  readonly offMs?: number;
 }
 
 /** The times after `from`, up to and including `until`. */
@@ -120,9 +124,11 @@ function isSubfolder({ name, stat }: Child): boolean {
 }
 
 function toInstance({ data, stat }: Child): JobInstance[] {
-  const { name, cron, timeZone } = parseObject(decodeText(data ?? null));
+  const { name, cron, timeZone, offMs } = parseObject(decodeText(data ?? null));
   const isValid = typeof name === 'string' && typeof cron === 'string' && typeof timeZone === 'string';
-  return isValid && stat !== undefined && stat.ephemeralOwner !== 0n ? [{ name, cron, timeZone, stat }] : [];
+  return isValid && stat !== undefined && stat.ephemeralOwner !== 0n
+    ? [{ name, cron, timeZone, stat, ...(typeof offMs === 'number' && { offMs }) }]
+    : [];
 }
 
 function toPause({ name, data }: Child): JobZnodes['pauses'] {

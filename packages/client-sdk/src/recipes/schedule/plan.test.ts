@@ -39,6 +39,11 @@ class Job {
     return [iso(record.current!.scheduledAt), ...this.wake(nowMs, more, result)];
   }
 
+  /** Steps all clocks back, and keeps them there until the job has accepted that. */
+  stepBack(toMs: number): string[] {
+    return [...this.wake(toMs), ...this.wake(toMs + 120_000)];
+  }
+
   next(count: number): string[] {
     return Array.from({ length: count + 1 }, () => this.wake()).flat();
   }
@@ -124,7 +129,7 @@ describe('a wrong clock', () => {
     job.next(1);
     job.wake(at('2028-01-01T04:00'));
     job.wake(job.wakeAt, {}, { kind: 'failed', error: 'waits for a retry' });
-    expect(job.wake(at('2027-01-01T05:00'))).toEqual([]);
+    expect(job.stepBack(at('2027-01-01T05:00'))).toEqual([]);
     expect(iso(job.wakeAt)).toBe('2027-01-02T03:00');
     expect(lastSuccessBefore(job.record, job.wakeAt)).toBe(at('2027-01-01T03:00'));
   });
@@ -132,14 +137,29 @@ describe('a wrong clock', () => {
   it('of all machines, a day behind, does not repeat the last run when it is corrected', () => {
     const job = new Job('0 3 * * *', '2027-01-01T00:00');
     job.next(2);
-    expect([...job.wake(at('2027-01-01T12:00')), ...job.wake(at('2027-01-02T12:00'))]).toEqual([]);
+    expect([...job.stepBack(at('2027-01-01T12:00')), ...job.wake(at('2027-01-02T12:00'))]).toEqual([]);
     expect(iso(job.wakeAt)).toBe('2027-01-03T03:00');
+  });
+
+  it('of all machines, briefly behind, leaves the record as it was', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T00:00');
+    job.next(1);
+    const { record } = job;
+    const times = ['2026-12-30T02:59:50', '2026-12-30T03:00', '2027-01-01T12:00'];
+    expect(times.flatMap((time) => job.wake(at(time)))).toEqual([]);
+    expect(job.record).toEqual(record);
+  });
+
+  it('of all machines, behind for long, makes up no time before the job when it is corrected', () => {
+    const job = new Job('0 3 * * *', '2027-01-01T09:00');
+    expect([...job.stepBack(at('2026-12-30T12:00')), ...job.wake(at('2027-01-01T12:00'))]).toEqual([]);
+    expect(job.record.runs).toEqual([]);
   });
 
   it('of all machines, a day ahead, does not use up the next run', () => {
     const job = new Job('0 3 * * *', '2027-01-01T00:00');
     job.next(2);
-    job.wake(at('2027-01-01T12:00'));
+    job.stepBack(at('2027-01-01T12:00'));
     expect(job.wake()).toEqual(['2027-01-02T03:00']);
   });
 
@@ -192,13 +212,23 @@ describe('the next step', () => {
 
   it('runs no time of a pause that began while the clock was ahead', () => {
     const until = dueMs + 25 * HOUR_MS;
-    const { record } = next({}, { nowMs: until, pauses: [{ name: '', from: at('2028-01-01T00:00'), until }] });
+    const clockStep = { from: dueMs, to: until - 120_000 };
+    const { record } = next(
+      { clockStep },
+      { nowMs: until, pauses: [{ name: '', from: at('2028-01-01T00:00'), until }] },
+    );
     expect(record).toMatchObject({ runs: [{ reason: 'paused' }], nextAt: dueMs + 48 * HOUR_MS });
   });
 
   it('gives a manual run no time before the plan, even if the leader is a year behind', () => {
     const behind = { nowMs: at('2026-01-01T00:00'), requestedAt: 0 };
     expect(next({}, behind).record.current?.scheduledAt).toBe(dueMs);
+  });
+
+  it('restores the last success after an instance of 0.6 has repeated an earlier time', () => {
+    const success = { ...run, outcome: 'succeeded' } as const;
+    const runs = [success, { ...success, scheduledAt: 5, isRetry: true }];
+    expect(next({ runs, lastSuccessAt: 5 }).record.lastSuccessAt).toBe(dueMs);
   });
 
   it('does not retry after catchUpMs', () => {
@@ -226,9 +256,10 @@ describe('the next step', () => {
 
   it('drops only the future times of a plan that a wrong clock has made', () => {
     const plannedAt = at('2028-01-01T03:00');
-    expect(next({ plannedAt, current: run }).record.current).toEqual(run);
-    expect(next({ plannedAt, dueAt: dueMs }).record.current?.scheduledAt).toBe(dueMs);
-    expect(next({ plannedAt, dueAt: plannedAt }).record.current).toBeUndefined();
+    const clockStep = { from: plannedAt, to: nowMs - 120_000 };
+    expect(next({ plannedAt, clockStep, current: run }).record.current).toEqual(run);
+    expect(next({ plannedAt, clockStep, dueAt: dueMs }).record.current?.scheduledAt).toBe(dueMs);
+    expect(next({ plannedAt, clockStep, dueAt: plannedAt }).record.current).toBeUndefined();
   });
 
   it('runs the time of an unknown zone neither early nor never', () => {

@@ -2,8 +2,9 @@
  * The rules of a schedule, as pure functions from one record to the next. A time leaves one field
  * of the record only in the write that puts it into another, so no crash can lose it.
  */
+import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.js';
 import { trackDisagreement } from './disagreement.js';
-import { CLOCK_STEP_MS_MAX, type EndedRun, type JobRecord, type OpenRun, type SkipReason } from './job-record.js';
+import type { EndedRun, JobRecord, OpenRun, SkipReason } from './job-record.js';
 import type { JobZnodes, Pause } from './job-znodes.js';
 import { Timetable } from './timetable.js';
 
@@ -12,8 +13,6 @@ const ERROR_LENGTH_MAX = 500;
 export const RETRY_DELAY_MS_MAX = 3_600_000;
 /** Further interruptions of one run count as failures, because the job may cause the shutdowns. */
 const INTERRUPTIONS_MAX = 100;
-/** A time that has been due for longer than this was not reached by waiting for it. */
-const PUNCTUAL_MS = 60_000;
 
 const STOPPED = 'The instance shut down';
 const LOST = 'The instance was killed, blocked for longer than its session timeout, or cut off from the cluster';
@@ -40,6 +39,8 @@ export interface Plan {
   readonly record: JobRecord;
   /** When to plan again, which may be never. Undefined if `record.current` must start now. */
   readonly wakeAt: number | undefined;
+  /** The clock is in doubt, so the operator's commands were not applied, and must be kept. */
+  readonly isOnHold?: boolean;
 }
 
 /** How an attempt has ended. `stopped` is by a shutdown. */
@@ -49,7 +50,9 @@ export type Result = { readonly kind: 'succeeded' | 'stopped' } | { readonly kin
 export function plan(stored: JobRecord, situation: Situation, policy: Policy): Plan {
   const { nowMs, pausedAt, pauseId, requestedAt } = situation;
   const isLate = (ms: number): boolean => nowMs - ms > policy.catchUpMs;
-  let record = stored;
+  const tracked = trackClockStep({ ...stored, plannedAt: stored.plannedAt ?? situation.stat.mtime }, situation);
+  if (tracked.checkAt !== undefined) return { record: tracked.record, wakeAt: tracked.checkAt, isOnHold: true };
+  let record = withLatestSuccess(tracked.record);
   // The caller is first in the queue, so the instance that started this attempt is gone.
   if (record.current?.token !== undefined) {
     const result: Result = record.current.isStopping ? { kind: 'stopped' } : { kind: 'failed', error: LOST };
@@ -102,7 +105,8 @@ export function endAttempt(
   const ended = (changes: Partial<OpenRun>): JobRecord => ({ ...record, current: { ...run, durationMs, ...changes } });
   switch (result.kind) {
     case 'succeeded': {
-      const lastSuccessAt = Math.max(run.scheduledAt, run.isRetry === true ? (record.lastSuccessAt ?? 0) : 0);
+      const isRequested = run.isRetry === true || run.isManual === true;
+      const lastSuccessAt = Math.max(run.scheduledAt, isRequested ? (record.lastSuccessAt ?? 0) : 0);
       return { ...endRun(ended({ error: undefined }), 'succeeded'), lastSuccessAt };
     }
     case 'stopped': {
@@ -129,25 +133,35 @@ export function lastSuccessBefore({ lastSuccessAt, runs }: JobRecord, scheduledA
   return earlier.length === 0 ? undefined : Math.max(...earlier.map((run) => run.scheduledAt));
 }
 
+/** Whether a shutdown has ended the run's latest attempt. */
+export function isInterrupted(run: OpenRun | undefined): run is OpenRun {
+  return run?.error === STOPPED;
+}
+
+/** An instance of 0.6 that repeats an earlier time stores that as the last success. */
+function withLatestSuccess(record: JobRecord): JobRecord {
+  const successes = record.runs.filter((run) => run.outcome === 'succeeded' && run.scheduledAt <= record.plannedAt!);
+  if (successes.at(-1)?.isRetry !== true) return record;
+  return { ...record, lastSuccessAt: Math.max(record.lastSuccessAt ?? 0, ...successes.map((run) => run.scheduledAt)) };
+}
+
 /** Applies what changes the job's times: its creation, a wrong clock, a pause, a new expression. */
 function withTimes(stored: JobRecord, situation: Situation): JobRecord {
-  const { stat, instances, pauses, nowMs, localMs } = situation;
+  const { instances, pauses, nowMs } = situation;
   const { cron, timeZone } = instances.at(-1) ?? stored;
   let record: JobRecord;
   try {
     // The stored `nextAt` is out of date if the rules of its zone have changed.
-    record = planFrom(stored, stored.plannedAt ?? stat.mtime);
+    record = planFrom(stored, stored.plannedAt!);
   } catch {
     // After a rollback, this version may not know the stored syntax or zone.
     const isDue = (stored.nextAt ?? Infinity) <= nowMs;
     const kept = isDue ? { ...skipDue(stored, 'missed'), dueAt: stored.nextAt! } : stored;
     record = planFrom({ ...kept, cron, timeZone }, nowMs);
   }
-  // Two clocks must agree that the plan is from the future. A leader whose own clock is far behind
-  // would otherwise run the past again.
-  if (record.plannedAt! > Math.max(nowMs, localMs) + CLOCK_STEP_MS_MAX) {
+  if (isPlanAhead(record, situation)) {
     if ((record.current?.scheduledAt ?? 0) > nowMs) record = endRun(record, 'failed');
-    record = planFrom((record.dueAt ?? 0) > nowMs ? skipDue(record, 'missed') : record, nowMs);
+    record = planFrom((record.dueAt ?? 0) > nowMs ? skipDue(record, 'missed') : record, record.clockStep!.to);
   }
   if (cron !== record.cron || timeZone !== record.timeZone) {
     const first = instances.findLastIndex((each) => each.cron !== cron || each.timeZone !== timeZone) + 1;
@@ -174,14 +188,21 @@ function planFrom(record: JobRecord, plannedAt: number): JobRecord {
 }
 
 /** Makes the latest time up to `untilMs` that is in no pause the due one, and skips the others. */
-function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs }: Situation): JobRecord {
+function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs, instances }: Situation): JobRecord {
   // If a clock that was ahead gave a pause its start, all times that are not yet planned may be in
   // it.
   const startOf = (from: number, endMs: number): number => (from > endMs ? 0 : from);
   const all: readonly Pause[] = [
-    ...pauses.map(({ from, until }) => ({ from: startOf(from, until), until })),
+    // An end before a start that has passed is from a clock that was behind.
+    ...pauses.map(({ from, until }) =>
+      until < from - PUNCTUAL_MS && from <= nowMs ? { from, until: nowMs } : { from: startOf(from, until), until },
+    ),
+    // A long run, or the session of a killed instance, keeps the record of a job that is off.
+    ...instances.flatMap(({ offMs, stat }) =>
+      offMs === undefined ? [] : [{ from: stat.ctime - offMs, until: stat.ctime }],
+    ),
     { from: pausedAt === undefined ? Infinity : startOf(pausedAt, nowMs), until: Infinity },
-  ];
+  ].sort((a, b) => a.from - b.from);
   const times = new Timetable(stored);
   let record = stored;
   /** Takes the times up to `endMs` out of the plan. */

@@ -9,13 +9,12 @@ import { enclosingTasks, outsideTasks, type Task } from '../../engine/work/tasks
 import { Contender, lostError } from '../lock-queue/contender.js';
 import { diagnosticsOf, untilClosing } from '../internal/internals-of.js';
 import { pause } from '../internal/lasting.js';
-import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { SessionUse } from '../internal/shared-session.js';
 import { untilAborted } from '../internal/until-aborted.js';
 import { Attempt } from './attempt.js';
-import { newRecord } from './job-record.js';
-import { INSTANCES, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
+import { RUNNERS } from './job-znodes.js';
 import { plan } from './plan.js';
+import { Registration } from './registration.js';
 import type { JobSettings } from './settings.js';
 import { planMove } from './spread.js';
 import { isSkewed, Turn, type Reading } from './turn.js';
@@ -32,29 +31,56 @@ const LEAVE_MS = 1_000;
  */
 export class Runner {
   readonly #client: Pick<Client, 'session'>;
-  readonly #settings: JobSettings;
+  readonly #sessions: SessionUse;
   readonly #closing = new AbortController();
+  /** Aborted when the job or its client is closed. Unlike `#retiring`, it stops an attempt. */
+  readonly #stopping: AbortSignal;
+  readonly #retiring = new AbortController();
   readonly #ready = withResolvers<void>();
   readonly #finished: Promise<void>;
-  /** This instance's child of `instances`. It outlives errors, because its age has a meaning. */
-  #registration: { readonly session: Session; readonly znode: Promise<OwnZnode> } | undefined;
+  readonly #registration: Registration;
+  #settings: JobSettings;
   #task: Task | undefined;
   /** The code of the last error that was reported, so that retries do not repeat it. */
   #reported: string | undefined;
   #failures = 0;
   #isSkewed = false;
-  /** The set of instances for which it has last passed its turn on. */
+  /** The id of the move for which it has last passed its turn on. */
   #passedFor: string | undefined;
 
-  constructor(client: Pick<Client, 'session'>, settings: JobSettings) {
+  /** @param offMs - For how long the job was switched off, if its record may have outlasted that. */
+  constructor(client: Pick<Client, 'session'>, settings: JobSettings, offMs?: number) {
+    this.#registration = new Registration(offMs);
     this.#client = client;
     this.#settings = settings;
+    this.#stopping = untilClosing(client, this.#closing.signal);
+    this.#sessions = new SessionUse(client, settings);
     this.ready.catch(() => undefined);
     this.#finished = outsideTasks(() => this.#run());
   }
 
   get ready(): Promise<void> {
     return this.#ready.promise;
+  }
+
+  /** Its latest session, which may have ended. */
+  get session(): Session | undefined {
+    return this.#sessions.session;
+  }
+
+  /** Changes the expression, also during an attempt. */
+  update(settings: JobSettings): void {
+    this.#settings = settings;
+    // After an error, the instance's next turn repeats the write and reports it.
+    if (this.session !== undefined) this.#registration.ensure(this.session, settings).catch(() => undefined);
+  }
+
+  /** Leaves the job without interrupting a running attempt. */
+  async retire(): Promise<void> {
+    this.#retiring.abort();
+    await this.#finished;
+    // This detaches `#stopping` from the client.
+    this.#closing.abort();
   }
 
   async close(): Promise<void> {
@@ -64,32 +90,27 @@ export class Runner {
   }
 
   async #run(): Promise<void> {
-    const signal = untilClosing(this.#client, this.#closing.signal);
-    const use = new SessionUse(this.#client, this.#settings);
+    const { signal } = joinSignals([this.#stopping, this.#retiring.signal]);
     while (!signal.aborted) {
       try {
-        await use.retry(signal, (session) => this.#takeTurn(session, signal));
+        await this.#sessions.retry(signal, (session) => this.#takeTurn(session, signal));
       } catch (error) {
         if (signal.aborted || isZklError(error, 'CLIENT_CLOSED')) break;
         // Somebody has deleted some of the job's znodes.
-        if (isZklError(error, 'LOCK_LOST') || isZklError(error, 'NO_NODE')) void this.#unregister();
+        if (isZklError(error, 'LOCK_LOST') || isZklError(error, 'NO_NODE')) void this.#registration.remove();
         if (!isZklError(error, 'LOCK_LOST')) this.#report(error);
         await pause(signal, Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures++));
       }
     }
     this.#ready.reject(closedError());
     using limit = joinSignals([], LEAVE_MS);
-    await untilAborted(this.#unregister(), limit.signal).catch(() => undefined);
-    use.leave();
+    await untilAborted(this.#registration.remove(), limit.signal).catch(() => undefined);
+    this.#sessions.leave();
   }
 
   async #takeTurn(session: Session, signal: AbortSignal): Promise<void> {
     const { path, instance } = this.#settings;
-    if (this.#registration?.session !== session) {
-      this.#registration = { session, znode: this.#register(session) };
-      this.#registration.znode.catch(() => (this.#registration = undefined));
-    }
-    const own = await untilAborted(this.#registration.znode, signal);
+    await untilAborted(this.#registration.ensure(session, this.#settings), signal);
     const terms = { folder: `${path}/${RUNNERS}`, isParentRequired: true, prefix: LOCK_ENTRY_PREFIX, data: instance };
     let entry = await Contender.join(session, terms, signal, true);
     this.#ready.resolve();
@@ -97,7 +118,7 @@ export class Runner {
       for (;;) {
         if (!(await entry.untilFree(signal))) throw lostError(path);
         const turn = new Turn(session, entry, path, instance);
-        if ((await this.#serve(turn, own, signal)) === 'ran') return;
+        if ((await this.#serve(turn, signal)) === 'ran') return;
         // Rejoin before leaving, so that the next instance cannot pass too and rejoin ahead.
         entry = await Contender.join(session, terms, signal, true);
         await untilAborted(turn.entry.leave(), signal);
@@ -109,32 +130,35 @@ export class Runner {
   }
 
   /** Keeps the record up to date until an attempt is due, and runs that or passes the turn on. */
-  async #serve(turn: Turn, own: OwnZnode, signal: AbortSignal): Promise<'ran' | 'passed'> {
-    const settings = this.#settings;
+  async #serve(turn: Turn, signal: AbortSignal): Promise<'ran' | 'passed'> {
     for (;;) {
+      const settings = this.#settings;
+      const own = await untilAborted(this.#registration.ensure(turn.session, settings), signal);
       const reading = await turn.read(signal);
+      if (settings !== this.#settings) continue;
       if (!reading.instances.some(({ stat }) => stat.czxid === own.czxid)) throw lostError(settings.path);
       this.#noteSkew(reading);
       const stored = turn.recordOf(reading, settings);
-      const { record, wakeAt } = plan(stored, reading, settings);
+      const { record, wakeAt, isOnHold = false } = plan(stored, reading, settings);
       const staleMs = reading.nowMs + turn.session.timeoutMs - settings.catchUpMs;
       const move = planMove(stored, record, reading, staleMs);
       const { instanceSet } = move ?? stored;
       // The chosen instance may be missing from the queue, so each instance passes only once.
-      const passAt = move && move.czxid !== own.czxid && instanceSet !== this.#passedFor ? move.atMs : Infinity;
+      const passAt = move && move.czxid !== own.czxid && move.id !== this.#passedFor ? move.atMs : Infinity;
       if (passAt <= reading.nowMs) {
-        this.#passedFor = instanceSet;
+        this.#passedFor = move?.id;
         return 'passed';
       }
       if (wakeAt === undefined) {
-        const attempt = new Attempt(turn, settings, signal);
+        const attempt = new Attempt(turn, settings, this.#stopping, this.#sessions);
         this.#task = attempt.task;
         await attempt.run(reading, { ...record, instanceSet });
         this.#onHealthy();
         return 'ran';
       }
-      if (JSON.stringify(record) !== reading.text || reading.pauses.length > 0) {
-        await untilAborted(turn.commit(reading, record), signal);
+      const applied = isOnHold ? { ...reading, pauses: [], requestedAt: undefined } : reading;
+      if (JSON.stringify(record) !== reading.text || applied.pauses.length > 0) {
+        await untilAborted(turn.commit(applied, record), signal);
         continue;
       }
       await turn.wait(reading, Math.min(wakeAt, passAt), move?.awaitsRunner ?? false, signal);
@@ -160,33 +184,6 @@ export class Runner {
       `This machine's clock is ${how} that of zkl's leader, which schedules follow. Correct the one that is wrong`,
       'clock_skew',
     );
-  }
-
-  /** A new job's times count from this write, whenever a runner first reads it. */
-  async #register(session: Session): Promise<OwnZnode> {
-    const { path, instance, cron, timeZone } = this.#settings;
-    const data = JSON.stringify({ name: instance, cron, timeZone });
-    try {
-      const { results, zxid } = await session
-        .transaction()
-        .create(path, JSON.stringify(newRecord(this.#settings)), { ifAbsent: true })
-        .create(`${path}/${RUNNERS}`, RUNNERS_DATA, { ifAbsent: true })
-        .create(`${path}/${INSTANCES}`, null, { ifAbsent: true })
-        .create(`${path}/${INSTANCES}/instance-`, data, { mode: 'ephemeralSequential' })
-        .commit(PATIENTLY);
-      return { path: (results.at(-1) as { readonly path: string }).path, czxid: zxid };
-    } catch (error) {
-      const parent = path.slice(0, path.lastIndexOf('/'));
-      if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
-      await ensureFolder(session, parent);
-      return await this.#register(session);
-    }
-  }
-
-  async #unregister(): Promise<void> {
-    const registration = this.#registration;
-    this.#registration = undefined;
-    await registration?.znode.then((own) => giveBack(registration.session, own)).catch(() => undefined);
   }
 
   #report(err: unknown): void {

@@ -59,10 +59,21 @@ export interface JobSettings extends Expression, Policy {
   readonly instance: string;
   readonly timeoutMs: number;
   readonly sessionTimeoutMs: number | undefined;
+  /** It belongs to a list of `scheduleEach`. */
+  readonly isListed?: boolean;
   readonly fn: (run: ScheduledRun) => unknown;
 }
 
-const OPTIONS = ['cron', 'timeZone', 'catchUpMs', 'attempts', 'retryDelayMs', 'timeoutMs', 'sessionTimeoutMs', 'path'];
+export const OPTIONS: readonly string[] = [
+  'cron',
+  'timeZone',
+  'catchUpMs',
+  'attempts',
+  'retryDelayMs',
+  'timeoutMs',
+  'sessionTimeoutMs',
+  'path',
+];
 const TIMEOUT_MS_MAX = 24 * 86_400_000;
 
 /** @throws {@link BadArgumentsError} */

@@ -41,3 +41,7 @@ it('a move waits for an instance that has not joined the queue, until the job is
   const move = planMove(IDLE, IDLE, { instances: [instance(1), instance(2)], runnerCount: 1 }, 0);
   expect(move).toMatchObject({ atMs: IDLE.nextAt, awaitsRunner: true });
 });
+
+it('a job does not move before its new expression is on record', () => {
+  expect(planMove(IDLE, { ...IDLE, cron: '0 4 * * *' }, queued([instance(1)]), 0)).toBeUndefined();
+});

@@ -10,6 +10,7 @@
 import { hashText } from '../internal/hash-text.js';
 import type { JobRecord } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
+import { isInterrupted } from './plan.js';
 
 /**
  * A job moves this long before its time. A deploy therefore moves no idle job, and the session of a
@@ -21,6 +22,8 @@ const LEAD_MS = 60_000;
 export interface Move {
   /** Identifies the instances among which the hash has chosen. */
   readonly instanceSet: string;
+  /** Each instance passes its turn on only once for the same id. */
+  readonly id: string;
   /** That of the chosen instance. */
   readonly czxid: bigint;
   /** When other instances pass their turn on. */
@@ -46,12 +49,29 @@ export function planMove(
   // A new instance has a higher czxid than all earlier ones, so each change gives another text.
   const instanceSet = `${instances.length}-${instances.at(-1)?.stat.czxid}`;
   const scheduledAt = planned.current?.scheduledAt ?? planned.nextAt ?? Infinity;
+  if (scheduledAt < staleMs) return undefined;
+  if (isInterrupted(planned.current)) {
+    // The deploy is about to stop the other old instances too. Session ids increase, and unlike the
+    // order of the registrations, they do not change with an edit.
+    const { stat } = instances.reduce((a, b) => (a.stat.ephemeralOwner > b.stat.ephemeralOwner ? a : b));
+    const id = `${instanceSet} ${scheduledAt} ${planned.current.interruptions}`;
+    return { instanceSet, id, czxid: stat.czxid, atMs: 0, awaitsRunner: false };
+  }
+  // A new expression counts from a registration, which a deploy can remove while the turn is being
+  // passed on. Its first time would then be lost, so the plan is stored first.
+  if (planned.cron !== stored.cron || planned.timeZone !== stored.timeZone) return undefined;
   // The hash could pick the instance whose attempt has just failed.
   const hasFailed = stored.current?.retryAt !== undefined;
-  if (instanceSet === stored.instanceSet || hasFailed || scheduledAt < staleMs) return undefined;
+  if (instanceSet === stored.instanceSet || hasFailed) return undefined;
   // Each choice must be independent of the earlier ones, which have shaped the order of the queue.
   // With rendezvous hashing, the newest instance would get two thirds of every third run.
   const { stat } = instances[(hashText(`${instanceSet} spread`) >>> 8) % instances.length]!;
   const awaitsRunner = runnerCount < instances.length;
-  return { instanceSet, czxid: stat.czxid, atMs: scheduledAt - (awaitsRunner ? 0 : LEAD_MS), awaitsRunner };
+  return {
+    instanceSet,
+    id: instanceSet,
+    czxid: stat.czxid,
+    atMs: scheduledAt - (awaitsRunner ? 0 : LEAD_MS),
+    awaitsRunner,
+  };
 }

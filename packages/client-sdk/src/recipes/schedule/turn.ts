@@ -4,7 +4,7 @@ import type { Session } from '../../client/api/session.js';
 import { lostError, type Contender } from '../lock-queue/contender.js';
 import { pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
-import { newRecord, parseRecord, type Expression, type JobRecord } from './job-record.js';
+import { newRecord, parseRecord, type Expression, type JobRecord, type OpenRun, type RunRecord } from './job-record.js';
 import { PAUSED, readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
 import type { Situation } from './plan.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
@@ -22,8 +22,8 @@ export function isSkewed({ nowMs, localMs }: Pick<Reading, 'nowMs' | 'localMs'>)
 }
 
 /**
- * The access to a job's znodes of the instance that is first in its queue. Every write is
- * conditional on that instance's queue entry.
+ * The access to a job's znodes of the instance that is first in its queue. Every write of its
+ * session is conditional on that instance's queue entry.
  */
 export class Turn {
   readonly session: Session;
@@ -88,6 +88,26 @@ export class Turn {
         throw error;
       }
       throw lostError(this.#path);
+    }
+  }
+
+  /**
+   * Stores the result of an attempt through a later session. An instance that takes over first
+   * removes the attempt's token from the record, and each of the two writes fails after the other.
+   */
+  async saveThrough(session: Session, started: OpenRun, record: JobRecord, signal: AbortSignal): Promise<void> {
+    const path = this.#path;
+    const options = { ...PATIENTLY, signal };
+    for (;;) {
+      const node = await session.get(path, options);
+      const stored = parseRecord(node.text(), path);
+      const isOwn = (run: RunRecord): boolean =>
+        run.startedAt === started.startedAt && run.instance === started.instance;
+      // An earlier write may have lost only its response.
+      if (stored?.runs.some((run) => run.outcome === 'succeeded' && isOwn(run))) return;
+      if (stored?.current === undefined || stored.current.token !== started.token) throw lostError(path);
+      const writing = session.transaction().when(path, { mzxid: node.stat.mzxid }).set(path, JSON.stringify(record));
+      if ((await writing.commit(options)).branch === 'then') return;
     }
   }
 

@@ -1,0 +1,72 @@
+import { isZklError } from '../../base/api/zkl-error.js';
+import type { Session } from '../../client/api/session.js';
+import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
+import { newRecord } from './job-record.js';
+import { INSTANCES, LISTED_DATA, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
+import type { JobSettings } from './settings.js';
+
+/** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
+export class Registration {
+  #stored: (OwnZnode & { readonly session: Session; readonly data: string }) | undefined;
+  #lastStep: Promise<unknown> = Promise.resolve();
+  #offMs: number | undefined;
+
+  /** @param offMs - See `JobInstance`. Only the first znode has it. */
+  constructor(offMs: number | undefined) {
+    this.#offMs = offMs;
+  }
+
+  /**
+   * Registers the instance, unless it is registered with this session and expression. A new
+   * expression gets a new znode, because the expression of the newest one applies.
+   */
+  ensure(session: Session, settings: JobSettings): Promise<OwnZnode> {
+    return this.#inOrder(() => this.#write(session, settings));
+  }
+
+  /** Never rejects. */
+  remove(): Promise<void> {
+    return this.#inOrder(async () => {
+      const stored = this.#stored;
+      this.#stored = undefined;
+      if (stored !== undefined) await giveBack(stored.session, stored).catch(() => undefined);
+    });
+  }
+
+  #inOrder<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.#lastStep.then(step);
+    this.#lastStep = result.catch(() => undefined);
+    return result;
+  }
+
+  /** A new job's times count from this write, whenever a runner first reads it. */
+  async #write(session: Session, settings: JobSettings): Promise<OwnZnode> {
+    const { path, instance, cron, timeZone, isListed } = settings;
+    const fields = { name: instance, cron, timeZone };
+    const data = JSON.stringify(fields);
+    const previous = this.#stored?.session === session ? this.#stored : undefined;
+    if (previous?.data === data) return previous;
+    const steps = session.transaction();
+    if (previous !== undefined) steps.when(previous.path, { czxid: previous.czxid }).delete(previous.path);
+    steps
+      .create(path, JSON.stringify(newRecord(settings)), { ifAbsent: true })
+      .create(`${path}/${RUNNERS}`, RUNNERS_DATA, { ifAbsent: true })
+      .create(`${path}/${INSTANCES}`, null, { ifAbsent: true })
+      .set(`${path}/${INSTANCES}`, isListed === true ? LISTED_DATA : null)
+      .create(`${path}/${INSTANCES}/instance-`, JSON.stringify({ ...fields, offMs: this.#offMs }), {
+        mode: 'ephemeralSequential',
+      });
+    try {
+      const created = (await steps.commit(PATIENTLY)).results.at(-1);
+      this.#offMs = undefined;
+      this.#stored =
+        created?.kind === 'created' ? { path: created.path, czxid: created.stat.czxid, session, data } : undefined;
+      if (this.#stored !== undefined) return this.#stored;
+    } catch (error) {
+      const parent = path.slice(0, path.lastIndexOf('/'));
+      if (!isZklError(error, 'NO_NODE') || parent === '') throw error;
+      await ensureFolder(session, parent);
+    }
+    return await this.#write(session, settings);
+  }
+}

@@ -1,0 +1,63 @@
+import { scheduleEach, Schedules, type JobDefinition } from '@zkl/client-sdk';
+import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { Cluster } from '../support/cluster.js';
+import { until } from '../support/until.js';
+import { Fixture, withResolvers } from './contract/fixture.js';
+
+const cron = '0 0 29 2 *';
+const path = '/schedules/tenants';
+const cluster = await Cluster.start(1);
+afterAll(() => cluster[Symbol.asyncDispose]());
+
+let fixture: Fixture;
+let records: Schedules;
+beforeEach(async () => {
+  fixture = await Fixture.create(cluster.endpoints);
+  records = new Schedules(fixture.client(), path);
+});
+afterEach(() => fixture[Symbol.asyncDispose]());
+
+const untilNames = (names: string) =>
+  until(names, async () => (await records.list()).map(({ name }) => name).join() === names);
+
+it.each([
+  [undefined, /Invalid list/],
+  [[null], /index 0 is not a string/],
+  [[{ id: 'a', cron }], /index 0 is not a string/],
+  [[{ name: 'a', cron, timezone: 'UTC' }], /timezone/],
+  [['a', 'a'].map((name) => ({ name, cron })), /"a" twice/],
+])('the list %j is refused', (list, message) => {
+  const jobs = scheduleEach(fixture.client(), 'tenants', {}, vi.fn());
+  expect(() => jobs.set(list as JobDefinition[])).toThrow(message);
+});
+
+it('an invalid definition keeps its job, and the rest of the list applies', async () => {
+  const jobs = scheduleEach(fixture.client({ name: 'one' }), 'tenants', { timeZone: 'Asia/Tokyo' }, vi.fn());
+  jobs.set(['a', 'b'].map((name) => ({ name, cron, timeZone: null })));
+  await untilNames('a,b');
+  const errors = jobs.set([
+    { name: 'a', cron: 'often' },
+    { name: '../x', cron },
+    { name: 'c', cron },
+  ]);
+  expect([...errors.keys()]).toEqual(['a', '../x']);
+  await untilNames('a,c');
+  expect(await records.get('a')).toMatchObject({ cron, timeZone: 'Asia/Tokyo', instances: ['one'] });
+});
+
+it('a deleted job finishes its run, and then leaves no record', async () => {
+  const [started, finish] = [withResolvers<AbortSignal>(), withResolvers<void>()];
+  const jobs = scheduleEach(fixture.client({ drainTimeoutMs: 1 }), 'tenants', {}, ({ signal }) => {
+    started.resolve(signal);
+    return finish.promise;
+  });
+  jobs.set(['a', 'b'].map((name) => ({ name, cron })));
+  await untilNames('a,b');
+  await records.runNow('a');
+  const signal = await started.promise;
+  jobs.set([]);
+  await untilNames('a');
+  expect(signal.aborted).toBe(false);
+  finish.resolve();
+  await untilNames('');
+});
