@@ -25,6 +25,7 @@ interface StoredRecord {
   readonly current?: Run;
   readonly dueAt?: number;
   readonly plannedAt?: number;
+  readonly clockStep?: { readonly from: number; readonly to: number; readonly isAccepted?: boolean };
 }
 
 /**
@@ -163,14 +164,20 @@ export class JobLedger {
   }
 
   #add(record: StoredRecord): void {
-    const { runs, current, plannedAt = 0 } = record;
+    const { runs, current, plannedAt = 0, clockStep } = record;
     const before = this.#record.runs.map((run) => JSON.stringify(run));
     const now = runs.map((run) => JSON.stringify(run));
     const keptFrom = runs.length < RUNS_MAX ? 0 : before.findIndex((run) => now.includes(run));
     if (keptFrom >= 0) this.#faults.push(...before.slice(keptFrom).filter((run) => !now.includes(run)));
-    for (const run of runs.filter((_, at) => !before.includes(now[at]!))) this.#addOutcome(run);
+    const added = runs.filter((_, at) => !before.includes(now[at]!));
+    const isNewPlan = plannedAt < (this.#record.plannedAt ?? 0) - HOUR_MS;
+    // The write that starts a plan also records the times that passed while the job was on hold.
+    const startMs = clockStep?.isAccepted && clockStep.from === this.#record.plannedAt ? clockStep.to : plannedAt;
+    const held = added.filter(({ scheduledAt }) => isNewPlan && scheduledAt > startMs && scheduledAt <= plannedAt);
+    for (const run of added) if (!held.includes(run)) this.#addOutcome(run);
+    if (isNewPlan) this.#plans.push({ startMs, outcomes: [] });
+    for (const run of held) this.#addOutcome(run);
     if (current?.token !== undefined && !this.starts.has(BigInt(current.token))) this.#addStart(current, runs);
-    if (plannedAt < (this.#record.plannedAt ?? 0) - HOUR_MS) this.#plans.push({ startMs: plannedAt, outcomes: [] });
     this.#record = record;
   }
 

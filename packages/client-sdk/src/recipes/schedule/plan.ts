@@ -160,8 +160,9 @@ function withTimes(stored: JobRecord, situation: Situation): JobRecord {
     record = planFrom({ ...kept, cron, timeZone }, nowMs);
   }
   if (isPlanAhead(record, situation)) {
-    if ((record.current?.scheduledAt ?? 0) > nowMs) record = endRun(record, 'failed');
-    record = planFrom((record.dueAt ?? 0) > nowMs ? skipDue(record, 'missed') : record, record.clockStep!.to);
+    const { to } = record.clockStep!;
+    if ((record.current?.scheduledAt ?? 0) > to) record = endRun(record, 'failed');
+    record = planFrom((record.dueAt ?? 0) > to ? skipDue(record, 'missed') : record, to);
   }
   if (cron !== record.cron || timeZone !== record.timeZone) {
     const first = instances.findLastIndex((each) => each.cron !== cron || each.timeZone !== timeZone) + 1;

@@ -48,7 +48,7 @@ export class Runner {
   /** The id of the move for which it has last passed its turn on. */
   #passedFor: string | undefined;
 
-  /** @param offMs - For how long the job was switched off, if its record may have outlasted that. */
+  /** @param offMs - For how long the job was switched off, if its record may still exist. */
   constructor(client: Pick<Client, 'session'>, settings: JobSettings, offMs?: number) {
     this.#registration = new Registration(offMs);
     this.#client = client;
