@@ -1,4 +1,5 @@
-import { scheduleEach, Schedules, type JobDefinition } from '@zkl/client-sdk';
+import { setImmediate } from 'node:timers/promises';
+import { scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -59,5 +60,18 @@ it('a deleted job finishes its run, and then leaves no record', async () => {
   await untilNames('a');
   expect(signal.aborted).toBe(false);
   finish.resolve();
+  await untilNames('');
+});
+
+it('a job that is deleted while its folder is being created leaves no record', async () => {
+  const client = fixture.client();
+  // This opens the shared session, so that the registration starts at once.
+  await withLock(client, '/lock', vi.fn());
+  const jobs = scheduleEach(client, 'tenants', {}, vi.fn());
+  const events = client.watch('/', { scope: 'subtree', from: (await client.get('/')).stat.czxid });
+  jobs.set([{ name: 'a', cron }]);
+  await setImmediate();
+  jobs.set([]);
+  for await (const event of events) if (event.type === 'created' && event.path === `${path}/a`) break;
   await untilNames('');
 });

@@ -35,3 +35,31 @@ test('a list removes a job that it never had only after a delay, and no job of s
     { seeds: 1, ioTimeoutMs: 240_000 },
   );
 });
+
+test('a job that is switched off and on during an outage skips only the times in between', async () => {
+  await simulate(
+    async (sim) => {
+      const list = [{ name: 'acme', cron: '0 * * * * *' }];
+      const times: number[] = [];
+      const jobs = scheduleEach(sim.cluster.client(), 'tenants', {}, (run) => times.push(run.scheduledAt.getTime()));
+      jobs.set(list);
+      while (times.length === 0) await sim.sleep(1_000);
+      const untilSecond = (second: number) => sim.sleep(times[0]! + second * 1_000 - Date.now());
+      const server = sim.cluster.servers[0]!;
+      await untilSecond(5);
+      await server.kill();
+      await untilSecond(50);
+      jobs.set([]);
+      await untilSecond(80);
+      jobs.set(list);
+      await untilSecond(125);
+      await server.start();
+      await untilSecond(170);
+      expect(times.map((ms) => ms - times[0]!)).toEqual([0, 120_000]);
+      // A simulation without a process and a drawn fault is rejected.
+      sim.process('other', (p) => void scheduleEach(p.client(), 'tenants', {}, () => undefined).set([]));
+      await sim.faults(10_000, ['outage']);
+    },
+    { seeds: 1, ioTimeoutMs: 240_000 },
+  );
+});

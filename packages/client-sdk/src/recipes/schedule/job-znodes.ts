@@ -31,8 +31,10 @@ export const RUN_NOW = 'run-now';
 export interface JobInstance extends Expression {
   readonly name: string;
   readonly stat: Stat;
-  /** For how long before this registration the job was missing from the instance's list. */
+  /** For how long the job was missing from the instance's list. */
   readonly offMs?: number;
+  /** For how long it had been back before this registration, which an outage can delay. */
+  readonly onMs?: number;
 }
 
 /** The times after `from`, up to and including `until`. */
@@ -124,10 +126,10 @@ function isSubfolder({ name, stat }: Child): boolean {
 }
 
 function toInstance({ data, stat }: Child): JobInstance[] {
-  const { name, cron, timeZone, offMs } = parseObject(decodeText(data ?? null));
+  const { name, cron, timeZone, offMs, onMs } = parseObject(decodeText(data ?? null));
   const isValid = typeof name === 'string' && typeof cron === 'string' && typeof timeZone === 'string';
   return isValid && stat !== undefined && stat.ephemeralOwner !== 0n
-    ? [{ name, cron, timeZone, stat, ...(typeof offMs === 'number' && { offMs }) }]
+    ? [{ name, cron, timeZone, stat, ...(typeof offMs === 'number' && typeof onMs === 'number' && { offMs, onMs }) }]
     : [];
 }
 

@@ -199,8 +199,8 @@ function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs, 
       until < from - PUNCTUAL_MS && from <= nowMs ? { from, until: nowMs } : { from: startOf(from, until), until },
     ),
     // A long run, or the session of a killed instance, keeps the record of a job that is off.
-    ...instances.flatMap(({ offMs, stat }) =>
-      offMs === undefined ? [] : [{ from: stat.ctime - offMs, until: stat.ctime }],
+    ...instances.flatMap(({ offMs, onMs = 0, stat }) =>
+      offMs === undefined ? [] : [{ from: stat.ctime - onMs - offMs, until: stat.ctime - onMs }],
     ),
     { from: pausedAt === undefined ? Infinity : startOf(pausedAt, nowMs), until: Infinity },
   ].sort((a, b) => a.from - b.from);

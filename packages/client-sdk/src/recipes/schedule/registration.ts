@@ -7,6 +7,7 @@ import type { JobSettings } from './settings.js';
 
 /** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
 export class Registration {
+  readonly #createdAtMs = performance.now();
   #stored: (OwnZnode & { readonly session: Session; readonly data: string }) | undefined;
   #lastStep: Promise<unknown> = Promise.resolve();
   #offMs: number | undefined;
@@ -46,6 +47,7 @@ export class Registration {
     const data = JSON.stringify(fields);
     const previous = this.#stored?.session === session ? this.#stored : undefined;
     if (previous?.data === data) return previous;
+    const onMs = this.#offMs === undefined ? undefined : Math.round(performance.now() - this.#createdAtMs);
     const steps = session.transaction();
     if (previous !== undefined) steps.when(previous.path, { czxid: previous.czxid }).delete(previous.path);
     steps
@@ -53,7 +55,7 @@ export class Registration {
       .create(`${path}/${RUNNERS}`, RUNNERS_DATA, { ifAbsent: true })
       .create(`${path}/${INSTANCES}`, null, { ifAbsent: true })
       .set(`${path}/${INSTANCES}`, isListed === true ? LISTED_DATA : null)
-      .create(`${path}/${INSTANCES}/instance-`, JSON.stringify({ ...fields, offMs: this.#offMs }), {
+      .create(`${path}/${INSTANCES}/instance-`, JSON.stringify({ ...fields, offMs: this.#offMs, onMs }), {
         mode: 'ephemeralSequential',
       });
     try {

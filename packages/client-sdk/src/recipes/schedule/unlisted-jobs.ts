@@ -52,9 +52,14 @@ export class UnlistedJobs {
     return droppedAt === undefined ? undefined : Math.round(performance.now() - droppedAt);
   }
 
-  /** One attempt, for the instance that has just left a job. Never rejects. */
+  /** For the instance that has just left a job. Never rejects. */
   async onLeft(session: Session, name: string): Promise<void> {
+    if (this.#listed.has(name)) return;
+    // A check may have found no record while this instance's registration was still creating it.
+    if (!this.#droppedAt.has(name)) this.#droppedAt.set(name, performance.now());
+    this.#candidates.add(name);
     await this.#check(session, name).catch(() => undefined);
+    if (this.#candidates.has(name) && !this.#isRunning) void this.#run();
   }
 
   async #run(): Promise<void> {
