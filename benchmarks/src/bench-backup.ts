@@ -9,7 +9,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client } from '@zkl/client-sdk';
-import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { withCluster } from './bench-cluster.js';
 import { Latencies } from './latencies.js';
@@ -134,7 +134,7 @@ async function measureRestore(program: string, file: string, dataFolder: string,
   const startedMs = performance.now();
   await runNode([program, 'restore', file, '--copy', '--no-wait', ...flags]);
   const restored = secondsSince(startedMs);
-  const server = spawn(process.execPath, [YOUNG_GENERATION_FLAG, program, ...flags], {
+  const server = spawn(process.execPath, [...SERVER_NODE_FLAGS, program, ...flags], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
   const ended = once(server, 'exit');

@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
-import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import { numberOf } from './compare/bench.js';
 import { Generator } from './compare/generators/generator.js';
 import { buildGrpcLoad } from './compare/peers/find-peers.js';
@@ -62,7 +62,7 @@ async function startLeader(cleanup: Cleanup, commit?: string): Promise<Target> {
 
 async function startFloor(cleanup: Cleanup, logFile: string): Promise<Target> {
   const program = fileURLToPath(await freshProgram('benchmarks/src/bin/grpc-floor.ts'));
-  const server = Generator.start({ command: process.execPath, args: [YOUNG_GENERATION_FLAG, program] }, {}, logFile);
+  const server = Generator.start({ command: process.execPath, args: [...SERVER_NODE_FLAGS, program] }, {}, logFile);
   cleanup.defer(() => server[Symbol.asyncDispose]());
   const { port } = await server.next('listening');
   return { name: 'node:http2', endpoint: `127.0.0.1:${port}`, pid: server.pid, logFile };

@@ -4,7 +4,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
-import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import * as files from '../../packages/zookeeper/src/testing/test-files.js';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { freePort } from '../../tests/support/ports.js';
@@ -74,7 +74,7 @@ export function writeImportSource(directory: string, options: BenchImportOptions
 
 /** Runs Node.js until it prints a line that contains `text`, and returns that line. */
 async function runUntil(args: readonly string[], text: string): Promise<string> {
-  const child = spawn(process.execPath, [YOUNG_GENERATION_FLAG, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
+  const child = spawn(process.execPath, [...SERVER_NODE_FLAGS, ...args], { stdio: ['ignore', 'pipe', 'inherit'] });
   const exited = once(child, 'exit');
   try {
     for await (const line of createInterface({ input: child.stdout })) if (line.includes(text)) return line;

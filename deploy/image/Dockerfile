@@ -6,8 +6,9 @@ COPY dist/zkl /opt/zkl
 COPY --chown=10001:10001 dist/data /data
 ENV PATH=/opt/zkl/bin:/usr/local/bin:/usr/bin:/bin
 ENV NODE_ENV=production
-# Node.js 24 would let the young generation grow from 32 to 128 MiB.
-ENV NODE_OPTIONS=--max-semi-space-size=16
+# Node.js 24 would let the young generation grow from 32 to 128 MiB. The second flag sizes the
+# pool of background threads by the cores.
+ENV NODE_OPTIONS="--max-semi-space-size=16 --v8-pool-size=0"
 # Short DNS timeouts: a process cannot exit until its last lookup has finished. Raise them if your
 # DNS is slow.
 ENV RES_OPTIONS="timeout:1 attempts:2"

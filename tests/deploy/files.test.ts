@@ -2,7 +2,7 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
-import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -115,6 +115,6 @@ it('the systemd options are valid, and list the same machines as the backup and 
   expect(blocksOf('deploy', 'systemd')[0]).toContain(addresses.join(' ').replaceAll(':7001', ''));
 });
 
-it.each(['image/Dockerfile', 'systemd/zkl.service'])('%s limits the young generation', (file) => {
-  expect(readSource(`deploy/${file}`)).toContain(`NODE_OPTIONS=${YOUNG_GENERATION_FLAG}\n`);
+it.each(['image/Dockerfile', 'systemd/zkl.service'])('%s sets the flags of Node.js', (file) => {
+  expect(readSource(`deploy/${file}`)).toMatch(new RegExp(`NODE_OPTIONS="?${SERVER_NODE_FLAGS.join(' ')}"\n`));
 });

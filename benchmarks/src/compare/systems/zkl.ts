@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { ensureAuthority, ensureCertificate } from '@zkl/server/certificates';
-import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import { policyWith } from '../../policy-with.js';
 import { keyOf } from '../../sdk-load/protocol.js';
 import { askHttp, metricIn, type Place, type Role, type ServerKind } from './system.js';
@@ -29,7 +29,7 @@ export function zklServers(program: string, extra: readonly string[] = []): Serv
       const first = isNew ? ['--initial-cluster-state', 'always'] : [];
       return {
         command: process.execPath,
-        args: [YOUNG_GENERATION_FLAG, program, ...flags, ...first, '--log-level', 'warn', ...extra],
+        args: [...SERVER_NODE_FLAGS, program, ...flags, ...first, '--log-level', 'warn', ...extra],
       };
     },
     role: (place) => roleInStatus(endpoint(place)),

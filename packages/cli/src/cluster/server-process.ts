@@ -1,7 +1,7 @@
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 import { renameFile } from '@zkl/client-sdk/backup';
-import { YOUNG_GENERATION_FLAG } from '@zkl/server/internal/launch';
+import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import { ClusterError } from './errors.js';
 import { sizeOf } from './exit-meaning.js';
 import type { ProcessEnd } from './process-end.js';
@@ -56,7 +56,7 @@ export async function spawnServer(options: SpawnOptions): Promise<SpawnedServer>
         // The user's flags come last, so that they take precedence.
         env: {
           ...options.environment,
-          NODE_OPTIONS: `${YOUNG_GENERATION_FLAG} ${options.environment.NODE_OPTIONS ?? ''}`,
+          NODE_OPTIONS: `${SERVER_NODE_FLAGS.join(' ')} ${options.environment.NODE_OPTIONS ?? ''}`,
         },
       },
     );

@@ -1,7 +1,7 @@
 import { fork, type ChildProcess } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { ServerError } from '../base/server-error.js';
-import { YOUNG_GENERATION_FLAG } from '../base/young-generation.js';
+import { SERVER_NODE_FLAGS } from '../base/node-flags.js';
 import { childProgram, packageName } from './child-program.js';
 
 /** Flags of Node.js that set a policy for TLS or DNS, or that are needed to find packages. */
@@ -21,7 +21,7 @@ export async function spawnChild(): Promise<ChildProcess> {
   }
   try {
     return fork(program, [], {
-      execArgv: [YOUNG_GENERATION_FLAG, ...inheritedFlags(process.env.NODE_OPTIONS ?? '', process.execArgv)],
+      execArgv: [...SERVER_NODE_FLAGS, ...inheritedFlags(process.env.NODE_OPTIONS ?? '', process.execArgv)],
       // With the last variable, which `node --watch` sets, Node.js would send messages of its own.
       env: {
         ...process.env,
