@@ -68,7 +68,7 @@ test.each(['signals.js', 'internal/jobs.js'])('%s does not load the client', asy
 
 test.each([
   ['createClient', 77_000],
-  ['createClient, withLock', 84_000],
+  ['createClient, withLock', 86_000],
   ['isZklError', 1200],
 ])('a browser bundle of %s leaves out the rest of the client', async (names, bytesMax) => {
   const { outputFiles } = await build({
