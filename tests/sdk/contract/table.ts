@@ -8,6 +8,7 @@ import {
   releaseLease,
   runOnce,
   schedule,
+  scheduleEach,
   Schedules,
   ServiceDirectory,
   withLock,
@@ -95,6 +96,18 @@ const scheduledBy =
     await result;
   };
 export const scheduled = scheduledBy(schedule);
+/** Like `schedule`, but as the only job of a list. */
+export const scheduleInList: typeof scheduleInNest = (client, name, { cron, ...options }, fn) => {
+  const jobs = scheduleEach(client, 'schedules', { ...options, path: '/' }, fn);
+  jobs.set([{ name, cron }]);
+  const register = async (): Promise<void> => {
+    if (client.state === 'closed') throw new Error('The client is closed');
+    const events = client.watch(`/schedules/${name}/runners`, { scope: 'subtree', snapshot: true });
+    for await (const event of events) if (event.type !== 'reset' || event.nodes.length > 0) return;
+  };
+  return { ready: register(), [Symbol.asyncDispose]: () => jobs.close() };
+};
+export const listed = scheduledBy(scheduleInList);
 export const scheduledMethod = scheduledBy(scheduleInNest);
 
 /** Runs a Nest application with one decorated method, until `use` has finished. */
@@ -141,6 +154,7 @@ export const TABLE = {
   'with-lock': runsFunction(locked, { whenStopped: INTERRUPTED }),
   'run-once': runsFunction(once, { passesSignal: false }),
   schedule: runsFunction(scheduled, { passesSignal: false }),
+  'schedule each': runsFunction(listed, { passesSignal: false }),
   'only-one': { ...runsFunction(job, { locks: 0 }), sessionTimeout: NO_SESSION },
   'leader-election terms': runsFunction(leading),
   partitions: runsFunction(partitioned),
@@ -292,6 +306,7 @@ export const DATA_TABLE: Readonly<Record<keyof typeof TABLE, DataRow>> = {
       });
     },
   },
+  'schedule each': queues(during(listed), '/schedules/a/runners'),
   'only-one': PLAIN,
   'leader-election terms': queues(during(leading), '/a'),
   partitions: queues(during(partitioned), '/a/partitions/0'),

@@ -11,7 +11,7 @@ import { BRIEFLY } from './data-rules.js';
 import { withResolvers } from './fixture.js';
 import { scheduleInNest, startNest } from './nest.js';
 import { nothing, outcomeOf } from './rules.js';
-import { RARELY, type TABLE } from './table.js';
+import { RARELY, scheduleInList, type TABLE } from './table.js';
 import {
   byClosing,
   byLoss,
@@ -130,6 +130,9 @@ export const WORK_TABLE: Readonly<Record<keyof typeof TABLE, WorkRow>> = {
     Promise.allSettled([{}, { signal }, BRIEFLY].map((options) => zkl.runOnce(client, name, 2, fail, options))),
   ),
   schedule: runs([zkl.schedule, zkl.Schedules], HOLDS.schedule, ({ client }, name) =>
+    new zkl.Schedules(client).remove(name),
+  ),
+  'schedule each': runs([zkl.scheduleEach], scheduledBy(scheduleInList), ({ client }, name) =>
     new zkl.Schedules(client).remove(name),
   ),
   'only-one': {

@@ -49,11 +49,11 @@ function copyOf(error: unknown, depth: number): object {
   const inner = (each: unknown): unknown => (depth < DEPTH_MAX ? loggableError(each, depth + 1) : messageOf(each));
   const message = messageOf(error);
   const options = cause === undefined ? undefined : { cause: inner(cause) };
-  if (isZklError(error))
-    return Object.assign(makeError({ ...(error as Pick<typeof error, 'code' | 'outcome'>), message, ...options }), {
-      message,
-      stack,
-    });
+  if (isZklError(error)) {
+    if (options?.cause === cause) return error;
+    const fields: Pick<typeof error, 'code' | 'outcome'> = error;
+    return Object.assign(makeError({ ...fields, message, ...options }), { message, stack });
+  }
   const copy =
     name === 'AggregateError' && Array.isArray(errors)
       ? new AggregateError(errors.slice(0, LISTED_MAX).map(inner), message, options)
