@@ -48,6 +48,8 @@ export async function recordLog(folder: string, story: Story): Promise<void> {
     if (snapshotsAfter.includes(at)) await store.saveSnapshot(endOf(block), machine.snapshot());
   }
   await store.close();
+  // Inside a repository, a new data directory hides itself from git.
+  rmSync(join(data, '.gitignore'), { force: true });
   await describe(folder, data);
 }
 
