@@ -88,7 +88,7 @@ describe('finds', () => {
       for await (const { name } of sim.cluster.client().children('/items')) ids.push(name.split('-')[0]!);
       assert.equal(new Set(ids).size, ids.length, 'created twice');
     };
-    await expect(simulate(scenario, { minimise: false })).rejects.toThrow(
+    await expect(simulate(scenario, { seeds: 60, minimise: false })).rejects.toThrow(
       /created twice[^]* \* a writes .* outcome unknown/,
     );
   });
