@@ -7,6 +7,13 @@ import { SDK_ENTRIES, SDK_NAMES, type Sdk } from './recipes.js';
 const seeds = Number(process.env['PROGRAM_SEEDS'] ?? 500);
 const timeout = 2_000 * seeds;
 
+/** The seeds that end otherwise than on 0.6. The second test still checks every rule for them. */
+const DIFFERENCES: Readonly<Record<number, string>> = {
+  323: 'a grant leaves the server just before its kill, so the outage meets a holder instead of a waiter',
+  325: 'close() waits for a pending write of a holder, which 0.6 rejects',
+  349: 'the jitter of the reconnects saves a session that expires on 0.6',
+};
+
 async function withRelease<T>({ commit }: Release, use: (sdk: Sdk) => Promise<T>): Promise<T> {
   const source = await ReleaseSource.of(commit);
   try {
@@ -21,7 +28,9 @@ test('generated programs end as on release 0.6', { timeout }, () =>
     const incomparable = [];
     for (let seed = 1; seed <= seeds; seed += 1) {
       const [now, before] = [await endingOf(THIS_SDK, seed), await endingOf(sdk, seed)];
-      if (isDeepStrictEqual(now.atEnd, before.atEnd)) continue;
+      const difference = DIFFERENCES[seed];
+      if (difference !== undefined) expect.soft(now.atEnd, `seed ${seed}: ${difference}`).not.toEqual(before.atEnd);
+      if (difference !== undefined || isDeepStrictEqual(now.atEnd, before.atEnd)) continue;
       // The releases need different round trips, so a fault can find the program in another state.
       if (!isDeepStrictEqual(now.atFaults, before.atFaults)) incomparable.push(seed);
       else expect.soft(now.atEnd, `seed ${seed}`).toEqual(before.atEnd);

@@ -32,7 +32,7 @@ type Check = <M extends Machine>(subject: StateMachineSubject<M>) => void | Prom
 /** These limits keep the suite fast for many writes and for a large state. */
 const CUTS_MAX = 8;
 const CHUNKS_MAX = 20_000;
-/** More than a year, and no whole number of any unit, so that each part of a date differs. */
+/** More than a year, and no multiple of any unit, so that each part of a date differs. */
 const CLOCK_SKEW_MS = 34_567_891_234;
 
 /** The tests of `stateMachineSuite`, by title. Each throws an error that names the mistake. */
