@@ -24,6 +24,8 @@ export const RELEASE_0_7: Release = { name: '0.7', commit: '3f0b3fee' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
+ *
+ * @alias
  */
 export const PREVIOUS_RELEASE = RELEASE_0_7;
 
