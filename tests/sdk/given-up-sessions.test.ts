@@ -16,6 +16,7 @@ import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterAll, expect, it, onTestFinished, vi } from 'vitest';
 import { withResolvers } from '../../packages/client-sdk/src/base/signals/with-resolvers.js';
 import { SteadyClock } from '../../packages/client-sdk/src/client/session/steady-clock.js';
+import { Leaderships } from '../../packages/nestjs/src/leaderships.js';
 import { Cleanup } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { eventually, NEVER_MS, until } from '../support/until.js';
@@ -82,6 +83,7 @@ const RECIPES: Record<string, (client: Client, fn: Fn) => Promise<unknown>> = {
   runOnce: (client, fn) => runOnce(client, 'once', 1, fn),
   schedule: (client, fn) => schedule(client, 'job', { cron: '* * * * * *' }, fn).ready,
   withPartitions: (client, fn) => withPartitions(client, '/partitions', 1, fn),
+  WhileLeading: (client, fn) => new Leaderships(client).join('method', (signal) => fn({ signal })),
   leaderTerms: async (client, fn) => {
     for await (const term of leaderTerms(client, '/leader')) await fn(term);
   },
@@ -104,6 +106,24 @@ it.for(Object.entries(RECIPES))('%s hands over when the function of a given-up s
   expect(runs).toBe(1);
   finish.resolve();
   await until(() => runs > 1);
+});
+
+const OUTLIVING_RECIPES: typeof RECIPES = {
+  withPartitions: (client, fn) => withPartitions(client, '/background', 1, fn),
+  WhileLeading: (client, fn) => new Leaderships(client).join('background', (signal) => fn({ signal })),
+};
+
+it.for(Object.entries(OUTLIVING_RECIPES))('%s keeps the session of a function that returned early', async ([, run]) => {
+  const { client, giveUp } = openClient();
+  const fn = vi.fn<Fn>(() => Promise.resolve());
+  run(client, fn).catch(() => undefined);
+  await until(() => fn.mock.calls.length === 1);
+  const session = vi.mocked(client).session.mock.settledResults[0]!.value as Session;
+  await session.create(`/session-${session.id}`, '', { mode: 'ephemeral' });
+  giveUp();
+  await untilAnotherIsClosed();
+  expect(await observer.exists(`/session-${session.id}`)).toBeDefined();
+  expect(fn).toHaveBeenCalledOnce();
 });
 
 it('a handle that was not released keeps its session, but no other', async () => {

@@ -16,7 +16,7 @@ export { Drain } from './engine/work/drain.js';
 export { deferredCloseOf, diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';
 export { isDisconnected } from './inspect/is-disconnected.js';
-export { derivedSignal, hasEnded, withSignal, Work } from './engine/work/work.js';
+export { continueInBackground, derivedSignal, hasEnded, withSignal, Work } from './engine/work/work.js';
 export { outsideTasks } from './engine/work/tasks.js';
 export {
   describeInstances,

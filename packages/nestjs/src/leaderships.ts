@@ -1,7 +1,16 @@
 import { setTimeout as delay } from 'node:timers/promises';
 import { Logger } from '@nestjs/common';
 import type { Client } from '@zkl/client-sdk';
-import { derivedSignal, diagnosticsOf, Drain, drainOf, Work, errorText, loggableError } from '@zkl/client-sdk/internal';
+import {
+  continueInBackground,
+  derivedSignal,
+  diagnosticsOf,
+  Drain,
+  drainOf,
+  Work,
+  errorText,
+  loggableError,
+} from '@zkl/client-sdk/internal';
 import { leaderTerms, type Holding } from '@zkl/client-sdk/recipes/leader-election';
 import { onAbort } from '@zkl/client-sdk/signals';
 
@@ -57,6 +66,7 @@ export class Leaderships {
     try {
       signal.throwIfAborted();
       await run(signal);
+      continueInBackground(term);
       await new Promise<void>((resolve) => void onAbort(signal, resolve));
     } catch (error) {
       // An error after the abort is just the method's way of stopping.

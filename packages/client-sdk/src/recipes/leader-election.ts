@@ -202,8 +202,6 @@ async function* terms(
           // If the loop was left, the close of the session waits for this release.
           term.release().catch(() => undefined);
           finishBody();
-          // A body that throws skips the release below, and its term would retain the session.
-          if (session.signal.aborted) term.release().catch(() => undefined);
         }
         await untilAborted(term.release(), stop);
       }

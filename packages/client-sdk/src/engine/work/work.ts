@@ -40,6 +40,8 @@ export interface Ownership {
   readonly outlivesFunction?: boolean;
   /** Why the signal was aborted. Default: its `reason`. */
   readonly reason?: () => unknown;
+  /** The function has returned, but may have left work running until the signal is aborted. */
+  continueInBackground?(): void;
 }
 
 /** How a function has ended. */
@@ -193,6 +195,11 @@ class Argument extends SignalCarrier {
 /** Whether the ownership that an argument stands for has ended. A shutdown does not end it. */
 export function hasEnded(argument: object): boolean {
   return (argument as Partial<Argument>)[OWNERSHIP]?.ended !== undefined;
+}
+
+/** For an adapter that keeps an argument's ownership after the user's function has returned. */
+export function continueInBackground(argument: object): void {
+  (argument as Partial<Argument>)[OWNERSHIP]?.continueInBackground?.();
 }
 
 /** Builds a handle, or an adapter's argument, from its other fields. */

@@ -64,6 +64,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   readonly #stop: AbortSignal;
   /** A lost holding retains its session too: only the release shows that its work has stopped. */
   readonly #stopRetaining: (() => void) | undefined;
+  #hasBackgroundWork = false;
   #use: SignalUse | undefined;
   #leaveStop: (() => void) | undefined;
   #onEnd: ((reason: unknown) => void) | undefined;
@@ -131,6 +132,11 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     void this.untrackedSignal;
   }
 
+  /** Nothing shows when such work has stopped, so a session that is given up is left to expire. */
+  continueInBackground(): void {
+    this.#hasBackgroundWork = this.ended === undefined;
+  }
+
   release(): Promise<void> {
     return (this.#released ??= this.#release(true));
   }
@@ -171,7 +177,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   async #release(isHandover: boolean): Promise<void> {
     // Abort the local signal first, so that it fires before another client can acquire.
     this.#end(RELEASED);
-    this.#stopRetaining?.();
+    if (!this.#hasBackgroundWork || !this.#session.signal.aborted) this.#stopRetaining?.();
     await this.#giveBack(isHandover);
   }
 

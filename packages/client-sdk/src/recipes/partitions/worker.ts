@@ -214,7 +214,10 @@ export class PartitionWorker<P> {
     const outcome = await work
       .run(() => work.call(() => handler(work.argument({ partition, token: holding.token }))))
       .catch((error: unknown) => ({ kind: 'failed', error }) as const);
-    if (!('error' in outcome)) return new Promise((resolve) => void onAbort(signal, resolve));
+    if (!('error' in outcome)) {
+      holding.continueInBackground();
+      return new Promise((resolve) => void onAbort(signal, resolve));
+    }
     const isRevoked = checked().aborted;
     if (!isRevoked && onError === undefined) throw outcome.error;
     if (!isRevoked || outcome.kind === 'failed') this.#report(outcome.error, partition);
