@@ -8,7 +8,7 @@ test('a schedule keeps its guarantee under faults', async () => {
   await simulate(keepsGuarantee(), { seeds: inject('isShortRun') ? 1 : 2, ioTimeoutMs: 240_000 });
 });
 
-test("tenants' jobs survive every kind of episode", async () => {
+test("tenants' jobs survive every kind of episode", { tags: 'slow' }, async () => {
   await simulate(keepsTenantsJobs(EPISODES), { seeds: 1, ioTimeoutMs: 240_000 });
 });
 
