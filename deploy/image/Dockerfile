@@ -6,9 +6,8 @@ COPY dist/zkl /opt/zkl
 COPY --chown=10001:10001 dist/data /data
 ENV PATH=/opt/zkl/bin:/usr/local/bin:/usr/bin:/bin
 ENV NODE_ENV=production
-# Node.js 24 would let the young generation grow from 32 to 128 MiB. The second flag sizes the
-# pool of background threads by the cores.
-ENV NODE_OPTIONS="--max-semi-space-size=16 --v8-pool-size=0"
+# Node.js 24 would let the young generation grow from 32 to 128 MiB.
+ENV NODE_OPTIONS="--max-semi-space-size=16"
 # Short DNS timeouts: a process cannot exit until its last lookup has finished. Raise them if your
 # DNS is slow.
 ENV RES_OPTIONS="timeout:1 attempts:2"
@@ -20,4 +19,6 @@ ENV ZKL_ENDPOINTS=localhost:7001
 USER 10001:10001
 VOLUME /data
 EXPOSE 7001 7070
-ENTRYPOINT ["zkl-server"]
+# On up to four cores, V8's pool of background threads is sized by the cores. On a large host, such
+# a pool could exceed the container's PID limit, and Node.js would hang at startup.
+ENTRYPOINT ["sh", "-c", "[ $(nproc) -gt 4 ] || export NODE_OPTIONS=\"--v8-pool-size=0 $NODE_OPTIONS\"; exec zkl-server \"$@\"", "sh"]

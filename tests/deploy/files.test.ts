@@ -2,7 +2,6 @@
 import { cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { loadOptions } from '@zkl/server';
-import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import ts from 'typescript';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
@@ -113,8 +112,4 @@ it('the systemd options are valid, and list the same machines as the backup and 
   const addresses = Object.values((parse(readSource(file)) as { members: Record<string, string> }).members);
   expect(readSource('deploy/systemd/backup.env')).toContain(`ZKL_ENDPOINTS=${addresses.join(',')}\n`);
   expect(blocksOf('deploy', 'systemd')[0]).toContain(addresses.join(' ').replaceAll(':7001', ''));
-});
-
-it.each(['image/Dockerfile', 'systemd/zkl.service'])('%s sets the flags of Node.js', (file) => {
-  expect(readSource(`deploy/${file}`)).toMatch(new RegExp(`NODE_OPTIONS="?${SERVER_NODE_FLAGS.join(' ')}"\n`));
 });

@@ -1,3 +1,5 @@
+import { availableParallelism } from 'node:os';
+
 /**
  * The flags of Node.js for every process that runs a server. They are read only at startup, so a
  * server cannot set them for itself. The files in `deploy` repeat them.
@@ -6,6 +8,7 @@ export const SERVER_NODE_FLAGS: readonly string[] = [
   // Limits V8's young generation to 32 MiB, which Node.js 24 would let grow to 128 MiB.
   '--max-semi-space-size=16',
   // Gives V8 one background thread fewer than there are cores. On a small machine, the default of
-  // four keeps the event loop waiting while they compile or collect garbage.
-  '--v8-pool-size=0',
+  // four keeps the event loop waiting while they compile or collect garbage. A large machine keeps
+  // the default, because Node.js hangs at startup if the pool exceeds a limit on threads.
+  ...(availableParallelism() <= 4 ? ['--v8-pool-size=0'] : []),
 ];
