@@ -24,13 +24,22 @@ it('zkl-server ends on SIGTERM although its log pipe is full', { tags: 'signals'
   expect(server.exitCode).toBe(0);
 });
 
-it('a reader gets every line of a process that ends with more than a pipe holds', async () => {
+// A pending timer is the retry after a full pipe. One that lets the process end is not listed.
+const ONCE_BLOCKED = `
+  while (!process.getActiveResourcesInfo().includes('Timeout')) await new Promise(setImmediate);
+  console.error('ending');`;
+
+it.for([
+  ['runs out of work', ''],
+  ['calls process.exit', 'process.exit();'],
+])('a reader gets every line of a process that %s with a full pipe', async ([, ending]) => {
   await using cleanup = new Cleanup();
   const module = new URL('../../packages/server/src/base/log-output.ts', import.meta.url);
   const program = `
     import { LogOutput } from ${JSON.stringify(module)};
     for (let line = 0; line < 200_000; line++) LogOutput.shared.write(line + ' €\\n');
-    process.once('beforeExit', () => console.error('ending'));`;
+    ${ONCE_BLOCKED}
+    ${ending}`;
   const child = spawn(process.execPath, ['--import', 'tsx', '--input-type=module', '--eval', program]);
   cleanup.add(() => child.kill('SIGKILL'));
   await until('the process to begin its exit', () => child.stderr.read() !== null);

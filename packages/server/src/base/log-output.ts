@@ -66,7 +66,8 @@ export class LogOutput {
       if (error?.code === 'EPIPE') return this.#writeNext();
       this.#putBack(error === null ? batch.subarray(writtenBytes) : batch);
       if (error === null) this.#writeNext();
-      else if (isBusy(error)) setTimeout(() => this.#writeNext(), RETRY_MS).unref();
+      // Like `console.log`, this keeps the process alive for a slow reader, until `process.exit`.
+      else if (isBusy(error)) setTimeout(() => this.#writeNext(), RETRY_MS);
       // After another error, such as a full disk, the next line tries again.
       else this.#isWriting = false;
     });
