@@ -2,7 +2,7 @@ import { snapshot, transfer } from './background.js';
 import { failover } from './failover.js';
 import { flood } from './flood.js';
 import { idle } from './idle.js';
-import { clusterSizes, loadRows, single, tls } from './load-rows.js';
+import { clusterSizes, cold, loadRows, single, tls } from './load-rows.js';
 import type { RowGroup } from './row-group.js';
 import { memory, restart } from './storage.js';
 
@@ -14,16 +14,17 @@ type GroupsByName = Readonly<Record<string, readonly RowGroup[]>>;
  */
 const slow: GroupsByName = { memory: [memory], idle: [idle] };
 const everyRound: GroupsByName = { restart: [restart], flood: [flood], failover: [failover], tls: [tls], ...loadRows };
-const notOnPage: GroupsByName = {
+const onRequest: GroupsByName = {
+  cold: [cold],
   single: [single],
   snapshot: [snapshot],
   transfer: [transfer],
   servers: [clusterSizes],
 };
 
-/** The values of `--rows` that the page shows, and the others. */
+/** The values of `--rows` of the default run, and the others. */
 export const defaultNames: readonly string[] = Object.keys({ ...slow, ...everyRound });
-export const otherNames: readonly string[] = Object.keys(notOnPage);
+export const otherNames: readonly string[] = Object.keys(onRequest);
 
 /**
  * The groups of one round, in the order in which they run.
@@ -35,7 +36,9 @@ export function groupsOfRound(chosen: readonly string[] | undefined, round: numb
   const names = new Set(chosen ?? (round === 0 ? defaultNames : Object.keys(everyRound)));
   // The rate of `tail` is derived from the peers' throughput.
   const isNeeded = ({ name }: RowGroup): boolean => name === 'writes-1024' && names.has('tail') && round === 0;
-  return Object.entries({ ...slow, ...everyRound, ...notOnPage }).flatMap(([name, groups]) =>
+  const selected = Object.entries({ ...slow, ...everyRound, ...onRequest }).flatMap(([name, groups]) =>
     names.has(name) ? groups : groups.filter(isNeeded),
   );
+  // `cold` is also part of `writes`.
+  return [...new Set(selected)];
 }

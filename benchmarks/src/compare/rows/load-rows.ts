@@ -41,10 +41,13 @@ function newServersRow(name: string, args: LoadArgs): RowGroup {
 /** One write at a time, without the other rows of `writes` before it. */
 export const single = newServersRow('writes-1-alone', pipelined('set', 1));
 
+/** The first row of `writes`, which a change to the start of a server affects most. */
+export const cold = newServersRow('writes-cold', (_, bench) => ({ ...lightLoad(bench), 'warmup-ms': 0 }));
+
 /** Rows by their name in `--rows`. */
 export const loadRows: Readonly<Record<string, readonly RowGroup[]>> = {
   writes: [
-    newServersRow('writes-cold', (_, bench) => ({ ...lightLoad(bench), 'warmup-ms': 0 })),
+    cold,
     // Single writes come last, because they are too few to warm up a JIT compiler.
     ...[64, 256, 1_024, 1].map((inFlight) => warmRow(`writes-${inFlight}`, pipelined('set', inFlight))),
     warmRow('writes-light', (_, bench) => lightLoad(bench)),
