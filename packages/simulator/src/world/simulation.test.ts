@@ -29,12 +29,16 @@ it("a holder's deadline is never later than the leader's, if messages are late, 
   expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
 });
 
-it("whoever receives work sees the giver's writes, if each connection has its own delay", { tags: 'slow' }, async () => {
-  const override = { clients: 0, safetyMs: 0, faultEvery: 0 };
-  const reached = await pass([5, 14, 15, 29, 31], { override });
-  for (const recipe of ['lock', 'term', 'permit', 'lease', 'item', 'barrier', 'job'])
-    expect(reached).toContain(`handover: ${recipe}`);
-});
+it(
+  "whoever receives work sees the giver's writes, if each connection has its own delay",
+  { tags: 'slow' },
+  async () => {
+    const override = { clients: 0, safetyMs: 0, faultEvery: 0 };
+    const reached = await pass([5, 14, 15, 29, 31], { override });
+    for (const recipe of ['lock', 'term', 'permit', 'lease', 'item', 'barrier', 'job'])
+      expect(reached).toContain(`handover: ${recipe}`);
+  },
+);
 
 it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
   const reached = await pass(seedsOf('slowClient', 3));
