@@ -11,7 +11,8 @@ const SLOWEST_FILES = 10;
  */
 export class QuietReporter extends DefaultReporter {
   protected override printTestModule(module: TestModule): void {
-    if (module.state() !== 'failed') return;
+    // The nightly tier takes an hour, so it shows its progress.
+    if (module.state() !== 'failed' && this.ctx.config.mode !== 'nightly') return;
     super.printTestModule(module);
     const errors = [
       ...[module, ...module.children.allSuites()].flatMap((suite) => suite.errors()),
