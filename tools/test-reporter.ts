@@ -11,8 +11,7 @@ const SLOWEST_FILES = 10;
  */
 export class QuietReporter extends DefaultReporter {
   protected override printTestModule(module: TestModule): void {
-    // The nightly tier takes an hour, so it shows its progress.
-    if (module.state() !== 'failed' && this.ctx.config.mode !== 'nightly') return;
+    if (module.state() !== 'failed') return;
     super.printTestModule(module);
     const errors = [
       ...[module, ...module.children.allSuites()].flatMap((suite) => suite.errors()),
