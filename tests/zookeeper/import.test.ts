@@ -159,4 +159,23 @@ describe.skipIf(!hasZooKeeper)('the import of a real ZooKeeper', () => {
     const { client } = await openSession(cleanup, address);
     expect(await client.call(requests.getChildren('/'))).not.toContain('lock');
   });
+
+  it('the import of a ZooKeeper that was killed as it created a log file has every write', async () => {
+    await using cleanup = new Cleanup();
+    const zookeeper = await startZooKeeper(cleanup);
+    const { client } = await openSession(cleanup, zookeeper.connectString);
+    await client.call(requests.create('/r', 'the last write'));
+    await zookeeper.kill();
+    // The session and the znode have the zxids 1 and 2.
+    await writeFile(join(zookeeper.dataDir(), 'version-2', 'log.3'), '');
+
+    const server = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
+    await runImport(server, zookeeper.dataDir());
+    await zookeeper.start();
+    const { address } = await startZklServer(cleanup, server);
+    const [real, imported] = [await openSession(cleanup, zookeeper.connectString), await openSession(cleanup, address)];
+    const expected = await readTree(real.client);
+    expect(Object.keys(expected)).toContain('/r');
+    expect(await readTree(imported.client)).toEqual(expected);
+  });
 });

@@ -1,7 +1,7 @@
 // Real ZooKeeper servers from Debian's `libzookeeper-java`, as processes that listen on loopback.
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
+import { existsSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
@@ -22,6 +22,10 @@ export const hasCurator = hasZooKeeper && CURATOR_JARS.every(existsSync);
 
 /** A short-lived JVM needs neither the optimizing compiler nor a concurrent garbage collector. */
 export const JAVA_FLAGS = ['-XX:TieredStopAtLevel=1', '-XX:+UseSerialGC', '-XX:-UsePerfData'];
+
+/** Without an SLF4J binding, a server that cannot start exits without giving the reason. */
+const SERVER_CLASS_PATH = `${ZOOKEEPER_JAR}:/usr/share/java/slf4j-simple.jar`;
+const SERVER_PROPERTIES = ['-Dzookeeper.jmx.log4j.disable=true', '-Dorg.slf4j.simpleLogger.defaultLogLevel=error'];
 
 const POLL_MS = 50;
 const WORD_TIMEOUT_MS = 2_000;
@@ -125,8 +129,9 @@ export class RealZooKeeper {
   }
 
   #spawn(id: number): void {
+    removeEmptyLogs(this.dataDir(id));
     const main = `org.apache.zookeeper.server.${this.ids.length > 1 ? 'quorum.QuorumPeerMain' : 'ZooKeeperServerMain'}`;
-    const args = [...JAVA_FLAGS, '-Dzookeeper.jmx.log4j.disable=true', '-cp', ZOOKEEPER_JAR, main];
+    const args = [...JAVA_FLAGS, ...SERVER_PROPERTIES, '-cp', SERVER_CLASS_PATH, main];
     const child = spawn('java', [...args, `${this.dataDir(id)}.cfg`], { stdio: ['ignore', 'pipe', 'pipe'] });
     const running = { child, output: '' };
     for (const stream of [child.stdout, child.stderr]) stream.on('data', (text) => (running.output += String(text)));
@@ -139,6 +144,19 @@ export class RealZooKeeper {
     const mode = /^Mode: (\w+)$/m.exec(await fourLetterWord(this.port(id), 'srvr'))?.[1];
     if (mode === undefined) await delay(POLL_MS);
     return mode;
+  }
+}
+
+/**
+ * A server that is killed between creating a log file and writing its header leaves an empty file,
+ * with which ZooKeeper 3.8.0 does not start (ZOOKEEPER-2332). The file has no transaction to lose.
+ */
+function removeEmptyLogs(dataDir: string): void {
+  const directory = join(dataDir, 'version-2');
+  if (!existsSync(directory)) return;
+  for (const name of readdirSync(directory)) {
+    const path = join(directory, name);
+    if (name.startsWith('log.') && statSync(path).size === 0) rmSync(path);
   }
 }
 
