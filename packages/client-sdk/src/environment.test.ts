@@ -48,3 +48,34 @@ describe('the options from the environment', () => {
     expect(() => createClient({ endpoints: undefined } as never)).toThrow('endpoints is not a valid array');
   });
 });
+
+describe('a password in an address', () => {
+  const passwords = ['', ',', '/', '?', '#', '@', ':', '?a=', '/,h:1/'].map((separator) => `s3cret${separator}s3cret`);
+
+  it.each(['', 'zkl://', 'zkls+srv://', 'https://', 'redis://'])('is not in the error, after %j', (scheme) => {
+    for (const password of [...passwords, '?s3cret']) {
+      const address = `${scheme}user:${password}@127.0.0.1:1`;
+      vi.stubEnv('ZKL_ENDPOINTS', address);
+      for (const create of [() => createClient(address), () => createClient()])
+        expect(create, address).toThrow(/^BAD_ARGUMENTS(?![^]*s3cret)/);
+    }
+  });
+
+  it.each(['redis://a:1?password=s3cret', 'a:1,Password=s3cret@s3cret'])('is not in the error for %s', (address) => {
+    expect(() => createClient(address)).toThrow(/^BAD_ARGUMENTS(?![^]*s3cret)/);
+  });
+
+  it('is not blamed for a typo', () => {
+    expect(() => createClient('a:1;b:2/@app')).toThrow('"a:1;b:2" is not an endpoint');
+  });
+
+  it.each([
+    ['zkl://a:1,b:2/app:x@y', { chroot: '/app:x@y' }],
+    ['[::1]:1/@scope', { chroot: '/@scope' }],
+    ['zkl+srv://crew.test/app:x@y', { chroot: '/app:x@y' }],
+    ['zkls://a:1?caFile=C:/me@work.pem', { tls: { caFile: 'C:/me@work.pem' } }],
+    ['https://a,https://b:2/@zkl', { endpoints: ['https://a', 'https://b:2/@zkl'] }],
+  ])('is not seen in %s', (ZKL_ENDPOINTS, options) => {
+    expect(withEnvironment({}, { ZKL_ENDPOINTS })).toMatchObject(options);
+  });
+});

@@ -1,4 +1,4 @@
-import { parseConnectionString, parseValue, takeFromQuery } from './base/options/connection-string.js';
+import { parseConnectionString, parseValue, refusePassword, takeFromQuery } from './base/options/connection-string.js';
 
 /** Where `zkl-server` listens by default. */
 const DEFAULT_ENDPOINT = '127.0.0.1:7001';
@@ -22,6 +22,7 @@ const URL_LIST = /https?:\/\/|,\s*zkls?\+srv:\/\/|^\s*zkls?\+srv:\/\/[^/,]*,[^/]
 export function parseEndpoints(text: string, defaults?: Record<string, string | undefined>): object {
   const [servers = ''] = text.split('?');
   if (!URL_LIST.test(servers)) return parseNodeString(text, defaults);
+  refusePassword(text);
   return {
     ...parseNodeString(DEFAULT_ENDPOINT + text.slice(servers.length), defaults),
     endpoints: servers.split(',').flatMap((url) => url.trim() || []),

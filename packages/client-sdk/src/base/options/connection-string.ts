@@ -29,6 +29,20 @@ const QUERY = new Map<string, Kind>(
 /** Matches a comma that starts another server, as opposed to a comma within the chroot. */
 const NEXT_SERVER = /,(?=\s*(?:\[[0-9a-fA-F:.]+\]|[^[\]:/,\s]+):\d{1,5}\s*(?:[,/]|$))/;
 
+/** Matches a leading `user:password@host:port`. Any other `@` can be part of a path. */
+const USER_INFO = /^(?:[\w+]+:\/\/)?[^:/?[]*:(?!\/\/|\d*\s*[,/?]).*@[^@/?]*:\d/s;
+
+/**
+ * Refuses a password before the text is split. It can contain the separators, and the error about
+ * one part would then print a piece of it.
+ *
+ * @throws {@link BadArgumentsError}
+ */
+export function refusePassword(text: string): void {
+  if (USER_INFO.test(text.trim()))
+    throw badArguments(`${showAddress(text)} is not an endpoint`, 'Use host:port, without a user and password');
+}
+
 /**
  * Parses `zkl://host:port,host:port/?timeoutMs=5000` into endpoints and options. `zkls://` enables
  * TLS, `zkl+srv://name` looks up the servers in DNS, and the default scheme is `zkl://`. The path
@@ -47,6 +61,7 @@ export function parseConnectionString(text: string): Record<string, unknown> {
       'Use zkl://host:port,host:port/?option=value',
     );
   }
+  refusePassword(text);
   const { endpoints, root } = parseServers(servers);
   if (endpoints.length === 0)
     throw badArguments(`The connection string ${showAddress(text)} names no server`, 'Use zkl://host:port,host:port');
@@ -90,7 +105,7 @@ function parseQuery(query: string): Record<string, number | boolean> {
     const kind = QUERY.get(name);
     if (kind === undefined) {
       throw badArguments(
-        `The connection string has the unknown option ${show(name)}`,
+        `The connection string has the unknown option ${showAddress(name)}`,
         `Valid options: ${[...QUERY.keys()].join(', ')}`,
       );
     }

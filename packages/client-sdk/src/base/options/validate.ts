@@ -50,7 +50,8 @@ export function show(value: unknown): string {
 
 /** Like {@link show}, without the user and password that addresses of other services have. */
 export function showAddress(value: unknown): string {
-  return show(typeof value === 'string' ? value.replace(/^([\w+]+:\/\/)?.*@/s, '$1…@') : value);
+  if (typeof value !== 'string') return show(value);
+  return show(value.replace(/(password=).*/is, '$1…').replace(/^([\w+]+:\/\/)?.*@/s, '$1…@'));
 }
 
 function kindOf(value: object): string {
