@@ -93,7 +93,8 @@ export class FileLogStore implements LogStore {
   /** The segments that contain log data, oldest first. The last is the one being appended to. */
   #segments: SegmentFile[] = [];
   #parts: Parts | undefined;
-  #closed = false;
+  #opening: Promise<RecoveredLog> | undefined;
+  #closing: Promise<void> | undefined;
   #failure: Error | undefined;
   #isWriting = false;
   #isTruncating = false;
@@ -120,7 +121,7 @@ export class FileLogStore implements LogStore {
   async open(): Promise<RecoveredLog> {
     invariant(this.#parts === undefined && !this.#closed, 'open() must be called only once');
     try {
-      return await this.#recover();
+      return await (this.#opening = this.#recover());
     } catch (error) {
       throw diskError('opening the data directory', error);
     }
@@ -454,11 +455,13 @@ export class FileLogStore implements LogStore {
     const parts = this.#running();
     const zxid = copyZxid(upTo);
     let fresh: SegmentFile | undefined;
-    let isHeld = false;
+    let endWrite: (() => void) | undefined;
     const end = async (): Promise<{ origin: 'installed'; position: { sequence: number; offset: number } }> => {
+      this.#running();
       invariant(!this.#isWriting, 'a snapshot must not be installed during a write');
       this.#isWriting = true;
-      isHeld = true;
+      // The last chunk has arrived, so `close` can wait for the rest, which may create a segment.
+      this.#written = new Promise((resolve) => (endWrite = resolve));
       fresh = await parts.writer.freshSegment();
       return { origin: 'installed', position: { sequence: fresh.id.sequence, offset: 0 } };
     };
@@ -477,7 +480,8 @@ export class FileLogStore implements LogStore {
         this.#fatal('installing a snapshot', () => this.#replaceBy(parts, pending, fresh as SegmentFile)),
       );
     } finally {
-      if (isHeld) this.#isWriting = false;
+      if (endWrite !== undefined) this.#isWriting = false;
+      endWrite?.();
     }
   }
 
@@ -555,12 +559,22 @@ export class FileLogStore implements LogStore {
     return files.reduce((sum, segment) => sum + segment.sizeBytes, this.#parts?.snapshots.sizeBytes ?? 0);
   }
 
-  /** Waits for pending appends and writes, abandons unfinished snapshots, and closes the store. */
-  async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+  /**
+   * Waits for `open` and for pending appends and writes, abandons unfinished snapshots, and closes
+   * the store. Later calls wait for the first, which alone reports a failure.
+   */
+  close(): Promise<void> {
+    if (this.#closing !== undefined) return this.#closing.catch(() => undefined);
+    return (this.#closing = this.#close());
+  }
+
+  get #closed(): boolean {
+    return this.#closing !== undefined;
+  }
+
+  async #close(): Promise<void> {
     try {
-      await Promise.allSettled([this.#appender.idle, this.#written]);
+      await Promise.allSettled([this.#opening, this.#appender.idle, this.#written]);
       await this.#files.run(() => Promise.resolve());
       await this.#parts?.writer.close();
       await this.#parts?.hardState.close();

@@ -1,8 +1,9 @@
+import { Readable } from 'node:stream';
 import { ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, digest, pattern } from '@zkl/consensus/testing';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { openAndRead, readSnapshot } from './testing/test-store.js';
+import { DIRECTORY, openAndRead, readSnapshot, storeOn } from './testing/test-store.js';
 
 const [OLD, NEW] = [pattern(10, 1), pattern(10, 2)];
 
@@ -89,4 +90,49 @@ test('close waits for a write, and reuseBuffers ignores the record of an earlier
   await store.close();
   expect((await openAndRead(device)).recovered).toMatchObject({ lastZxid: maker.last, damage: undefined });
   await written;
+});
+
+test('closing at any step of opening releases the directory after the last disk operation', async () => {
+  for (let steps = 1; ; steps += 1) {
+    const events: string[] = [];
+    let closing: Promise<void> | undefined;
+    const device = new MemoryDisk({
+      schedule: (_, run) =>
+        void setImmediate(() => {
+          if (events.push('disk') === steps) closing = store.close();
+          run();
+        }),
+    });
+    const store = storeOn(device, { release: () => Promise.resolve(void events.push('release')) });
+    await store.open();
+    if (closing === undefined) return store.close();
+    await closing;
+    expect(events.indexOf('release')).toBe(events.length - 1);
+    await expect(store.append([OLD])).rejects.toMatchObject({ code: 'STORE_CLOSED' });
+  }
+});
+
+test('a second close waits for the first, which alone reports a failure', async () => {
+  const store = storeOn(overlapAt(0).device, { release: () => Promise.reject(new Error('cannot unlock')) });
+  await store.open();
+  const events: unknown[] = [];
+  void store.append([OLD]).then(() => events.push('appended'));
+  void store.close().catch((error: Error) => events.push(error.message));
+  await store.close();
+  expect(events).toEqual(['appended', 'cannot unlock']);
+});
+
+test('closing at any step of installing a snapshot changes no segment afterwards', async () => {
+  for (let steps = 0; steps < 30; steps += 1) {
+    const { device, overlap } = overlapAt(steps);
+    const { store } = await openAndRead(device);
+    const segments = async (): Promise<string[]> =>
+      (await device.attach().list(DIRECTORY)).filter((name) => !name.includes('snap'));
+    let atClose: string[] = [];
+    await overlap(
+      () => store.installSnapshot({ epoch: 1, counter: 1 }, Readable.from([NEW])),
+      () => store.close().then(async () => void (atClose = await segments())),
+    );
+    expect(await segments()).toEqual(atClose);
+  }
 });

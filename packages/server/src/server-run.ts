@@ -53,6 +53,7 @@ export class ServerRun {
     const { node, view, members } = this.parts.replica;
     node.onStatus((status) => this.#onStatus(status));
     await node.start();
+    if (!node.isTakingPart) throw new Error('the server was stopped while it was recovering its log');
     this.#refuseHopelessDamage(node.status);
     if (this.#ended === undefined) this.parts.replica.protections.start();
     view.open();

@@ -87,6 +87,7 @@ export class Applier<R> {
     try {
       if (compareZxid(reader.zxid, this.#applied) <= 0) return;
       const { memberList, chunks } = await splitSnapshot(reader);
+      if (this.#stopped) return;
       await this.#options.stateMachine.restore(chunks);
       this.#applied = reader.zxid;
       this.#memberList = memberList;
@@ -154,6 +155,7 @@ export class Applier<R> {
     assert(found.kind === 'gone', `the log has no block that ends at ${formatZxid(this.#applied)}, which was applied`);
     const before = this.#applied;
     await this.restore();
+    if (this.#stopped) return;
     assert(
       compareZxid(this.#applied, before) > 0,
       `neither the log nor a snapshot continues from ${formatZxid(before)}`,

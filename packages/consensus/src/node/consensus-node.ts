@@ -81,6 +81,8 @@ export class ConsensusNode<R> {
   /** Set by a finished disk write or a tick: the next turn must apply the committed blocks. */
   #applyDue = false;
   #lifecycle: Lifecycle = 'new';
+  /** The release of the transport and the store, for which every `stop` waits. */
+  #released: Promise<void> | undefined;
   #stopTicking: () => void = () => undefined;
   #onRetired: () => void = () => undefined;
 
@@ -155,7 +157,8 @@ export class ConsensusNode<R> {
 
   /**
    * Opens the log, restores the state, starts the transport and joins the leader election. If the
-   * log cannot be opened, it rejects and leaves nothing running.
+   * log cannot be opened, it rejects and leaves nothing running. After a `stop`, it finishes only
+   * its current step, and closes what that step has opened.
    */
   async start(): Promise<void> {
     if (this.#lifecycle !== 'new') throw new Error('a consensus node can be started only once');
@@ -171,9 +174,13 @@ export class ConsensusNode<R> {
   async #recoverAndJoin(): Promise<void> {
     const { logStore, clock } = this.#options;
     const recovered = (this.#status.recovered = await logStore.open());
+    // A port that was closed while it was opening may be open now.
+    if (!this.#isAlive) return logStore.close();
     this.#snapshots.newest = recovered.snapshotZxid;
     await this.#applier.restore();
+    if (!this.#isAlive) return;
     const forgotten = await this.#options.beforeVoting?.(recovered);
+    if (!this.#isAlive) return;
     if (forgotten !== undefined) this.#status.recovered = { ...recovered, damage: recovered.damage ?? forgotten };
     this.#core = new ConsensusCore(
       {
@@ -198,6 +205,8 @@ export class ConsensusNode<R> {
       },
     );
     await this.#transport.start(this.#peerEvents());
+    if (this.#lifecycle === 'stopped') return this.#transport.stop();
+    if (!this.#isAlive) return;
     this.#stopTicking = clock.every(this.#timing.tickMs, () => this.#onTick());
     this.#schedule();
   }
@@ -206,22 +215,33 @@ export class ConsensusNode<R> {
    * Stops the node. In a graceful stop (the default), a leader first commits its pending writes and
    * asks its followers to elect a new leader, for at most `timeoutMs` (default 2,000). Writes that
    * are still pending after that finish with the outcome `unknown`.
+   *
+   * Every call waits until the transport and the store are closed, and only one reports a failure
+   * of that. None waits for `start`, whose current step may itself be waiting for the stop. A node
+   * that was never started leaves its transport and store untouched.
    */
   async stop(options: { readonly graceful?: boolean; readonly timeoutMs?: number } = {}): Promise<void> {
     this.#leaderWaiters.end(new Error('This consensus node has stopped, so it will not find a leader.'));
-    if (this.#lifecycle === 'stopped' || this.#lifecycle === 'new') {
-      this.#lifecycle = 'stopped';
-      return;
-    }
+    if (this.#lifecycle === 'new') this.#lifecycle = 'stopped';
     if (this.#lifecycle === 'running') {
       this.#lifecycle = 'stopping';
       if (options.graceful !== false && this.#core !== undefined) await this.#retire(options.timeoutMs ?? 2_000);
     }
+    if (this.#lifecycle === 'stopped') return this.#released?.catch(() => undefined);
+    // Assigned first, because halting runs callbacks that may call `stop` again.
+    this.#released = this.#releasePorts();
     this.#halt('stopped');
+    await this.#released;
+  }
+
+  async #releasePorts(): Promise<void> {
     await this.#snapshots.stop();
-    await this.#transport.stop();
-    await this.#persister.drain();
-    await this.#options.logStore.close();
+    try {
+      await this.#transport.stop();
+    } finally {
+      await this.#persister.drain();
+      await this.#options.logStore.close();
+    }
   }
 
   /**
@@ -440,9 +460,10 @@ export class ConsensusNode<R> {
     await new Promise<void>((resolve) => {
       const until = clock.monotonicMs() + timeoutMs;
       const stopWaiting = clock.every(this.#timing.tickMs, () => {
-        if (clock.monotonicMs() >= until || !this.#isAlive) this.#onRetired();
+        if (clock.monotonicMs() >= until) this.#onRetired();
       });
       this.#onRetired = () => {
+        this.#onRetired = () => undefined;
         stopWaiting();
         resolve();
       };
@@ -463,6 +484,7 @@ export class ConsensusNode<R> {
   #halt(lifecycle: 'stopped' | 'failed'): void {
     this.#lifecycle = lifecycle;
     this.#stopTicking();
+    this.#onRetired();
     this.#applier.stop();
     this.#pending.abandon();
     this.#writes.refuseAll();
