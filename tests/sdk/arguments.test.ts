@@ -236,6 +236,38 @@ it.each(['sdk', 'web', 'telemetry'])('%s.createClient refuses any options after 
   await expect(calling).rejects.not.toThrow('secret');
 });
 
+describe('an AbortController stands for options with its signal', () => {
+  const calls: Record<string, (options: AbortController) => Promise<unknown>> = {
+    get: (options) => client.get('/', options),
+    children: (options) => client.children('/', options)[Symbol.asyncIterator]().next(),
+    connect: (options) => client.connect(options),
+    session: (options) => client.session(options),
+    status: (options) => client.cluster.status(options),
+    statusAll: (options) => client.cluster.statusAll(options),
+    withLock: (options) => sdk.withLock(client, '/aborted', work, options),
+    acquire: (options) => new sdk.Lock(session, '/aborted').acquire(options),
+    take: (options) => new sdk.Queue(session, '/aborted').take(options),
+    runOnce: (options) => sdk.runOnce(client, 'aborted', 1, work, options),
+    claim: (options) => sdk.claim(client, '/aborted', options),
+    add: (options) => new sdk.Counter(client, '/aborted').add(1, options),
+    update: (options) => new sdk.AtomicValue(client, '/aborted', codec).update(() => 1, options),
+    set: (options) => INSTANCES.live.set(2, options),
+    list: (options) => new sdk.Schedules(client).list(options),
+    retry: (options) => new sdk.Schedules(client).retry('aborted', options),
+  };
+  const controller = new AbortController();
+  controller.abort();
+
+  it.each(Object.entries(calls))('in %s', async (_, run) => {
+    await expect(run(controller)).rejects.toThrow('was aborted');
+  });
+
+  it('in loops', async () => {
+    for (const loop of [sdk.leaderTerms(client, '/aborted', controller), client.node('/live', codec).watch(controller)])
+      expect(await loop.next()).toMatchObject({ done: true });
+  });
+});
+
 describe('a harmless argument stays harmless', () => {
   it('from an event, a promise, a scheduler or a lock', async () => {
     const counter = new sdk.Counter(client, '/count');

@@ -15,7 +15,7 @@ import type { Route } from '../engine/cluster/router.js';
 import { openSession } from './session/open-session.js';
 import type { Session, SessionOptions } from './api/session.js';
 import type { ZklSession } from './session/zkl-session.js';
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
 import { Caller } from '../engine/caller.js';
 import type { Client, ClientState, ClusterApi, RegisterApi } from './api/client.js';
 import type { ConnectOptions } from '../base/api/call-options.js';
@@ -109,7 +109,7 @@ export class ZklClient extends ZklCalls implements Client {
   async connect(options: ConnectOptions = {}, extra?: unknown): Promise<ServerInfo> {
     checkArguments('connect(options)', options, extra);
     checkCallOptions('connect', options, ['serverId']);
-    const { serverId, ...call } = options;
+    const { serverId, ...call } = copyOptions(options);
     if (serverId === null) this.#pin(undefined);
     if (serverId === undefined || serverId === null) return this.#reach({ kind: 'any' }, call);
     const id = requireServerId('serverId', serverId);

@@ -1,5 +1,5 @@
 import { TTL_MS_MAX } from '@zkl/wire';
-import { checkArguments, checkCallOptions } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../base/options/call-arguments.js';
 import type { Calls } from '../client/api/calls.js';
 import type { CallOptions } from '../base/api/call-options.js';
 import { wholeNumber } from '../base/options/validate.js';
@@ -48,7 +48,7 @@ const KEEP_MS = 3_600_000;
 export async function claim(calls: Pick<Calls, 'create'>, path: string, options: ClaimOptions = {}): Promise<boolean> {
   checkArguments('claim(calls, path, options)', options, arguments[3]);
   checkCallOptions('claim', options, ['keepMs', 'data']);
-  const { keepMs, data = null, ...call } = options;
+  const { keepMs, data = null, ...call } = copyOptions(options);
   const ttlMs = wholeNumber('keepMs', keepMs, 1, TTL_MS_MAX, KEEP_MS);
   return (await createClaim(calls, path, data, ttlMs, call)).created;
 }

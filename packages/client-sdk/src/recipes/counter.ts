@@ -3,7 +3,7 @@ import type { ReadCallOptions } from '../base/api/call-options.js';
 import { type Codec, type StandardSchema } from '../client/typed-znode/codec.js';
 import type { TypedNode, TypedValue, UpdateOptions, UpdateResult } from '../client/typed-znode/typed-node.js';
 import { isZklError } from '../base/api/zkl-error.js';
-import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
+import { checkArguments, refuseArguments, copyOptions } from '../base/options/call-arguments.js';
 
 const integers: Codec<bigint> = {
   encode: (value) => String(value),
@@ -45,7 +45,10 @@ export class Counter {
   /** Adds a number. Resolves with the new value. */
   async add(by: bigint | number = 1n, options: Omit<UpdateOptions, 'create'> = {}): Promise<bigint> {
     checkArguments('add(by, options)', options, arguments[2]);
-    const { value } = await this.#node.update((now) => (now ?? 0n) + BigInt(by), { ...options, create: true });
+    const { value } = await this.#node.update((now) => (now ?? 0n) + BigInt(by), {
+      ...copyOptions(options),
+      create: true,
+    });
     return value;
   }
 }
@@ -84,7 +87,7 @@ export class AtomicValue<T> {
   ): Promise<UpdateResult<T>> {
     return (
       refuseArguments('update(fn, options)', options, arguments[2]) ??
-      this.#node.update(fn, { ...options, create: true })
+      this.#node.update(fn, { ...copyOptions(options), create: true })
     );
   }
 

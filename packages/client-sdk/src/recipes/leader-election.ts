@@ -1,4 +1,4 @@
-import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
 import { decodeText } from '../engine/codec/data.js';
@@ -174,7 +174,7 @@ export function leaderTerms(
   const { onLeader } = options;
   if (onLeader !== undefined && typeof onLeader !== 'function')
     throw badArguments(`Invalid onLeader: ${show(onLeader)}`, 'Pass a function');
-  const bound = { ...options, onLeader: onLeader && bindContext(onLeader) };
+  const bound = { ...copyOptions(options), onLeader: onLeader && bindContext(onLeader) };
   return withLoopTasks((startBody) => terms(client, path, bound, startBody));
 }
 

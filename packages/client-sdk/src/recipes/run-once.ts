@@ -1,4 +1,4 @@
-import { checkArguments, checkCallOptions, checkClient } from '../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
@@ -80,7 +80,7 @@ export async function runOnce<T>(
   checkClient('runOnce', via);
   checkArguments('runOnce(via, key, slot, fn, options)', options, arguments[5]);
   checkCallOptions('runOnce', options, ['path', 'keepMs', 'sessionTimeoutMs']);
-  const { path = '/run-once', keepMs = KEEP_MS, sessionTimeoutMs, ...acquire } = options;
+  const { path = '/run-once', keepMs = KEEP_MS, sessionTimeoutMs, ...acquire } = copyOptions(options);
   if (sessionTimeoutMs !== undefined && !('session' in via))
     throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);

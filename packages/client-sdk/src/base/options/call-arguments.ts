@@ -53,3 +53,11 @@ export function refuseArguments(usage: string, options: unknown, extra: unknown)
   const problem = misplacedArgument(usage, options, extra);
   return problem === undefined ? undefined : Promise.reject(badArguments(problem));
 }
+
+/**
+ * Copies a caller's options. An `AbortController` can stand for them, and a spread alone would drop
+ * its inherited `signal`.
+ */
+export function copyOptions<T extends { readonly signal?: AbortSignal | undefined }>(options: T): T {
+  return { ...options, signal: options?.signal };
+}

@@ -8,7 +8,7 @@ import { badArguments, onlyKnown, show, wholeNumber } from '../../base/options/v
 import { requireEndpoint } from '../../base/options/endpoint-address.js';
 import type { Endpoint } from '../../engine/cluster/endpoint.js';
 import type { Question } from '../../engine/cluster/question.js';
-import { refuseArguments, checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
+import { refuseArguments, checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { Identity } from '../../base/api/credentials.js';
 import type { ClusterApi } from '../api/client.js';
 import type { StatusOptions } from '../../base/api/call-options.js';
@@ -52,10 +52,10 @@ export class Cluster implements ClusterApi {
     checkCallOptions('cluster.statusAll', options, []);
     const timeoutMs = requireTimeout('timeoutMs', options.timeoutMs, STATUS_ALL_TIMEOUT_MS);
     const startedAtMs = performance.now();
-    await this.#learnMembers({ ...options, timeoutMs: Math.ceil(timeoutMs / 2) });
+    await this.#learnMembers({ ...copyOptions(options), timeoutMs: Math.ceil(timeoutMs / 2) });
     const remainingMs = Math.max(1, Math.floor(timeoutMs - (performance.now() - startedAtMs)));
     const reports = await Promise.all(
-      this.#servers().map((endpoint) => this.#report(endpoint, { ...options, timeoutMs: remainingMs })),
+      this.#servers().map((endpoint) => this.#report(endpoint, { ...copyOptions(options), timeoutMs: remainingMs })),
     );
     return onePerServer(reports).sort((a, b) => (a.serverId ?? Infinity) - (b.serverId ?? Infinity));
   }
@@ -146,7 +146,7 @@ export class Cluster implements ClusterApi {
     options: StatusOptions,
   ): Promise<T> {
     checkCallOptions(name, options, ['endpoint', 'serverId']);
-    const { endpoint, serverId, ...call } = options;
+    const { endpoint, serverId, ...call } = copyOptions(options);
     const access = this.#clusterAccess;
     if (endpoint === undefined) {
       if (serverId === undefined) return access.read(question, call);

@@ -39,7 +39,7 @@ import type {
   WriteResult,
 } from '../../base/api/results.js';
 import { READ_OPTION_NAMES } from '../../base/options/read-options.js';
-import { checkArguments, refuseArguments, checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, refuseArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import {
   childrenQuery,
   reportUndefinedData,
@@ -281,7 +281,7 @@ async function* iterateChildren(
   let atLeast = zxid('atLeast', options.atLeast);
   let startAfter = options.startAfter;
   for (;;) {
-    const page = await calls.listChildren(path, { ...options, atLeast, startAfter });
+    const page = await calls.listChildren(path, { ...copyOptions(options), atLeast, startAfter });
     yield* page.children;
     if (!page.more) return;
     startAfter = page.children.at(-1)?.name;

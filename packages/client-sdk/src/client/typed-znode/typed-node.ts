@@ -1,4 +1,4 @@
-import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import type { ZnodeCalls } from '../../base/api/znode-calls.js';
 import type { ConditionalWriteOptions, ReadCallOptions } from '../../base/api/call-options.js';
 import type { CreateOptions } from '../../base/api/call-options.js';
@@ -150,7 +150,7 @@ export class TypedNode<T> {
    */
   watch(options: { readonly signal?: AbortSignal | undefined } = {}): AsyncGenerator<TypedEvent<T>, void, undefined> {
     checkArguments('watch(options)', options, arguments[1]);
-    const watch = this.#calls.watch(this.path, { ...options, scope: 'node', data: true, snapshot: true });
+    const watch = this.#calls.watch(this.path, { ...copyOptions(options), scope: 'node', data: true, snapshot: true });
     return new TypedWatch(watch, (data) => this.#decode(data));
   }
 

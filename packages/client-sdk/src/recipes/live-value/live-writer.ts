@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { GetResult } from '../../base/api/results.js';
 import { makeError } from '../../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, copyOptions } from '../../base/options/call-arguments.js';
 import { badArguments, show, wholeNumber } from '../../base/options/validate.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { onAbort } from '../../base/signals/on-abort.js';
@@ -73,7 +73,7 @@ export class LiveWriter<T> {
       throw badArguments(what, 'Make the change inside update(fn)', this.#path);
     }
     const seen = { value: shown.original, zxid: shownZxid };
-    const [copy, call] = [deepCopy(value), sharedDeadline({ ...options, timeoutMs })];
+    const [copy, call] = [deepCopy(value), sharedDeadline({ ...copyOptions(options), timeoutMs })];
     const written = compoundWrite(this.#client, () => this.#set(copy, seen, call));
     this.#earlierSets = Promise.allSettled([this.#earlierSets, written]).then(() => undefined);
     return written;

@@ -1,3 +1,4 @@
+import { copyOptions } from '../../base/options/call-arguments.js';
 import type { CallOptions } from '../../base/api/call-options.js';
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Calls } from '../../client/api/calls.js';
@@ -25,7 +26,7 @@ export async function findJobs(
   const jobs: JobStatus[] = [];
   const list = async (folder: string): Promise<void> => {
     try {
-      for await (const { name, stat } of calls.children(folder, { ...options, withStat: true })) {
+      for await (const { name, stat } of calls.children(folder, { ...copyOptions(options), withStat: true })) {
         if (stat?.numChildren) unread.push(`${folder === '/' ? '' : folder}/${name}`);
       }
     } catch (error) {

@@ -1,7 +1,7 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
-import { checkArguments, checkCallOptions, checkClient } from '../../base/options/call-arguments.js';
+import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
@@ -84,7 +84,7 @@ export class Schedules {
   async retry(name: string, options: RetryOptions = {}): Promise<Date> {
     checkArguments('retry(name, options)', options, arguments[2]);
     checkCallOptions('retry', options, ['scheduledAt']);
-    const { scheduledAt, ...call } = options;
+    const { scheduledAt, ...call } = copyOptions(options);
     if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
       throw badArguments(`Invalid scheduledAt for retry: ${show(scheduledAt)}`, 'Pass a Date');
     const request = { name, scheduledAt: scheduledAt?.getTime(), nowMs: Date.now() };
