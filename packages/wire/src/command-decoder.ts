@@ -14,7 +14,7 @@ import {
   type WriteGuard,
   type WriteId,
 } from './commands.js';
-import * as c from './compare-reader.js';
+import * as c from './compare-layout.js';
 import { CompareReader } from './compare-reader.js';
 import { Cursor } from './cursor.js';
 import { SECRET_HASH_BYTES } from './limits.js';

@@ -1,22 +1,6 @@
 import { Cursor } from './cursor.js';
 import { countCodePoints } from './utf8.js';
-
-/**
- * The layout of a comparison: 1 byte target, 1 byte operator, path, operand. The operand is an
- * int32 for `version` and `cversion`, a zxid for `czxid` and `mzxid`, sized data for `value`, and 1
- * byte (0 or 1) for `exists`.
- */
-export const TARGET_VERSION = 1;
-export const TARGET_CVERSION = 2;
-export const TARGET_CZXID = 3;
-export const TARGET_MZXID = 4;
-export const TARGET_VALUE = 5;
-export const TARGET_EXISTS = 6;
-
-export const OPERATOR_EQUAL = 1;
-export const OPERATOR_NOT_EQUAL = 2;
-export const OPERATOR_LESS = 3;
-export const OPERATOR_GREATER = 4;
+import * as k from './compare-layout.js';
 
 /**
  * Parses a comparison of a transaction without allocating. Its fields describe the last one read.
@@ -44,7 +28,7 @@ export class CompareReader {
     this.bytes = bytes;
     this.target = cursor.u8();
     this.operator = cursor.u8();
-    if (this.operator < OPERATOR_EQUAL || this.operator > OPERATOR_GREATER) cursor.fail();
+    if (this.operator < k.OPERATOR_EQUAL || this.operator > k.OPERATOR_GREATER) cursor.fail();
     this.pathStart = cursor.skip(cursor.varint());
     this.pathEnd = cursor.at;
     this.#readOperand();
@@ -55,20 +39,20 @@ export class CompareReader {
   #readOperand(): void {
     const cursor = this.#in;
     switch (this.target) {
-      case TARGET_VERSION:
-      case TARGET_CVERSION:
+      case k.TARGET_VERSION:
+      case k.TARGET_CVERSION:
         this.number = cursor.int32();
         return;
-      case TARGET_CZXID:
-      case TARGET_MZXID:
+      case k.TARGET_CZXID:
+      case k.TARGET_MZXID:
         this.epoch = cursor.uint32();
         this.counter = cursor.uint32();
         return;
-      case TARGET_VALUE:
+      case k.TARGET_VALUE:
         this.valueLength = cursor.varint() - 1;
         this.valueStart = cursor.skip(Math.max(0, this.valueLength));
         return;
-      case TARGET_EXISTS:
+      case k.TARGET_EXISTS:
         this.number = cursor.flag() ? 1 : 0;
         return;
       default:

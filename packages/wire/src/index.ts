@@ -103,7 +103,6 @@ export {
   type WriteId,
 } from './commands.js';
 export {
-  CompareReader,
   OPERATOR_EQUAL,
   OPERATOR_GREATER,
   OPERATOR_LESS,
@@ -114,7 +113,8 @@ export {
   TARGET_MZXID,
   TARGET_VALUE,
   TARGET_VERSION,
-} from './compare-reader.js';
+} from './compare-layout.js';
+export { CompareReader } from './compare-reader.js';
 export { Cursor } from './cursor.js';
 export {
   ERROR_CODES,
@@ -189,7 +189,6 @@ export {
   CLASS_WATCH,
   CLASS_WRITE,
   HAS_FROM,
-  OperationReader,
   QUERY_CHILDREN,
   QUERY_COUNT,
   QUERY_EXISTS,
@@ -209,7 +208,8 @@ export {
   WITH_SNAPSHOT,
   REPORT_GAPS_INTERVAL_MS,
   WITH_STAT,
-} from './operation-reader.js';
+} from './operation-layout.js';
+export { OperationReader } from './operation-reader.js';
 export type {
   ChangeType,
   ChildAnswer,

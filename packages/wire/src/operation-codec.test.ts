@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { encodeCommand } from './command-codec.js';
 import { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
-import * as o from './operation-reader.js';
+import * as o from './operation-layout.js';
 import { OperationReader } from './operation-reader.js';
 import type { ChangeType, Query, SingleQuery, StreamOperation, WatchOptions } from './operations.js';
 import { command, path, session, u32, zxid } from './testing/arbitraries.js';

@@ -1,7 +1,7 @@
 import type { ByteWriter } from './byte-writer.js';
 import { writeClientCommand, writeCommand, type CommandTags } from './command-codec.js';
 import type { ClientCommand, Command } from './commands.js';
-import * as o from './operation-reader.js';
+import * as o from './operation-layout.js';
 import type { ChangeType, Query, StreamOperation, WatchOptions, WatchScope } from './operations.js';
 import { ZXID_ZERO } from './stat.js';
 import { checkedCount, checkedZxid } from './transaction-codec.js';
@@ -33,7 +33,7 @@ export function appendEncodedWrite(command: Uint8Array, writer: ByteWriter): voi
 }
 
 /**
- * Appends an operation other than a write. `operation-reader.ts` describes the layout.
+ * Appends an operation other than a write. `operation-layout.ts` describes the layout.
  *
  * @throws RangeError for a value that the layout cannot represent.
  */

@@ -1,70 +1,6 @@
 import { Cursor } from './cursor.js';
 import { countCodePoints, readUtf8 } from './utf8.js';
-
-/**
- * The layout of the operations of a session stream (`AttachRequest.operations`), version 1: for
- * each a varint length and that many bytes.
- *
- * ```
- * operation  1 byte class, then
- *            write (0):         the bytes of a command, as they go to the log: see CommandReader
- *            read (1):          1 byte consistency (1 linearizable, 2 local), zxid that must have been applied (zeros: none), query
- *            watch (2):         varint id, 1 byte scope, 1 byte types, 1 byte flags, varint progress interval in milliseconds,
- *                               zxid to start after (with the flag 0x10), text path
- *            cancel watch (3):  varint id
- *            sync (4):          nothing
- *            progress (5):      varint id
- *            await turn (6):    varint id; only if the welcome has `supports_await_turn`
- * query      1 byte kind, then
- *            get (1), exists (2), count (4), quota (5):  text path
- *            children (3):      text path, varint page size, 1 byte flags, text start after
- *            register (6):      nothing
- *            multi (7):         varint count, then that many queries of the kinds 1 to 5
- * flags      0x01 with stat, 0x02 with data, 0x04 with previous data, 0x08 with a snapshot
- * scope      1 node, 2 children, 3 subtree
- * types      a bit each: 0x01 created, 0x02 set, 0x04 deleted
- * text       varint length and bytes
- * zxid       varint epoch, varint counter
- * ```
- */
-export const CLASS_WRITE = 0;
-export const CLASS_READ = 1;
-export const CLASS_WATCH = 2;
-export const CLASS_CANCEL_WATCH = 3;
-export const CLASS_SYNC = 4;
-export const CLASS_PROGRESS = 5;
-export const CLASS_AWAIT_TURN = 6;
-
-export const CONSISTENCY_LINEARIZABLE = 1;
-export const CONSISTENCY_LOCAL = 2;
-
-export const QUERY_GET = 1;
-export const QUERY_EXISTS = 2;
-export const QUERY_CHILDREN = 3;
-export const QUERY_COUNT = 4;
-export const QUERY_QUOTA = 5;
-export const QUERY_REGISTER = 6;
-export const QUERY_MULTI = 7;
-
-export const WITH_STAT = 0x01;
-export const WITH_DATA = 0x02;
-export const WITH_PREVIOUS_DATA = 0x04;
-export const WITH_SNAPSHOT = 0x08;
-export const HAS_FROM = 0x10;
-/**
- * This progress interval asks for snapshots without znodes. It is not a flag, because a server of
- * release 0.2 closes the stream at an unknown flag, but accepts this interval.
- */
-export const REPORT_GAPS_INTERVAL_MS = 10_001;
-
-export const SCOPE_NODE = 1;
-export const SCOPE_CHILDREN = 2;
-export const SCOPE_SUBTREE = 3;
-
-export const TYPE_CREATED = 0x01;
-export const TYPE_SET = 0x02;
-export const TYPE_DELETED = 0x04;
-export const TYPES_ALL = TYPE_CREATED | TYPE_SET | TYPE_DELETED;
+import * as k from './operation-layout.js';
 
 const QUERY_BYTES_MIN = 2;
 
@@ -83,7 +19,7 @@ export class OperationReader {
   bytes: Uint8Array = new Uint8Array(0);
   /** True after a malformed operation. Nothing after it can be read. */
   failed = false;
-  operationClass = CLASS_WRITE;
+  operationClass = k.CLASS_WRITE;
   /** For a write: the command is in `bytes` from `bodyStart` to `bodyEnd`. */
   bodyStart = 0;
   bodyEnd = 0;
@@ -92,7 +28,7 @@ export class OperationReader {
   atLeastEpoch = 0;
   atLeastCounter = 0;
   /** The kind of query. For a multi-read it is QUERY_MULTI until the first call to `nextQuery`. */
-  query = QUERY_GET;
+  query = k.QUERY_GET;
   /** The number of queries of a multi-read that `nextQuery` has not reached yet. */
   queriesLeft = 0;
   /** For a query or a watch: the offset of its path. */
@@ -104,8 +40,8 @@ export class OperationReader {
   /** For a children query or a watch: WITH_STAT and the other flags. */
   flags = 0;
   watchId = 0;
-  scope = SCOPE_NODE;
-  types = TYPES_ALL;
+  scope = k.SCOPE_NODE;
+  types = k.TYPES_ALL;
   /** For a watch with the flag HAS_FROM: the epoch of the zxid to start after. */
   fromEpoch = 0;
   fromCounter = 0;
@@ -167,19 +103,19 @@ export class OperationReader {
     this.bodyStart = cursor.at;
     this.bodyEnd = cursor.end;
     switch (this.operationClass) {
-      case CLASS_WRITE:
+      case k.CLASS_WRITE:
         cursor.skip(cursor.end - cursor.at);
         return;
-      case CLASS_READ:
+      case k.CLASS_READ:
         return this.#readRead();
-      case CLASS_WATCH:
+      case k.CLASS_WATCH:
         return this.#readWatch();
-      case CLASS_CANCEL_WATCH:
-      case CLASS_PROGRESS:
-      case CLASS_AWAIT_TURN:
+      case k.CLASS_CANCEL_WATCH:
+      case k.CLASS_PROGRESS:
+      case k.CLASS_AWAIT_TURN:
         this.watchId = cursor.uint32();
         return;
-      case CLASS_SYNC:
+      case k.CLASS_SYNC:
         return;
       default:
         cursor.fail();
@@ -189,14 +125,14 @@ export class OperationReader {
   #readRead(): void {
     const cursor = this.#in;
     const consistency = cursor.u8();
-    if (consistency !== CONSISTENCY_LINEARIZABLE && consistency !== CONSISTENCY_LOCAL) cursor.fail();
-    this.linearizable = consistency === CONSISTENCY_LINEARIZABLE;
+    if (consistency !== k.CONSISTENCY_LINEARIZABLE && consistency !== k.CONSISTENCY_LOCAL) cursor.fail();
+    this.linearizable = consistency === k.CONSISTENCY_LINEARIZABLE;
     this.atLeastEpoch = cursor.uint32();
     this.atLeastCounter = cursor.uint32();
     this.queriesLeft = 0;
     const kind = cursor.u8();
-    if (kind === QUERY_MULTI) this.#checkQueries();
-    else if (kind !== QUERY_REGISTER) this.#readSingleQuery(kind);
+    if (kind === k.QUERY_MULTI) this.#checkQueries();
+    else if (kind !== k.QUERY_REGISTER) this.#readSingleQuery(kind);
     this.query = kind;
   }
 
@@ -212,12 +148,12 @@ export class OperationReader {
   #readSingleQuery(kind: number): void {
     const cursor = this.#in;
     this.query = kind;
-    if (kind < QUERY_GET || kind > QUERY_QUOTA) cursor.fail();
+    if (kind < k.QUERY_GET || kind > k.QUERY_QUOTA) cursor.fail();
     this.#readPath();
-    if (kind !== QUERY_CHILDREN) return;
+    if (kind !== k.QUERY_CHILDREN) return;
     this.pageSize = cursor.varint();
     this.flags = cursor.u8();
-    if (this.flags > (WITH_STAT | WITH_DATA)) cursor.fail();
+    if (this.flags > (k.WITH_STAT | k.WITH_DATA)) cursor.fail();
     this.startAfterStart = cursor.skip(cursor.varint());
     this.startAfterEnd = cursor.at;
     this.#checkText(this.startAfterStart);
@@ -230,9 +166,9 @@ export class OperationReader {
     this.types = cursor.u8();
     this.flags = cursor.u8();
     this.progressIntervalMs = cursor.varint();
-    const isKnown = this.scope >= SCOPE_NODE && this.scope <= SCOPE_SUBTREE && this.flags < HAS_FROM << 1;
-    if (!isKnown || this.watchId === 0 || this.types === 0 || this.types > TYPES_ALL) cursor.fail();
-    if ((this.flags & HAS_FROM) !== 0) {
+    const isKnown = this.scope >= k.SCOPE_NODE && this.scope <= k.SCOPE_SUBTREE && this.flags < k.HAS_FROM << 1;
+    if (!isKnown || this.watchId === 0 || this.types === 0 || this.types > k.TYPES_ALL) cursor.fail();
+    if ((this.flags & k.HAS_FROM) !== 0) {
       this.fromEpoch = cursor.uint32();
       this.fromCounter = cursor.uint32();
     }

@@ -10,7 +10,7 @@ import type {
   Reply,
   SingleReply,
 } from './replies.js';
-import { decodeResult, isErrorCode, RESULT_KINDS_END, writeResult } from './result-codec.js';
+import { decodeResult, isErrorCode, writeResult } from './result-codec.js';
 import type { Result } from './results.js';
 import {
   readCount,
@@ -25,44 +25,24 @@ import {
   writeZxid,
 } from './stat-codec.js';
 import type { Zxid } from './stat.js';
+import * as k from './reply-layout.js';
 
-/**
- * The layout of the replies of a session stream (`AttachResponse.replies`), version 1: for each a
- * varint length and that many bytes. A reply is a result (see result-codec), or 1 byte kind, the
- * zxid (two uint32), then the fields in order; little-endian. The answers in a multi-read's are
- * without zxid: it is the multi-read's.
- */
-const KIND_NODE = 64;
-const KIND_EXISTS = 65;
-const KIND_CHILDREN = 66;
-const KIND_COUNT = 67;
-const KIND_QUOTA = 68;
-const KIND_REGISTER = 69;
-const KIND_MULTI = 70;
-const KIND_REFUSED = 71;
-const KIND_WATCHING = 72;
-const KIND_DONE = 73;
-const KIND_TURN = 74;
-
-const CHILD_BYTES_MIN = 5;
-const CHILD_HAS_STAT = 1;
-const CHILD_HAS_DATA = 2;
 const QUOTA_FIELDS = ['countSoft', 'countHard', 'bytesSoft', 'bytesHard'] as const;
 
 type Answer = Exclude<Reply, Result>;
 
 const KINDS: Readonly<Record<Answer['kind'], number>> = {
-  node: KIND_NODE,
-  exists: KIND_EXISTS,
-  children: KIND_CHILDREN,
-  count: KIND_COUNT,
-  quota: KIND_QUOTA,
-  register: KIND_REGISTER,
-  multi: KIND_MULTI,
-  refused: KIND_REFUSED,
-  watching: KIND_WATCHING,
-  done: KIND_DONE,
-  turn: KIND_TURN,
+  node: k.KIND_NODE,
+  exists: k.KIND_EXISTS,
+  children: k.KIND_CHILDREN,
+  count: k.KIND_COUNT,
+  quota: k.KIND_QUOTA,
+  register: k.KIND_REGISTER,
+  multi: k.KIND_MULTI,
+  refused: k.KIND_REFUSED,
+  watching: k.KIND_WATCHING,
+  done: k.KIND_DONE,
+  turn: k.KIND_TURN,
 };
 
 function isAnswer(reply: Reply): reply is Answer {
@@ -154,7 +134,7 @@ function writeChildren(reply: ChildrenReply, writer: ByteWriter): void {
   writer.u8(reply.more ? 1 : 0);
   writer.u32(reply.children.length);
   for (const { name, stat, data } of reply.children) {
-    writer.u8((stat === undefined ? 0 : CHILD_HAS_STAT) | (data === undefined ? 0 : CHILD_HAS_DATA));
+    writer.u8((stat === undefined ? 0 : k.CHILD_HAS_STAT) | (data === undefined ? 0 : k.CHILD_HAS_DATA));
     writeText(writer, name);
     if (stat !== undefined) writeStat(writer, stat);
     if (data !== undefined) writeData(writer, data);
@@ -206,7 +186,7 @@ export function decodeReplies(bytes: Uint8Array): Reply[] | undefined {
  */
 export function decodeReply(bytes: Uint8Array, offset: number, length: number): Reply | undefined {
   if (offset < 0 || length < 1 || offset + length > bytes.length) return undefined;
-  if (bytes[offset]! < RESULT_KINDS_END) return decodeResult(bytes, offset, length);
+  if (bytes[offset]! < k.RESULT_KINDS_END) return decodeResult(bytes, offset, length);
   const reader = new ByteReader(bytes, offset, offset + length);
   const kind = reader.u8();
   const zxid = readZxid(reader);
@@ -216,15 +196,15 @@ export function decodeReply(bytes: Uint8Array, offset: number, length: number): 
 
 function readAnswer(reader: ByteReader, kind: number, zxid: Zxid): Answer | undefined {
   switch (kind) {
-    case KIND_REGISTER:
+    case k.KIND_REGISTER:
       return readRegister(reader, zxid);
-    case KIND_MULTI:
+    case k.KIND_MULTI:
       return readMulti(reader, zxid);
-    case KIND_WATCHING:
+    case k.KIND_WATCHING:
       return { kind: 'watching', zxid };
-    case KIND_TURN:
+    case k.KIND_TURN:
       return { kind: 'turn', zxid, id: reader.u32(), czxid: readZxid(reader), isFirst: readFlag(reader) };
-    case KIND_DONE:
+    case k.KIND_DONE:
       return { kind: 'done', zxid };
     default:
       return readSingle(reader, kind, zxid);
@@ -233,19 +213,19 @@ function readAnswer(reader: ByteReader, kind: number, zxid: Zxid): Answer | unde
 
 function readSingle(reader: ByteReader, kind: number, zxid: Zxid): SingleReply | undefined {
   switch (kind) {
-    case KIND_NODE: {
+    case k.KIND_NODE: {
       const stat = readStat(reader);
       return { kind: 'node', zxid, data: readData(reader), stat };
     }
-    case KIND_EXISTS:
+    case k.KIND_EXISTS:
       return { kind: 'exists', zxid, stat: readFlag(reader) ? readStat(reader) : undefined };
-    case KIND_CHILDREN:
+    case k.KIND_CHILDREN:
       return readChildren(reader, zxid);
-    case KIND_COUNT:
+    case k.KIND_COUNT:
       return { kind: 'count', zxid, count: reader.u53() };
-    case KIND_QUOTA:
+    case k.KIND_QUOTA:
       return readQuota(reader, zxid);
-    case KIND_REFUSED:
+    case k.KIND_REFUSED:
       return readRefused(reader, zxid);
     default:
       return undefined;
@@ -266,15 +246,15 @@ function readMulti(reader: ByteReader, zxid: Zxid): MultiReply | undefined {
 function readChildren(reader: ByteReader, zxid: Zxid): ChildrenReply {
   const stat = readStat(reader);
   const more = readFlag(reader);
-  const count = readCount(reader, CHILD_BYTES_MIN);
+  const count = readCount(reader, k.CHILD_BYTES_MIN);
   const children: ChildAnswer[] = [];
   for (let i = 0; i < count && !reader.failed; i++) {
     const flags = reader.u8();
-    if (flags > (CHILD_HAS_STAT | CHILD_HAS_DATA)) reader.failed = true;
+    if (flags > (k.CHILD_HAS_STAT | k.CHILD_HAS_DATA)) reader.failed = true;
     children.push({
       name: readText(reader),
-      stat: (flags & CHILD_HAS_STAT) === 0 ? undefined : readStat(reader),
-      data: (flags & CHILD_HAS_DATA) === 0 ? undefined : readData(reader),
+      stat: (flags & k.CHILD_HAS_STAT) === 0 ? undefined : readStat(reader),
+      data: (flags & k.CHILD_HAS_DATA) === 0 ? undefined : readData(reader),
     });
   }
   return { kind: 'children', zxid, children, more, stat };

@@ -14,55 +14,27 @@ import {
   writeZxid,
 } from './stat-codec.js';
 import type { Zxid } from './stat.js';
-
-/**
- * Layout: 1 byte kind, the zxid (two uint32), then the fields in order; little-endian, texts with a
- * uint32 length before them. The results in a transaction's are without zxid: it is the
- * transaction's.
- */
-const KIND_CREATED = 1;
-export const KIND_SET = 2;
-const KIND_DELETED = 3;
-const KIND_REGISTER_WRITTEN = 4;
-const KIND_GUESSED = 5;
-const KIND_ERROR = 6;
-const KIND_DELETED_RECURSIVE = 7;
-const KIND_TRANSACTION = 8;
-const KIND_QUOTA_SET = 9;
-const KIND_REAPED = 10;
-const KIND_SESSION_OPENED = 11;
-const KIND_SESSION_CLOSED = 12;
-const KIND_SESSIONS_EXPIRED = 13;
-/** In a transaction only. */
-const KIND_GOT = 14;
-const KIND_EXISTED = 15;
-const KIND_OK = 16;
-/** Not in a transaction. */
-const KIND_RULES_SET = 17;
-const KIND_SESSION_ATTACHED = 18;
-
-/** Replies that are no results have kinds from here on. */
-export const RESULT_KINDS_END = 64;
+import * as k from './reply-layout.js';
 
 const KINDS: Readonly<Record<Result['kind'] | OperationResult['kind'], number>> = {
-  created: KIND_CREATED,
-  set: KIND_SET,
-  deleted: KIND_DELETED,
-  deletedRecursive: KIND_DELETED_RECURSIVE,
-  transaction: KIND_TRANSACTION,
-  quotaSet: KIND_QUOTA_SET,
-  reaped: KIND_REAPED,
-  registerWritten: KIND_REGISTER_WRITTEN,
-  guessed: KIND_GUESSED,
-  sessionOpened: KIND_SESSION_OPENED,
-  sessionClosed: KIND_SESSION_CLOSED,
-  sessionsExpired: KIND_SESSIONS_EXPIRED,
-  error: KIND_ERROR,
-  got: KIND_GOT,
-  existed: KIND_EXISTED,
-  ok: KIND_OK,
-  rulesSet: KIND_RULES_SET,
-  sessionAttached: KIND_SESSION_ATTACHED,
+  created: k.KIND_CREATED,
+  set: k.KIND_SET,
+  deleted: k.KIND_DELETED,
+  deletedRecursive: k.KIND_DELETED_RECURSIVE,
+  transaction: k.KIND_TRANSACTION,
+  quotaSet: k.KIND_QUOTA_SET,
+  reaped: k.KIND_REAPED,
+  registerWritten: k.KIND_REGISTER_WRITTEN,
+  guessed: k.KIND_GUESSED,
+  sessionOpened: k.KIND_SESSION_OPENED,
+  sessionClosed: k.KIND_SESSION_CLOSED,
+  sessionsExpired: k.KIND_SESSIONS_EXPIRED,
+  error: k.KIND_ERROR,
+  got: k.KIND_GOT,
+  existed: k.KIND_EXISTED,
+  ok: k.KIND_OK,
+  rulesSet: k.KIND_RULES_SET,
+  sessionAttached: k.KIND_SESSION_ATTACHED,
 };
 
 /** Encodes the result of one write. */
@@ -149,25 +121,25 @@ export function decodeResult(bytes: Uint8Array, offset = 0, length = bytes.lengt
 
 function readFields(reader: ByteReader, kind: number, zxid: Zxid): Result | undefined {
   switch (kind) {
-    case KIND_TRANSACTION:
+    case k.KIND_TRANSACTION:
       return readTransaction(reader, zxid);
-    case KIND_QUOTA_SET:
+    case k.KIND_QUOTA_SET:
       return { kind: 'quotaSet', zxid };
-    case KIND_REAPED:
+    case k.KIND_REAPED:
       return { kind: 'reaped', zxid, count: reader.u32() };
-    case KIND_REGISTER_WRITTEN:
+    case k.KIND_REGISTER_WRITTEN:
       return { kind: 'registerWritten', zxid, version: reader.u32() };
-    case KIND_GUESSED:
+    case k.KIND_GUESSED:
       return { kind: 'guessed', zxid, matched: readFlag(reader), version: reader.u32(), leader: reader.u32() };
-    case KIND_SESSION_OPENED:
+    case k.KIND_SESSION_OPENED:
       return { kind: 'sessionOpened', zxid, session: zxid, timeoutMs: reader.u53() };
-    case KIND_SESSION_CLOSED:
+    case k.KIND_SESSION_CLOSED:
       return { kind: 'sessionClosed', zxid, deleted: reader.u32() };
-    case KIND_SESSION_ATTACHED:
+    case k.KIND_SESSION_ATTACHED:
       return { kind: 'sessionAttached', zxid, attachment: reader.u32() };
-    case KIND_SESSIONS_EXPIRED:
+    case k.KIND_SESSIONS_EXPIRED:
       return { kind: 'sessionsExpired', zxid, count: reader.u32() };
-    case KIND_RULES_SET:
+    case k.KIND_RULES_SET:
       return { kind: 'rulesSet', zxid };
     default:
       return readShared(reader, kind, zxid);
@@ -177,15 +149,15 @@ function readFields(reader: ByteReader, kind: number, zxid: Zxid): Result | unde
 /** Results that stand alone and in a transaction. */
 function readShared(reader: ByteReader, kind: number, zxid: Zxid): Extract<OperationResult, Result> | undefined {
   switch (kind) {
-    case KIND_CREATED:
+    case k.KIND_CREATED:
       return { kind: 'created', zxid, path: readText(reader), stat: readStat(reader), created: readFlag(reader) };
-    case KIND_SET:
+    case k.KIND_SET:
       return { kind: 'set', zxid, stat: readStat(reader) };
-    case KIND_DELETED:
+    case k.KIND_DELETED:
       return { kind: 'deleted', zxid };
-    case KIND_DELETED_RECURSIVE:
+    case k.KIND_DELETED_RECURSIVE:
       return { kind: 'deletedRecursive', zxid, count: reader.u32() };
-    case KIND_ERROR:
+    case k.KIND_ERROR:
       return readError(reader, zxid);
     default:
       return undefined;
@@ -208,13 +180,13 @@ function readTransaction(reader: ByteReader, zxid: Zxid): TransactionResult | un
 function readOperationResult(reader: ByteReader, zxid: Zxid): OperationResult | undefined {
   const kind = reader.u8();
   switch (kind) {
-    case KIND_GOT: {
+    case k.KIND_GOT: {
       const stat = readStat(reader);
       return { kind: 'got', zxid, data: readData(reader), stat };
     }
-    case KIND_EXISTED:
+    case k.KIND_EXISTED:
       return { kind: 'existed', zxid, stat: readFlag(reader) ? readStat(reader) : undefined };
-    case KIND_OK:
+    case k.KIND_OK:
       return { kind: 'ok', zxid };
     default:
       return readShared(reader, kind, zxid);

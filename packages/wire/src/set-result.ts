@@ -1,4 +1,4 @@
-import { KIND_SET } from './result-codec.js';
+import { KIND_SET } from './reply-layout.js';
 import type { Zxid } from './stat.js';
 import { STAT_BYTES } from './stat-codec.js';
 

@@ -7,7 +7,7 @@ import {
   type CreateCommand,
   type TransactionOperation,
 } from './commands.js';
-import * as c from './compare-reader.js';
+import * as c from './compare-layout.js';
 import type { Zxid } from './stat.js';
 
 /** @throws RangeError when it is no int32. */
