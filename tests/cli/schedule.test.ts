@@ -101,6 +101,7 @@ test.each([
   [['--cron', '@daily', '--time-zone', 'Europe/Nowhere', '--', 'true'], 2, 'Europe/Nowhere'],
   [['--cron', '@daily', '--', 'date | gzip'], 1, 'sh -c'],
   [['--cron', '@daily', '--', './no-such-program'], 1, 'COMMAND_NOT_STARTED'],
+  [['--cron', '@daily', '--', 'dump pg://me:secret@db/orders'], 1, 'dump pg://db/…: '],
 ])('%j fails at the start, and creates no job', async (words, code, text) => {
   const result = await zkl(['schedule', 'invalid', '--endpoints', baseUrl, ...words]);
   expect(result.stderr).toContain(text);

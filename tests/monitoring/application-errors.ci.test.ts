@@ -38,6 +38,7 @@ const unreadable = (field: string): Error =>
 const THROWN: [string, unknown, string][] = [
   ['axios', ofAxios, 'status code 503'],
   ['fetch', await fetch(`${url}/garbled`, request).catch(caught), 'HTTP/1.1 protocol'],
+  ['an address', await fetch(`${url.replace('//', `//me:${MARKER}@`)}/${MARKER}`).catch(caught), `${url}/…`],
   ['a response', await fetch(url, request), 'Response with status 503'],
   ['a cause', new Error('outer', { cause: ofAxios }), 'status code 503'],
   ['an aggregate', new AggregateError([ofAxios], 'all failed'), 'all failed'],
@@ -84,4 +85,12 @@ describe.each(Object.keys(LOGGERS))('with %s, a failed job shows no request or r
     expect(traces).toContain(job);
     expect(log + traces + (await record())).not.toContain(MARKER);
   });
+});
+
+it('the failure of a token function shows only the host of an address', async () => {
+  const token = (): Promise<string> => Promise.reject(new Error(`GET ${url}/?key=${MARKER}`));
+  await using client = createClient({ endpoints: [baseUrl], logger: false, credentials: { token } });
+  const shown = inspect(await client.get('/').catch(caught));
+  expect(shown).toContain(`GET ${url}/…`);
+  expect(shown).not.toContain(MARKER);
 });

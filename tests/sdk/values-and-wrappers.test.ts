@@ -36,6 +36,37 @@ it.for<[string, unknown]>([
   expect((await client.get('/value')).text()).toBe('{"kept":1}');
 });
 
+const Ids = z.object({ ids: z.array(z.number()) });
+const Indexed = Ids.transform(({ ids }) => ({ ids, index: new Set(ids) }));
+const renamed = (field: z.ZodType) => z.object({ index: field }).transform(({ index }) => ({ other: index }));
+
+it.for<[string, z.ZodType, object]>([
+  ['strips', Ids, { ids: [1], cache: new Map([[1, 2]]) }],
+  ['strips with its parent', Ids, { ids: [1], local: { cache: new Set([1]) } }],
+  ['derives', Indexed, { ids: [1], index: new Set([1]) }],
+  ['derives from a longer list', Indexed, { ids: [1, 2], index: new Set([1]) }],
+  ['derives below a key with a dot', z.record(z.string(), Indexed), { 'a.b': { ids: [1], index: new Set([1]) } }],
+])('a collection that the schema %s is accepted', async ([name, schema, value]) => {
+  const node = client.node('/derived', schema);
+  await node.put(value);
+  expect((await node.get()).value).toEqual(schema.parse(value));
+  await using _ = new ServiceDirectory(client, '/services', schema).announce('api', name, value);
+  await expect.poll(async () => (await client.get(`/services/api/${name}`)).text()).toBe(JSON.stringify(value));
+});
+
+it.for<[string, z.ZodType]>([
+  ['keeps', z.unknown()],
+  ['requires', z.object({ index: z.set(z.number()) })],
+  ['derives with other elements', Indexed],
+  ['renames', renamed(z.unknown())],
+  ['renames as an object', renamed(z.object({}))],
+])('a collection that the schema %s is refused', async ([, schema]) => {
+  const value = { ids: [1], index: new Set([2]) };
+  await expect(client.node('/lost', schema).put(value)).rejects.toThrow('index has no JSON');
+  expect(() => new ServiceDirectory(client, '/lost', schema).announce('api', '1', value)).toThrow('index has no JSON');
+  expect(await client.exists('/lost')).toBeUndefined();
+});
+
 it('put stores all other values as JSON.stringify does', async () => {
   class Point {
     x = 1;

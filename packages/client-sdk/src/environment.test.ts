@@ -65,6 +65,21 @@ describe('a password in an address', () => {
     expect(() => createClient(address)).toThrow(/^BAD_ARGUMENTS(?![^]*s3cret)/);
   });
 
+  it.each([
+    ['https://a/?token=s3cret', 'Address 1 is not a connection string'],
+    ['a:1,me:s3cret,s3cret@b:2', 'Address 2 is not an endpoint'],
+    ['s3cret,s3cret@b:2', 'Address 1 is not an endpoint'],
+    ['zkl+srv://me:s3cret@crew', 'Address 1 is not a valid SRV name'],
+    ['zkl://?token=s3cret', 'names no server'],
+    ['a:1?timeoutMs=5&s3cret', 'unknown option at position 2'],
+    ['a:1?timeoutMs=5;token=s3cret', 'sets timeoutMs to an invalid value'],
+    ['me:1/s3cret,a:1/s3cret@b:2', 'different roots'],
+    [{ endpoints: ['a:1', '', 'wss://b/s3cret'] }, 'Address 3 is not an endpoint'],
+  ])('is not quoted from %j', (input, message) => {
+    expect(() => createClient(input)).toThrow(message);
+    expect(() => createClient(input)).not.toThrow('s3cret');
+  });
+
   it('is not blamed for a typo', () => {
     expect(() => createClient('a:1;b:2/@app')).toThrow('"a:1;b:2" is not an endpoint');
   });

@@ -12,6 +12,7 @@ export { RELEASED } from './recipes/internal/holding.js';
 export { handOver, takeOver } from './recipes/internal/hand-over.js';
 export { INTERNAL_CALL } from './base/internal-call.js';
 export { errorText, loggableError } from './base/error-text.js';
+export { redactAddresses } from './base/redact-addresses.js';
 export { Drain } from './engine/work/drain.js';
 export { deferredCloseOf, diagnosticsOf, drainOf } from './recipes/internal/internals-of.js';
 export { clientVariable, parseEndpoints } from './environment.js';

@@ -7,3 +7,4 @@ export { PING_RECEIVING } from './call-frames.js';
 export { LEVEL_OF_CLOCK_STEPS } from './levels.js';
 export { SERVER_REMOVED } from './error-codes.js';
 export { misplacedArgument } from './misplaced-argument.js';
+export { mayHoldSecret } from './may-hold-secret.js';

@@ -7,7 +7,7 @@ import { mirrorPatiently } from './internal/lasting.js';
 import { Listeners } from '../engine/shared/listeners.js';
 import type { MirrorNode } from '../base/api/mirror.js';
 import { checkArguments } from '../base/options/call-arguments.js';
-import { stringify } from '../client/typed-znode/json-text.js';
+import { draftJson } from '../client/typed-znode/dropped-collections.js';
 
 /** An instance of a service. */
 export interface Instance<T> {
@@ -58,6 +58,7 @@ export class ServiceDirectory<T> {
   readonly path: string;
   readonly #client: Client;
   readonly #codec: Codec<T>;
+  readonly #schema: StandardSchema<T> | undefined;
 
   /** @param schema - Validates the values that instances announce. Default: no validation. */
   constructor(client: Client, path: string, schema?: StandardSchema<T>) {
@@ -65,13 +66,14 @@ export class ServiceDirectory<T> {
     this.#client = client;
     this.path = path;
     this.#codec = schema === undefined ? jsonCodec<T>() : toCodec(schema);
+    this.#schema = schema;
   }
 
   /** Announces an instance until the result is closed or this process exits. */
   announce(service: string, id: string, value: T): PersistentEphemeral {
     checkArguments('announce(service, id, value)', undefined, arguments[3]);
     const path = `${this.path}/${service}/${id}`;
-    const data = value === undefined ? undefined : encode(path, value);
+    const data = value === undefined ? undefined : encode(path, value, this.#schema);
     // Only the announcing process can correct a value that every view will omit.
     void this.#decode(path, new TextEncoder().encode(data));
     return new PersistentEphemeral(this.#client, path, data);
@@ -133,10 +135,20 @@ export class ServiceDirectory<T> {
   }
 }
 
-function encode(path: string, value: unknown): string {
+function encode(path: string, value: unknown, schema: StandardSchema | undefined): string {
   try {
-    return stringify(value);
+    const { text, probes, check } = draftJson(value);
+    check(probes.map((probe) => outputOf(schema, probe)));
+    return text;
   } catch (cause) {
     throw invalidValue(path, 'The instance was not announced', cause);
   }
+}
+
+/** Undefined also for an asynchronous schema, because `announce` cannot wait for it. */
+function outputOf(schema: StandardSchema | undefined, text: string): unknown {
+  const result = schema?.['~standard']?.validate(JSON.parse(text));
+  if (result === undefined) return undefined;
+  if ('then' in result) return void result.catch(() => undefined);
+  return result.issues === undefined ? result.value : undefined;
 }

@@ -44,3 +44,16 @@ it.each<[ServerOptionsInput, string]>([
 ])('rejects a joining server with %j', (input, problem) => {
   expect(() => resolveOptions({ ...JOINING, ...input })).toThrow(problem);
 });
+
+it.each([
+  [{ join: 'a:1,redis://me:s3cret@b:2' }, 'entry 2'],
+  [{ members: '1=a:1,me:s3cret@b:2' }, 'entry 2'],
+  [{ members: 'https://a/s3cret?key=s3cret' }, 'entry 1'],
+  [{ members: { 1: 'a:1', 2: 'https://b/s3cret' } }, 'entry 2'],
+  [{ advertise: 'me:s3cret@b:2' }, 'entry 1'],
+  [{ adminAddress: 'me:s3cret@b:2' }, 'entry 1'],
+])('the error for %j names %s, and not the secret', (options, entry) => {
+  const resolve = () => resolveOptions({ dataDir: 'data', ...options });
+  expect(resolve).toThrow(`${entry} is not`);
+  expect(resolve).not.toThrow('s3cret');
+});

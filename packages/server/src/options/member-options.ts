@@ -1,5 +1,5 @@
 import { MEMBERS_MAX } from '@zkl/consensus';
-import { formatAddress, parseAddress, parseMembers, type MemberAddress, type Members } from './members.js';
+import { formatAddress, parseListedAddress, parseMembers, type MemberAddress, type Members } from './members.js';
 import { boolean, parsed } from './option-kinds.js';
 
 /** The options that name the cluster's servers, and this server's place among them. */
@@ -42,8 +42,8 @@ function parseJoin(value: unknown): MemberAddress[] {
   return entries.map(parseReachable);
 }
 
-function parseReachable(value: unknown): MemberAddress {
-  const address = parseAddress(value);
+function parseReachable(value: unknown, index = 0): MemberAddress {
+  const address = parseListedAddress(value, index);
   if (!isWildcard(address.host) && address.port !== 0) return address;
   throw new Error(`no server can connect to ${formatAddress(address)}: give a specific host and port`);
 }

@@ -1,4 +1,5 @@
 import { MEMBERS_MAX, SERVER_ID_MAX, type ServerId } from '@zkl/consensus';
+import { mayHoldSecret } from '@zkl/wire/internal';
 
 /** The address at which peers and clients reach a server. */
 export interface MemberAddress {
@@ -19,10 +20,10 @@ export type Members = ReadonlyMap<ServerId, MemberAddress>;
 export function parseMembers(value: unknown): Members {
   const members = new Map<ServerId, MemberAddress>();
   const owners = new Map<string, ServerId>();
-  for (const [key, address] of entriesOf(value)) {
-    const id = parseServerId(key);
+  for (const [index, [key, address]] of entriesOf(value).entries()) {
+    const id = parseServerId(key, index);
     if (members.has(id)) throw new Error(`server ${id} is listed twice`);
-    const parsed = parseAddress(address);
+    const parsed = parseListedAddress(address, index);
     const name = formatAddress(parsed);
     const owner = owners.get(name);
     if (owner !== undefined) throw new Error(`servers ${owner} and ${id} have the same address ${name}`);
@@ -43,23 +44,29 @@ function entriesOf(value: unknown): readonly (readonly [unknown, unknown])[] {
       .filter((entry) => entry.trim() !== '')
       .map(splitEntry);
   }
-  if (Array.isArray(value)) return value.map((entry) => splitEntry(typeof entry === 'string' ? entry : ''));
+  if (Array.isArray(value))
+    return value.map((entry, index) => splitEntry(typeof entry === 'string' ? entry : '', index));
   if (value instanceof Map) return [...value];
   if (typeof value === 'object' && value !== null) return Object.entries(value);
   throw new Error('expected a string like 1=host:port,2=host:port, or a map of id to host:port');
 }
 
-function splitEntry(text: string): readonly [string, string] {
+/** Names an invalid entry by its text, or by its position if it could hold a secret. */
+function nameEntry(text: string, index: number): string {
+  return mayHoldSecret(text) ? `entry ${index + 1}` : `"${text}"`;
+}
+
+function splitEntry(text: string, index: number): readonly [string, string] {
   const at = text.indexOf('=');
-  if (at < 0) throw new Error(`"${text.trim()}" is not of the form id=host:port`);
+  if (at < 0) throw new Error(`${nameEntry(text.trim(), index)} is not of the form id=host:port`);
   return [text.slice(0, at).trim(), text.slice(at + 1).trim()];
 }
 
-function parseServerId(value: unknown): ServerId {
+function parseServerId(value: unknown, index: number): ServerId {
   const text = String(value);
   const id = /^[1-9]\d{0,4}$/.test(text) ? Number(text) : 0;
   if (id < 1 || id > SERVER_ID_MAX)
-    throw new Error(`"${text}" is not a server id: expected an integer, 1 .. ${SERVER_ID_MAX}`);
+    throw new Error(`${nameEntry(text, index)} is not a server id: expected an integer, 1 .. ${SERVER_ID_MAX}`);
   return id;
 }
 
@@ -68,8 +75,13 @@ function parseServerId(value: unknown): ServerId {
  * address is malformed.
  */
 export function parseAddress(value: unknown): MemberAddress {
+  return parseListedAddress(value, 0);
+}
+
+/** Like {@link parseAddress}, for the entry of a list at `index`. */
+export function parseListedAddress(value: unknown, index: number): MemberAddress {
   if (typeof value === 'object' && value !== null && 'host' in value && 'port' in value) {
-    return parseAddress(formatAddress({ host: String(value.host), port: Number(value.port) }));
+    return parseListedAddress(formatAddress({ host: String(value.host), port: Number(value.port) }), index);
   }
   const text = typeof value === 'string' ? value.trim() : '';
   const match = /^(?:\[([0-9a-fA-F:.]+)\]|([^\s:[\]/]+)):(\d{1,5})$/.exec(text);
@@ -77,7 +89,7 @@ export function parseAddress(value: unknown): MemberAddress {
   const host = match?.[1] ?? match?.[2];
   if (host === undefined || !(port <= 65_535)) {
     throw new Error(
-      `"${String(value)}" is not an address: expected host:port, with a port of 0 .. 65535 and an IPv6 host in brackets`,
+      `${nameEntry(String(value), index)} is not an address: expected host:port, with a port of 0 .. 65535 and an IPv6 host in brackets`,
     );
   }
   return { host, port };

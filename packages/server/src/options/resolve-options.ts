@@ -1,5 +1,6 @@
 import { hostname } from 'node:os';
 import type { ServerId } from '@zkl/consensus';
+import { mayHoldSecret } from '@zkl/wire/internal';
 import type { z } from 'zod';
 import { checkAliases, mergeAliases } from './aliases.js';
 import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsInput } from './define-options.js';
@@ -102,8 +103,17 @@ function problemsOf(issue: z.core.$ZodIssue, input: unknown, origins: OptionOrig
   const key = description?.key ?? path.join('.');
   const value = valueAt(input, key);
   const expected = issue.code === 'custom' ? issue.message : 'invalid value';
-  const shown = description?.secret === true ? '(secret)' : showValue(value);
+  const isSecret = description?.secret === true || (ADDRESS_KEYS.has(key) && hasSecretAddress(value));
+  const shown = isSecret ? '(secret)' : showValue(value);
   return [{ key, value: shown, problem: expected, allowed: description?.allowed, origin: origins.get(key) }];
+}
+
+const ADDRESS_KEYS: ReadonlySet<string> = new Set(['members', 'join', 'advertise', 'adminAddress']);
+
+/** Whether an address, or a list or map of them, could hold a secret. Server ids do not count. */
+function hasSecretAddress(value: unknown): boolean {
+  if (typeof value === 'string') return mayHoldSecret(value.replace(/(^|,)\s*\d+\s*=/g, '$1'));
+  return (value instanceof Map ? [...value.values()] : Object.values(value ?? {})).some(hasSecretAddress);
 }
 
 function unknownKey(key: string, origins: OptionOrigins): OptionProblem {

@@ -1,4 +1,5 @@
 import type { ClientLogger } from '@zkl/client-sdk';
+import { redactAddresses } from '@zkl/client-sdk/internal';
 import { schedule, type ScheduledRun, type ScheduleOptions } from '@zkl/client-sdk/recipes/schedule';
 import { onAbort } from '@zkl/client-sdk/signals';
 import { requireProgram } from '../../child-process/user-command.js';
@@ -141,7 +142,7 @@ async function runAttempt(context: Context, name: string, words: readonly string
   const { code, by } = await runFenced(context, words, run, { abortText: 'the run was aborted', variables }).catch(
     (error: Error) => {
       // The error is stored in the job's record, and the arguments may contain secrets.
-      throw new Error(error.message.replace(words.join(' '), () => `${program} could not be started`));
+      throw new Error(error.message.replace(redactAddresses(words.join(' ')), () => `${program} could not be started`));
     },
   );
   run.signal.throwIfAborted();

@@ -1,5 +1,7 @@
+import { mayHoldSecret } from '@zkl/wire/internal';
 import type { ClientOptions } from '../api/client-options.js';
-import { badArguments, show, showAddress } from './validate.js';
+import { nameAddress } from './endpoint-address.js';
+import { badArguments, show } from './validate.js';
 
 /** The maximum length of a connection string. */
 const CHARS_MAX = 16_384;
@@ -40,7 +42,7 @@ const USER_INFO = /^(?:[\w+]+:\/\/)?[^:/?[]*:(?!\/\/|\d*\s*[,/?]).*@[^@/?]*:\d/s
  */
 export function refusePassword(text: string): void {
   if (USER_INFO.test(text.trim()))
-    throw badArguments(`${showAddress(text)} is not an endpoint`, 'Use host:port, without a user and password');
+    throw badArguments(`${nameAddress([text])} is not an endpoint`, 'Use host:port, without a user and password');
 }
 
 /**
@@ -57,14 +59,14 @@ export function parseConnectionString(text: string): Record<string, unknown> {
   const [, scheme = 'zkl', servers = '', query = ''] = match ?? [];
   if (match === null || servers.includes('://')) {
     throw badArguments(
-      `${showAddress(text)} is not a connection string`,
+      `${nameAddress([text])} is not a connection string`,
       'Use zkl://host:port,host:port/?option=value',
     );
   }
   refusePassword(text);
   const { endpoints, root } = parseServers(servers);
   if (endpoints.length === 0)
-    throw badArguments(`The connection string ${showAddress(text)} names no server`, 'Use zkl://host:port,host:port');
+    throw badArguments('The connection string names no server', 'Use zkl://host:port,host:port');
   const before = { zkls: 'https://', 'zkl+srv': 'zkl+srv://', 'zkls+srv': 'zkls+srv://' }[scheme.toLowerCase()] ?? '';
   return {
     endpoints: endpoints.map((endpoint) => `${before}${endpoint}`),
@@ -92,7 +94,7 @@ function parseServers(text: string): { readonly endpoints: readonly string[]; re
   const other = isOnce ? undefined : roots.find((each) => each !== root);
   if (other !== undefined) {
     throw badArguments(
-      `The connection string has different roots: ${show(other)} and ${show(root)}`,
+      `The connection string has different roots${text.includes('@') ? '' : `: ${show(other)} and ${show(root)}`}`,
       'Write the root after the last server',
     );
   }
@@ -104,8 +106,10 @@ function parseQuery(query: string): Record<string, number | boolean> {
   for (const [name, value] of new URLSearchParams(query)) {
     const kind = QUERY.get(name);
     if (kind === undefined) {
+      // The query may be a bare key, or the end of a password.
+      const isQuoted = value !== '' && !query.includes('@') && !mayHoldSecret(name);
       throw badArguments(
-        `The connection string has the unknown option ${showAddress(name)}`,
+        `The connection string has the unknown option ${isQuoted ? show(name) : `at position ${Object.keys(options).length + 1}`}`,
         `Valid options: ${[...QUERY.keys()].join(', ')}`,
       );
     }
@@ -120,7 +124,10 @@ export function parseValue(name: string, kind: Kind, value: string): number | bo
   if (kind === 'number' && /^\d{1,15}$/.test(value)) return Number(value);
   if (kind === 'boolean' && /^(?:true|false)$/i.test(value)) return value.toLowerCase() === 'true';
   const expected = kind === 'number' ? 'an integer' : 'true or false';
-  throw badArguments(`The connection string sets ${name} to ${show(value)}`, `Use ${expected}`);
+  throw badArguments(
+    `The connection string sets ${name} to ${mayHoldSecret(value) ? 'an invalid value' : show(value)}`,
+    `Use ${expected}`,
+  );
 }
 
 /** Removes the named Node.js-only options from the query. @throws {@link BadArgumentsError} */

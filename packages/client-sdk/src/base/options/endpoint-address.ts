@@ -1,4 +1,5 @@
-import { badArguments, showAddress } from './validate.js';
+import { mayHoldSecret } from '@zkl/wire/internal';
+import { badArguments, show } from './validate.js';
 import { isClusterName, serviceNameOf } from './service-name.js';
 
 /** The maximum length of an endpoint. */
@@ -42,22 +43,40 @@ export function parseEndpoint(given: string, protocol: 'http:' | 'https:' = 'htt
   return { address: url.protocol === 'http:' && path === '' ? hostPort : whole, url: whole };
 }
 
-/** Parses a configured endpoint. @throws {@link BadArgumentsError} if it is malformed. */
-export function requireEndpoint(text: unknown, protocol?: 'http:' | 'https:'): EndpointAddress {
-  if (typeof text === 'string' && isClusterName(text.trim())) return requireClusterName(text.trim(), protocol);
+/**
+ * Names an invalid address in an error: by its text, or by its position if the list could hold a
+ * secret. A password with a comma spreads over several entries, so all of them count.
+ */
+export function nameAddress(list: readonly unknown[], index = 0): string {
+  const address = list[index];
+  if (typeof address !== 'string' || !list.some((each) => typeof each === 'string' && mayHoldSecret(each)))
+    return show(address);
+  const server = /^[^=]*(@[\w.-]+:\d{1,5})$/.exec(address)?.[1];
+  return `Address ${index + 1}${server === undefined ? '' : ` (…${server})`}`;
+}
+
+/** Parses an entry of a list of endpoints. @throws {@link BadArgumentsError} if it is malformed. */
+export function requireEndpoint(
+  list: readonly unknown[],
+  index: number,
+  protocol?: 'http:' | 'https:',
+): EndpointAddress {
+  const text = list[index];
+  if (typeof text === 'string' && isClusterName(text.trim()))
+    return requireClusterName(text.trim(), nameAddress(list, index), protocol);
   const parsed = typeof text === 'string' ? parseEndpoint(text, protocol) : undefined;
   if (parsed !== undefined) return parsed;
   throw badArguments(
-    `${showAddress(text)} is not an endpoint`,
+    `${nameAddress(list, index)} is not an endpoint`,
     'Use host:port, [ipv6]:port, http://host:port or https://host:port',
   );
 }
 
 /** Reads `zkl+srv://name`. @throws {@link BadArgumentsError} when it is malformed. */
-function requireClusterName(text: string, protocol = 'http:'): EndpointAddress {
+function requireClusterName(text: string, name: string, protocol = 'http:'): EndpointAddress {
   const service = serviceNameOf(text);
   const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
   // The port 80 is a placeholder: the SRV records supply the real ports.
   if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
-  throw badArguments(`${showAddress(text)} is not a valid SRV name`, 'Use zkl+srv://name without a port');
+  throw badArguments(`${name} is not a valid SRV name`, 'Use zkl+srv://name without a port');
 }

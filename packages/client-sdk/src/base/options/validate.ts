@@ -48,12 +48,6 @@ export function show(value: unknown): string {
   return text.length > 100 ? `${text.slice(0, 99)}…` : text;
 }
 
-/** Like {@link show}, without the user and password that addresses of other services have. */
-export function showAddress(value: unknown): string {
-  if (typeof value !== 'string') return show(value);
-  return show(value.replace(/(password=).*/is, '$1…').replace(/^([\w+]+:\/\/)?.*@/s, '$1…@'));
-}
-
 function kindOf(value: object): string {
   const name: unknown = (value.constructor as { name?: unknown } | undefined)?.name;
   return typeof name !== 'string' || name === '' || name === 'Object' ? 'an object' : `an instance of ${name}`;

@@ -154,7 +154,7 @@ export class Cluster implements ClusterApi {
     }
     if (serverId !== undefined) throw badArguments(`${name} has both endpoint and serverId`, 'Pass only one of them');
     const { router } = access;
-    const where = requireEndpoint(endpoint, router.protocol);
+    const where = requireEndpoint([endpoint], 0, router.protocol);
     const known = router.endpoints.find(({ url }) => url === where.url);
     if (known !== undefined) return access.ask(known, question, call);
     const stranger = router.openEndpoint(where);

@@ -2,9 +2,10 @@ import type { DataInput } from '../../base/api/call-options.js';
 import { decodeText } from '../../engine/codec/data.js';
 import { makeError } from '../../base/api/zkl-error.js';
 import { badArguments, show } from '../../base/options/validate.js';
+import { draftJson } from './dropped-collections.js';
 import { rewriteJson, type Edit } from './json-rewrite.js';
 import { jsonText, stringify } from './json-text.js';
-import { messageOf } from '../../base/error-text.js';
+import { wholeMessageOf } from '../../base/error-text.js';
 
 /** Converts between values of one type and the data of a znode. */
 export interface Codec<T> {
@@ -51,8 +52,9 @@ export const textCodec: Codec<string> = { encode: (value) => value, decode: deco
 export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (data) => data ?? new Uint8Array(0) };
 
 /**
- * Stores values as JSON in UTF-8. It also reads UTF-8 and UTF-16 with a byte-order mark. A promise,
- * `Set` or `Map` in a value is refused with `INVALID_VALUE`.
+ * Stores values as JSON in UTF-8. It also reads UTF-8 and UTF-16 with a byte-order mark. A promise
+ * in a value is refused with `INVALID_VALUE`. So is a `Set` or `Map`, unless the schema strips it
+ * or derives its elements again.
  *
  * @param schema - Validates values on write and on read. A written value is stored as given. A read
  *   returns the schema's output, with its defaults and transformations applied (such as a string to
@@ -72,8 +74,10 @@ export function jsonCodec<T>(schema?: StandardSchema<T>): Codec<T> {
   };
   const codec: Codec<T> = {
     encode: async (value) => {
-      const text = stringify(value);
-      if (schema !== undefined) await read(text);
+      if (schema === undefined) return stringify(value);
+      const { text, probes, check } = draftJson(value);
+      if (probes.length === 0) await read(text);
+      else check(await Promise.all(probes.map((probe) => read(probe).catch(() => undefined))));
       return text;
     },
     decode: async (data) => read(jsonText(data)),
@@ -125,7 +129,7 @@ export async function convert<R>(path: string, what: string, step: () => R | Pro
 export function invalidValue(path: string, what: string, cause: unknown): Error {
   return makeError({
     code: 'INVALID_VALUE',
-    message: `${what}: ${messageOf(cause)}`,
+    message: `${what}: ${wholeMessageOf(cause)}`,
     outcome: 'rejected',
     path,
     cause,

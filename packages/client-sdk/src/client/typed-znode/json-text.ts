@@ -1,5 +1,6 @@
 import { isThenable } from '../../base/is-thenable.js';
 import { show } from '../../base/options/validate.js';
+import type { FieldPath } from './value-shape.js';
 
 /** A number that JavaScript would print differently, such as a 64-bit id or `1.0`. */
 export class RawNumber {
@@ -43,40 +44,50 @@ export function parseExactly(text: string): unknown {
   );
 }
 
+/** Returns what to encode in place of a collection, whose elements JSON would drop. */
+type OnCollection = (path: FieldPath, collection: object) => unknown;
+
 /**
  * Encodes a value of the application, as `JSON.stringify` does.
  *
- * @throws TypeError for a promise or a collection that would be stored as `{}`.
+ * @throws TypeError for a promise, and without `onCollection` for a collection.
  */
-export function stringify(json: unknown): string {
+export function stringify(json: unknown, onCollection?: OnCollection): string {
   const text = JSON.stringify(json) as string | undefined;
   // A replacer is several times slower, so it runs only if something may have been lost.
-  return text === undefined || text.includes('{}') ? stringifyWith(json, (value) => value) : text;
+  return text === undefined || text.includes('{}') ? stringifyWith(json, (value) => value, onCollection) : text;
 }
 
 /** The inverse of `parseExactly`. An edit must read back as given, so it also refuses NaN. */
 export function stringifyExactly(json: unknown): string {
   const mark = newMark();
-  const text = stringifyWith(json, (value, field) => {
-    if (typeof value === 'number' && !Number.isFinite(value)) throw unrepresentable(field, value);
+  const text = stringifyWith(json, (value, path) => {
+    if (typeof value === 'number' && !Number.isFinite(value)) throw unrepresentable(path, value);
     return value instanceof RawNumber ? mark + value.digits : value;
   });
   return text.replace(new RegExp(`"${mark}(.*?)"`, 'g'), '$1');
 }
 
-function stringifyWith(json: unknown, replace: (value: unknown, field: string) => unknown): string {
-  const fields = new Map<unknown, string>();
+function stringifyWith(
+  json: unknown,
+  replace: (value: unknown, path: FieldPath) => unknown,
+  onCollection?: OnCollection,
+): string {
+  const paths = new Map<unknown, FieldPath>();
   const text = JSON.stringify(json, function (this: unknown, key, value: unknown) {
-    const parent = fields.get(this);
-    const field = parent ? `${parent}.${key}` : key;
+    const parent = paths.get(this);
+    const path = parent ? [...parent, key] : [];
     if (typeof value === 'object' && value !== null) {
-      if (isThenable(value)) throw unrepresentable(field, value, '. Await it');
-      if (hidesElements(value)) throw unrepresentable(field, value, '. Convert it to an array or a plain object');
-      fields.set(value, field);
+      if (isThenable(value)) throw unrepresentable(path, value, '. Await it');
+      paths.set(value, path);
+      if (hidesElements(value)) {
+        if (onCollection === undefined) throw collectionError(path, value);
+        return onCollection(path, value);
+      }
     }
-    return replace(value, field);
+    return replace(value, path);
   }) as string | undefined;
-  if (text === undefined) throw unrepresentable('', json);
+  if (text === undefined) throw unrepresentable([], json);
   return text;
 }
 
@@ -87,11 +98,16 @@ function hidesElements(value: object): boolean {
   return isIterable && !('length' in value) && Object.keys(value).length === 0;
 }
 
-function unrepresentable(field: string, value: unknown, advice = ''): TypeError {
-  return new TypeError(`${field || 'The value'} has no JSON representation: it is ${show(value)}${advice}`);
+/** The error for a collection whose elements would be lost. */
+export function collectionError(path: FieldPath, collection: object): TypeError {
+  return unrepresentable(path, collection, '. Convert it to an array or a plain object');
 }
 
-/** A prefix for numbers that travel as strings. It is random, so that no real string has it. */
-function newMark(): string {
+function unrepresentable(path: FieldPath, value: unknown, advice = ''): TypeError {
+  return new TypeError(`${path.join('.') || 'The value'} has no JSON representation: it is ${show(value)}${advice}`);
+}
+
+/** A prefix for values that travel as strings. It is random, so that no real string has it. */
+export function newMark(): string {
   return `raw${Math.random().toString(36).slice(2)}:`;
 }

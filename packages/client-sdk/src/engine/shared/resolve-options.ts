@@ -182,10 +182,11 @@ function resolveEndpoints(endpoints: unknown, protocol?: 'http:' | 'https:'): re
     );
   }
   // Splitting an empty environment variable at commas yields one empty string.
-  const given = endpoints.filter((endpoint: unknown) => typeof endpoint !== 'string' || endpoint.trim() !== '');
-  if (given.length === 0)
+  const parsed = endpoints.flatMap((endpoint: unknown, index) =>
+    typeof endpoint === 'string' && endpoint.trim() === '' ? [] : requireEndpoint(endpoints, index, protocol),
+  );
+  if (parsed.length === 0)
     throw badArguments('endpoints names no server', `Pass 1 to ${ENDPOINTS_MAX} addresses, such as '127.0.0.1:7001'`);
-  const parsed = given.map((endpoint) => requireEndpoint(endpoint, protocol));
   const distinct = new Map(parsed.map((endpoint) => [endpoint.url, endpoint]));
   return [...distinct.values()];
 }
