@@ -32,7 +32,7 @@ async function launch({ dependencies, telemetry, ...options }: TestServerOptions
   let featureLevel = (): number => 0;
   const aroundState: ServerDependencies['aroundState'] = (machine, state) => {
     featureLevel = () => state.rules.level;
-    return machine;
+    return dependencies?.aroundState?.(machine, state) ?? machine;
   };
   // The default change history has 64 MiB, and allocating that triggers a full garbage collection.
   const limits = { historyBytesMax: 8 << 20, logSegmentBytes: 256 << 10, ...options.limits };

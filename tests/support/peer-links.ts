@@ -17,10 +17,11 @@ export class PeerLinks {
   async start(ids: readonly number[], options: TestServerOptions = {}): Promise<void> {
     for (const id of ids) {
       const dependencies = {
-        bounds: { peers: { redialMaxMs: 100 } },
+        ...options.dependencies,
+        bounds: { peers: { redialMaxMs: 100 }, ...options.dependencies?.bounds },
         connect: ({ host, port }: { host: string; port: number }) => this.#connect(id, host, port),
       };
-      await this.#cluster.start(id, { dependencies, ...options });
+      await this.#cluster.start(id, { ...options, dependencies });
     }
   }
 

@@ -35,7 +35,7 @@ export function composeReplica(context: RunContext): Replica {
   const { options, logger, logStore, dependencies } = context;
   const membership = new Membership(options.serverId, options.members);
   const { history, state } = createState(options);
-  const digested = new DigestedState(state);
+  const digested = new DigestedState(state, dependencies.bounds?.keptStateBytesMax);
   const witness = new Witness(logStore);
   const dataBytesMax = dataLimitOf(options);
   const hooks = handshakeHooks(() => ({

@@ -78,11 +78,20 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
     this.#shared.watches.dispatch();
   }
 
+  /**
+   * Closes the current connections. Their sessions stay open.
+   *
+   * @internal
+   */
+  closeConnections(reason: string): void {
+    for (const connection of this.#connections.values()) connection.close(reason);
+  }
+
   /** Closes all connections and accepts no more. Their sessions stay open. */
   stop(): void {
     this.#isStopped = true;
     this.#stopTimer?.();
-    for (const connection of this.#connections.values()) connection.close('the server is shutting down');
+    this.closeConnections('the server is shutting down');
     for (const socket of this.#lingering.keys()) this.#destroy(socket);
   }
 

@@ -27,6 +27,7 @@ function withOneBlock(apply: (block: Block) => void, inMemory = true) {
     resultsWanted: () => false,
     onResults: () => undefined,
     onApplied: () => undefined,
+    beforeRestore: () => Promise.resolve(),
     onRestored: () => undefined,
     onFatal: (error) => failures.push(error),
   });

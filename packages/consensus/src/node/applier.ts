@@ -29,6 +29,8 @@ export interface ApplierOptions<R> {
   readonly memoryStart: () => Zxid;
   /** Called after a series of blocks was applied, or a snapshot was restored. */
   readonly onApplied: (applied: Zxid) => void;
+  /** Awaited before the state is restored from the snapshot at this zxid. */
+  readonly beforeRestore: (zxid: Zxid) => Promise<void>;
   /** Called after the state was restored from a snapshot, with the snapshot's size. */
   readonly onRestored: (sizeBytes: number) => void;
   readonly onFatal: (error: Error) => void;
@@ -86,6 +88,7 @@ export class Applier<R> {
     if (reader === undefined) return;
     try {
       if (compareZxid(reader.zxid, this.#applied) <= 0) return;
+      await this.#options.beforeRestore(reader.zxid);
       const { memberList, chunks } = await splitSnapshot(reader);
       if (this.#stopped) return;
       await this.#options.stateMachine.restore(chunks);

@@ -116,6 +116,7 @@ export class ConsensusNode<R> {
       resultsWanted: (block) => this.#pending.awaits(block),
       onResults: (block, results) => this.#pending.settle(block, results),
       onApplied: (applied) => this.#onApplied(applied),
+      beforeRestore: (zxid) => this.#snapshots.supersede(zxid),
       onRestored: (sizeBytes) => {
         this.#snapshots.newestBytes = sizeBytes;
       },

@@ -72,6 +72,17 @@ describe('a snapshot', () => {
     expect(failures).toEqual([]);
   });
 
+  it('neither continues nor begins while a later one is restored', async () => {
+    const { snapshots, disk, failures, store } = makeSnapshots();
+    snapshots.takeIfDue();
+    await snapshots.supersede(at(9));
+    disk.durable = at(9);
+    snapshots.takeIfDue();
+    await snapshots.takeNow(() => undefined);
+    expect(await store.openSnapshot()).toBeUndefined();
+    expect(failures).toEqual([]);
+  });
+
   it('that fails on a full disk is reported once, and retried after 30 seconds', async () => {
     class Full extends MemoryLogStore {
       tries = 0;

@@ -175,6 +175,15 @@ export class Snapshots {
     this.#abandon = false;
   }
 
+  /**
+   * Ends a snapshot that began during the transfer of the one at `zxid`, and prevents others until
+   * that is restored. The state machine may then free its old state.
+   */
+  async supersede(zxid: Zxid): Promise<void> {
+    while (this.#saving !== undefined) await this.abandon();
+    if (compareZxid(zxid, this.#newest ?? ZXID_ZERO) > 0) this.#newest = zxid;
+  }
+
   send(to: ServerId, attempt: number): void {
     const abort = new AbortController();
     this.#learners.set(to, attempt);

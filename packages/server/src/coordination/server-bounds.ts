@@ -24,6 +24,8 @@ export interface ServerBounds {
   readonly supportsAwaitTurn?: boolean;
   /** How long a stream of an older SDK is rejected after it presents a zxid that is lost. */
   readonly rollbackDelayMs?: number;
+  /** The largest state that stays readable while a snapshot from the leader is loaded. */
+  readonly keptStateBytesMax?: number | undefined;
   /** The limits and timeouts of peer connections. */
   readonly peers: PeerLimits;
   /** The limits of the consensus node that are not options. */

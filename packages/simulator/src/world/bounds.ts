@@ -9,6 +9,8 @@ import { Random } from '@zkl/testing/virtual-time';
 export interface WorldBounds {
   readonly server: ServerBounds;
   readonly client: ClientBounds;
+  /** How long a running server takes to load a snapshot. Default: only the time of its disk. */
+  readonly loadMs?: number;
   /** The most calls that a client sends without waiting for responses. */
   readonly writesInFlightMax: number;
   readonly readsInFlightMax: number;
@@ -62,6 +64,7 @@ export function drawWorldBounds(seed: number): WorldBounds {
       ]),
       supportsAwaitTurn: new Random(seed, 2_303).chance(0.7),
       rollbackDelayMs: new Random(seed, 2_302).pick([2_000, 3_000]),
+      keptStateBytesMax: new Random(seed, 2_311).pick([0, 0, 0, 4_000, undefined]),
       peers: {
         forwardsMax: random.pick([1, 3, undefined]),
         forwardBytesMax: random.pick([1, 300, undefined]),
@@ -74,6 +77,7 @@ export function drawWorldBounds(seed: number): WorldBounds {
       streamBytesInFlightMax: random.pick([1, 100, client.streamBytesInFlightMax]),
       watchBytesMax: random.pick([1, 50, client.watchBytesMax, client.watchBytesMax, client.watchBytesMax]),
     },
+    loadMs: new Random(seed, 2_312).pick([0, 20, 150, 600]),
     writesInFlightMax: random.pick([1, 3, usual.writesInFlightMax]),
     readsInFlightMax: random.pick([1, 3, usual.readsInFlightMax]),
     channelBytesMax: random.pick([1, 300, usual.channelBytesMax]),

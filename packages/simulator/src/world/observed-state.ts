@@ -4,6 +4,8 @@ import { plantInBlock } from './planted-state.js';
 
 export interface StateEvents {
   onApplied(block: Block): void;
+  /** How long the load of a snapshot that begins now takes, beyond the reads from the disk. */
+  loadMs(): number;
   onRestored(): void;
   /** Whether this server must apply the current block wrongly, so that its state diverges. */
   isDiverging(): boolean;
@@ -36,7 +38,12 @@ export class ObservedState implements StateMachine<Result> {
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#machine.restore(chunks);
+    await this.#machine.restore(delayed(chunks, this.#events.loadMs()));
     this.#events.onRestored();
   }
+}
+
+async function* delayed(chunks: AsyncIterable<Uint8Array>, delayMs: number): AsyncIterable<Uint8Array> {
+  yield* chunks;
+  if (delayMs > 0) await new Promise((resolve) => setTimeout(resolve, delayMs));
 }

@@ -291,6 +291,7 @@ export class WorldServer {
           this.context.trace.add(3, this.id, endOf(block).counter);
           this.context.onApplied(this, block, state);
         },
+        loadMs: () => (state.appliedZxid.epoch === 0 ? 0 : (this.context.settings.bounds.loadMs ?? 0)),
         onRestored: () => {
           if (this.run !== run) return;
           this.log(`restores its state at ${formatZxid(state.appliedZxid)}`);

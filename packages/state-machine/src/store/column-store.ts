@@ -62,10 +62,21 @@ export class ColumnStore implements ZnodeStore {
     this.#beforeChange = beforeChange;
   }
 
+  /**
+   * Frees the memory of the znodes in place, because unfinished reads may still refer to this
+   * store. Sessions, counts and digests remain.
+   */
+  discard(): void {
+    this.table.discard();
+    this.extras.table.rows.discard();
+    this.#index.clear();
+  }
+
   child(parent: number, name: Name): number {
     const { bytes, start, end } = name;
     let slot = this.#index.first(this.#hashOf(parent, name.hash));
     while (slot !== NO_SLOT && !this.table.isChild(slot, parent, bytes, start, end)) slot = this.#index.next();
+    if (slot === NO_SLOT) this.table.rows.failIfDiscarded();
     return slot;
   }
 

@@ -41,7 +41,7 @@ export class NodeTable {
   /** Counts the changes that the change history does not record: ACLs, quotas and sequences. */
   unrecordedChanges = 0;
   readonly rows = new Rows(NODE_STRIDE);
-  readonly arena: Arena;
+  arena: Arena;
   /**
    * The two 32-bit halves of the sum of all znodes' hashes. A sum does not depend on the order of
    * changes.
@@ -52,6 +52,12 @@ export class NodeTable {
 
   constructor(slabBytes?: number) {
     this.arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref), slabBytes);
+  }
+
+  /** Frees the rows, names and values. The digest keeps its value. */
+  discard(): void {
+    this.rows.discard();
+    this.arena = new Arena(() => undefined);
   }
 
   isLive(slot: number): boolean {

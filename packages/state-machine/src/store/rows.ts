@@ -1,3 +1,5 @@
+import { ZnodesDiscarded } from '../assert.js';
+
 /** A chunk has 2^CHUNK_BITS rows. A table grows by adding a chunk, so it never pauses to copy. */
 const CHUNK_BITS = 12;
 const ROWS_PER_CHUNK = 1 << CHUNK_BITS;
@@ -35,7 +37,7 @@ export class Rows {
    * Returns the typed array that holds a table row. The row's fields start at the index `at(slot)`.
    */
   chunk(slot: number): Int32Array {
-    return this.#chunks[slot >>> CHUNK_BITS]!;
+    return this.#chunks[slot >>> CHUNK_BITS] ?? this.#failRead();
   }
 
   at(slot: number): number {
@@ -43,7 +45,9 @@ export class Rows {
   }
 
   get(slot: number, field: number): number {
-    return this.#chunks[slot >>> CHUNK_BITS]![(slot & (ROWS_PER_CHUNK - 1)) * this.stride + field]!;
+    return (this.#chunks[slot >>> CHUNK_BITS] ?? this.#failRead())[
+      (slot & (ROWS_PER_CHUNK - 1)) * this.stride + field
+    ]!;
   }
 
   set(slot: number, field: number, value: number): void {
@@ -92,5 +96,19 @@ export class Rows {
     for (let slot = end - 1; slot >= 0; slot--) {
       if (!isUsed(slot)) this.free(slot);
     }
+  }
+
+  /** Frees all rows. `end` and `count` keep their values, and reading a row throws. */
+  discard(): void {
+    this.#chunks.length = 0;
+  }
+
+  failIfDiscarded(): void {
+    if (this.#chunks.length === 0 && this.#end > 0) throw new ZnodesDiscarded();
+  }
+
+  #failRead(): never {
+    this.failIfDiscarded();
+    throw new RangeError('a table row was read before it was allocated');
   }
 }

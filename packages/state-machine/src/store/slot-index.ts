@@ -98,6 +98,12 @@ export class SlotIndex {
     shard[hole + 1] = 0;
     this.#counts[number] = this.#counts[number]! - 1;
   }
+
+  clear(): void {
+    this.#shards.fill(undefined);
+    this.#counts.fill(0);
+    this.#probeShard = undefined;
+  }
 }
 
 function place(shard: Int32Array, hash: number, entry: number): void {

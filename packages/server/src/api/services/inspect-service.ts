@@ -7,6 +7,7 @@ import { badArguments, rejected, type Failure } from '../../base/failure.js';
 import { zxidFromBigint, zxidToBigint } from '../../base/zxid-codec.js';
 import { ownerUsage } from '../../coordination/inspect/owner-usage.js';
 import { deadlineOf } from '../../coordination/request/deadline.js';
+import { LOADING } from '../../base/snapshot-load.js';
 import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
@@ -202,6 +203,8 @@ class Inspector {
 
   async #nextStep(context: HandlerContext, deadlineMs: number): Promise<void> {
     await this.#steps.take(1);
+    // A step that throws halfway would leave the shared lock index incomplete.
+    if (this.#dependencies.unary.slices.isLoading()) this.#fail(LOADING);
     if (context.signal.aborted || performance.now() > deadlineMs) this.#fail(rejected('THROTTLED'));
   }
 

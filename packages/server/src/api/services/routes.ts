@@ -18,6 +18,9 @@ import type { ServerOptions } from '../../options/resolve-options.js';
 import type { ClusterView } from '../../replica/cluster-view.js';
 import { valueBytesPossible } from '../../options/message-sizes.js';
 import type { OpenStream } from '../rpc/rpc-stream.js';
+import { isDiscardedRead, LOADING } from '../../base/snapshot-load.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { wrapped, type WrapHandler } from '../rpc/wrapped-router.js';
 import { authService } from './auth-service.js';
 import { backupService, type BackupServiceDependencies } from './backup-service.js';
 import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
@@ -79,7 +82,8 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     },
   };
   router.service(SessionService, session, { shutdownSignal });
-  router.service(LockService, lockService(unary, { ...streams, requestTimeoutMs: options.timing.requestTimeoutMs }));
+  const multiStep = wrapped(router, retryableAfterDiscard(unary));
+  multiStep.service(LockService, lockService(unary, { ...streams, requestTimeoutMs: options.timing.requestTimeoutMs }));
   router.service(
     WatchService,
     { watch: (request, context) => throughConnect(handlers.watch, [request], context) },
@@ -91,7 +95,7 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     ...levelService(levelCalls(dependencies)),
   });
   const level = () => levelToProto(unary.state.rules, levelCalls(dependencies));
-  router.service(InspectService, inspectService({ ...dependencies, level }));
+  multiStep.service(InspectService, inspectService({ ...dependencies, level }));
   router.service(BackupService, backupService(dependencies));
   router.service(
     AuthService,
@@ -120,6 +124,17 @@ export function addServices(router: ConnectRouter, dependencies: RoutesDependenc
     ];
     addReflection(router, all, { shutdownSignal });
   }
+}
+
+/** For unary calls that read znodes in several steps, between which a load can discard them. */
+function retryableAfterDiscard(unary: UnaryRequests): WrapHandler {
+  return (_method, handler) => async (request, context) => {
+    try {
+      return await handler(request, context);
+    } catch (error) {
+      throw isDiscardedRead(error) ? toConnectError(LOADING, unary.leaderId) : error;
+    }
+  };
 }
 
 function levelCalls({ unary, view, levels, options }: RoutesDependencies): LevelServiceDependencies {

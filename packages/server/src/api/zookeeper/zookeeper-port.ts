@@ -59,6 +59,8 @@ export class ZooKeeperPort {
     const frontEnd = (this.#frontEnd = new zookeeper.FrontEnd(this.#host(zookeeper), dependencies.limits));
     dependencies.replica.digested.observe({
       onApplied: () => frontEnd.onApplied(),
+      // No client can connect again until this server has caught up.
+      beforeDiscard: () => frontEnd.closeConnections('this server is loading a snapshot'),
       afterRestore: () => frontEnd.onApplied(),
     });
   }

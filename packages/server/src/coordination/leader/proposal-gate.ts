@@ -10,6 +10,8 @@ export interface ProposalGateDependencies {
   readonly endings: Pick<SessionEndings, 'size' | 'hold' | 'take'>;
   readonly dataLimit: Pick<DataLimit, 'refuses' | 'whilePending'>;
   readonly isLeading: () => boolean;
+  /** Whether this server loads a snapshot, and has no znodes. It can be elected meanwhile. */
+  readonly isLoading: () => boolean;
   readonly levelGate: Pick<LevelGate, 'refusal'>;
   /** Whether this server is the leader and has applied everything committed by earlier leaders. */
   readonly isCaughtUp: () => boolean;
@@ -36,10 +38,16 @@ export class ProposalGate {
   }
 
   readonly propose: Propose = (operation, done) => {
-    const { propose, dataLimit, isLeading, levelGate, isCaughtUp } = this.#dependencies;
+    const { propose, dataLimit, isLeading, isLoading, levelGate, isCaughtUp } = this.#dependencies;
     if (levelGate.refusal(operation[0]) !== undefined) {
       // A server that has not caught up may see an outdated feature level, so let the write retry.
       const reason = isCaughtUp() ? 'levelTooLow' : 'notLeader';
+      queueMicrotask(() => done({ kind: 'refused', reason }));
+      return;
+    }
+    if (isLoading()) {
+      // The data size limit and the batching of joins read znodes. The sender retries the write.
+      const reason = isLeading() ? 'overloaded' : 'notLeader';
       queueMicrotask(() => done({ kind: 'refused', reason }));
       return;
     }

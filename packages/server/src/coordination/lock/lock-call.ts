@@ -162,7 +162,7 @@ export class LockCall {
     const timer = setTimeout(wake, Math.max(1, Math.ceil(untilMs - performance.now())));
     const unsubscribe = this.#dependencies.view.onChange(wake);
     const waiter = { lock, name, czxid, onTurn: wake };
-    if (this.queues.add(waiter)) await woken;
+    if (!this.#dependencies.slices.isLoading() && this.queues.add(waiter)) await woken;
     this.queues.remove(waiter);
     unsubscribe();
     clearTimeout(timer);

@@ -1,6 +1,7 @@
 import type { RefusalReason, Zxid } from '@zkl/consensus';
 import type { ReadSteps } from '@zkl/state-machine';
 import type { ClusterView } from '../../replica/cluster-view.js';
+import { LOADING } from '../../base/snapshot-load.js';
 import type { RollbackDetector } from '../rollback/rollback-detector.js';
 import type { GiveUp } from './deadline.js';
 import { readTimedOut, rejected, type Failure } from '../../base/failure.js';
@@ -122,7 +123,7 @@ class PendingRead<T> {
   };
 
   expire(): void {
-    if (this.#phase === 'slice') return this.#settle(TOO_MANY_READS);
+    if (this.#phase === 'slice') return this.#settle(this.#dependencies.slices.isLoading() ? LOADING : TOO_MANY_READS);
     if (this.#phase === 'apply') {
       return this.#settle(
         rejected('NOT_SYNCED', {

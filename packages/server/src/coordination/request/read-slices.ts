@@ -4,16 +4,22 @@ const SLICE_MS = 10;
 /**
  * Keeps the reads of all connections and protocols from blocking heartbeats and writes. Once they
  * have taken a time slice, further ones wait for later iterations, and their owners take turns.
+ * All reads wait while a snapshot is loaded in place of the znodes.
  */
 export class ReadSlices {
+  readonly isLoading: () => boolean;
   /** For each owner, in round-robin order: reads that have begun, and the others. */
   readonly #waiting = new Map<unknown, readonly [Set<() => void>, Set<() => void>]>();
   #usedMs = 0;
   #isNextDue = false;
 
+  constructor(isLoading: () => boolean = () => false) {
+    this.isLoading = isLoading;
+  }
+
   /** While true, a read must `wait`. */
   get isSpent(): boolean {
-    return this.#usedMs >= SLICE_MS;
+    return this.#usedMs >= SLICE_MS || this.isLoading();
   }
 
   charge(ms: number): void {
@@ -33,6 +39,11 @@ export class ReadSlices {
     const queue = queues[hasBegun ? 0 : 1].add(resume);
     this.#scheduleNext();
     return () => void queue.delete(resume);
+  }
+
+  /** Resumes the reads that have waited for the load. */
+  onLoaded(): void {
+    if (this.#waiting.size > 0) this.#scheduleNext();
   }
 
   #scheduleNext(): void {

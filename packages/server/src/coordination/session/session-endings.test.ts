@@ -34,6 +34,7 @@ class Leaders {
       propose: (operation, done) => this.#propose(operation, done),
       endings: this.endings,
       dataLimit: { refuses: () => false, whilePending: (done) => done },
+      isLoading: () => false,
       isLeading: () => true,
       levelGate: { refusal: () => undefined },
       isCaughtUp: () => true,

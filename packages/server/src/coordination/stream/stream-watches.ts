@@ -11,7 +11,7 @@ import type { StreamOutput } from './stream-output.js';
 import { StreamTurns } from './stream-turns.js';
 import { watchStartOf } from './watch-operation.js';
 
-type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' | 'view' | 'limits'>;
+type Dependencies = Pick<SessionStreamDependencies, 'hub' | 'queues' | 'state' | 'slices' | 'view' | 'limits'>;
 
 /**
  * The watches of one stream, and its lock waiters, which count as watches against the limits. A
@@ -119,9 +119,9 @@ export class StreamWatches {
 
   /** Runs an `awaitTurn` operation. `join` is the result of the write just before it, if any. */
   awaitTurn(id: number, join: Result | Uint8Array | undefined): Reply {
-    const { state } = this.#dependencies;
+    const { state, slices } = this.#dependencies;
     this.turns ??= new StreamTurns(this.#dependencies, this.#client, this.#onTurnDue);
-    const isWaiting = join !== undefined && !this.#isAtLimit && this.turns.add(id, join);
+    const isWaiting = join !== undefined && !this.#isAtLimit && !slices.isLoading() && this.turns.add(id, join);
     return { kind: isWaiting ? 'watching' : 'done', zxid: state.appliedZxid };
   }
 

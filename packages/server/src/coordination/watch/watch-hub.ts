@@ -18,6 +18,8 @@ export interface WatchHubDependencies {
   readonly tree: SnapshotState;
   /** Whether a zxid was lost in a rollback. A watch that starts from such a zxid is reset. */
   readonly isLost: (zxid: Zxid) => boolean;
+  /** While true, the tree has no znodes, so resets wait. Default: never. */
+  readonly isLoading?: () => boolean;
   readonly limits: SnapshotLimits;
 }
 
@@ -71,6 +73,7 @@ export class WatchHub {
   readonly #source: ChangeSource;
   readonly #tree: SnapshotState;
   readonly #isLost: (zxid: Zxid) => boolean;
+  readonly #isLoading: () => boolean;
   readonly #snapshots: SharedSnapshots;
   /** Delivers new changes to the watches that are up to date. */
   readonly #live: ChangeDispatcher;
@@ -86,10 +89,11 @@ export class WatchHub {
   #workDue = false;
   #pumping = false;
 
-  constructor({ source, tree, isLost, limits }: WatchHubDependencies) {
+  constructor({ source, tree, isLost, isLoading = () => false, limits }: WatchHubDependencies) {
     this.#source = source;
     this.#tree = tree;
     this.#isLost = isLost;
+    this.#isLoading = isLoading;
     this.#snapshots = new SharedSnapshots(source, tree, limits);
     const onDelivered = (changes: number): void => {
       this.counts.events += changes;
@@ -246,7 +250,7 @@ export class WatchHub {
    */
   #mayHaveMissed({ spec, after }: Watcher, cursor: number): boolean {
     const { end } = this.#source;
-    if (end - cursor > PEEK_CHANGES) return !isUnchangedSince(this.#tree, spec, after);
+    if (end - cursor > PEEK_CHANGES) return this.#isLoading() || !isUnchangedSince(this.#tree, spec, after);
     for (let at = cursor; at < end; at += 1) {
       this.#source.read(at, this.#view);
       if (this.#view.path.startsWith(spec.path)) return true;
@@ -314,7 +318,8 @@ export class WatchHub {
 
   #workSlice(): void {
     this.pump();
-    const parts = [this.#near, this.#far, this.#resets];
+    // After a load, the next tick continues the resets.
+    const parts = this.#isLoading() ? [this.#near, this.#far] : [this.#near, this.#far, this.#resets];
     for (const part of parts) part.work(performance.now() + SLICE_MS);
     if (parts.some(({ isIdle }) => !isIdle)) this.#work();
   }

@@ -70,6 +70,7 @@ describe('what other servers forward to the leader', () => {
       propose: (operation) => void proposed.push(operation),
       endings: { size: 0, hold: () => false, take: () => false },
       dataLimit: { refuses: () => false, whilePending: (done) => done },
+      isLoading: () => false,
       isLeading: () => true,
       levelGate: gateAt(level),
       isCaughtUp: () => isCaughtUp,

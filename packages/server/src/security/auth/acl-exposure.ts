@@ -3,6 +3,7 @@ import { isOpenAcl, OPEN_ACL } from '@zkl/wire';
 import { shownPath } from '../../base/failure.js';
 import type { Logger } from '../../base/logger.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
+import { isDiscardedRead } from '../../base/snapshot-load.js';
 import type { AccessControl } from './access-control.js';
 import { ANYONE } from './caller.js';
 import type { Policy } from './policy.js';
@@ -53,6 +54,16 @@ export class AclExposure {
       const message = `a znode has a ZooKeeper ACL, but ${bypass}`;
       return logger.warn({ event: 'acl_unprotected', path: shownPath(next.value) }, message);
     }
-    setTimeout(() => this.#search(policy, paths), 0).unref();
+    setTimeout(() => this.#continue(policy, paths), 0).unref();
+  }
+
+  #continue(policy: Policy, paths: Iterator<string>): void {
+    try {
+      this.#search(policy, paths);
+    } catch (error) {
+      if (!isDiscardedRead(error)) throw error;
+      // The next check searches the tree that replaces this one.
+      this.#searched = undefined;
+    }
   }
 }
