@@ -78,6 +78,20 @@ describe.each([
     const name = await runAndExit('locks');
     await until(async () => !(await client.exists(`/${name}`))?.numChildren);
   });
+
+  if (protocol !== 'zkl' || isTls) return;
+
+  it('sends a pending write, and the acknowledgement that waits for it', async () => {
+    const name = await runAndExit('write');
+    await until(() => client.exists(`/${name}-result`));
+    await until(async () => !(await client.exists(`/${name}/items`))?.numChildren);
+  });
+
+  it('returns an item whose update is lost, instead of acknowledging it', async () => {
+    const name = await runAndExit('update');
+    await until(async () => !(await client.exists(`/${name}/claims`))?.numChildren);
+    expect(await client.exists(`/${name}/items`)).toMatchObject({ numChildren: 1 });
+  });
 });
 
 it('uses one exit listener for all clients, and only while they close', async () => {

@@ -15,7 +15,15 @@ import { isZklError, type CallOptions, type Client, type GetResult, type Transac
 import { joinSignals } from '@zkl/client-sdk/signals';
 import { batchesOf, dataOf, FOLDER, parseData, pathOf, ttlOf } from './lease-znodes.js';
 import { LocalQueues, type LocalEntry } from './local-queues.js';
-import { acquireOrUndo, drainOf, handOver, INTERNAL_CALL, outsideTasks, takeOver } from '@zkl/client-sdk/internal';
+import {
+  acquireOrUndo,
+  drainOf,
+  handOver,
+  INTERNAL_CALL,
+  outsideTasks,
+  takeOver,
+  type Work,
+} from '@zkl/client-sdk/internal';
 
 /** The longest deadline that the client accepts for a call, in milliseconds. */
 const TIMEOUT_MS_MAX = 3_600_000;
@@ -60,6 +68,8 @@ export class Leases {
    * For each resource that was found held: its mzxid, and when this client first saw that mzxid.
    */
   readonly #seen = new Map<string, { readonly mzxid: bigint; readonly at: number }>();
+  /** The latest release of each znode, while it is pending. None rejects. */
+  readonly #releases = new Map<string, Promise<void>>();
 
   /** Applications may create a `Redlock` for each request, so its waiters are kept by client. */
   static of(client: LeaseClient): Leases {
@@ -83,6 +93,7 @@ export class Leases {
     const drain = drainOf(this.#client);
     using wait = drain.wait();
     const undo = ({ token, taken }: Attempt): unknown => taken === undefined && this.#release({ resources, token });
+    const earlierReleases = new Map(batches.flat().map((path) => [path, this.#releases.get(path)]));
     let entry: LocalEntry | undefined;
     try {
       for (;;) {
@@ -96,6 +107,13 @@ export class Leases {
         if (taken === undefined) {
           await takeOver(this.#client, FOLDER, { withinMs: durationMs / 4 });
           return { resources, token, since };
+        }
+        // The attempt may have overtaken a release that waits for the client's writes.
+        const release = earlierReleases.get(taken);
+        if (release !== undefined) {
+          earlierReleases.delete(taken);
+          await release;
+          continue;
         }
         const leftMs = endsAt - performance.now();
         if (leftMs <= 0) {
@@ -141,10 +159,31 @@ export class Leases {
   /**
    * Releases those resources that are still held.
    *
+   * @param expiration - The `Date.now()` until which the lease is known to be valid.
+   * @param work - The function that ran under the lease, if any.
    * @returns The number of resources that were released.
    */
-  release(lease: Lease): Promise<number> {
-    return handOver(this.#client, FOLDER, () => this.#release(lease));
+  async release(lease: Lease, expiration: number, work?: Work): Promise<number> {
+    const paths = batchesOf(lease.resources).flat();
+    const releasing = this.#handOver(lease, expiration, work);
+    const forget = (): void => {
+      for (const path of paths) if (this.#releases.get(path) === settled) this.#releases.delete(path);
+    };
+    const settled = releasing.then(forget, forget);
+    for (const path of paths) this.#releases.set(path, settled);
+    return await releasing;
+  }
+
+  async #handOver(lease: Lease, expiration: number, work: Work | undefined): Promise<number> {
+    const leftMs = expiration - Date.now();
+    // Another process may have extended a lease that has expired by this one's knowledge.
+    const options = { isRelease: true, origin: work?.origin, withinMs: leftMs > 0 ? leftMs : undefined };
+    let sent: Promise<number> | undefined;
+    const releasing = handOver(this.#client, FOLDER, () => (sent = this.#release(lease)), options);
+    const isDelayed = sent === undefined;
+    const count = await releasing;
+    // The application released it in time, so an expiry that the wait has caused is no failure.
+    return isDelayed && leftMs > 0 && Date.now() >= expiration ? new Set(lease.resources).size : count;
   }
 
   async #release({ resources, token }: Lease): Promise<number> {

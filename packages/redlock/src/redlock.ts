@@ -48,6 +48,8 @@ export class Redlock extends EventEmitter {
   readonly settings: Settings;
   readonly #client: Client;
   readonly #leases: Leases;
+  /** The running functions of `using`, by the values of their locks. */
+  readonly #functions = new Map<string, Work>();
 
   /** @param clients - One zkl client, alone or in an array. It connects to all servers. */
   constructor(clients: Client | Iterable<Client>, settings: Partial<Settings> = {}) {
@@ -91,10 +93,12 @@ export class Redlock extends EventEmitter {
    * @throws {@link ExecutionError} if any of its resources was no longer held.
    */
   async release(lock: Lock, _settings?: Partial<Settings>): Promise<ExecutionResult> {
+    const { expiration } = lock;
     lock.expiration = 0;
     const wanted = new Set(lock.resources).size;
     const { attempts } = await this.#execute(async () => {
-      const released = await this.#leases.release({ resources: lock.resources, token: tokenOf(lock) });
+      const lease = { resources: lock.resources, token: tokenOf(lock) };
+      const released = await this.#leases.release(lease, expiration, this.#functions.get(lock.value));
       if (released < wanted) throw new Taken(appliedTo(released, wanted));
     });
     return { attempts };
@@ -154,6 +158,7 @@ export class Redlock extends EventEmitter {
     const kept = new KeptLock(lock, duration, Math.max(threshold, duration / 2), drain.workSignal());
     const ownership = { untrackedSignal: kept.signal, stopWithinMs: STUCK_MS, reason: () => kept.signal.error };
     const work = new Work(drain, { name: `The function of using for ${resources.join(', ')}` }, ownership);
+    this.#functions.set(lock.value, work);
     try {
       return await work.run(async () => {
         const outcome = await work.call(() => routine(work.bareSignal));
@@ -164,6 +169,7 @@ export class Redlock extends EventEmitter {
         return outcome.value;
       });
     } finally {
+      this.#functions.delete(lock.value);
       // The client started to close before the routine could start.
       if (!kept.isReleased) await kept.release();
     }

@@ -1,10 +1,12 @@
 /** Closes its client on SIGTERM, and exits in the same event loop iteration, as Next.js does. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createClient, Lock, schedule, withLock } from '@zkl/client-sdk';
+import { Counter, createClient, Lock, Queue, schedule, withLock } from '@zkl/client-sdk';
 
-const [options, name, work] = process.argv.slice(2) as [string, string, 'job' | 'locks'];
+const [options, name, work] = process.argv.slice(2) as [string, string, 'job' | 'locks' | 'write' | 'update'];
 const client = createClient({ ...(JSON.parse(options) as { endpoints: string[] }), discover: false });
+let makeLastCalls: (() => void) | undefined;
 process.once('SIGTERM', () => {
+  makeLastCalls?.();
   void client.close();
   process.exit(143);
 });
@@ -26,9 +28,20 @@ if (work === 'job') {
   schedule(client, name, { cron: '* * * * * *' }, ({ signal }) =>
     announce().then(() => sleep(600_000, null, { signal })),
   );
-} else {
+} else if (work === 'locks') {
   await new Lock(await client.session(), `/${name}`).acquire();
   withLock(client, `/${name}`, () => undefined).catch(() => undefined);
   while ((await client.exists(`/${name}`))?.numChildren !== 2) await sleep(10);
+  await announce();
+} else {
+  const session = await client.session();
+  const queue = new Queue(session, `/${name}`);
+  await queue.put('');
+  const item = await queue.take();
+  makeLastCalls = () => {
+    void (work === 'write' ? client.put(`/${name}-result`, '') : new Counter(client, `/${name}-result`).add());
+    void item.acknowledge();
+    if (work === 'update') void session.close();
+  };
   await announce();
 }

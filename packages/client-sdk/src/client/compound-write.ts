@@ -13,10 +13,19 @@ interface Updates {
 
 const updatesBy = new WeakMap<object, Map<string, Updates>>();
 
-/** Runs a write that first reads or encodes, so that a handover waits for it from its call on. */
-export async function compoundWrite<T>(calls: object, write: (finish: () => void) => Promise<T>): Promise<T> {
-  const caller = (calls as { readonly [INTERNALS]?: Internals })[INTERNALS]?.caller;
-  const finish = caller?.clusterAccess.activity.compoundWrites.begin() ?? (() => undefined);
+/**
+ * Runs a write that first reads or encodes, so that a handover waits for it from its call on.
+ *
+ * @param queue - Identifies the queue in which it waits for its turn, if it does.
+ */
+export async function compoundWrite<T>(
+  calls: object,
+  write: (finish: () => void) => Promise<T>,
+  queue?: object,
+): Promise<T> {
+  const activity = (calls as { readonly [INTERNALS]?: Internals })[INTERNALS]?.caller?.clusterAccess.activity;
+  const finishes = [activity?.compoundWrites.begin(), activity?.origins?.beginCompound(queue)];
+  const finish = (): void => finishes.forEach((each) => each?.());
   try {
     return await write(finish);
   } finally {
@@ -37,7 +46,7 @@ export function compoundUpdate<T>(
   const byPath = updatesBy.get(calls) ?? new Map<string, Updates>();
   const updates: Updates = byPath.get(path) ?? { count: 0, blocked: 0, finishes: new Set() };
   updatesBy.set(calls, byPath.set(path, updates));
-  return compoundWrite(calls, async (finish) => {
+  const write = async (finish: () => void): Promise<T> => {
     updates.count += 1;
     if (updates.blocked > 0) finish();
     else updates.finishes.add(finish);
@@ -47,7 +56,8 @@ export function compoundUpdate<T>(
       updates.finishes.delete(finish);
       if (--updates.count === 0) byPath.delete(path);
     }
-  });
+  };
+  return compoundWrite(calls, write, updates.count > 0 ? updates : undefined);
 }
 
 async function awaitCallbackOf<R>(updates: Updates, result: R | Promise<R>): Promise<R> {

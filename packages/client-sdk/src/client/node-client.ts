@@ -1,5 +1,7 @@
 import type { ResolvedOptions } from '../engine/shared/resolve-options.js';
 import { STREAMING } from '../engine/streaming.js';
+import { HAS_ASYNC_CONTEXT } from '../engine/work/tasks.js';
+import { WriteOrigins } from '../engine/stream/write-origins.js';
 import type { OpenChannel } from '../transport/channel/channel.js';
 import type { ExitGuard } from '../transport/node/exit-guard.js';
 import { INTERNALS } from './internals.js';
@@ -14,6 +16,7 @@ export class NodeClient extends ZklClient {
   constructor(options: ResolvedOptions, open: OpenChannel, exitGuard: ExitGuard) {
     super(options, open, STREAMING);
     this.#exitGuard = exitGuard;
+    if (HAS_ASYNC_CONTEXT) this.caller.clusterAccess.activity.origins = new WriteOrigins();
     pollMembersWhileIdle(this.caller);
   }
 
@@ -32,6 +35,7 @@ export class NodeClient extends ZklClient {
    * worker threads continue until the process is gone.
    */
   #onExit(): void {
+    for (const each of [this, ...this.sessions]) each[INTERNALS].caller?.handover.onExit();
     if (this[INTERNALS].drain.isIdle) for (const session of this.sessions) void session.close();
     for (const each of [this, ...this.sessions]) each[INTERNALS].caller?.pipeline.flush();
   }

@@ -9,6 +9,7 @@ import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
 import type { WatchProgress } from './stream/watch-progress.js';
+import type { FunctionRun } from './work/tasks.js';
 
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {
@@ -24,6 +25,12 @@ export interface HandoverOptions {
   readonly withinMs?: number | undefined;
   /** The work is not handed over on the caller's stream, so that stream is waited for too. */
   readonly bypassesStream?: boolean | undefined;
+  /** The function that did the work. The updates that other code has queued are no part of it. */
+  readonly origin?: FunctionRun | undefined;
+  /** Items do not wait for the writes of recipes, or each would wait for the item before it. */
+  readonly isItem?: boolean | undefined;
+  /** The write only frees a lock, as an expiry would, and does not state that work is done. */
+  readonly isRelease?: boolean | undefined;
 }
 
 /**
@@ -35,7 +42,12 @@ export class Handover {
   readonly #caller: Caller;
   readonly #ends = new Set<() => void>();
   readonly #lastWaitByPath = new Map<string | undefined, Promise<void>>();
+  /** Each waiting write, as the function that sends it. */
+  readonly #unsent = new Map<() => unknown, HandoverOptions>();
   #lastWait: Promise<void> | undefined;
+  /** Like `#lastWait`, without the waits that include the writes of recipes. */
+  #lastWaitForItems: Promise<void> | undefined;
+  #lastReport: { readonly problem: string } | undefined;
   #hasEnded = false;
 
   constructor(caller: Caller, sessionTimeoutMs: number) {
@@ -43,7 +55,7 @@ export class Handover {
     this.#limitMs = sessionTimeoutMs / 4;
   }
 
-  /** The latest result of `untilWritten`, while it is pending. */
+  /** Resolves after all results of `untilWritten` so far. Undefined if none is pending. */
   get lastWait(): Promise<void> | undefined {
     return this.#lastWait;
   }
@@ -56,22 +68,56 @@ export class Handover {
   /** Call before the write that hands work on. Writes that are made later are not waited for. */
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
-    const { writing, compoundWrites } = this.#caller.clusterAccess.activity;
+    const { writing, compoundWrites, recipeWrites, origins } = this.#caller.clusterAccess.activity;
     const others = [...writing].filter(
       (progress) => options.bypassesStream || progress !== this.#caller.pipeline.progress,
     );
     const writes = others.map((progress) => progress.untilWritten(this.#limitMs));
+    const { isItem, origin } = options;
+    const recipes = isItem ? undefined : recipeWrites.finished;
     // The previous wait keeps handovers in order, such as two items that are put into a queue.
-    const parts = [...writes, compoundWrites.finished, this.#lastWait].filter((part) => part !== undefined);
+    const all = [compoundWrites.finished, recipes, isItem ? this.#lastWaitForItems : this.#lastWait];
+    const needed = origin && origins ? origins.waitsOf(origin, all) : all;
+    const parts = [...writes, ...needed].filter((part) => part !== undefined);
     if (parts.length === 0) return undefined;
     const problem = 'earlier writes were not confirmed. They may take effect after the next holder has started';
-    const wait = (this.#lastWait = this.#limit(parts, path, options, `${problem}: await or fence them`));
+    const wait = this.#limit(parts, path, options, `${problem}: await or fence them`);
+    // The wait of an item or a function can end before the previous one.
+    const last = (this.#lastWait = (isItem || origin ? this.#lastWait?.then(() => wait) : undefined) ?? wait);
+    if (recipes === undefined) this.#lastWaitForItems = isItem ? wait : last;
     this.#lastWaitByPath.set(path, wait);
     void wait.then(() => {
       if (this.#lastWaitByPath.get(path) === wait) this.#lastWaitByPath.delete(path);
-      if (this.#lastWait === wait) this.#lastWait = undefined;
+      if (this.#lastWaitForItems === wait) this.#lastWaitForItems = undefined;
+    });
+    void last.then(() => {
+      if (this.#lastWait === last) this.#lastWait = undefined;
+      if (this.#lastWaitForItems === last) this.#lastWaitForItems = undefined;
     });
     return wait;
+  }
+
+  /** Calls `write` after `untilWritten`. Without a wait, returns undefined and calls nothing. */
+  delay<T>(path: string | undefined, write: () => Promise<T>, options: HandoverOptions = {}): Promise<T> | undefined {
+    const wait = this.untilWritten(path, options);
+    if (wait === undefined) return undefined;
+    let written: Promise<T> | undefined;
+    const send = (): Promise<T> => {
+      this.#unsent.delete(send);
+      return (written ??= write());
+    };
+    this.#unsent.set(send, options);
+    return wait.then(send);
+  }
+
+  /**
+   * Sends the waiting writes at once, because no promise continues after an exit. For that reason a
+   * running update is lost, so no item, record or acknowledgement may then be sent.
+   */
+  onExit(): void {
+    this.end();
+    const isWorkLost = this.#caller.clusterAccess.activity.compoundWrites.finished !== undefined;
+    for (const [send, { isRelease }] of this.#unsent) if (isRelease || !isWorkLost) send();
   }
 
   /** Call after the reply or the event that grants work, before the application gets it. */
@@ -89,7 +135,7 @@ export class Handover {
   }
 
   #limit(
-    parts: readonly Promise<void>[],
+    parts: readonly Promise<unknown>[],
     path: string | undefined,
     { signal, withinMs = Infinity }: HandoverOptions,
     problem: string,
@@ -97,12 +143,16 @@ export class Handover {
     const limitMs = Math.ceil(Math.max(0, Math.min(this.#limitMs, withinMs)));
     const { promise, resolve } = withResolvers<void>();
     const end = (): void => resolve();
+    const reportBefore = this.#lastReport;
     const timer = setTimeout(() => {
+      end();
+      // One report stands for all waits that were pending, of which a bulk import has thousands.
+      if (this.#lastReport !== reportBefore && this.#lastReport?.problem === problem) return;
+      this.#lastReport = { problem };
       const what = path === undefined ? 'A release' : `The handover of ${path}`;
       const message = `${what} continued after ${limitMs} ms, although the client's ${problem}`;
       const { diagnostics } = this.#caller.clusterAccess.options;
       diagnostics.report({ event: 'handover_timed_out', ...(path && { path }) }, message, problem);
-      end();
     }, limitMs);
     const stopListening = signal && onAbort(signal, end);
     this.#ends.add(end);

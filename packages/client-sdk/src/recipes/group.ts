@@ -2,7 +2,8 @@ import type { Calls } from '../client/api/calls.js';
 import type { Session } from '../client/api/session.js';
 import type { Mirror } from '../base/api/mirror.js';
 import { mirrorPatiently } from './internal/lasting.js';
-import { ensureFolder } from './internal/own-znode.js';
+import { recipeWrite } from './internal/hand-over.js';
+import { withFolder } from './internal/own-znode.js';
 import { PersistentEphemeral } from './persistent-ephemeral.js';
 import type { Client } from '../client/api/client.js';
 import { isZklError } from '../base/api/zkl-error.js';
@@ -56,15 +57,9 @@ export class Group {
    */
   async join(session: Session, name: string, data = ''): Promise<void> {
     checkArguments('join(session, name, data)', undefined, arguments[3]);
-    for (;;) {
-      try {
-        await session.create(`${this.path}/${name}`, data, { mode: 'ephemeral' });
-        return;
-      } catch (error) {
-        if (!isZklError(error, 'NO_NODE')) throw error;
-        await ensureFolder(session, this.path);
-      }
-    }
+    const path = `${this.path}/${name}`;
+    using _ = recipeWrite(session);
+    await withFolder(session, path, () => session.create(path, data, { mode: 'ephemeral' }));
   }
 
   /**

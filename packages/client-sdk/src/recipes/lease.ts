@@ -193,7 +193,7 @@ export async function renewLease(client: Client, lease: string, options: CallOpt
 export async function releaseLease(client: Client, lease: string, options: CallOptions = {}): Promise<void> {
   checkArguments('releaseLease(client, lease, options)', options, arguments[3]);
   checkLease('releaseLease', lease, options);
-  const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true };
+  const wait = { signal: options.signal, withinMs: options.timeoutMs, bypassesStream: true, isRelease: true };
   const caller = callerOf(client);
   const releasing = handOver(client, undefined, () => sendRelease(caller, lease, options), wait);
   drainOf(client).stayOpenFor(releasing);

@@ -1,18 +1,18 @@
 import type { Calls } from '../client/api/calls.js';
 import type { DataInput } from '../base/api/call-options.js';
 import { decodeText } from '../engine/codec/data.js';
-import { isZklError, makeError } from '../base/api/zkl-error.js';
+import { makeError } from '../base/api/zkl-error.js';
 import type { Session } from '../client/api/session.js';
 import { joinSignals } from '../base/signals/join-signals.js';
 import { SignalCarrier } from '../engine/work/work.js';
 import { SessionHolding, type AcquireOptions, type Holding } from './internal/holding.js';
 import { holdForRecipe } from './lock-queue/contender.js';
-import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { ensureFolder, giveBack, PATIENTLY, withFolder, type OwnZnode } from './internal/own-znode.js';
 import { Removal, type OnLoss } from './internal/removal.js';
 import { queueOf } from './lock-queue/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
-import { handOver, takeOver } from './internal/hand-over.js';
+import { handOver, recipeWrite, takeOver } from './internal/hand-over.js';
 import { checkArguments, refuseArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
@@ -37,19 +37,10 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   checkArguments('enqueue(calls, path, data)', undefined, arguments[3]);
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
-  await handOver(calls, path, () => append(calls, path, copy));
-}
-
-async function append(calls: Calls, path: string, data: DataInput): Promise<void> {
-  for (;;) {
-    try {
-      await calls.create(`${path}/items/item-`, data, { sequential: true });
-      return;
-    } catch (error) {
-      if (!isZklError(error, 'NO_NODE')) throw error;
-      await ensureFolder(calls, `${path}/items`);
-    }
-  }
+  const prefix = `${path}/items/item-`;
+  const create = (): Promise<unknown> => calls.create(prefix, copy, { sequential: true });
+  using _ = recipeWrite(calls);
+  await handOver(calls, path, () => withFolder(calls, prefix, create), { isItem: true });
 }
 
 /**
@@ -108,9 +99,9 @@ export class Queue {
   async #next(signal: AbortSignal): Promise<QueueItem> {
     for (;;) {
       signal.throwIfAborted();
-      const { free, zxid } = await this.#look();
+      const { free, lacksClaims, zxid } = await this.#look();
       for (const name of free) {
-        const item = await this.#claim(name);
+        const item = await this.#claim(name, lacksClaims);
         if (item !== undefined) return item;
       }
       if (free.length > 0) continue;
@@ -129,33 +120,36 @@ export class Queue {
     }
   }
 
-  /** Lists the unclaimed items, oldest first. */
-  async #look(): Promise<{ free: readonly string[]; zxid: bigint }> {
+  /**
+   * Lists the unclaimed items, oldest first. It creates no missing parent, because the cluster
+   * never deletes a container that has had no child.
+   */
+  async #look(): Promise<{ free: readonly string[]; lacksClaims: boolean; zxid: bigint }> {
     const reads = [{ children: `${this.path}/items` }, { children: `${this.path}/claims`, pageSize: 10_000 }] as const;
     const { answers, zxid } = await this.#session.multiRead(reads, PATIENTLY);
-    const [items, claims] = answers;
-    if (items.kind === 'failed' || claims.kind === 'failed') {
-      for (const folder of ['items', 'claims']) await ensureFolder(this.#session, `${this.path}/${folder}`);
-      return this.#look();
-    }
-    const claimed = new Set(claims.page.children.map(({ name }) => name));
-    return {
-      free: queueOf(items.page.children.map(({ name }) => name))
-        .map(({ name }) => name)
-        .filter((name) => !claimed.has(name)),
-      zxid,
-    };
+    const [items = [], claims] = answers.map((answer) => {
+      if (answer.kind !== 'failed') return answer.page.children.map(({ name }) => name);
+      if (answer.error.code !== 'NO_NODE') throw answer.error;
+      return undefined;
+    });
+    const claimed = new Set(claims);
+    const free = queueOf(items)
+      .map(({ name }) => name)
+      .filter((name) => !claimed.has(name));
+    return { free, lacksClaims: claims === undefined, zxid };
   }
 
-  async #claim(name: string): Promise<QueueItem | undefined> {
+  async #claim(name: string, lacksClaims: boolean): Promise<QueueItem | undefined> {
     const item = `${this.path}/items/${name}`;
-    const claim = `${this.path}/claims/${name}`;
-    const result = await this.#session
-      .transaction()
-      .get(item)
-      .create(claim, null, { mode: 'ephemeral' })
-      .run(PATIENTLY);
+    const claims = `${this.path}/claims`;
+    const claim = `${claims}/${name}`;
+    const claiming = this.#session.transaction().get(item);
+    if (lacksClaims) claiming.create(claims, null, { mode: 'container', ifAbsent: true });
+    const result = await claiming.create(claim, null, { mode: 'ephemeral' }).run(PATIENTLY);
     const [got] = result.results;
+    // If the parent was refused, as by a quota, this throws the reason.
+    if (lacksClaims && result.results.findIndex(({ kind }) => kind === 'failed') === 1)
+      await ensureFolder(this.#session, claims);
     if (!result.committed || got?.kind !== 'got') return undefined;
     return new ClaimedItem(this.#session, item, { path: claim, czxid: result.zxid }, got.data);
   }

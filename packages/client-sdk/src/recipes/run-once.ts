@@ -1,11 +1,10 @@
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../base/options/call-arguments.js';
-import { isZklError } from '../base/api/zkl-error.js';
 import { badArguments, show } from '../base/options/validate.js';
 import type { Session } from '../client/api/session.js';
 import { deferred } from './internal/deferred.js';
 import { lostError, untilFirst, type QueueTerms } from './lock-queue/contender.js';
 import type { AcquireOptions, Holding, SessionHolding } from './internal/holding.js';
-import { ensureFolder, PATIENTLY, type OwnZnode } from './internal/own-znode.js';
+import { PATIENTLY, withFolder, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
@@ -92,15 +91,15 @@ export async function runOnce<T>(
     const turn = await waitForTurn(use ?? (via as Session), terms, done, acquire);
     if (turn === undefined) return { ran: false };
     const { session, entry, held } = turn;
-    let isRecorded = false;
-    await using _ = deferred(() => (isRecorded ? held.releaseAtOnce() : held.release()));
     const job = { name: `The job ${key} for ${slot}`, path: terms.folder, isJob: true };
     const work = new Work(drainOf(session), job, held);
+    let isRecorded = false;
+    await using _ = deferred(() => (isRecorded ? held.releaseAtOnce() : held.releaseAfter(work)));
     return await work.run(async () => {
       const outcome = await work.call(() => fn(work.argument({ token: held.token })));
       if (outcome.kind !== 'succeeded') throw outcome.kind === 'interrupted' ? outcome.reason : outcome.error;
       work.awaitRecord('success');
-      await handOver(session, done, () => record(session, entry, done, keepMs));
+      await handOver(session, done, () => record(session, entry, done, keepMs), { origin: work.origin });
       isRecorded = true;
       return { ran: true, value: outcome.value };
     });
@@ -176,16 +175,9 @@ async function isDone(session: Session, done: string, signal: AbortSignal): Prom
  * it fails if another process may hold the lock.
  */
 async function record(session: Session, { path, czxid }: OwnZnode, done: string, keepMs: number): Promise<void> {
-  for (;;) {
-    try {
-      const recording = session.transaction().when(path, { czxid });
-      recording.create(done, String(czxid), { mode: 'ttl', ttlMs: keepMs });
-      const { branch } = await recording.commit(PATIENTLY);
-      if (branch === 'else') throw lostError(path);
-      return;
-    } catch (error) {
-      if (!isZklError(error, 'NO_NODE')) throw error;
-      await ensureFolder(session, done.slice(0, done.lastIndexOf('/')));
-    }
-  }
+  const { branch } = await withFolder(session, done, () => {
+    const recording = session.transaction().when(path, { czxid });
+    return recording.create(done, String(czxid), { mode: 'ttl', ttlMs: keepMs }).commit(PATIENTLY);
+  });
+  if (branch === 'else') throw lostError(path);
 }

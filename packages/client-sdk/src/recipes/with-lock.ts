@@ -111,9 +111,9 @@ export async function withLock<T>(
   try {
     const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
     if (held === undefined) return undefined;
-    await using _ = deferred(() => held.release());
     const blocks = (via: object, at: string): boolean => via === client && at === path && held.ended === undefined;
     const work = new Work(drainOf(use.session!), { name: `The function of withLock for ${path}`, path, blocks }, held);
+    await using _ = deferred(() => held.releaseAfter(work));
     return await work.run(async () => {
       const outcome = await work.call(() => fn(work.argument({ token: held.token })));
       if (outcome.kind === 'succeeded') return outcome.value;

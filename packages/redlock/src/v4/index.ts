@@ -139,8 +139,9 @@ export class Redlock extends EventEmitter {
 
   /** @throws {@link LockError} if any of the lock's resources was no longer held. */
   unlock(lock: Lock, callback?: Callback): Promise<void> {
+    const { expiration } = lock;
     lock.expiration = 0;
-    return told(this.#unlock(lock), callback);
+    return told(this.#unlock(lock, expiration), callback);
   }
 
   release(lock: Lock, callback?: Callback): Promise<void> {
@@ -166,10 +167,12 @@ export class Redlock extends EventEmitter {
     return lock;
   }
 
-  async #unlock(lock: Lock): Promise<void> {
+  async #unlock(lock: Lock, expiration: number): Promise<void> {
     const failure = `Unable to fully release the lock on resource "${lock.resource.join()}".`;
     const token = BigInt(lock.value ?? 0);
-    const released = await this.#ask(failure, () => this.#leases.release({ resources: lock.resource, token }));
+    const released = await this.#ask(failure, () =>
+      this.#leases.release({ resources: lock.resource, token }, expiration),
+    );
     if (released < new Set(lock.resource).size) throw new LockError(failure);
   }
 

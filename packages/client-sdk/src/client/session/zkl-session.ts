@@ -185,10 +185,10 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     // Abort the signal first: once the cluster closes the session, others can take its locks.
     this.#finish('closed', this.#error('SESSION_EXPIRED', 'was closed'));
     try {
-      const wait = { signal: options?.signal, withinMs: options?.timeoutMs };
-      const writing = isInternalCall({ ...options }) ? undefined : this.caller.handover.untilWritten(undefined, wait);
-      if (writing !== undefined) await writing;
-      await this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      const close = (): Promise<void> => this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
+      const wait = { signal: options?.signal, withinMs: options?.timeoutMs, isRelease: true };
+      const delayed = isInternalCall({ ...options }) ? undefined : this.caller.handover.delay(undefined, close, wait);
+      await (delayed ?? close());
     } catch (error) {
       if (!isZklError(error)) throw error;
       // Unless the close reaches the cluster later, the session expires on its own.

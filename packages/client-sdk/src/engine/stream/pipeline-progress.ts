@@ -1,4 +1,5 @@
 import type { Operation } from '../shared/operation.js';
+import type { WriteOrigins } from './write-origins.js';
 import type { OperationQueue } from './operation-queue.js';
 import { PendingWrites } from './pending-writes.js';
 import { ReplyWaits, type Prober } from './reply-waits.js';
@@ -11,8 +12,12 @@ export class ClientActivity {
   readonly watching: Set<WatchProgress> = new Set();
   /** The writes that take several steps, such as an `update`. */
   readonly compoundWrites: PendingWrites = new PendingWrites();
+  /** The calls of recipes that may need a further write, such as that of a missing parent. */
+  readonly recipeWrites: PendingWrites = new PendingWrites();
   /** The writes that hand work on and had to wait, until they are answered. */
   readonly delayedWrites: PendingWrites = new PendingWrites();
+  /** Undefined without async context, as in browsers. Functions then wait as handles do. */
+  origins: WriteOrigins | undefined;
 }
 
 /** Derives from the replies of a pipeline, which arrive in order, how far its writes have come. */

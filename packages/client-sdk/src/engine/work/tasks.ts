@@ -21,6 +21,14 @@ export interface Task {
   readonly blocks?: (client: object, path: string) => boolean;
 }
 
+/** What tells the writes of a function from those of other code: see `write-origins.ts`. */
+export interface FunctionRun {
+  /** Its task, and those around it. */
+  readonly tasks: readonly Task[];
+  /** On the clock of `performance.now()`. */
+  readonly startMs: number;
+}
+
 interface Tracking {
   /** The tasks that enclose the running code, outermost first. Some may have finished. */
   readonly storage: ContextStorage<readonly Task[]> | undefined;

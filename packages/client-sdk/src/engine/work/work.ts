@@ -26,7 +26,7 @@ import { ifPermitted } from '../../base/if-permitted.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
 import { callerInterruption, closedError, type Drain } from './drain.js';
 import { INSPECT, SignalUse } from './signal-use.js';
-import type { Task } from './tasks.js';
+import { enclosingTasks, type FunctionRun, type Task } from './tasks.js';
 
 /** What a function runs under: a lock, a lease or a partition. */
 export interface Ownership {
@@ -60,6 +60,8 @@ const TAKE: unique symbol = Symbol('zkl.take');
 /** One run of an application's function. */
 export class Work {
   readonly task: Task;
+  /** For the handover that follows the function. */
+  readonly origin: FunctionRun;
   readonly #drain: Drain;
   readonly #ownership: Ownership | undefined;
   /** Created on demand, because most functions never take their signal. */
@@ -70,6 +72,7 @@ export class Work {
     this.#ownership = ownership;
     const stop = ownership && { signal: ownership.untrackedSignal, withinMs: ownership.stopWithinMs };
     this.task = { ...description, stop };
+    this.origin = { tasks: [...enclosingTasks(), this.task], startMs: performance.now() };
   }
 
   /** Builds the function's argument. Reading its `signal` takes it. */

@@ -1,9 +1,9 @@
 import type { Calls } from '../../client/api/calls.js';
 import type { CreateOptions } from '../../base/api/call-options.js';
 import type { CreateResult } from '../../base/api/results.js';
-import { isZklError } from '../../base/api/zkl-error.js';
 import type { CallOptions } from '../../base/api/call-options.js';
-import { ensureFolder } from './own-znode.js';
+import { recipeWrite } from './hand-over.js';
+import { withFolder } from './own-znode.js';
 
 /** Creates a TTL znode unless it already exists, along with any missing ancestors. */
 export async function createClaim(
@@ -14,13 +14,6 @@ export async function createClaim(
   call: CallOptions,
 ): Promise<CreateResult> {
   const options: CreateOptions = { ...call, mode: 'ttl', ttlMs, ifAbsent: true };
-  for (;;) {
-    try {
-      return await calls.create(path, data, options);
-    } catch (error) {
-      const folder = path.slice(0, path.lastIndexOf('/'));
-      if (!isZklError(error, 'NO_NODE') || folder === '') throw error;
-      await ensureFolder(calls, folder, call);
-    }
-  }
+  using _ = recipeWrite(calls);
+  return await withFolder(calls, path, () => calls.create(path, data, options), call);
 }

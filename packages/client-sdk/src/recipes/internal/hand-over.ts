@@ -1,4 +1,6 @@
 /** The two waits of `engine/handover.ts`, for the client, session or wrapper that a recipe has. */
+import { ifPermitted } from '../../base/if-permitted.js';
+import { dispose } from '../../base/signals/join-signals.js';
 import type { HandoverOptions } from '../../engine/handover.js';
 import { internalsOf } from './internals-of.js';
 
@@ -10,8 +12,20 @@ export function handOver<T>(
   options?: HandoverOptions,
 ): Promise<T> {
   const { caller } = internalsOf(via);
-  const waiting = caller?.handover.untilWritten(path, options);
-  return waiting?.then(write).finally(caller?.clusterAccess.activity.delayedWrites.begin()) ?? write();
+  const delayed = caller?.handover.delay(path, write, options);
+  if (caller === undefined || delayed === undefined) return write();
+  const { delayedWrites, origins } = caller.clusterAccess.activity;
+  // If a function's release counted, the functions inside another one would wait for each other.
+  const finishOwn = options?.origin === undefined ? origins?.beginOwn() : undefined;
+  return delayed.finally(delayedWrites.begin()).finally(finishOwn);
+}
+
+/** Makes later handovers wait for a call that may take several steps, until this is disposed of. */
+export function recipeWrite(via: object): Disposable {
+  // A recipe that only makes calls also works with a client of another release.
+  const activity = ifPermitted(() => internalsOf(via))?.caller?.clusterAccess.activity;
+  const finishes = [activity?.recipeWrites.begin(), activity?.origins?.beginOwn()];
+  return { [dispose]: () => finishes.forEach((finish) => finish?.()) };
 }
 
 /** Makes a call after the handovers of `path` that are still waiting, as the program ordered it. */

@@ -1,7 +1,8 @@
 import type { Session } from '../../client/api/session.js';
 import { onAbort } from '../../base/signals/on-abort.js';
 import { SignalUse } from '../../engine/work/signal-use.js';
-import { SignalCarrier, type Ownership } from '../../engine/work/work.js';
+import type { HandoverOptions } from '../../engine/handover.js';
+import { SignalCarrier, type Ownership, type Work } from '../../engine/work/work.js';
 import type { OnLoss } from './removal.js';
 import { deferredCloseOf, drainOf } from './internals-of.js';
 
@@ -52,8 +53,8 @@ export interface Holding extends AsyncDisposable {
  */
 const FOLLOW_AFTER_MS = 25;
 
-/** @param isHandover - The holder may have writes that the deletion must wait for. */
-type GiveBack = (isHandover: boolean) => Promise<void>;
+/** @param handover - Set if the holder may have writes that the deletion must wait for. */
+type GiveBack = (handover: HandoverOptions | undefined) => Promise<void>;
 
 /** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
 export class SessionHolding extends SignalCarrier implements Holding, Ownership {
@@ -138,12 +139,17 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   }
 
   release(): Promise<void> {
-    return (this.#released ??= this.#release(true));
+    return (this.#released ??= this.#release({ isRelease: true }));
+  }
+
+  /** For a holding whose work was one function, which has ended. */
+  releaseAfter({ origin }: Work): Promise<void> {
+    return (this.#released ??= this.#release({ isRelease: true, origin }));
   }
 
   /** For a holding that the application never had, or whose writes were already waited for. */
   releaseAtOnce(): Promise<void> {
-    return (this.#released ??= this.#release(false));
+    return (this.#released ??= this.#release(undefined));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -174,11 +180,11 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#end(this.#session.signal.reason);
   }
 
-  async #release(isHandover: boolean): Promise<void> {
+  async #release(handover: HandoverOptions | undefined): Promise<void> {
     // Abort the local signal first, so that it fires before another client can acquire.
     this.#end(RELEASED);
     if (!this.#hasBackgroundWork || !this.#session.signal.aborted) this.#stopRetaining?.();
-    await this.#giveBack(isHandover);
+    await this.#giveBack(handover);
   }
 
   #end(reason: unknown): void {

@@ -31,12 +31,42 @@ export async function ensureFolder(
   options: CallOptions = PATIENTLY,
 ): Promise<void> {
   try {
-    await calls.create(path, null, { ...options, mode: 'container', ifAbsent: true });
+    await createContainer(calls, path, options);
   } catch (error) {
     const parent = path.slice(0, path.lastIndexOf('/'));
     if (!isZklError(error, 'NO_NODE') || parent === '') throw explainMissing(error, [path]);
     await ensureFolder(calls, parent, options);
     await ensureFolder(calls, path, options);
+  }
+}
+
+async function createContainer(calls: Pick<Calls, 'create'>, path: string, options: CallOptions): Promise<void> {
+  try {
+    await calls.create(path, null, { ...options, mode: 'container', ifAbsent: true });
+  } catch (error) {
+    if (!isZklError(error, 'NO_AUTH')) throw error;
+    // `ifAbsent` needs the right to read, which the producer of a queue may not have.
+    await calls.create(path, null, { ...options, mode: 'container' }).catch((second: unknown) => {
+      if (!isZklError(second, 'NODE_EXISTS')) throw second;
+    });
+  }
+}
+
+/** Makes a write that creates `path`. While its parent is missing, creates that and tries again. */
+export async function withFolder<T>(
+  calls: Pick<Calls, 'create'>,
+  path: string,
+  write: () => Promise<T>,
+  options?: CallOptions,
+): Promise<T> {
+  for (;;) {
+    try {
+      return await write();
+    } catch (error) {
+      const folder = isZklError(error, 'NO_NODE') ? foldersAbove(path).at(-1) : undefined;
+      if (folder === undefined) throw error;
+      await ensureFolder(calls, folder, options);
+    }
   }
 }
 

@@ -29,6 +29,7 @@ export class LiveWriter<T> {
   readonly #codec: Codec<T>;
   readonly #default: T;
   #earlierSets: Promise<unknown> = Promise.resolve();
+  #pendingSets = 0;
   #lastSetZxid: bigint | undefined;
 
   constructor(client: Client, path: string, codec: Codec<T>, fallback: T) {
@@ -74,7 +75,9 @@ export class LiveWriter<T> {
     }
     const seen = { value: shown.original, zxid: shownZxid };
     const [copy, call] = [deepCopy(value), sharedDeadline({ ...copyOptions(options), timeoutMs })];
-    const written = compoundWrite(this.#client, () => this.#set(copy, seen, call));
+    const queue = this.#pendingSets++ > 0 ? this : undefined;
+    const write = (): Promise<UpdateResult<T>> => this.#set(copy, seen, call).finally(() => (this.#pendingSets -= 1));
+    const written = compoundWrite(this.#client, write, queue);
     this.#earlierSets = Promise.allSettled([this.#earlierSets, written]).then(() => undefined);
     return written;
   }

@@ -1,6 +1,7 @@
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { isZklError, makeError } from '../../base/api/zkl-error.js';
 import { toBigint } from '../../base/zxid.js';
+import type { HandoverOptions } from '../../engine/handover.js';
 import type { Turn } from '../../engine/stream/stream-turns.js';
 import type { Session } from '../../client/api/session.js';
 import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
@@ -181,8 +182,8 @@ export class Contender implements OwnZnode {
       return this.#removal.tell(callback);
     };
     const { folder, holder } = this.#terms;
-    const leave = (isHandover: boolean): Promise<void> =>
-      isHandover ? handOver(this.#session, folder, () => this.leave()) : this.leave();
+    const leave = (handover: HandoverOptions | undefined): Promise<void> =>
+      handover ? handOver(this.#session, folder, () => this.leave(), handover) : this.leave();
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
     if (holder !== undefined) trackHolder(this.#session, folder, holder, holding.untrackedSignal);
     return observedHolding(this.#session, folder, holding);

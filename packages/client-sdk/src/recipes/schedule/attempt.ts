@@ -76,12 +76,13 @@ export class Attempt {
   async #save(started: JobRecord, ended: JobRecord, result: Result): Promise<void> {
     const turn = this.#turn;
     const { path } = this.#settings;
+    const { origin } = this.#work;
     try {
-      await handOver(turn.session, path, () => turn.save(ended));
+      await handOver(turn.session, path, () => turn.save(ended), { origin });
     } catch (error) {
       if (result.kind !== 'succeeded' || !turn.session.signal.aborted || this.#stopping.aborted) throw error;
       await this.#sessions.retry(this.#stopping, (session) =>
-        handOver(session, path, () => turn.saveThrough(session, started.current!, ended, this.#stopping)),
+        handOver(session, path, () => turn.saveThrough(session, started.current!, ended, this.#stopping), { origin }),
       );
     }
   }

@@ -5,6 +5,7 @@ import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../.
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
 import type { Calls } from '../../client/api/calls.js';
+import { recipeWrite } from '../internal/hand-over.js';
 import { findJobs } from './find-jobs.js';
 import { newRecord, parseRecord } from './job-record.js';
 import {
@@ -88,6 +89,7 @@ export class Schedules {
     if (scheduledAt !== undefined && !Number.isFinite(scheduledAt?.getTime?.()))
       throw badArguments(`Invalid scheduledAt for retry: ${show(scheduledAt)}`, 'Pass a Date');
     const request = { name, scheduledAt: scheduledAt?.getTime(), nowMs: Date.now() };
+    using _ = recipeWrite(this.#calls);
     for (;;) {
       const znodes = await this.#read(name, call);
       const { mzxid, cversion } = znodes.stat;
@@ -105,6 +107,7 @@ export class Schedules {
   /** Lets no further attempt start, and cancels a request of `runNow`. A running one continues. */
   async pause(name: string, options: CallOptions = {}): Promise<void> {
     checkArguments('pause(name, options)', options, arguments[2]);
+    using _ = recipeWrite(this.#calls);
     const data = JSON.stringify({ from: (await this.#readPause(name, options)).from });
     await this.#command(name, options, (steps, path) => {
       const [paused, request] = [`${path}/${PAUSED}`, `${path}/${RUN_NOW}`];
@@ -119,6 +122,7 @@ export class Schedules {
   /** Ends a pause, whose times are recorded as skipped. One that was due before it stays due. */
   async resume(name: string, options: CallOptions = {}): Promise<void> {
     checkArguments('resume(name, options)', options, arguments[2]);
+    using _ = recipeWrite(this.#calls);
     const { czxid, ...pause } = await this.#readPause(name, options);
     if (czxid === undefined) return;
     await this.#command(name, options, (steps, path) =>
@@ -142,6 +146,7 @@ export class Schedules {
       const message = `The job ${show(name)} was not removed, because ${why}`;
       return makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path, hint, cause });
     };
+    using _ = recipeWrite(this.#calls);
     const [inner] = await new Schedules(this.#calls, path).list(options).catch((error: unknown) => {
       // The grant `write` alone permits a removal.
       if (isZklError(error, 'NO_AUTH')) return [];

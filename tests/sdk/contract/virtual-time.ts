@@ -1,0 +1,67 @@
+/** Runs clients against a server in virtual time, where a duration is a count of round trips. */
+import { Counter, type Client } from '@zkl/client-sdk';
+// The import installs the virtual clock.
+import '@zkl/testing/simulation';
+import type { Simulation } from '@zkl/testing/simulation';
+import { perform } from '../../../packages/testing/src/simulation/run.js';
+
+export const ROUND_TRIP_MS = 20;
+const HANDLERS = 20;
+/** How long an update waits in a busy client: each one ahead of it reads and writes. */
+export const BACKLOG_TRIPS = 2 * HANDLERS;
+
+export class Scene {
+  /** The events that the clients have logged as warnings. */
+  readonly warnings: string[] = [];
+  readonly #sim: Simulation;
+
+  constructor(sim: Simulation) {
+    this.#sim = sim;
+  }
+
+  get nowTrips(): number {
+    return this.#sim.nowMs / ROUND_TRIP_MS;
+  }
+
+  async client(): Promise<Client> {
+    const warn = ({ event }: { readonly event: string }): void => void this.warnings.push(event);
+    const client = this.#sim.cluster.client({ sessionTimeoutMs: 10_000, logger: { info: () => undefined, warn } });
+    await client.put('/connected', '');
+    return client;
+  }
+
+  sleep(trips: number): Promise<void> {
+    return this.#sim.sleep(trips * ROUND_TRIP_MS);
+  }
+
+  async tripsOf(call: () => Promise<unknown>): Promise<number> {
+    const startTrips = this.nowTrips;
+    await call();
+    return this.nowTrips - startTrips;
+  }
+
+  /** Starts request handlers that keep updating `/hits`, and one that makes plain writes. */
+  keepBusy(client: Client): void {
+    for (let count = 0; count < HANDLERS; count++) this.repeat(() => new Counter(client, '/hits').add());
+    this.repeat(() => client.put('/unrelated', ''));
+  }
+
+  /** Repeats a call until the scene ends, and virtual time with it. */
+  repeat(call: () => Promise<unknown>): void {
+    const handle = async (): Promise<void> => {
+      for (;;) await call();
+    };
+    void handle();
+  }
+}
+
+export async function inVirtualTime(use: (scene: Scene) => Promise<void>): Promise<void> {
+  const scenario = (sim: Simulation): Promise<void> => {
+    sim.cluster.delay(0, 1, ROUND_TRIP_MS / 2);
+    sim.cluster.delay(1, 0, ROUND_TRIP_MS / 2);
+    return use(new Scene(sim));
+  };
+  // `simulate` refuses a scenario without faults.
+  const { failure } = (await perform(scenario, {}, 1)).scheduler;
+  if (failure !== undefined) throw failure;
+}
