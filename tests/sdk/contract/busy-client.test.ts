@@ -125,10 +125,10 @@ describe('in a busy client, redlock', () => {
   it(
     'does not fail if its lock expires while the release waits',
     withClient(async (client, scene) => {
-      const rival = new Redlock(await scene.client(), { retryCount: -1 });
-      const updates = burst(client, '/hits', 60);
+      const updates = burst(client, '/hits');
       const work = async (): Promise<string> => {
-        void rival.acquire(['a'], 10_000);
+        // The cluster then deletes the expired lock before the release arrives.
+        scene.delayRequests(2 * BACKLOG_TRIPS);
         updates.start();
         return 'done';
       };

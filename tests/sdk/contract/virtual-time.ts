@@ -30,6 +30,11 @@ export class Scene {
     return client;
   }
 
+  /** From now on, the requests of all clients take this long to arrive. */
+  delayRequests(trips: number): void {
+    this.#sim.cluster.delay(0, 1, trips * ROUND_TRIP_MS);
+  }
+
   sleep(trips: number): Promise<void> {
     return this.#sim.sleep(trips * ROUND_TRIP_MS);
   }
