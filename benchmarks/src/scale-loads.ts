@@ -103,7 +103,8 @@ export async function locks({ sdk, cluster, clients, root, size, cpu }: Round): 
   requireCount('watches', await watchCount(cluster), size);
 }
 
-async function times(count: number, call: (index: number) => Promise<unknown>): Promise<void> {
+/** Makes `count` calls, of which a fixed number run at once. */
+export async function times(count: number, call: (index: number) => Promise<unknown>): Promise<void> {
   let next = 0;
   const caller = async (): Promise<void> => {
     while (next < count) await call(next++);

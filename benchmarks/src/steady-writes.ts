@@ -1,3 +1,4 @@
+import type { ProcessCluster } from '@zkl/cli/cluster';
 import { createClient, type Client } from '@zkl/client-sdk';
 
 const ZNODES = 100;
@@ -26,8 +27,13 @@ export class SteadyWrites implements AsyncDisposable {
   }
 
   /** @param rate - Writes per second. */
-  static async start(endpoints: readonly string[], rate: number, valueBytes: number): Promise<SteadyWrites> {
-    const client = createClient({ endpoints, timeoutMs: 60_000 });
+  static async start(
+    endpoints: readonly string[],
+    rate: number,
+    valueBytes: number,
+    tls?: ProcessCluster['tls'],
+  ): Promise<SteadyWrites> {
+    const client = createClient({ endpoints, tls, timeoutMs: 60_000 });
     await Promise.all(Array.from({ length: ZNODES }, (_, index) => client.create(`/steady-${index}`)));
     return new SteadyWrites(client, rate, new Uint8Array(valueBytes));
   }

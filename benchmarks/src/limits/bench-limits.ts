@@ -1,0 +1,106 @@
+import { readFileSync } from 'node:fs';
+import nodeTls from 'node:tls';
+import type { ProcessCluster } from '@zkl/cli/cluster';
+import { until } from '../../../tests/support/until.js';
+import { serverCpuMs, withCluster } from '../bench-cluster.js';
+import { builtSdk } from '../locks/built-sdk.js';
+import { Cleanup } from '../locks/cleanup.js';
+import { takePeakMiB } from '../memory/peak-memory.js';
+import { policyWith } from '../policy-with.js';
+import { SteadyWrites } from '../steady-writes.js';
+import { LOADS, type LoadName, type Scene } from './loads.js';
+
+/** Options of `bench limits`. */
+export interface BenchLimitsOptions {
+  readonly only?: readonly LoadName[] | undefined;
+  readonly tls: boolean;
+  readonly sessionTimeoutMs: number;
+}
+
+type Print = (line: string) => void;
+
+const POD_MIB = 1_024;
+/** Gives a server the limits that it and V8 derive from the pod's cgroup. */
+const NODE_OPTIONS = [
+  `--import=data:text/javascript,process.constrainedMemory=()=>${POD_MIB * 2 ** 20}`,
+  `--max-old-space-size=${POD_MIB / 2}`,
+].join(' ');
+const WRITES_PER_SECOND = 200;
+
+/**
+ * Fills each limit of three servers, and kills their leader. Fails if a session or an event is
+ * lost, or if a server outgrows the pod. It needs Linux, and 20,000 file descriptors.
+ */
+export async function benchLimits(options: BenchLimitsOptions, print: Print): Promise<void> {
+  // Some hosts prefer P-384, whose handshakes would dominate the CPU time.
+  nodeTls.DEFAULT_ECDH_CURVE = 'X25519';
+  const { tls } = options;
+  const policy = tls ? policyWith(2, () => '/') : undefined;
+  const settings = { servers: 3, tls, policy, environment: { NODE_OPTIONS, ZKL_ZOOKEEPER_ENABLED: 'true' } };
+  for (const name of options.only ?? (Object.keys(LOADS) as LoadName[])) {
+    print(`${name}: peak anonymous memory and CPU time of each server`);
+    await withCluster(settings, (cluster) => measure(cluster, name, options, print));
+  }
+}
+
+async function measure(
+  cluster: ProcessCluster,
+  name: LoadName,
+  options: BenchLimitsOptions,
+  print: Print,
+): Promise<void> {
+  await using cleanup = new Cleanup();
+  const { createClient } = await builtSdk(cleanup);
+  const { endpoints, tls } = cluster;
+  const { sessionTimeoutMs } = options;
+  const clients: Scene['writer'][] = [];
+  const connect: Scene['connect'] = () => {
+    const client = createClient({ endpoints, tls, sessionTimeoutMs, timeoutMs: 120_000, logger: false });
+    clients.push(client);
+    return client;
+  };
+  cleanup.defer(() => Promise.all(clients.map((client) => client.close())));
+  const writer = connect();
+  await writer.create('/bench');
+  const leader = cluster.member((await cluster.leader()).id);
+  await using writes = await SteadyWrites.start(endpoints, WRITES_PER_SECOND, 100, tls);
+  const load = LOADS[name]({ cluster, leader: leader.address, connect, writer, sessionTimeoutMs, cleanup });
+
+  const step = async (title: string, work: () => Promise<unknown>): Promise<void> => {
+    const [startedMs, before] = [performance.now(), await serverCpuMs(cluster)];
+    try {
+      await work();
+    } finally {
+      const after = await serverCpuMs(cluster);
+      const cells = cluster.members.map(({ id, pid }) => {
+        const [peakMiB, cpuMs] = [takePeakMiB(pid), after.get(id)! - (before.get(id) || 0)];
+        if (peakMiB >= POD_MIB) process.exitCode = 1;
+        return (peakMiB === 0 ? '-' : `${peakMiB} MiB ${seconds(cpuMs)}`).padStart(17);
+      });
+      const pause = `writes paused for ${seconds(writes.takeLongestGapMs())}`;
+      print(`  ${title.padEnd(10)}${cells.join('')}   took ${seconds(performance.now() - startedMs)}, ${pause}`);
+    }
+  };
+  const refusal = (): string | undefined => /has reached ([^,:]+)/.exec(readFileSync(leader.logFile, 'utf8'))?.[1];
+
+  await step('fill', async () => {
+    while (refusal() === undefined) await load.grow();
+  });
+  print(`  ${load.size().toLocaleString('en')} reached ${refusal()}`);
+  await step('failover', async () => {
+    await cluster.kill(leader.id);
+    await load.check();
+  });
+  await step('restart', async () => {
+    await cluster.spawn([leader.id]);
+    const { zxid } = await writer.set('/bench', '');
+    await until('all servers to catch up', async () =>
+      (await cluster.status()).every(({ status }) => status !== undefined && status.appliedZxid >= zxid),
+    );
+    await load.check();
+  });
+}
+
+function seconds(ms: number): string {
+  return `${(ms / 1_000).toFixed(1)} s`;
+}
