@@ -110,10 +110,23 @@ async function sendChunks(
   const iterator = snapshot.chunks[Symbol.asyncIterator]();
   let sizeBytes = 0;
   let crc = 0;
+  // A hanging disk read must not block a transfer that has ended. `Promise.race` with `ended` would
+  // keep every chunk in memory until then.
+  let hasEnded = false;
+  let interruptRead: (() => void) | undefined;
+  void Promise.allSettled([ended]).then(() => {
+    hasEnded = true;
+    interruptRead?.();
+  });
+  const read = (): Promise<IteratorResult<Uint8Array> | void> =>
+    new Promise((resolve, reject) => {
+      interruptRead = () => resolve(ended);
+      iterator.next().then(resolve, reject);
+      if (hasEnded) interruptRead();
+    });
   try {
     for (;;) {
-      // Race against `ended`, so that a hanging disk read cannot block an aborted transfer.
-      const next = await Promise.race([iterator.next(), ended]);
+      const next = await read();
       if (next === undefined || next.done === true) break;
       onProgress();
       for (let from = 0; from < next.value.byteLength; from += frameBytes) {

@@ -1,4 +1,6 @@
 // @module-tag stepped-clock
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import type { SnapshotReader } from '@zkl/consensus';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
 import { afterEach, describe, expect, it } from 'vitest';
@@ -20,6 +22,7 @@ class Source implements SnapshotReader {
   readonly zxid = zxid;
   readonly sizeBytes: number;
   readonly chunks: AsyncIterable<Uint8Array>;
+  firstChunk: WeakRef<Uint8Array> | undefined;
   readBytes = 0;
   returned = false;
 
@@ -34,7 +37,9 @@ class Source implements SnapshotReader {
     try {
       for (let index = 0; index < chunks; index++) {
         this.readBytes += MIB;
-        yield new Uint8Array(MIB).fill(index);
+        const chunk = new Uint8Array(MIB).fill(index);
+        this.firstChunk ??= new WeakRef(chunk);
+        yield chunk;
       }
     } finally {
       this.returned = true;
@@ -95,6 +100,20 @@ describe('a snapshot transfer', () => {
     expect(aheadBytesMax).toBeLessThan(16 * MIB);
     expect(source.returned).toBe(true);
     await until(() => cluster.get(2).logger.of('snapshot_received').length === 1);
+  });
+
+  it('releases the chunks that it has sent before it ends', async () => {
+    setFlagsFromString('--expose-gc');
+    const { cluster, to } = await start();
+    const source = new Source(3);
+    let isRetained: boolean | undefined;
+    to.install = async (chunks) => {
+      for await (const _ of chunks);
+      runInNewContext('gc()');
+      isRetained = source.firstChunk!.deref() !== undefined;
+    };
+    await send(cluster, source);
+    expect(isRetained).toBe(false);
   });
 
   it('does not hold up messages', async () => {
