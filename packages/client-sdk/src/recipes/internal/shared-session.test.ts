@@ -1,4 +1,7 @@
+import { setFlagsFromString } from 'node:v8';
+import { runInNewContext } from 'node:vm';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { withResolvers } from '../../base/signals/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
 import { INTERNALS } from '../../client/internals.js';
 import { fakeInternals } from '../../testing/fake-internals.js';
@@ -38,6 +41,35 @@ it('closes the session a minute after its last use', async () => {
   expect(close).not.toHaveBeenCalled();
   await vi.advanceTimersByTimeAsync(1);
   expect(close).toHaveBeenCalledOnce();
+});
+
+it('forgets a call that gives up while the session opens, and serves the others in order', async () => {
+  setFlagsFromString('--expose-gc');
+  const { session } = setUp();
+  const opening = withResolvers<Session>();
+  const client = { session: () => opening.promise };
+  const served: string[] = [];
+  const call = async (name: string, signal = session.signal): Promise<void> => {
+    const use = new SessionUse(client);
+    await use.retry(signal, () => Promise.resolve(served.push(name))).finally(use.leave);
+  };
+  const giveUp = async (): Promise<WeakRef<AbortSignal>> => {
+    const controller = new AbortController();
+    const calling = call('aborted', controller.signal);
+    controller.abort();
+    await calling.catch(() => undefined);
+    return new WeakRef(controller.signal);
+  };
+  const calls = [call('first'), call('second')];
+  await vi.advanceTimersByTimeAsync(0);
+  const signal = await giveUp();
+  calls.push(call('third'));
+  await vi.advanceTimersByTimeAsync(0);
+  runInNewContext('gc()');
+  expect(signal.deref()).toBeUndefined();
+  opening.resolve(session as unknown as Session);
+  await Promise.all(calls);
+  expect(served).toEqual(['first', 'second', 'third']);
 });
 
 it('closes an idle session when the process is about to exit', async () => {

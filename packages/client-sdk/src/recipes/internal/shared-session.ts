@@ -10,6 +10,7 @@ import { sessionsWithFailedRelease } from './own-znode.js';
 import { untilAborted } from './until-aborted.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { onAbort } from '../../base/signals/on-abort.js';
+import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /** How long the shared session stays open after its last use, in milliseconds. */
@@ -36,6 +37,11 @@ class SharedSession {
   #session: Promise<Session> | undefined;
   /** Stops the attempts to open the session, which would keep the process alive. */
   #opening: AbortController | undefined;
+  /**
+   * The calls that wait while the session opens. That lasts as long as an outage, during which its
+   * promise would keep every call that has timed out in memory.
+   */
+  #waiting: Set<() => void> | undefined;
   #open: Session | undefined;
   #users = 0;
   #idle: ReturnType<typeof setTimeout> | undefined;
@@ -77,8 +83,9 @@ class SharedSession {
   }
 
   /** Returns the current session, or opens a new one if it has ended. */
-  async open(): Promise<Session> {
+  async open(callSignal: AbortSignal): Promise<Session> {
     const present = this.#session;
+    if (this.#waiting !== undefined) await waitIn(this.#waiting, callSignal);
     const session = await present?.catch(() => undefined);
     if (session?.signal.aborted === false) return session;
     // The caller has given up meanwhile, and nobody would close a new session.
@@ -93,6 +100,12 @@ class SharedSession {
         onAbort(session.signal, () => this.#open === session && this.#close());
         return session;
       });
+      const waiting = (this.#waiting = new Set<() => void>());
+      const onSettled = (): void => {
+        if (this.#waiting === waiting) this.#waiting = undefined;
+        for (const wake of waiting) wake();
+      };
+      this.#session.then(onSettled, onSettled);
     }
     return this.#session;
   }
@@ -100,11 +113,17 @@ class SharedSession {
   readonly #close = (): void => {
     this.#wake();
     const session = this.#session;
-    this.#session = this.#open = undefined;
+    this.#session = this.#open = this.#waiting = undefined;
     this.#opening?.abort();
     if (this.#users === 0) this.#onUnused();
     session?.then((open) => open.close({ ...INTERNAL_CALL, timeoutMs: CLOSE_MS })).catch(() => undefined);
   };
+}
+
+function waitIn(waiting: Set<() => void>, signal: AbortSignal): Promise<void> {
+  const { promise, resolve } = withResolvers<void>();
+  waiting.add(resolve);
+  return untilAborted(promise, signal).finally(() => waiting.delete(resolve));
 }
 
 /** The options of a recipe that select its session. */
@@ -193,7 +212,7 @@ export class SessionUse {
 
   async #open(signal: AbortSignal): Promise<Session> {
     try {
-      return await untilAborted(this.#shared.open(), signal);
+      return await untilAborted(this.#shared.open(signal), signal);
     } catch (error) {
       // A function that takes one lock after another must not wait out the timeout for each.
       const drain = drainOf(this.#client);
