@@ -20,6 +20,14 @@ const DATA_BYTES_MIN = 16 * MIB;
 /** The least memory in which a server with little data can restart, whatever the age of its log. */
 const MEMORY_BYTES_MIN = 256 * MIB;
 
+/**
+ * A TLS connection with a session takes about 80 KiB, most of it outside the heap and so outside
+ * the budget of `clientMemory`. The rest is for the reserve of connections, and for garbage.
+ */
+const TLS_CONNECTION_BYTES = 100 * 1024;
+/** The memory of a server that has neither clients nor data. */
+const EMPTY_SERVER_BYTES = 128 * MIB;
+
 /** How long the memory limit is cached. The cgroup limit can change while the server runs. */
 const CACHE_MS = 10_000;
 
@@ -36,6 +44,11 @@ export function dataBytesByMemory(): () => number {
     }
     return cached.dataBytes;
   };
+}
+
+/** How many TLS connections fit into the memory of this process, if it has little data. */
+export function tlsConnectionsByMemory(): number {
+  return Math.floor((Math.max(MEMORY_BYTES_MIN, memoryBytes()) - EMPTY_SERVER_BYTES) / TLS_CONNECTION_BYTES);
 }
 
 /** A new server runs in half the minimum, so a limit that is too low would show only days later. */
