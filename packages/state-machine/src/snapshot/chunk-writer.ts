@@ -1,3 +1,4 @@
+import type { ArenaQueue } from '../store/arena-queue.js';
 import { WordHasher } from '../store/hash.js';
 import { copyBytes } from '../store/node-table.js';
 import { CHUNK_BYTES_MAX, FRAME_BYTES } from './snapshot-format.js';
@@ -11,8 +12,10 @@ const SPARE_MAX = 8;
  */
 export class ChunkWriter {
   readonly #hasher = new WordHasher();
+  /** The finished chunks that precede those in `#sealed`. */
+  readonly #backlog: ArenaQueue;
   readonly #sealed: Uint8Array[] = [];
-  #taken = 0;
+  #backlogChunks = 0;
   /**
    * The buffer of the chunk that was taken last. Earlier buffers are kept in `#spare` for reuse.
    */
@@ -22,9 +25,13 @@ export class ChunkWriter {
   #bytes = new Uint8Array(this.#buffer);
   #length = FRAME_BYTES;
 
+  constructor(backlog: ArenaQueue) {
+    this.#backlog = backlog;
+  }
+
   /** True if a complete chunk of the snapshot is buffered, and can be returned to the caller. */
   get hasChunk(): boolean {
-    return this.#taken < this.#sealed.length;
+    return this.#backlogChunks > 0 || this.#sealed.length > 0;
   }
 
   write(bytes: Uint8Array, start: number, length: number): void {
@@ -49,9 +56,22 @@ export class ChunkWriter {
     view.setUint32(0, body, true);
     view.setInt32(4, this.#hasher.a, true);
     this.#sealed.push(this.#bytes.subarray(0, this.#length));
-    this.#buffer = this.#spare.pop() ?? new ArrayBuffer(CHUNK_BYTES_MAX);
+    this.#buffer = this.#newBuffer();
     this.#bytes = new Uint8Array(this.#buffer);
     this.#length = FRAME_BYTES;
+  }
+
+  /**
+   * Moves the finished chunks to the backlog if they have piled up. They must all be full. It may
+   * move any record of the backlog's arena.
+   */
+  spill(): void {
+    if (this.#sealed.length < SPARE_MAX) return;
+    for (const chunk of this.#sealed.splice(0)) {
+      this.#backlog.push(chunk);
+      this.#backlogChunks++;
+      this.#recycle(chunk.buffer as ArrayBuffer);
+    }
   }
 
   /**
@@ -59,16 +79,24 @@ export class ChunkWriter {
    * call.
    */
   take(): Uint8Array {
-    const chunk = this.#sealed[this.#taken++]!;
-    if (this.#given !== undefined && this.#spare.length < SPARE_MAX) this.#spare.push(this.#given);
+    if (this.#given !== undefined) this.#recycle(this.#given);
+    const chunk = this.#backlogChunks > 0 ? this.#takeFromBacklog() : this.#sealed.shift()!;
     this.#given = chunk.buffer as ArrayBuffer;
-    if (this.#taken === this.#sealed.length) {
-      this.#sealed.length = 0;
-      this.#taken = 0;
-    } else if (this.#taken >= 64) {
-      this.#sealed.splice(0, this.#taken);
-      this.#taken = 0;
-    }
     return chunk;
+  }
+
+  #takeFromBacklog(): Uint8Array {
+    const chunk = new Uint8Array(this.#newBuffer());
+    this.#backlog.shift(chunk);
+    this.#backlogChunks--;
+    return chunk;
+  }
+
+  #newBuffer(): ArrayBuffer {
+    return this.#spare.pop() ?? new ArrayBuffer(CHUNK_BYTES_MAX);
+  }
+
+  #recycle(buffer: ArrayBuffer): void {
+    if (this.#spare.length < SPARE_MAX) this.#spare.push(buffer);
   }
 }

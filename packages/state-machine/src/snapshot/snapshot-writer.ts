@@ -30,6 +30,8 @@ import type { State } from '../state.js';
  * The maximum number of slots that one step visits: about a millisecond of work if most are free.
  */
 const SLOTS_PER_STEP_MAX = 1 << 14;
+/** A value of this size is not copied early just because its znode's metadata change. */
+const DEFERRED_BYTES_MIN = 1 << 10;
 
 /**
  * A snapshot must show the state at one zxid, but a server cannot pause writes while it serializes
@@ -42,17 +44,20 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
   readonly #mark: number;
   readonly #onEnd: () => void;
   readonly #slotsPerStep: number;
-  readonly #chunks = new ChunkWriter();
+  readonly #chunks: ChunkWriter;
   readonly #scratch = new ByteWriter(1 << 12);
   readonly #nodesEnd: number;
   readonly #clientsEnd: number;
   readonly #sessionsEnd: number;
   /** The ACLs written so far, with the index of each one's record. */
   readonly #aclIndexes = new Map<StoredAcl, number>();
+  /** The old metadata of the znodes whose value is still to be read from the tree, by slot. */
+  readonly #deferred = new Map<number, { readonly head: Uint8Array; readonly acl: StoredAcl | undefined }>();
   #nodeCursor = 0;
   #clientCursor = 0;
   #sessionCursor = 0;
   #isWalked = false;
+  #recordsBytesMax: number;
 
   /**
    * `mark` must differ from that of every earlier snapshot. `onEnd` is called once no more table
@@ -66,10 +71,25 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     this.#nodesEnd = state.store.table.rows.end;
     this.#clientsEnd = state.exactlyOnce.clients.rows.end;
     this.#sessionsEnd = state.store.extras.sessions.rows.end;
+    this.#chunks = new ChunkWriter(state.store.table.backlog);
+    this.#recordsBytesMax = state.store.table.recordsBytes;
     this.#writeHeader();
-    state.store.observe((slot) => this.#saveNode(slot));
+    state.store.observe((slot, keepsValue) => {
+      this.#recordsBytesMax = Math.max(this.#recordsBytesMax, state.store.table.recordsBytes);
+      this.#saveNode(slot, keepsValue);
+      this.#chunks.spill();
+    });
     state.exactlyOnce.observe((slot) => this.#saveClient(slot));
     state.store.extras.sessions.observe((slot) => this.#saveSession(slot));
+  }
+
+  /**
+   * The memory that old values take beyond the largest size of the tree during this snapshot. The
+   * consensus node keeps it bounded, by reading faster and by delaying blocks.
+   */
+  get extraBytes(): number {
+    const { recordsBytes, backlog } = this.#state.store.table;
+    return Math.max(0, backlog.arenaBytes - Math.max(0, this.#recordsBytesMax - recordsBytes));
   }
 
   [Symbol.iterator](): this {
@@ -156,32 +176,50 @@ export class SnapshotWriter implements IterableIterator<Uint8Array> {
     this.#flush();
   }
 
-  #saveNode(slot: number): void {
+  #saveNode(slot: number, keepsValue = false): void {
     if (slot < this.#nodeCursor || slot >= this.#nodesEnd) return;
     const { store } = this.#state;
     const { table } = store;
     const row = table.rows.chunk(slot);
     const at = table.rows.at(slot);
     if (row[at + f.SAVED] === this.#mark) return;
+    const deferred = this.#deferred.size === 0 ? undefined : this.#deferred.get(slot);
+    if (keepsValue && row[at + f.DATA_LENGTH]! >= DEFERRED_BYTES_MIN) {
+      if (deferred !== undefined) return;
+      const { bytes, length } = this.#encodeHead(slot, row, at);
+      this.#deferred.set(slot, { head: new Uint8Array(bytes.subarray(0, length)), acl: store.acls.get(slot) });
+      return;
+    }
     row[at + f.SAVED] = this.#mark;
     if (row[at + f.NAME_MARK] === 0) return;
-    const nameLength = row[at + f.NAME_MARK]! - 1;
+    if (deferred === undefined) {
+      this.#encodeHead(slot, row, at);
+      this.#flush();
+    } else {
+      this.#deferred.delete(slot);
+      this.#chunks.write(deferred.head, 0, deferred.head.length);
+    }
+    const bytes = table.recordBytes(slot);
+    this.#chunks.write(bytes, table.nameOffset(slot), row[at + f.NAME_MARK]! - 1);
+    this.#chunks.write(bytes, table.valueOffset(slot), Math.max(0, row[at + f.DATA_LENGTH]!));
+    const acl = deferred === undefined ? store.acls.get(slot) : deferred.acl;
+    if (acl !== undefined) this.#writeAcl(slot, acl);
+  }
+
+  /** Encodes the part of a znode's record that precedes its name, into the scratch buffer. */
+  #encodeHead(slot: number, row: Int32Array, at: number): ByteWriter {
+    const { quotas } = this.#state.store;
     const out = this.#scratch;
     out.reset();
-    const hasQuota = store.quotas.count !== 0 && store.quotas.get(slot) !== undefined;
+    const hasQuota = quotas.count !== 0 && quotas.get(slot) !== undefined;
     const isSpecial = hasQuota || row[at + f.EXTRA] !== 0;
     out.u8(isSpecial ? RECORD_SPECIAL_NODE : RECORD_NODE);
     out.u32(slot);
     out.u32(row[at + f.PARENT]!);
-    out.u32(nameLength);
+    out.u32(row[at + f.NAME_MARK]! - 1);
     for (let i = 0; i < f.IMAGE_WORDS; i++) out.u32(row[at + f.IMAGE + i]!);
     if (isSpecial) this.#writeSpecial(slot, row[at + f.EXTRA] !== 0);
-    this.#flush();
-    const bytes = table.recordBytes(slot);
-    this.#chunks.write(bytes, table.nameOffset(slot), nameLength);
-    this.#chunks.write(bytes, table.valueOffset(slot), Math.max(0, row[at + f.DATA_LENGTH]!));
-    const acl = store.acls.get(slot);
-    if (acl !== undefined) this.#writeAcl(slot, acl);
+    return out;
   }
 
   #writeAcl(slot: number, acl: StoredAcl): void {

@@ -87,6 +87,52 @@ describe('the arena allocator', () => {
     expect(most * 258).toBeLessThan(50_000);
   });
 
+  it.each([124, 512, 1_792, 3_328, 8_448])('needs little more than its records of %i bytes, as they grow', (length) => {
+    const slabBytes = 8_192;
+    const liveBytesMax = 600 * slabBytes;
+    const owners = new Owners(slabBytes);
+    const { arena } = owners;
+    const random = makeRandom(length);
+    let next = 0;
+    let capacityMax = 0;
+    for (const size of [length, 2 * length]) {
+      for (const owner of owners.refs.keys()) if (random(2) === 0) owners.drop(owner);
+      while (arena.liveBytes < liveBytesMax) {
+        owners.put(next++, size - 8);
+        capacityMax = Math.max(capacityMax, arena.capacityBytes);
+      }
+    }
+    expect(capacityMax).toBeLessThan(1.25 * liveBytesMax);
+    expect([...owners.refs.keys()].filter((owner) => !owners.check(owner))).toEqual([]);
+    for (const owner of owners.refs.keys()) owners.drop(owner);
+    expect(arena.capacityBytes).toBeLessThanOrEqual(slabBytes);
+  });
+
+  it.each([1, 2, 3])('preserves records of mixed sizes while wide slabs come and go, seed %i', (seed) => {
+    const owners = new Owners(512);
+    const random = makeRandom(seed);
+    for (const count of [400, 20, 300, 60, 120, 0]) {
+      for (let i = 0; i < 2_000; i++) {
+        const owner = random(400);
+        if (owners.refs.has(owner)) owners.drop(owner);
+        if (owner < count) owners.put(owner, random([40, 600, 2_500][random(3)]!));
+      }
+      expect([...owners.refs.keys()].filter((owner) => !owners.check(owner))).toEqual([]);
+    }
+  });
+
+  it('keeps no wide slab for one lasting record', () => {
+    const owners = new Owners(1_024);
+    for (let round = 0; round < 10; round++) {
+      let count = 0;
+      do owners.put(count++, 1_016);
+      while (owners.arena.capacityBytes < 100 * 1_024);
+      owners.put(1_000 + round, 1_016);
+      while (count > 0) owners.drop(--count);
+    }
+    expect(owners.arena.capacityBytes).toBeLessThan(20 * 1_024);
+  });
+
   it('the arena allocator neither keeps nor reuses an empty slab that is too small for a record', () => {
     const owners = new Owners();
     owners.put(1, 10);

@@ -13,6 +13,9 @@ import { nextVersion, type Moment, type ZnodeStore } from './znode-store.js';
 
 const NO_BYTES = new Uint8Array(0);
 
+/** `keepsValue` is true if only metadata will change. The callback may move any arena record. */
+type BeforeChange = (slot: number, keepsValue?: boolean) => void;
+
 /**
  * With one JavaScript object per znode, garbage collection would take longer as the tree grows.
  * This store keeps the tree in typed arrays outside the heap instead: a row of integers per znode,
@@ -31,7 +34,7 @@ export class ColumnStore implements ZnodeStore {
   #undo: Journal | undefined;
   readonly #seed: number;
   /** Called before a row is changed, taken into use or freed, while a snapshot is being taken. */
-  #beforeChange: ((slot: number) => void) | undefined;
+  #beforeChange: BeforeChange | undefined;
 
   constructor(seed = 0, slabBytes?: number) {
     this.table = new NodeTable(slabBytes);
@@ -58,7 +61,7 @@ export class ColumnStore implements ZnodeStore {
   }
 
   /** Sets or removes a callback that lets a snapshot in progress save a znode before it changes. */
-  observe(beforeChange: ((slot: number) => void) | undefined): void {
+  observe(beforeChange: BeforeChange | undefined): void {
     this.#beforeChange = beforeChange;
   }
 
@@ -101,7 +104,7 @@ export class ColumnStore implements ZnodeStore {
     const { table } = this;
     const slot = table.rows.allocate();
     this.#beforeChange?.(slot);
-    this.#beforeChange?.(parent);
+    this.#beforeChange?.(parent, true);
     this.#undo?.onInsert(slot, parent);
     table.makeRecord(slot, name.bytes, name.start, name.end, length);
     const row = table.rows.chunk(slot);
@@ -130,13 +133,13 @@ export class ColumnStore implements ZnodeStore {
 
   /** Sets a znode's quota, or removes it if `quota` is undefined. */
   setQuota(node: number, quota: Quota | undefined): void {
-    this.#beforeChange?.(node);
+    this.#beforeChange?.(node, true);
     this.quotas.set(node, quota);
   }
 
   /** Replaces a znode's ACL and increments its `aversion`. A transaction cannot undo this. */
   setAcl(node: number, acl: StoredAcl | undefined): void {
-    this.#beforeChange?.(node);
+    this.#beforeChange?.(node, true);
     this.acls.replace(node, acl);
   }
 
@@ -170,7 +173,7 @@ export class ColumnStore implements ZnodeStore {
     const { rows } = table;
     const parent = rows.get(node, f.PARENT);
     this.#beforeChange?.(node);
-    this.#beforeChange?.(parent);
+    this.#beforeChange?.(parent, true);
     this.#undo?.onRemove(node, parent);
     this.take(node, parent);
     rows.set(parent, f.CHILD_COUNT, rows.get(parent, f.CHILD_COUNT) - 1);
@@ -250,7 +253,7 @@ export class ColumnStore implements ZnodeStore {
 
   setFamily(parent: number, family: readonly number[]): void {
     const { table } = this;
-    this.#beforeChange?.(parent);
+    this.#beforeChange?.(parent, true);
     table.digestFamily(parent, -1);
     table.rows.chunk(parent).set(family, table.rows.at(parent) + f.FAMILY);
     table.digestFamily(parent, 1);

@@ -1,4 +1,5 @@
 import { Arena } from './arena.js';
+import { ArenaQueue, FIRST_QUEUE_OWNER } from './arena-queue.js';
 import { WordHasher } from './hash.js';
 import {
   BIRTH,
@@ -42,6 +43,8 @@ export class NodeTable {
   unrecordedChanges = 0;
   readonly rows = new Rows(NODE_STRIDE);
   arena: Arena;
+  /** What the snapshot in progress has saved ahead of its reader. */
+  backlog: ArenaQueue;
   /**
    * The two 32-bit halves of the sum of all znodes' hashes. A sum does not depend on the order of
    * changes.
@@ -51,13 +54,23 @@ export class NodeTable {
   readonly #hasher = new WordHasher();
 
   constructor(slabBytes?: number) {
-    this.arena = new Arena((slot, ref) => this.rows.set(slot, REF, ref), slabBytes);
+    this.arena = new Arena((owner, ref) => {
+      if (owner < FIRST_QUEUE_OWNER) this.rows.set(owner, REF, ref);
+      else this.backlog.onMove(owner, ref);
+    }, slabBytes);
+    this.backlog = new ArenaQueue(this.arena);
+  }
+
+  /** The memory of all names and values. */
+  get recordsBytes(): number {
+    return this.arena.liveBytes - this.backlog.arenaBytes;
   }
 
   /** Frees the rows, names and values. The digest keeps its value. */
   discard(): void {
     this.rows.discard();
     this.arena = new Arena(() => undefined);
+    this.backlog = new ArenaQueue(this.arena);
   }
 
   isLive(slot: number): boolean {

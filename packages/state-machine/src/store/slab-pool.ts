@@ -13,6 +13,8 @@ export interface Slab {
   used: number;
   /** How many bytes of this buffer belong to records that have not been freed. */
   live: number;
+  /** Records start at multiples of 2 ** unitShift bytes. */
+  unitShift: number;
 }
 
 interface Region {
@@ -106,7 +108,7 @@ export class SlabPool {
 /** Creates an empty slab of `size` bytes, by default in a buffer of its own. */
 export function makeSlab(size: number, buffer = new ArrayBuffer(size), offset = 0): Slab {
   const bytes = new Uint8Array(buffer, offset, size);
-  return { bytes, words: new Int32Array(buffer, offset, size >> 2), used: 0, live: 0 };
+  return { bytes, words: new Int32Array(buffer, offset, size >> 2), used: 0, live: 0, unitShift: 3 };
 }
 
 function hasSpace(region: Region): boolean {
