@@ -39,7 +39,7 @@ import { DirectoryFormat } from './directory/directory-format.js';
 import { FORMAT_OF_MEMBERS } from './base/format.js';
 import { HardStateFile } from './directory/hard-state-file.js';
 import { LogMap } from './log/log-map.js';
-import { readFromDisk } from './log/log-reader.js';
+import { readFromDisk, type ReadAhead } from './log/log-reader.js';
 import { LogWriter, type WritePlan } from './log/log-writer.js';
 import { Mutex } from './base/mutex.js';
 import { Notes } from './directory/notes-file.js';
@@ -108,6 +108,7 @@ export class FileLogStore implements LogStore {
    * Incremented whenever blocks are removed from the log, so that a concurrent read knows to retry.
    */
   #generation = 0;
+  readonly #readAhead: ReadAhead = {};
   #saving: { readonly zxid: Zxid; overtaken: boolean } | undefined;
 
   constructor(options: FileLogStoreOptions) {
@@ -342,7 +343,9 @@ export class FileLogStore implements LogStore {
       if (answer !== undefined) return answer;
       const generation = this.#generation;
       try {
-        const read = await readFromDisk(this.#settings.disk, this.#map, from, maxBytes);
+        // Other callers may modify the blocks that they receive.
+        const ahead = this.#settings.reuseBuffers ? this.#readAhead : {};
+        const read = await readFromDisk(this.#settings.disk, this.#map, from, maxBytes, ahead);
         if (generation === this.#generation) return read;
       } catch (error) {
         // A concurrent purge or snapshot installation may have removed the file. In that case the

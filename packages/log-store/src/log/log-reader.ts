@@ -9,12 +9,35 @@ import { RECORD_HEADER_BYTES } from '../base/format.js';
 const WINDOW_BYTES_MIN = 65_536;
 const WINDOW_BYTES_MAX = 4 * 1024 * 1024;
 
+interface Frame {
+  readonly path: string;
+  readonly offset: number;
+  /** The offset of the following frame. */
+  readonly next: number;
+  readonly blocks: readonly Block[];
+}
+
+/**
+ * The frame in which the last read has stopped. Without it, each read of a part of a large frame
+ * would verify the whole frame again, and its blocks would keep another copy of it in memory.
+ * Frames never change, and segment files are never reused, so it cannot be outdated.
+ */
+export interface ReadAhead {
+  frame?: Frame | undefined;
+}
+
 /**
  * Reads and verifies the blocks after the zxid `after`, which must be within the log.
  *
  * @throws LogStoreError LOG_DAMAGED if a frame has become corrupt since the store was opened.
  */
-export async function readFromDisk(disk: Disk, map: LogMap, after: Zxid, maxBytes: number): Promise<LogRead> {
+export async function readFromDisk(
+  disk: Disk,
+  map: LogMap,
+  after: Zxid,
+  maxBytes: number,
+  ahead: ReadAhead = {},
+): Promise<LogRead> {
   const found = map.locate(after);
   if (found === undefined) return { kind: 'blocks', blocks: [] };
   // Copy the runs, because the index may change while the files are being read.
@@ -23,7 +46,7 @@ export async function readFromDisk(disk: Disk, map: LogMap, after: Zxid, maxByte
   let offset = found.offset;
   let bytes = 0;
   for (const run of runs) {
-    for await (const block of blocksOf(disk, run, offset, maxBytes)) {
+    for await (const block of blocksOf(disk, run, offset, maxBytes, ahead)) {
       if (!endsAfter(block, after)) continue;
       const previous = collected.at(-1);
       if (previous === undefined && !follows(block, after)) return { kind: 'diverged', at: prevOf(block) };
@@ -40,27 +63,40 @@ export async function readFromDisk(disk: Disk, map: LogMap, after: Zxid, maxByte
 }
 
 /** Yields the valid blocks of one run, starting with the frame at the offset `from`. */
-async function* blocksOf(disk: Disk, run: Run, from: number, maxBytes: number): AsyncGenerator<Block, void> {
+async function* blocksOf(
+  disk: Disk,
+  run: Run,
+  from: number,
+  maxBytes: number,
+  ahead: ReadAhead,
+): AsyncGenerator<Block, void> {
   const window = new Window(run, await disk.open(run.segment.path, 'read'), maxBytes);
   try {
+    const kept = ahead.frame?.path === run.segment.path ? ahead.frame : undefined;
     let offset = from;
     while (offset < run.end) {
-      const head = await window.at(offset, FRAME_HEADER_BYTES);
-      const header = readFrameHeader(head.bytes, head.at, run.segment.id, offset);
-      if (header === undefined || header === 'elsewhere') throw damaged(run, offset, 'the frame header is invalid');
-      const next = nextFrameAt(offset, header.bodyBytes);
-      const frame = await window.at(offset, FRAME_HEADER_BYTES + header.bodyBytes);
-      const body = readFrameBody(frame.bytes, frame.at, header);
-      if (body.fault !== undefined) throw damaged(run, offset, body.fault);
-      for (const block of body.blocks) {
+      const frame = kept?.offset === offset ? kept : await readFrame(window, run, offset);
+      for (const block of frame.blocks) {
         if (endsAfter(block, run.last)) return;
+        ahead.frame = frame;
         yield block;
+        ahead.frame = undefined;
       }
-      offset = next;
+      offset = frame.next;
     }
   } finally {
     await window.close();
   }
+}
+
+async function readFrame(window: Window, run: Run, offset: number): Promise<Frame> {
+  const head = await window.at(offset, FRAME_HEADER_BYTES);
+  const header = readFrameHeader(head.bytes, head.at, run.segment.id, offset);
+  if (header === undefined || header === 'elsewhere') throw damaged(run, offset, 'the frame header is invalid');
+  const frame = await window.at(offset, FRAME_HEADER_BYTES + header.bodyBytes);
+  const { blocks, fault } = readFrameBody(frame.bytes, frame.at, header);
+  if (fault !== undefined) throw damaged(run, offset, fault);
+  return { path: run.segment.path, offset, next: nextFrameAt(offset, header.bodyBytes), blocks };
 }
 
 /**
