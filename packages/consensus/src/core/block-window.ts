@@ -5,7 +5,7 @@ import { compareZxid, formatZxid, sameZxid, type Zxid } from './zxid.js';
 
 /**
  * An in-memory cache of the newest blocks of the log. It holds every block that is not yet durable
- * or applied, and as many older blocks as fit, so that the leader can serve slightly lagging
+ * or committed, and as many older blocks as fit, so that the leader can serve slightly lagging
  * learners without reading the disk. Blocks are only appended, and never leave a gap.
  */
 export class BlockWindow {

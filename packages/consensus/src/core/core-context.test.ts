@@ -81,3 +81,20 @@ it('the block cache keeps the blocks that a lagging learner needs, up to its siz
   grow(ctx, 1);
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 19 });
 });
+
+it('the block cache evicts unapplied blocks beyond its size limit, once they are committed and durable', () => {
+  const ctx = contextOf();
+  const append = (blocks: number): number => {
+    for (let i = 0; i < blocks; i++) ctx.append(blockAfter(ctx.last));
+    return ctx.outbox.takePersist()!.batch;
+  };
+  const [first, second, third] = [append(3), append(17), append(1)];
+  ctx.commitTo({ epoch: 1, counter: 5 });
+  ctx.persisted(first);
+  expect(ctx.window.base).toEqual({ epoch: 1, counter: 3 });
+  ctx.persisted(second);
+  expect(ctx.window.base).toEqual({ epoch: 1, counter: 5 });
+  ctx.commitTo(ctx.last);
+  ctx.persisted(third);
+  expect(ctx.window.base).toEqual({ epoch: 1, counter: 13 });
+});

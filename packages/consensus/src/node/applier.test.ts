@@ -24,6 +24,7 @@ function withOneBlock(apply: (block: Block) => void, inMemory = true) {
     },
     fromMemory: () => ({ kind: 'blocks', blocks: inMemory ? [block] : [] }),
     memoryStart: () => ({ epoch: 0, counter: 0 }),
+    mayApply: () => true,
     resultsWanted: () => false,
     onResults: () => undefined,
     onApplied: () => undefined,

@@ -27,6 +27,8 @@ export interface ApplierOptions<R> {
    * zxid, because later ones may be about to be truncated (see `ConsensusCore.memoryStart`).
    */
   readonly memoryStart: () => Zxid;
+  /** If this returns false, nothing is applied until the next `run`. */
+  readonly mayApply: (applied: Zxid, committed: Zxid) => boolean;
   /** Called after a series of blocks was applied, or a snapshot was restored. */
   readonly onApplied: (applied: Zxid) => void;
   /** Awaited before the state is restored from the snapshot at this zxid. */
@@ -128,7 +130,7 @@ export class Applier<R> {
     if (this.#busy || this.#stopped || !this.isBehind) return;
     const { clock } = this.#options;
     const until = clock.monotonicMs() + SLICE_MS;
-    while (this.isBehind) {
+    while (this.isBehind && this.#options.mayApply(this.#applied, this.#committed)) {
       const found = this.#options.fromMemory(this.#applied, READ_BYTES);
       if (found.kind !== 'blocks') return this.#later(() => this.#fetch());
       this.#advance(found.blocks, this.#committed);

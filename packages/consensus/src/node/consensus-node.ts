@@ -3,7 +3,7 @@ import type { Input, MemberChange, PersistBatch, Ready, RefusalReason } from '..
 import type { LoggedMemberList } from '../core/member-list.js';
 import type { Remembered } from '../core/remembered.js';
 import type { ServerId } from '../core/server-id.js';
-import { compareZxid, maxZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
+import { compareZxid, maxZxid, minZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { AppliedWaiters } from './applied-waiters.js';
 import { Applier } from './applier.js';
 import { asError } from './as-error.js';
@@ -27,9 +27,10 @@ import { Pacer } from './pacer.js';
 import { joinOperations } from './payload.js';
 import { PendingWrites, type Done, type ProposalOutcome } from './pending-writes.js';
 import { Persister, releasedBy } from './persister.js';
-import type { LogRead, PeerEvents, PeerTransport } from './ports.js';
+import type { LogRead, PeerEvents, PeerTransport, StateMachine } from './ports.js';
 import { ProposalError } from './proposal-error.js';
 import { ReadQueue, type ReadDone } from './read-queue.js';
+import { SnapshotBacklog } from './snapshot-backlog.js';
 import { SnapshotReceiver } from './snapshot-receiver.js';
 import { Snapshots } from './snapshots.js';
 import { StatusReporter } from './status-reporter.js';
@@ -107,12 +108,20 @@ export class ConsensusNode<R> {
       },
       onFatal,
     });
+    const backlog = new SnapshotBacklog({
+      clock,
+      bytesMax: this.#limits.windowBytes,
+      delayMs: this.#timing.electionTimeoutMs / 2,
+      onFull: () => this.#pacer.wake(),
+      onDrained: () => this.#applier.runInNextTurn(),
+    });
     this.#applier = new Applier<R>({
       stateMachine,
       logStore,
       clock,
       fromMemory: (after, maxBytes) => this.#core!.blocksAfter(after, maxBytes),
       memoryStart: () => this.#core!.memoryStart,
+      mayApply: (applied, committed) => backlog.mayApply(applied, committed),
       resultsWanted: (block) => this.#pending.awaits(block),
       onResults: (block, results) => this.#pending.settle(block, results),
       onApplied: (applied) => this.#onApplied(applied),
@@ -128,23 +137,7 @@ export class ConsensusNode<R> {
     });
     const bytesPerSecond = this.#limits.snapshotBytesPerSecond;
     this.#pacer = new Pacer({ clock, bytesPerSecond, logBytes: () => logStore.bytesSinceSnapshot });
-    this.#snapshots = new Snapshots({
-      stateMachine,
-      logStore,
-      transport: this.#transport,
-      clock,
-      random: options.random,
-      everyBytes: this.#limits.snapshotEveryBytes,
-      pacer: this.#pacer,
-      applied: () => this.#applier.applied,
-      memberList: () => this.#applier.memberList,
-      durable: () => this.#core?.durable ?? ZXID_ZERO,
-      isSynchronising: (learner, attempt) => this.#core?.isSynchronising(learner, attempt) === true,
-      onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
-      onSent: (to, attempt, zxid) => this.#input({ kind: 'snapshotSent', to, attempt, zxid }),
-      onRoom: () => this.#status.announce(),
-      onFatal,
-    });
+    this.#snapshots = this.#createSnapshots(stateMachine, backlog);
     this.#receiver = this.#createReceiver();
     this.#status = new StatusReporter({
       logStore,
@@ -692,6 +685,29 @@ export class ConsensusNode<R> {
     // Schedule a turn, because status changes such as `caughtUp` are announced only at the end of
     // one.
     if (this.#status.isOutdatedByApply) this.#schedule();
+  }
+
+  #createSnapshots(stateMachine: StateMachine<R>, backlog: SnapshotBacklog): Snapshots {
+    const { logStore, clock, random } = this.#options;
+    return new Snapshots({
+      stateMachine,
+      logStore,
+      transport: this.#transport,
+      clock,
+      random,
+      everyBytes: this.#limits.snapshotEveryBytes,
+      replayEnd: () => minZxid(this.#core!.memoryStart, this.#core!.committed),
+      backlog,
+      pacer: this.#pacer,
+      applied: () => this.#applier.applied,
+      memberList: () => this.#applier.memberList,
+      durable: () => this.#core?.durable ?? ZXID_ZERO,
+      isSynchronising: (learner, attempt) => this.#core?.isSynchronising(learner, attempt) === true,
+      onProgress: (peer, attempt) => this.#input({ kind: 'snapshotProgress', peer, attempt }),
+      onSent: (to, attempt, zxid) => this.#input({ kind: 'snapshotSent', to, attempt, zxid }),
+      onRoom: () => this.#status.announce(),
+      onFatal: (error) => this.#fail(error),
+    });
   }
 
   #createReceiver(): SnapshotReceiver {

@@ -56,7 +56,8 @@ export interface NodeLimits {
    */
   readonly snapshotBytesPerSecond: number;
   /**
-   * The maximum amount of log to keep in memory for learners that still need it. Default 32 MiB.
+   * The maximum amount of log to keep in memory for learners that still need it, or for a state
+   * machine that lags. Default 32 MiB.
    */
   readonly windowBytes: number;
   /** The amount of recent log to keep in memory even if no learner needs it. Default 1 MiB. */

@@ -33,8 +33,8 @@ export interface PacerOptions {
  * All snapshots share one budget.
  *
  * - The limit is `bytesPerSecond` while the log grows, and four times that while the log is idle.
- * - Each byte appended to the log allows one more byte. So copy-on-write data does not pile up in
- *   memory, and a transfer is never slower than the log that it must catch up with.
+ * - Each byte appended to the log allows one more byte. So a transfer is never slower than the log
+ *   that it must catch up with.
  * - Snapshot work gets at most a fifth of the event loop's time, so a busy machine slows it down.
  *
  * Reading old log blocks for a learner uses the same budget. The trade-off is that a large state

@@ -61,11 +61,9 @@ export class SnapshotReceiver {
     if (this.#current !== undefined || !this.#options.wanted(from, attempt)) {
       throw new SnapshotRefused(`this server is not expecting a snapshot from server ${from}`);
     }
-    let cancel = (): void => undefined;
-    const cancelled = new Promise<never>((_, reject) => {
-      cancel = () => reject(new SnapshotRefused('the sync attempt that needed this snapshot was abandoned'));
-    });
-    cancelled.catch(() => undefined);
+    const abort = new AbortController();
+    const cancel = (): void =>
+      abort.abort(new SnapshotRefused('the sync attempt that needed this snapshot was abandoned'));
     this.#current = { from, attempt, cancel };
     let frozen = false;
     try {
@@ -80,7 +78,7 @@ export class SnapshotReceiver {
         frozen = true;
         this.#options.freeze();
       };
-      await this.#options.logStore.installSnapshot(zxid, cancellable(observed, cancelled, onComplete));
+      await this.#options.logStore.installSnapshot(zxid, cancellable(observed, abort.signal, onComplete));
       this.#options.onInstalled(attempt, zxid, memberList);
     } catch (error) {
       if (frozen) this.#options.onFailed(error);
@@ -94,13 +92,20 @@ export class SnapshotReceiver {
 
 async function* cancellable(
   chunks: AsyncIterable<Uint8Array>,
-  cancelled: Promise<never>,
+  signal: AbortSignal,
   onComplete: () => void,
 ): AsyncIterable<Uint8Array> {
   const iterator = chunks[Symbol.asyncIterator]();
+  // A `Promise.race` with one promise for the whole transfer would keep every chunk in memory.
+  let interrupt: ((reason: unknown) => void) | undefined;
+  signal.addEventListener('abort', () => interrupt?.(signal.reason));
   try {
     for (;;) {
-      const next = await Promise.race([iterator.next(), cancelled]);
+      const next = await new Promise<IteratorResult<Uint8Array>>((resolve, reject) => {
+        interrupt = reject;
+        iterator.next().then(resolve, reject);
+        signal.throwIfAborted();
+      });
       if (next.done === true) break;
       yield next.value;
     }

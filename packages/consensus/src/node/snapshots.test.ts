@@ -1,13 +1,16 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { LoopbackNetwork } from '../memory/loopback-network.js';
 import { MemoryLogStore } from '../memory/memory-log-store.js';
 import { Pacer } from './pacer.js';
 import type { PeerTransport, SnapshotReader } from './ports.js';
+import { SnapshotBacklog } from './snapshot-backlog.js';
 import { Snapshots } from './snapshots.js';
 import { TestClock } from '../testing/test-clock.js';
 
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
+const backlogOf = (clock: TestClock) =>
+  new SnapshotBacklog({ clock, bytesMax: 1_000, delayMs: 100, onFull: vi.fn(), onDrained: vi.fn() });
 
 /**
  * Creates `Snapshots` over a state of two chunks. The test controls how much of the log is durable.
@@ -29,6 +32,8 @@ function makeSnapshots(store: MemoryLogStore = new MemoryLogStore()) {
     random: () => 0,
     pacer: new Pacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => store.bytesSinceSnapshot }),
     everyBytes: 0,
+    backlog: backlogOf(clock),
+    replayEnd: () => ZXID_ZERO,
     applied: () => at(5),
     memberList: () => undefined,
     durable: () => disk.durable,
@@ -165,6 +170,7 @@ function makePaced(options: { readonly random?: () => number } = {}) {
   const store = new LogOf();
   const applied = { counter: 1 };
   const sent = { chunks: 0 };
+  const applier = { extraBytes: 0, replayEnd: 0 };
   const learner = { isSynchronised: false };
   const transport: Pick<PeerTransport, 'sendSnapshot'> = {
     sendSnapshot: async (_to: number, _attempt: number, snapshot: SnapshotReader) => {
@@ -174,7 +180,10 @@ function makePaced(options: { readonly random?: () => number } = {}) {
   const snapshots = new Snapshots({
     stateMachine: {
       apply: () => [],
-      snapshot: () => Array.from({ length: 100 }, () => new Uint8Array(10 * KIB))[Symbol.iterator](),
+      snapshot: () => {
+        const chunks = Array.from({ length: 100 }, () => new Uint8Array(10 * KIB))[Symbol.iterator]();
+        return Object.defineProperty(chunks, 'extraBytes', { get: () => applier.extraBytes });
+      },
       restore: () => Promise.resolve(),
     },
     logStore: store,
@@ -184,6 +193,8 @@ function makePaced(options: { readonly random?: () => number } = {}) {
     // The log grows by one byte per millisecond, so the pacer never considers it idle.
     pacer: new Pacer({ clock, bytesPerSecond: 1 << 20, logBytes: () => clock.nowMs }),
     everyBytes: 1_000,
+    backlog: backlogOf(clock),
+    replayEnd: () => at(applier.replayEnd),
     applied: () => at(applied.counter),
     memberList: () => undefined,
     durable: () => at(applied.counter),
@@ -199,7 +210,7 @@ function makePaced(options: { readonly random?: () => number } = {}) {
     store.bytes = bytes;
     snapshots.takeIfDue();
   };
-  return { snapshots, clock, store, sent, learner, grow };
+  return { snapshots, clock, store, sent, learner, applier, grow };
 }
 
 describe('the snapshot rate limit', () => {
@@ -303,5 +314,27 @@ describe('the next snapshot', () => {
     snapshots.takeIfDue();
     await clock.pass(100);
     expect(store.saved).toBe(2);
+  });
+});
+
+describe('a snapshot whose values are overwritten', () => {
+  it('ignores the rate limit', async () => {
+    const { store, applier, grow } = makePaced();
+    applier.extraBytes = 500;
+    grow(1_000);
+    await turns();
+    expect(store.saved).toBe(1);
+  });
+
+  it('starts after the replay that was under way when it became due', async () => {
+    const { clock, store, applier, grow } = makePaced();
+    applier.replayEnd = 3;
+    grow(1_000);
+    await clock.pass(10);
+    expect(store.chunks).toBe(0);
+    applier.replayEnd = 9;
+    grow(1_000);
+    await clock.pass(10);
+    expect(store.chunks).toBeGreaterThan(0);
   });
 });

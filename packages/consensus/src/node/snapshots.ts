@@ -4,6 +4,7 @@ import { compareZxid, ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { isDiskFull } from './persister.js';
 import type { Pacer } from './pacer.js';
 import type { Clock, LogStore, PeerTransport, SnapshotReader, StateMachine } from './ports.js';
+import type { SnapshotBacklog } from './snapshot-backlog.js';
 import { encodeSnapshotPrefix } from './snapshot-prefix.js';
 import { asError } from './as-error.js';
 
@@ -38,7 +39,10 @@ export interface SnapshotsOptions {
   /** The log growth after which a snapshot is due: see `NodeLimits.snapshotEveryBytes`. */
   readonly everyBytes: number;
   readonly pacer: Pacer;
+  readonly backlog: SnapshotBacklog;
   readonly applied: () => Zxid;
+  /** Returns the zxid up to which committed blocks are only on disk. */
+  readonly replayEnd: () => Zxid;
   /** Returns the member list in effect at the last applied zxid. */
   readonly memberList: () => LoggedMemberList | undefined;
   /** Returns the zxid up to which the log is durable. */
@@ -85,6 +89,8 @@ export class Snapshots {
   #newestBytes = 0;
   /** The random fraction by which the next snapshot is due early. Chosen when it is nearly due. */
   #earlyShare: number | undefined;
+  /** The end of the replay at the time when the next snapshot became due. */
+  #startsAt: Zxid | undefined;
   /** The time at which a snapshot last failed on a full disk. Undefined after a successful one. */
   #diskFullAtMs: number | undefined;
 
@@ -147,7 +153,10 @@ export class Snapshots {
     const bytes = this.#options.logStore.bytesSinceSnapshot;
     if (bytes < this.#dueBytesMax() * (1 - EARLY_SHARE) || this.#mustWait()) return false;
     this.#earlyShare ??= EARLY_SHARE * this.#options.random();
-    return bytes >= this.#dueBytesMax() * (1 - this.#earlyShare);
+    if (bytes < this.#dueBytesMax() * (1 - this.#earlyShare)) return false;
+    // A replay would outdate the snapshot at once, and overwrite values faster than they are saved.
+    this.#startsAt ??= this.#options.replayEnd();
+    return compareZxid(this.#options.applied(), this.#startsAt) >= 0;
   }
 
   #dueBytesMax(): number {
@@ -217,16 +226,15 @@ export class Snapshots {
   async #save(): Promise<void> {
     const zxid = this.#options.applied();
     if (compareZxid(zxid, this.#newest ?? ZXID_ZERO) <= 0) return;
-    this.#earlyShare = undefined;
+    this.#earlyShare = this.#startsAt = undefined;
     const memberList = this.#options.memberList();
-    let chunks: IterableIterator<Uint8Array> | undefined;
     let savedBytes = 0;
     const onChunk = (bytes: number): void => {
       savedBytes += bytes;
     };
     try {
-      chunks = this.#options.stateMachine.snapshot();
-      await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, chunks, onChunk));
+      this.#options.backlog.begin(this.#options.stateMachine.snapshot());
+      await this.#options.logStore.saveSnapshot(zxid, this.#untilDurable(zxid, memberList, onChunk));
       this.#newest = zxid;
       this.#newestBytes = savedBytes;
       this.#setDiskFullAt(undefined);
@@ -239,7 +247,7 @@ export class Snapshots {
       this.#options.onFatal(asError(error));
     } finally {
       this.#isFinishing = false;
-      chunks?.return?.();
+      this.#options.backlog.end();
     }
   }
 
@@ -252,21 +260,21 @@ export class Snapshots {
   async *#untilDurable(
     zxid: Zxid,
     memberList: LoggedMemberList | undefined,
-    chunks: IterableIterator<Uint8Array>,
     onChunk: (bytes: number) => void,
   ): AsyncIterable<Uint8Array> {
-    const { clock, pacer } = this.#options;
+    const { clock, pacer, backlog } = this.#options;
     if (memberList !== undefined) yield encodeSnapshotPrefix(memberList);
     for (;;) {
       if (this.#abandon) throw new Abandoned();
       const beganMs = clock.monotonicMs();
-      const next = chunks.next();
+      const { isUrgent } = backlog;
+      const next = backlog.next();
       if (next.done === true) break;
       const workMs = clock.monotonicMs() - beganMs;
       const { byteLength } = next.value;
       onChunk(byteLength);
       yield next.value;
-      await pacer.pay(byteLength, workMs);
+      if (!isUrgent && !backlog.isUrgent) await pacer.pay(byteLength, workMs);
     }
     const isUndurable = (): boolean => compareZxid(zxid, this.#options.durable()) > 0;
     while (isUndurable() || this.#mustWait()) {

@@ -29,7 +29,7 @@ export interface ServerBounds {
   /** The limits and timeouts of peer connections. */
   readonly peers: PeerLimits;
   /** The limits of the consensus node that are not options. */
-  readonly node?: Pick<NodeLimits, 'inflightBytes'>;
+  readonly node?: Partial<Pick<NodeLimits, 'inflightBytes' | 'windowBytes'>>;
   readonly identity?: IdentityDelays;
   readonly zookeeper?: Partial<FrontEndLimits>;
 }

@@ -13,6 +13,7 @@ export class WatchedStateMachine implements StateMachine<Result> {
   readonly #events: StateMachineEvents;
   readonly #plantedBugs: ReadonlySet<string>;
   #restores = 0;
+  #backlogBytes = 0;
 
   constructor(state: ZnodeStateMachine, events: StateMachineEvents, plantedBugs: ReadonlySet<string>) {
     this.state = state;
@@ -23,12 +24,25 @@ export class WatchedStateMachine implements StateMachine<Result> {
   /** Always computes the results, so that they can be compared with those of the other servers. */
   apply(block: Block): readonly Result[] {
     const results = this.state.apply(this.#forgetful(block));
+    this.#backlogBytes += block.payload.length;
     this.#events.onApplied(block, results, this.state.digest);
     return results;
   }
 
+  /**
+   * Simulated values are too small for a real backlog. So every applied byte counts as one, and
+   * makes later blocks wait if the seed has drawn a small `windowBytes`.
+   */
   snapshot(): IterableIterator<Uint8Array> {
-    return this.state.snapshot();
+    const chunks = this.state.snapshot();
+    const next = chunks.next.bind(chunks);
+    this.#backlogBytes = 0;
+    chunks.next = () => {
+      const result = next();
+      this.#backlogBytes = result.done === true ? -Infinity : Math.max(0, this.#backlogBytes - result.value.length);
+      return result;
+    };
+    return Object.defineProperty(chunks, 'extraBytes', { get: () => this.#backlogBytes });
   }
 
   async restore(chunks: AsyncIterable<Uint8Array>): Promise<void> {
