@@ -7,7 +7,7 @@ import * as p from '@zkl/protocol';
 import type { ServerDependencies } from '@zkl/server/testing';
 import { expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
-import { planCluster } from '../support/cluster.js';
+import { planCluster, startServer } from '../support/cluster.js';
 import { PeerLinks } from '../support/peer-links.js';
 import { until } from '../support/until.js';
 import { openSession as openZooKeeperSession, sendWord } from '../zookeeper/harness.js';
@@ -144,7 +144,7 @@ test('a call that waits for a lock gets it after the load', async () => {
   expect(await waiting).toMatchObject({ acquired: true });
 });
 
-test('a server that is elected during its load delays writes, and expires no session', async () => {
+test('a server that is elected during its load delays writes, and expires no live session', async () => {
   await using cleanup = new Cleanup();
   const { cluster, links, load, beginLoad, id, other, leader, writer, clientOf, znodes } = await start(cleanup);
   const sessionsAt = (server: number) => createClient(p.SessionService, connectTo(cleanup, cluster.url(server)));
@@ -170,7 +170,8 @@ test('a server that is elected during its load delays writes, and expires no ses
 
   // The leader looks up the znodes of a write that is large compared with the free space.
   const write = clientOf(other).put('/large', LARGE_VALUE);
-  const outlasting = znodes.get(LOCAL_READ, serverDeadline(1.5 * session.timeoutMs));
+  // A stream sends only four unconfirmed heartbeats, so the leader soon receives no more.
+  const outlasting = znodes.get(LOCAL_READ, serverDeadline(2.5 * session.timeoutMs));
   expect(await detailOf(outlasting)).toMatchObject({ code: 'NOT_SYNCED' });
   load.end!();
   await write;
@@ -197,4 +198,18 @@ test('a small state serves local reads during the load', async () => {
   const { beginLoad, znodes } = await start(cleanup, {});
   await beginLoad();
   expect(Buffer.from((await znodes.get(LOCAL_READ)).data!).toString()).toBe('old');
+});
+
+test('a call that finds the znodes discarded at a later step can be retried', async () => {
+  await using cleanup = new Cleanup();
+  let discard = (): void => undefined;
+  const aroundState: ServerDependencies['aroundState'] = (machine, state) => {
+    discard = () => state.discardZnodes();
+    return machine;
+  };
+  const { baseUrl } = await startServer(cleanup, { dependencies: { aroundState } });
+  // The server knows of no load, so the call's first step passes, as it does just before one.
+  discard();
+  const call = createClient(p.InspectService, connectTo(cleanup, baseUrl)).describeZnode({ path: '/config' });
+  expect(await detailOf(call)).toMatchObject({ code: 'NOT_SYNCED', retryable: true });
 });

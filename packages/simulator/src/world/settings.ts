@@ -260,7 +260,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     unaryShare: random.pick([0, 0, 0.3]),
     historyChanges: random.pick([20, 100, 5_000]),
     streamBytesMax: random.pick([1, 300, 4_000, 262_144]),
-    bounds: drawWorldBounds(seed),
+    bounds: { ...drawWorldBounds(seed), ...(hasBugs && { loadMs: 0 }) },
     requestsInFlightMax: random.pick([4, 8_192, 8_192]),
     segmentBytes: random.pick([4_096, 8_192, 65_536]),
     cacheBytes: random.pick([0, 2_000, 1 << 20]),
