@@ -14,6 +14,8 @@ export interface ServerBounds {
   readonly window?: WriteWindowLimits | undefined;
   /** The approximate size of one piece of the initial snapshot that a watch receives. */
   readonly snapshotPieceBytes: number;
+  /** The changes in one segment of the index for lagging watches. At most 1,024, the default. */
+  readonly indexSegmentChanges?: number | undefined;
   /** The most session heartbeats that a follower sends to the leader in one batch. */
   readonly touchesMax: number;
   /**

@@ -1,11 +1,10 @@
 import { joinOperations, type Zxid } from '@zkl/consensus';
 import { ChangeHistory, ZnodeStateMachine, type ChangeHistoryOptions, type Result } from '@zkl/state-machine';
 import { encodeCommand, type Command } from '@zkl/wire';
-import type { SnapshotLimits } from '../coordination/watch/shared-snapshots.js';
 import type { EventBatch } from '../coordination/watch/shared-events.js';
 import type { SnapshotPiece, Watcher, WatchSink } from '../coordination/watch/watcher.js';
 import { EpochGaps } from '../coordination/rollback/epoch-gaps.js';
-import { WatchHub, type WatchStart } from '../coordination/watch/watch-hub.js';
+import { WatchHub, type WatchHubDependencies, type WatchStart } from '../coordination/watch/watch-hub.js';
 import { ALL_TYPES, type WatchScope } from '../coordination/watch/watch-spec.js';
 
 /** A test fixture: a state machine, its change history and a watch hub, driven manually. */
@@ -17,7 +16,7 @@ export class TestTree {
   #epoch = 1;
   #counter = 0;
 
-  constructor(history: ChangeHistoryOptions = {}, limits: Partial<SnapshotLimits> = {}) {
+  constructor(history: ChangeHistoryOptions = {}, limits: Partial<WatchHubDependencies['limits']> = {}) {
     this.history = new ChangeHistory(history);
     this.state = new ZnodeStateMachine({ history: this.history });
     this.hub = new WatchHub({

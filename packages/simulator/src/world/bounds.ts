@@ -54,6 +54,7 @@ export function drawWorldBounds(seed: number): WorldBounds {
         eventBytesMax: random.pick([1, 100, 1_000, stream.eventBytesMax]),
       },
       snapshotPieceBytes: random.pick([1, 1_000, server.snapshotPieceBytes]),
+      indexSegmentChanges: new Random(seed, 2_341).pick([2, 5, 16, undefined]),
       touchesMax: random.pick([1, 2, server.touchesMax]),
       joinWaitMs: new Random(seed, 2_301).pick([1, 5, 200]),
       window: new Random(seed, 2_304).pick([

@@ -1,5 +1,6 @@
 import type { ChangeSource } from './change-source.js';
 import { ChangeDispatcher, type ChangeDispatcherEvents } from './change-dispatcher.js';
+import type { HistoryIndex } from './history-index.js';
 import type { Watcher } from './watcher.js';
 
 /** How many watches are returned to live delivery between checks of the time budget. */
@@ -16,11 +17,12 @@ export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onDelivered
 /**
  * Replays the change history to lagging watches, in rounds. A round starts at the position of the
  * watch that is furthest behind, and the others join as it reaches their positions. Each change is
- * thus read once per round, however many watches lag. A watch added during a round waits for the
- * next one, and a watch whose client stops reading leaves the round.
+ * thus read at most once per round, however many watches lag. A watch added during a round waits
+ * for the next one, and a watch whose client stops reading leaves the round.
  */
 export class CatchUp {
   readonly #source: ChangeSource;
+  readonly #historyIndex: HistoryIndex;
   readonly #events: CatchUpEvents;
   readonly #dispatcher: ChangeDispatcher;
   /** The watches that have joined the current round and are receiving its changes. */
@@ -29,8 +31,9 @@ export class CatchUp {
   #ahead: Watcher[] = [];
   #nextRound: Watcher[] = [];
 
-  constructor(source: ChangeSource, events: CatchUpEvents) {
+  constructor(source: ChangeSource, historyIndex: HistoryIndex, events: CatchUpEvents) {
     this.#source = source;
+    this.#historyIndex = historyIndex;
     this.#events = events;
     this.#dispatcher = new ChangeDispatcher(source, {
       onDelivered: (changes) => events.onDelivered(changes),
@@ -73,7 +76,8 @@ export class CatchUp {
       this.#join();
       if (this.#joined.size === 0) continue;
       const end = this.#ahead.at(-1)?.cursor ?? this.#source.end;
-      if (dispatcher.position < end) dispatcher.dispatchTo(end, untilMs);
+      if (dispatcher.position < end)
+        dispatcher.dispatchTo(end, untilMs, this.#historyIndex.scan(this.#joined, end, untilMs));
       else this.#finishRound(untilMs);
     } while (performance.now() <= untilMs);
   }

@@ -1,6 +1,7 @@
 import { compareZxid } from '@zkl/consensus';
 import { ChangeView } from '@zkl/state-machine';
-import type { ChangeSource } from './change-source.js';
+import { startOfZxid, type ChangeSource } from './change-source.js';
+import type { HistoryScan } from './history-index.js';
 import { PathIndex } from './path-index.js';
 import { SharedEvents } from './shared-events.js';
 import type { Watcher } from './watcher.js';
@@ -47,21 +48,24 @@ export class ChangeDispatcher {
 
   /**
    * Delivers the changes up to position `end`, which must be a boundary between zxids. Stops early
-   * if no watch is left, or after `untilMs` on the `performance.now()` clock.
+   * if no watch is left, or after `untilMs` on the `performance.now()` clock. With a `scan`, it
+   * reads only the changes that the scan returns.
    */
-  dispatchTo(end: number, untilMs = Infinity): void {
+  dispatchTo(end: number, untilMs = Infinity, scan?: HistoryScan): void {
     const view = this.#view;
     let [epoch, counter] = [0, 0];
     let lookedAt = this.position;
-    for (this.#at = this.position; this.#at < end; this.#at += 1) {
+    for (let next = this.position; next < end; next = this.#at + 1) {
+      this.#at = scan === undefined ? next : scan(next);
+      if (this.#at === end) break;
       this.#source.read(this.#at, view);
       if (view.counter !== counter || view.epoch !== epoch) {
         this.#dispatch(epoch, counter);
-        this.position = this.#at;
+        this.position = this.#at === next ? next : startOfZxid(this.#source, view);
         if (this.index.size === 0) return;
-        if (this.#at - lookedAt >= STEP) {
+        if (this.position - lookedAt >= STEP) {
           if (performance.now() > untilMs) return;
-          lookedAt = this.#at;
+          lookedAt = this.position;
         }
         ({ epoch, counter } = view);
       }

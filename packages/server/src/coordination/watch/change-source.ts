@@ -1,3 +1,4 @@
+import type { Zxid } from '@zkl/consensus';
 import type { ChangeHistory } from '@zkl/state-machine';
 
 /**
@@ -5,3 +6,11 @@ import type { ChangeHistory } from '@zkl/state-machine';
  * from.
  */
 export type ChangeSource = Pick<ChangeHistory, 'floor' | 'first' | 'end' | 'positionAfter' | 'read'>;
+
+/**
+ * The position of the first retained change of a zxid. A watch may wait only at such a position:
+ * the watches that catch up with it stop there, and would receive the zxid as two batches.
+ */
+export function startOfZxid(source: ChangeSource, { epoch, counter }: Zxid): number {
+  return source.positionAfter({ epoch, counter: counter - 1 }) ?? source.first;
+}

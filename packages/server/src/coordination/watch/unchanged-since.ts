@@ -9,9 +9,7 @@ type Tree = Pick<SnapshotState, 'exists'>;
  * Whether the zxids in a znode's stat prove that the watch has no event after `zxid`. False means
  * that only the change history can tell.
  *
- * A stream registers its next watch only after the previous one has caught up. Without this check,
- * each of thousands of watches would read the same changes again, for example when a session takes
- * many locks at once or reconnects.
+ * This reads no change, so a lock waiter's watch starts at once however many writes it is behind.
  */
 export function isUnchangedSince(tree: Tree, spec: WatchSpec, zxid: Zxid): boolean {
   const latest = latestEventBound(tree, spec);

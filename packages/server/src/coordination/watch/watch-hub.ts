@@ -3,13 +3,14 @@ import { ChangeView } from '@zkl/state-machine';
 import type { ErrorCode } from '@zkl/wire';
 import { DeadlineWheel } from '../session/deadline-wheel.js';
 import { CatchUp } from './catch-up.js';
-import type { ChangeSource } from './change-source.js';
+import { startOfZxid, type ChangeSource } from './change-source.js';
 import { ChangeDispatcher } from './change-dispatcher.js';
+import { HistoryIndex } from './history-index.js';
 import { Resets } from './resets.js';
 import type { SnapshotState } from './scope-snapshot.js';
 import { SharedSnapshots, type SnapshotLimits } from './shared-snapshots.js';
 import { isUnchangedSince } from './unchanged-since.js';
-import type { WatchSpec } from './watch-spec.js';
+import { matches, type WatchSpec } from './watch-spec.js';
 import { Watcher, type ResetReason, type WatchSink } from './watcher.js';
 
 /** The change history, the znode tree and the limits that the watch hub works with. */
@@ -20,7 +21,7 @@ export interface WatchHubDependencies {
   readonly isLost: (zxid: Zxid) => boolean;
   /** While true, the tree has no znodes, so resets wait. Default: never. */
   readonly isLoading?: () => boolean;
-  readonly limits: SnapshotLimits;
+  readonly limits: SnapshotLimits & { readonly indexSegmentChanges?: number | undefined };
 }
 
 /** The parameters for opening a watch. */
@@ -38,7 +39,8 @@ export interface WatchStart {
 /** The resolution of the timer for progress notifications. */
 const PROGRESS_TICK_MS = 50;
 /**
- * Time budget per event loop iteration for each background task: near and far catch-up, and resets.
+ * Time budget per event loop iteration for each task: near and far catch-up, resets, and the search
+ * for the first events of new watches.
  */
 const SLICE_MS = 1;
 /**
@@ -46,7 +48,7 @@ const SLICE_MS = 1;
  * wait for watches with a long backlog.
  */
 const NEAR_CHANGES = 1_024;
-/** A new watch at most this many changes behind skips catch-up if none of them affects its path. */
+/** A new watch at most this many changes behind is checked at once, whatever the time budget. */
 const PEEK_CHANGES = 16;
 
 /** Watch statistics since the server started. */
@@ -77,6 +79,7 @@ export class WatchHub {
   readonly #snapshots: SharedSnapshots;
   /** Delivers new changes to the watches that are up to date. */
   readonly #live: ChangeDispatcher;
+  readonly #historyIndex: HistoryIndex;
   readonly #near: CatchUp;
   readonly #far: CatchUp;
   readonly #resets: Resets;
@@ -86,6 +89,8 @@ export class WatchHub {
   /** The watchers removed since the last `discard` of `#progress`. */
   #removedCount = 0;
   #timer: NodeJS.Timeout | undefined;
+  /** The time spent in `#skipUnrelated` since the last slice of background work. */
+  #skippingMs = 0;
   #workDue = false;
   #pumping = false;
 
@@ -107,8 +112,9 @@ export class WatchHub {
       onCaughtUp: (watcher: Watcher) => this.#synced(watcher),
       onEvicted: (watcher: Watcher) => this.#onEvicted(watcher, 'tooSlow'),
     };
-    this.#near = new CatchUp(source, catchUpHost);
-    this.#far = new CatchUp(source, catchUpHost);
+    this.#historyIndex = new HistoryIndex(source, limits.indexSegmentChanges);
+    this.#near = new CatchUp(source, this.#historyIndex, catchUpHost);
+    this.#far = new CatchUp(source, this.#historyIndex, catchUpHost);
     this.#resets = new Resets(this.#snapshots, {
       onStarted: () => (this.counts.resets += 1),
       onDone: (watcher, position) => {
@@ -155,11 +161,7 @@ export class WatchHub {
     const cursor = start.from === undefined ? this.#source.end : this.#source.positionAfter(start.from);
     if (start.withSnapshot) this.#reset(watcher, 'requested');
     else if (cursor === undefined || this.#isLost(watcher.after)) this.#reset(watcher, 'historyGone');
-    else if (this.#mayHaveMissed(watcher, cursor)) this.#catchUpFrom(watcher, cursor);
-    else {
-      watcher.state = 'synced';
-      this.#live.index.add(watcher);
-    }
+    else this.#startAt(watcher, this.#skipUnrelated(watcher, cursor));
     this.#timer ??= this.#startTimer();
     this.#renew(watcher);
     this.#progress.add(watcher);
@@ -244,18 +246,41 @@ export class WatchHub {
   }
 
   /**
-   * Returns false if no change from `cursor` onwards can affect the watch. A watch that starts at
-   * the zxid of a recent reply is usually a few changes behind, and a regular catch-up would hold
-   * back the stream's replies for one event loop iteration.
+   * Advances a new watch's cursor to its first event, or as far as the time budget allows. Most
+   * watches have missed nothing, and a catch-up would hold back the replies and further watches of
+   * their stream for one event loop iteration each.
    */
-  #mayHaveMissed({ spec, after }: Watcher, cursor: number): boolean {
+  #skipUnrelated(watcher: Watcher, cursor: number): number {
     const { end } = this.#source;
-    if (end - cursor > PEEK_CHANGES) return this.#isLoading() || !isUnchangedSince(this.#tree, spec, after);
-    for (let at = cursor; at < end; at += 1) {
-      this.#source.read(at, this.#view);
-      if (this.#view.path.startsWith(spec.path)) return true;
+    if (cursor === end) return end;
+    if (end - cursor <= PEEK_CHANGES) return this.#findEvent(watcher, cursor, Infinity);
+    if (!this.#isLoading() && isUnchangedSince(this.#tree, watcher.spec, watcher.after)) return end;
+    if (this.#skippingMs >= SLICE_MS) return cursor;
+    const startMs = performance.now();
+    const position = this.#findEvent(watcher, cursor, startMs + SLICE_MS - this.#skippingMs);
+    this.#skippingMs += performance.now() - startMs;
+    return position;
+  }
+
+  #findEvent(watcher: Watcher, cursor: number, untilMs: number): number {
+    const { end } = this.#source;
+    const view = this.#view;
+    const scan = this.#historyIndex.scan(new Set([watcher]), end, untilMs);
+    for (let at = scan(cursor); at < end; at = scan(at + 1)) {
+      this.#source.read(at, view);
+      if (matches(watcher.spec, view.type, view.path) || performance.now() > untilMs) {
+        return startOfZxid(this.#source, view);
+      }
     }
-    return false;
+    return end;
+  }
+
+  #startAt(watcher: Watcher, cursor: number): void {
+    if (cursor < this.#source.end) this.#catchUpFrom(watcher, cursor);
+    else {
+      watcher.state = 'synced';
+      this.#live.index.add(watcher);
+    }
   }
 
   #fallBehind(watcher: Watcher, position: number): void {
@@ -317,6 +342,7 @@ export class WatchHub {
   }
 
   #workSlice(): void {
+    this.#skippingMs = 0;
     this.pump();
     // After a load, the next tick continues the resets.
     const parts = this.#isLoading() ? [this.#near, this.#far] : [this.#near, this.#far, this.#resets];
