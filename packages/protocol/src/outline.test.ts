@@ -1,4 +1,10 @@
-import type { DescField, DescMessage, DescService } from '@bufbuild/protobuf';
+import {
+  createFileRegistry,
+  type DescField,
+  type DescFile,
+  type DescMessage,
+  type DescService,
+} from '@bufbuild/protobuf';
 import { expect, it } from 'vitest';
 import * as leanInspect from './gen/lean-inspect.js';
 import * as leanLock from './gen/lean-lock.js';
@@ -41,4 +47,31 @@ it.each(Object.keys(leanInspect) as (keyof typeof leanInspect)[])(
 
 it.each(Object.keys(leanLock) as (keyof typeof leanLock)[])('the outline of %s for leases matches', (name) => {
   expect(facts(leanLock[name])).toEqual(facts(full[name]));
+});
+
+/** Every property of every descriptor in a file, with references and functions as their values. */
+function flatten(file: DescFile): unknown[] {
+  const found = new Set<unknown>([file]);
+  const replace = (_: string, value: unknown): unknown => {
+    if (!(value instanceof Object && 'kind' in value && 'proto' in value && typeof value.kind === 'string'))
+      return value;
+    found.add(value);
+    return (value as DescFile).toString();
+  };
+  return Array.from(found.values(), (descriptor) =>
+    Object.entries(descriptor as Record<string, unknown>)
+      .filter(([, value]) => value !== undefined)
+      .sort(([a], [b]) => a.localeCompare(b))
+      .map(([key, value]) => [
+        key,
+        JSON.stringify(typeof value === 'function' ? value.call(descriptor) : value, replace),
+      ]),
+  );
+}
+
+it.each(Object.entries({ lean, leanInspect, leanLock }))('%s is linked as the library would link it', (_, exported) => {
+  const { file } = Object.values<object>(exported).find((each) => 'file' in each) as DescMessage;
+  const [expected] = createFileRegistry(file.proto, () => undefined).files;
+  expect(flatten(file).length).toBeGreaterThan(file.messages.length);
+  expect(flatten(file)).toEqual(flatten(expected!));
 });

@@ -2,9 +2,8 @@
  * Descriptors out of a short outline. The usual generated code holds each proto file in base64,
  * which compresses badly, and needs the library's description of descriptor.proto to read it.
  * Together they would be an eighth of what a page loads for the client. Here the same
- * `FileDescriptorProto` is written out, and the library's `createFileRegistry` does the rest.
+ * `FileDescriptorProto` is written out, and `LinkedFile` does the rest.
  */
-import { createFileRegistry, type Registry } from '@bufbuild/protobuf';
 import type {
   DescriptorProto,
   EnumDescriptorProto,
@@ -13,6 +12,7 @@ import type {
   MethodDescriptorProto,
   ServiceDescriptorProto,
 } from '@bufbuild/protobuf/wkt';
+import { LABEL_OPTIONAL, LABEL_REPEATED, LinkedFile, snakeCase, TYPE_ENUM, TYPE_MESSAGE } from './linked-file.js';
 
 type ByName<T> = Readonly<Record<string, T>>;
 
@@ -36,12 +36,6 @@ export interface Outline {
   readonly services: ByName<ByName<MethodOutline>>;
 }
 
-/** Numbers of descriptor.proto. Its enums are not imported: they would bring all of it along. */
-const LABEL_OPTIONAL = 1;
-const LABEL_REPEATED = 3;
-const TYPE_MESSAGE = 11;
-const TYPE_ENUM = 14;
-
 /** What messages and enums may have, and none of an outline has. */
 const PLAIN = { reservedName: [], reservedRange: [], visibility: 0 };
 /**
@@ -51,7 +45,7 @@ const PLAIN = { reservedName: [], reservedRange: [], visibility: 0 };
 const UNSET = { typeName: '', extendee: '', defaultValue: '', oneofIndex: 0 };
 
 /** Describes all types of an outline, as if they stood in one file. */
-export function describeOutline({ enums, messages, services }: Outline): Registry {
+export function describeOutline({ enums, messages, services }: Outline): LinkedFile {
   const file: FileDescriptorProto = {
     $typeName: 'google.protobuf.FileDescriptorProto',
     name: 'zkl/v1/lean.proto',
@@ -67,7 +61,7 @@ export function describeOutline({ enums, messages, services }: Outline): Registr
     messageType: Object.entries(messages).map((message) => toMessage(message, enums)),
     service: Object.entries(services).map(toService),
   };
-  return createFileRegistry(file, () => undefined);
+  return new LinkedFile(file);
 }
 
 function toEnum([name, values]: [string, ByName<number>]): EnumDescriptorProto {
@@ -138,8 +132,4 @@ function toMethod([name, outline]: [string, MethodOutline]): MethodDescriptorPro
     clientStreaming,
     serverStreaming,
   };
-}
-
-function snakeCase(name: string): string {
-  return name.replace(/\B[A-Z]/g, '_$&').toLowerCase();
 }
