@@ -49,6 +49,7 @@ import type { SegmentFile } from './log/segment-file.js';
 import { finishSettingAside } from './directory/set-aside.js';
 import { openSnapshotFile } from './snapshot/snapshot-file.js';
 import { SnapshotStore } from './snapshot/snapshot-store.js';
+import { SnapshotWrites } from './snapshot/snapshot-writes.js';
 import { type DirectoryScan, scanDirectory } from './directory/directory-scan.js';
 
 type Chunks = Iterable<Uint8Array> | AsyncIterable<Uint8Array>;
@@ -92,6 +93,7 @@ export class FileLogStore implements LogStore {
   readonly #files = new Mutex();
   /** The segments that contain log data, oldest first. The last is the one being appended to. */
   #segments: SegmentFile[] = [];
+  readonly #snapshotWrites = new SnapshotWrites();
   #parts: Parts | undefined;
   #opening: Promise<RecoveredLog> | undefined;
   #closing: Promise<void> | undefined;
@@ -375,6 +377,10 @@ export class FileLogStore implements LogStore {
    * while another one is being saved.
    */
   async saveSnapshot(upTo: Zxid, chunks: Iterable<Uint8Array> | AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#snapshotWrites.run(this.#own(chunks), overtaken, (own) => this.#save(upTo, own));
+  }
+
+  async #save(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const { snapshots, writer } = this.#running();
     if (this.#saving !== undefined) {
       const message = 'Nothing was saved: only one snapshot may be saved at a time. Await the earlier call first.';
@@ -393,7 +399,7 @@ export class FileLogStore implements LogStore {
     try {
       check();
       // Recovery would reject a snapshot that starts with a malformed member list.
-      const checked = observePrefix(zxid, this.#own(chunks), () => undefined);
+      const checked = observePrefix(zxid, chunks, () => undefined);
       const pending = await this.#failOnDiskError(
         snapshots.write(zxid, checked, check, () => Promise.resolve({ origin, position })),
       );
@@ -455,23 +461,24 @@ export class FileLogStore implements LogStore {
   }
 
   async installSnapshot(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
+    await this.#snapshotWrites.run(this.#own(chunks), closed, (own) => this.#install(upTo, own));
+  }
+
+  async #install(upTo: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     const parts = this.#running();
     const zxid = copyZxid(upTo);
     let fresh: SegmentFile | undefined;
-    let endWrite: (() => void) | undefined;
+    let isHeld = false;
     const end = async (): Promise<{ origin: 'installed'; position: { sequence: number; offset: number } }> => {
       this.#running();
       invariant(!this.#isWriting, 'a snapshot must not be installed during a write');
       this.#isWriting = true;
-      // The last chunk has arrived, so `close` can wait for the rest, which may create a segment.
-      this.#written = new Promise((resolve) => (endWrite = resolve));
+      isHeld = true;
       fresh = await parts.writer.freshSegment();
       return { origin: 'installed', position: { sequence: fresh.id.sequence, offset: 0 } };
     };
     try {
-      const pending = await this.#failOnDiskError(
-        parts.snapshots.write(zxid, this.#own(chunks), () => void this.#running(), end),
-      );
+      const pending = await this.#failOnDiskError(parts.snapshots.write(zxid, chunks, () => void this.#running(), end));
       try {
         if ((await parts.snapshots.verify(pending)) !== undefined) await this.raiseFormat(FORMAT_OF_MEMBERS);
         this.#running();
@@ -483,8 +490,7 @@ export class FileLogStore implements LogStore {
         this.#fatal('installing a snapshot', () => this.#replaceBy(parts, pending, fresh as SegmentFile)),
       );
     } finally {
-      if (endWrite !== undefined) this.#isWriting = false;
-      endWrite?.();
+      if (isHeld) this.#isWriting = false;
     }
   }
 
@@ -577,7 +583,7 @@ export class FileLogStore implements LogStore {
 
   async #close(): Promise<void> {
     try {
-      await Promise.allSettled([this.#opening, this.#appender.idle, this.#written]);
+      await Promise.allSettled([this.#opening, this.#appender.idle, this.#written, this.#snapshotWrites.abandon()]);
       await this.#files.run(() => Promise.resolve());
       await this.#parts?.writer.close();
       await this.#parts?.hardState.close();
@@ -587,7 +593,7 @@ export class FileLogStore implements LogStore {
   }
 
   #running(): Parts {
-    if (this.#closed) throw new LogStoreError('STORE_CLOSED', 'The log store is closed.');
+    if (this.#closed) throw closed();
     return this.#writable();
   }
 
@@ -636,6 +642,10 @@ function typed(doing: string): (error: unknown) => never {
   return (error) => {
     throw diskError(doing, error);
   };
+}
+
+function closed(): LogStoreError {
+  return new LogStoreError('STORE_CLOSED', 'The log store is closed.');
 }
 
 function overtaken(): LogStoreError {

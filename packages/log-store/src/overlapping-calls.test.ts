@@ -136,3 +136,31 @@ test('closing at any step of installing a snapshot changes no segment afterwards
     expect(await segments()).toEqual(atClose);
   }
 });
+
+test.each(['saveSnapshot', 'installSnapshot'] as const)('%s does not use the disk after close', async (method) => {
+  for (let steps = 1; steps < 12; steps += 1) {
+    let left = Infinity;
+    let onReached = (): void => undefined;
+    const device = new MemoryDisk({
+      schedule: (_, run) =>
+        void setImmediate(() => {
+          if (--left === 0) onReached();
+          run();
+        }),
+    });
+    const { store } = await openAndRead(device);
+    left = steps;
+    const leftAtClose = new Promise<void>((resolve) => (onReached = resolve))
+      .then(() => store.close())
+      .then(() => left);
+    async function* stalled(): AsyncGenerator<Uint8Array> {
+      yield OLD;
+      onReached();
+      await leftAtClose;
+      yield NEW;
+    }
+    await expect(store[method](ZXID_ZERO, stalled())).rejects.toThrow('closed');
+    expect(await leftAtClose).toBe(left);
+    expect((await device.attach().list(DIRECTORY)).filter((name) => name.includes('snap'))).toEqual([]);
+  }
+});

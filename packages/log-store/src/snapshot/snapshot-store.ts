@@ -57,7 +57,7 @@ export class SnapshotStore {
     const header: SnapshotHeader = { zxid, saltLow: this.#random(), saltHigh: this.#random() };
     this.#written += 1;
     // Number the temporary files, because one snapshot may be saved while another with the same
-    // zxid is being installed. The salt keeps them apart from an abandoned save of a closed store.
+    // zxid is being installed. The salt keeps them apart from the files of an earlier store.
     const temporary = `${this.#directory}/${snapshotName(zxid)}.${this.#written}-${header.saltLow}${TEMPORARY_SUFFIX}`;
     try {
       const footer = await this.#writeFile(temporary, header, chunks, check, end);
