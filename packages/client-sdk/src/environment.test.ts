@@ -70,6 +70,8 @@ describe('a password in an address', () => {
     ['a:1,me:s3cret,s3cret@b:2', 'Address 2 is not an endpoint'],
     ['s3cret,s3cret@b:2', 'Address 1 is not an endpoint'],
     ['zkl+srv://me:s3cret@crew', 'Address 1 is not a valid SRV name'],
+    ['s3cret/s3cret@b', 'Address 1 is not an endpoint'],
+    ['zkl://a:1,s3cret/@b:2', 'Address 2 is not an endpoint'],
     ['zkl://?token=s3cret', 'names no server'],
     ['a:1?timeoutMs=5&s3cret', 'unknown option at position 2'],
     ['a:1?timeoutMs=5;token=s3cret', 'sets timeoutMs to an invalid value'],

@@ -6,6 +6,8 @@ it.each([
   ['("https://api.test:8443#KEY").', '("https://api.test:8443/…").'],
   ["https://api.test/it's/KEY", 'https://api.test/…'],
   ['https://api.test?to=me@KEY', 'https://api.test/…'],
+  ['curl "https://api.test/?q=two words&key=KEY" -d a=b', 'curl "https://api.test/…" -d a=b'],
+  ['"https://api.test/KEY is down"', '"https://api.test/… is down"'],
   ['https://KEY@api.test', 'https://api.test'],
   ['https://KEY/KEY@api.test', 'https://…'],
   ['redis://:KEY@[::1]:6379/0', 'redis://[::1]:6379/…'],
@@ -31,6 +33,10 @@ it('removes a password with any two unescaped characters', () => {
   const leaked = passwords.filter((password) => redactAddresses(`pg://me:${password}@db/a`).includes('KEY'));
   // This one reads as a complete address, followed by another word.
   expect(leaked).toEqual(['KEY@KEY KEY']);
+});
+
+it('does not take a line that ends with a time for a stack frame', () => {
+  expect(redactStack('git@ci: https://api.test/KEY at 12:30:45')).toBe('git@ci: https://api.test/… at 12:30:45');
 });
 
 it('keeps the scripts and positions of stack frames', () => {

@@ -8,16 +8,19 @@
  * whatever its password contains; and the rest up to white space. The bound keeps the time linear.
  */
 const ADDRESS = /(?<!\bfile)(:\\?\/\\?\/)([^\s:/?#;@[]*:(?!\s|\d{1,5}\b)[^@\n]{0,256}@)?(\S*)/g;
+/** In a command line, an address with a query is quoted, and can then contain spaces. */
+const QUOTED_WITH_QUERY = /(["'])https?:\/\/[^\s"'?]*\?[^"'\n]*\1/g;
 /** Begins a path, a query, a fragment, or a property of a database's connection string. */
 const AFTER_HOSTS = /[/\\?#]|[;,]\w+=/;
 const HOSTS = /^(?:(?:^|,)(?:\[[\w:.%]+\]|[\p{L}\w.-]+)(?::\d{1,5}\b)?){0,64}/u;
 const CLOSING_PUNCTUATION = /["')>.,;:]{0,3}$/;
 /** A stack frame of V8, or of Firefox and Safari. */
-const FRAME = /^(?: {4}at |[^\s:@]*@).*:\d+:\d+\)?$/;
+const FRAME = /^(?: {4}at .*|[^\s:@]*@\S*):\d+:\d+\)?$/;
 
 /** Reduces each address in a text to its scheme, hosts and ports. `file:` URLs stay whole. */
 export function redactAddresses(text: string): string {
-  return text.replace(ADDRESS, (_, slashes: string, user: string | undefined, rest: string) => {
+  const escaped = text.replace(QUOTED_WITH_QUERY, (address) => address.replaceAll(' ', '%20'));
+  return escaped.replace(ADDRESS, (_, slashes: string, user: string | undefined, rest: string) => {
     const end = rest.search(CLOSING_PUNCTUATION);
     return slashes + hostsOf(rest.slice(0, end), user !== undefined) + rest.slice(end);
   });

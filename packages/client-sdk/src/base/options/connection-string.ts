@@ -1,6 +1,6 @@
 import { mayHoldSecret } from '@zkl/wire/internal';
 import type { ClientOptions } from '../api/client-options.js';
-import { nameAddress } from './endpoint-address.js';
+import { nameAddress, parseEndpoint } from './endpoint-address.js';
 import { badArguments, show } from './validate.js';
 
 /** The maximum length of a connection string. */
@@ -33,6 +33,7 @@ const NEXT_SERVER = /,(?=\s*(?:\[[0-9a-fA-F:.]+\]|[^[\]:/,\s]+):\d{1,5}\s*(?:[,/
 
 /** Matches a leading `user:password@host:port`. Any other `@` can be part of a path. */
 const USER_INFO = /^(?:[\w+]+:\/\/)?[^:/?[]*:(?!\/\/|\d*\s*[,/?]).*@[^@/?]*:\d/s;
+const WITHOUT_USER = 'Use host:port, without a user and password';
 
 /**
  * Refuses a password before the text is split. It can contain the separators, and the error about
@@ -41,8 +42,7 @@ const USER_INFO = /^(?:[\w+]+:\/\/)?[^:/?[]*:(?!\/\/|\d*\s*[,/?]).*@[^@/?]*:\d/s
  * @throws {@link BadArgumentsError}
  */
 export function refusePassword(text: string): void {
-  if (USER_INFO.test(text.trim()))
-    throw badArguments(`${nameAddress([text])} is not an endpoint`, 'Use host:port, without a user and password');
+  if (USER_INFO.test(text.trim())) throw badArguments(`${nameAddress([text])} is not an endpoint`, WITHOUT_USER);
 }
 
 /**
@@ -68,6 +68,11 @@ export function parseConnectionString(text: string): Record<string, unknown> {
   if (endpoints.length === 0)
     throw badArguments('The connection string names no server', 'Use zkl://host:port,host:port');
   const before = { zkls: 'https://', 'zkl+srv': 'zkl+srv://', 'zkls+srv': 'zkls+srv://' }[scheme.toLowerCase()] ?? '';
+  if (root.includes('@') && !before.includes('+srv')) {
+    // A token with a slash reads as a server without a port, followed by a root.
+    const index = endpoints.findIndex((each) => !/:\d+$/.test(each) && parseEndpoint(before + each) === undefined);
+    if (index >= 0) throw badArguments(`Address ${index + 1} is not an endpoint`, WITHOUT_USER);
+  }
   return {
     endpoints: endpoints.map((endpoint) => `${before}${endpoint}`),
     ...(root !== '' && { chroot: root }),
