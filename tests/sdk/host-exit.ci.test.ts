@@ -81,14 +81,21 @@ describe.each([
 
   if (protocol !== 'zkl' || isTls) return;
 
-  it('sends a pending write, and the acknowledgement that waits for it', async () => {
+  it('sends a pending write, and closes the session that waits for it', async () => {
     const name = await runAndExit('write');
     await until(() => client.exists(`/${name}-result`));
-    await until(async () => !(await client.exists(`/${name}/items`))?.numChildren);
+    await until(async () => !(await client.exists(`/${name}/claims`))?.numChildren);
   });
 
-  it('returns an item whose update is lost, instead of acknowledging it', async () => {
-    const name = await runAndExit('update');
+  it('sends an acknowledgement that follows an item of the same session', async () => {
+    const name = await runAndExit('session-item');
+    await until(async () => !(await client.exists(`/${name}/claims`))?.numChildren);
+    const { children } = await client.listChildren(`/${name}/items`, { withData: true });
+    expect(children.map(({ data }) => Buffer.from(data!).toString())).toEqual(['next']);
+  });
+
+  it.each(['update', 'enqueue', 'bulk'])('returns an item whose result the exit can lose: %s', async (work) => {
+    const name = await runAndExit(work);
     await until(async () => !(await client.exists(`/${name}/claims`))?.numChildren);
     expect(await client.exists(`/${name}/items`)).toMatchObject({ numChildren: 1 });
   });

@@ -50,6 +50,26 @@ describe("a function's release waits for its updates", () => {
   );
 
   it(
+    'in another async context, behind a few handlers',
+    withClient(async (client, scene) => {
+      for (let count = 0; count < 3; count++) scene.repeat(() => new Counter(client, '/hits').add());
+      const updates = burst(client, '/hits', 1);
+      await withLock(client, '/lock', AsyncResource.bind(updates.start));
+      expect(updates.left).toBe(0);
+    }),
+  );
+
+  it(
+    'in another async context, behind an earlier burst',
+    withClient(async (client) => {
+      burst(client, '/hits').start();
+      const updates = burst(client, '/hits');
+      await withLock(client, '/lock', AsyncResource.bind(updates.start));
+      expect(updates.left).toBe(0);
+    }),
+  );
+
+  it(
     'under the lock of another client',
     withClient(async (client, scene) => {
       const other = await scene.client();

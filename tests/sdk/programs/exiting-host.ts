@@ -1,8 +1,8 @@
 /** Closes its client on SIGTERM, and exits in the same event loop iteration, as Next.js does. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Counter, createClient, Lock, Queue, schedule, withLock } from '@zkl/client-sdk';
+import { Counter, createClient, enqueue, Lock, Queue, schedule, withLock } from '@zkl/client-sdk';
 
-const [options, name, work] = process.argv.slice(2) as [string, string, 'job' | 'locks' | 'write' | 'update'];
+const [options, name, work] = process.argv.slice(2) as [string, string, string];
 const client = createClient({ ...(JSON.parse(options) as { endpoints: string[] }), discover: false });
 let makeLastCalls: (() => void) | undefined;
 process.once('SIGTERM', () => {
@@ -38,8 +38,16 @@ if (work === 'job') {
   const queue = new Queue(session, `/${name}`);
   await queue.put('');
   const item = await queue.take();
+  const result = `/${name}-result`;
+  const writes: Readonly<Record<string, () => unknown>> = {
+    write: () => client.put(result, ''),
+    update: () => new Counter(client, result).add(),
+    enqueue: () => enqueue(client, result, ''),
+    bulk: () => Array.from({ length: 40 }, () => client.put(result, new Uint8Array(500_000))),
+    'session-item': () => queue.put('next'),
+  };
   makeLastCalls = () => {
-    void (work === 'write' ? client.put(`/${name}-result`, '') : new Counter(client, `/${name}-result`).add());
+    writes[work]!();
     void item.acknowledge();
     if (work === 'update') void session.close();
   };

@@ -68,11 +68,8 @@ export class Handover {
   /** Call before the write that hands work on. Writes that are made later are not waited for. */
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
-    const { writing, compoundWrites, recipeWrites, origins } = this.#caller.clusterAccess.activity;
-    const others = [...writing].filter(
-      (progress) => options.bypassesStream || progress !== this.#caller.pipeline.progress,
-    );
-    const writes = others.map((progress) => progress.untilWritten(this.#limitMs));
+    const { compoundWrites, recipeWrites, origins } = this.#caller.clusterAccess.activity;
+    const writes = this.#writesOfOtherStreams(options);
     const { isItem, origin } = options;
     const recipes = isItem ? undefined : recipeWrites.finished;
     // The previous wait keeps handovers in order, such as two items that are put into a queue.
@@ -111,13 +108,16 @@ export class Handover {
   }
 
   /**
-   * Sends the waiting writes at once, because no promise continues after an exit. For that reason a
-   * running update is lost, so no item, record or acknowledgement may then be sent.
+   * Sends the waiting writes at once, because no promise continues after an exit. The exit loses a
+   * running update, and can lose the unconfirmed writes of another stream. An item, a record or an
+   * acknowledgement would state that they are done, so only releases are sent then.
    */
   onExit(): void {
     this.end();
-    const isWorkLost = this.#caller.clusterAccess.activity.compoundWrites.finished !== undefined;
-    for (const [send, { isRelease }] of this.#unsent) if (isRelease || !isWorkLost) send();
+    const mayLoseWork =
+      this.#caller.clusterAccess.activity.compoundWrites.finished !== undefined ||
+      this.#writesOfOtherStreams({}).some((wait) => wait !== undefined);
+    for (const [send, { isRelease }] of this.#unsent) if (isRelease || !mayLoseWork) send();
   }
 
   /** Call after the reply or the event that grants work, before the application gets it. */
@@ -132,6 +132,12 @@ export class Handover {
   end(): void {
     this.#hasEnded = true;
     for (const end of this.#ends) end();
+  }
+
+  #writesOfOtherStreams({ bypassesStream }: HandoverOptions): (Promise<void> | undefined)[] {
+    return [...this.#caller.clusterAccess.activity.writing]
+      .filter((progress) => bypassesStream || progress !== this.#caller.pipeline.progress)
+      .map((progress) => progress.untilWritten(this.#limitMs));
   }
 
   #limit(

@@ -5,6 +5,10 @@ export class PendingWrites {
   #count = 0;
   #all: Promise<void> | undefined;
 
+  get count(): number {
+    return this.#count;
+  }
+
   /** Resolves when the writes that have begun so far have finished. Undefined if they have. */
   get finished(): Promise<void> | undefined {
     return this.#all;

@@ -3,8 +3,8 @@
  * function's handover need not wait for those of other code, but must wait for its own.
  *
  * The async context can show that a write is the function's, but not that it is not: listeners and
- * shared queues run in another context. A znode's backlog is therefore skipped only if it also has
- * an update from before the function's start, or gets one after its end.
+ * shared queues run in another context. A znode's backlog is therefore skipped only if it got no
+ * update while the function ran, or if it is long and still grows after the function's end.
  */
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { PendingWrites } from './pending-writes.js';
@@ -12,13 +12,15 @@ import { enclosingTasks, type FunctionRun, type Task } from '../work/tasks.js';
 
 /** With more backlogs, a handover waits for all, because a burst would take quadratic time. */
 const BACKLOGS_MAX = 100;
+/** A backlog of up to this many writes costs few round trips, so it is waited for in doubt. */
+const SHORT_WRITES_MAX = 4;
 
 type Wait = Promise<unknown> | undefined;
 
 /** The writes of one queue that began behind another one, until none of them is left. */
 class Backlog {
   readonly writes: PendingWrites = new PendingWrites();
-  readonly sinceMs: number = performance.now();
+  grownAtMs = 0;
   #growth = withResolvers<void>();
 
   /** Resolves when the next write is added. */
@@ -27,6 +29,7 @@ class Backlog {
   }
 
   add(): () => void {
+    this.grownAtMs = performance.now();
     this.#growth.resolve();
     this.#growth = withResolvers<void>();
     return this.writes.begin();
@@ -71,8 +74,10 @@ export class WriteOrigins {
   waitsOf({ tasks, startMs }: FunctionRun, all: readonly Wait[]): readonly Wait[] {
     const own = tasks.map((task) => this.#byTask.get(task)?.finished);
     if (this.#backlogs.size === 0 || this.#backlogs.size > BACKLOGS_MAX) return [...own, ...all];
-    const recent = [...this.#backlogs.values()].filter(({ sinceMs }) => sinceMs >= startMs);
-    const possiblyOwn = recent.map(({ writes, grown }) => Promise.race([writes.finished!, grown]));
+    const recent = [...this.#backlogs.values()].filter(({ grownAtMs }) => grownAtMs >= startMs);
+    const possiblyOwn = recent.map(({ writes, grown }) =>
+      writes.count <= SHORT_WRITES_MAX ? writes.finished : Promise.race([writes.finished!, grown]),
+    );
     const waits = [...own, ...possiblyOwn, this.#unqueued.finished];
     if (recent.length < this.#backlogs.size) return waits;
     // Until some backlog turns out to belong to other code, nothing is skipped.
