@@ -13,18 +13,14 @@ import { LOADS, type LoadName, type Scene } from './loads.js';
 /** Options of `bench limits`. */
 export interface BenchLimitsOptions {
   readonly only?: readonly LoadName[] | undefined;
+  readonly memoryMib: number;
   readonly tls: boolean;
   readonly sessionTimeoutMs: number;
 }
 
 type Print = (line: string) => void;
 
-const POD_MIB = 1_024;
-/** Gives a server the limits that it and V8 derive from the pod's cgroup. */
-const NODE_OPTIONS = [
-  `--import=data:text/javascript,process.constrainedMemory=()=>${POD_MIB * 2 ** 20}`,
-  `--max-old-space-size=${POD_MIB / 2}`,
-].join(' ');
+const FILL_MS_MAX = 600_000;
 const WRITES_PER_SECOND = 200;
 
 /**
@@ -34,7 +30,12 @@ const WRITES_PER_SECOND = 200;
 export async function benchLimits(options: BenchLimitsOptions, print: Print): Promise<void> {
   // Some hosts prefer P-384, whose handshakes would dominate the CPU time.
   nodeTls.DEFAULT_ECDH_CURVE = 'X25519';
-  const { tls } = options;
+  const { tls, memoryMib } = options;
+  // These give a server the limits that it and V8 would derive from a cgroup.
+  const NODE_OPTIONS = [
+    `--import=data:text/javascript,process.constrainedMemory=()=>${memoryMib * 2 ** 20}`,
+    `--max-old-space-size=${Math.floor(memoryMib / 2)}`,
+  ].join(' ');
   const policy = tls ? policyWith(2, () => '/') : undefined;
   const settings = { servers: 3, tls, policy, environment: { NODE_OPTIONS, ZKL_ZOOKEEPER_ENABLED: 'true' } };
   for (const name of options.only ?? (Object.keys(LOADS) as LoadName[])) {
@@ -74,25 +75,25 @@ async function measure(
       const after = await serverCpuMs(cluster);
       const cells = cluster.members.map(({ id, pid }) => {
         const [peakMiB, cpuMs] = [takePeakMiB(pid), after.get(id)! - (before.get(id) || 0)];
-        if (peakMiB >= POD_MIB) process.exitCode = 1;
+        if (peakMiB >= options.memoryMib) process.exitCode = 1;
         return (peakMiB === 0 ? '-' : `${peakMiB} MiB ${seconds(cpuMs)}`).padStart(17);
       });
       const pause = `writes paused for ${seconds(writes.takeLongestGapMs())}`;
       print(`  ${title.padEnd(10)}${cells.join('')}   took ${seconds(performance.now() - startedMs)}, ${pause}`);
     }
   };
-  const refusal = (): string | undefined => /has reached ([^,:]+)/.exec(readFileSync(leader.logFile, 'utf8'))?.[1];
+  const logs = (): string => cluster.members.map(({ logFile }) => readFileSync(logFile, 'utf8')).join('');
+  const refusal = (): string | undefined => /has reached ([^,:]+)/.exec(logs())?.[1];
 
-  await step('fill', async () => {
-    while (refusal() === undefined) await load.grow();
-  });
+  await step('fill', () => until('a refusal', () => load.grow().then(refusal), FILL_MS_MAX));
   print(`  ${load.size().toLocaleString('en')} reached ${refusal()}`);
+  const { id: killed } = await cluster.leader();
   await step('failover', async () => {
-    await cluster.kill(leader.id);
+    await cluster.kill(killed);
     await load.check();
   });
   await step('restart', async () => {
-    await cluster.spawn([leader.id]);
+    await cluster.spawn([killed]);
     const { zxid } = await writer.set('/bench', '');
     await until('all servers to catch up', async () =>
       (await cluster.status()).every(({ status }) => status !== undefined && status.appliedZxid >= zxid),
