@@ -104,7 +104,7 @@ async function runSteps(
       await (signal === 'SIGSTOP' ? cluster.kill(id, 'SIGCONT') : cluster.spawn([id]));
       await untilCaughtUp(cluster);
     });
-    if (readFileSync(logFile).includes('snapshot_received', logStart) !== (returnsBy === 'snapshot'))
+    if (readFileSync(logFile).includes('snapshot_receiving', logStart) !== (returnsBy === 'snapshot'))
       throw new Error(`server ${id} did not catch up by ${returnsBy}`);
   };
 
