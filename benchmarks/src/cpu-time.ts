@@ -21,3 +21,22 @@ export async function cpuTimeMs(pid: number): Promise<number | undefined> {
     return undefined;
   }
 }
+
+type Processes = readonly { readonly pid?: number | undefined }[];
+
+/** Adds up the CPU time of processes that come and go. Read it before you end one. */
+export class CpuMeter {
+  readonly #processes: () => Processes;
+  readonly #usedMs = new Map<number, number>();
+
+  constructor(processes: () => Processes) {
+    this.#processes = processes;
+  }
+
+  /** The total so far, in milliseconds. */
+  async read(): Promise<number> {
+    for (const { pid } of this.#processes())
+      if (pid !== undefined) this.#usedMs.set(pid, (await cpuTimeMs(pid)) ?? this.#usedMs.get(pid) ?? 0);
+    return [...this.#usedMs.values()].reduce((sum, ms) => sum + ms, 0);
+  }
+}

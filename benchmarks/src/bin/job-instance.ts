@@ -1,22 +1,55 @@
-/** One instance of many jobs that are due together. It reports each start to its parent process. */
+/** One instance of a service with a job for each tenant. Its parent process controls it. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { createClient, schedule } from '@zkl/client-sdk';
+import type * as Sdk from '@zkl/client-sdk';
 
-/** What an instance sends to the benchmark. */
-export type InstanceReport =
-  | { readonly kind: 'ready' }
-  | { readonly kind: 'started'; readonly scheduledAt: number; readonly delayMs: number };
+/** What the benchmark sends to an instance. */
+export type InstanceCommand =
+  | { readonly kind: 'set'; readonly cron: string; readonly timeZone: string }
+  | { readonly kind: 'close' | 'measure' };
 
-const [endpoints = '', path, count, cron = ''] = process.argv.slice(2);
-const report = (message: InstanceReport): unknown => process.send?.(message);
+/** The start of a run. */
+export interface JobStart {
+  readonly name: string;
+  readonly scheduledAt: number;
+  readonly delayMs: number;
+}
+
+/** The response to each command. */
+export interface InstanceReport {
+  /** Since the previous report. */
+  readonly starts: readonly JobStart[];
+  /** The longest delay of the event loop since the previous report. */
+  readonly blockedMs: number;
+  readonly rssBytes: number;
+}
+
+const RUN_MS = 500;
+const TICK_MS = 50;
+
+const [module = '', endpoints = '', count] = process.argv.slice(2);
+const { createClient, scheduleEach } = (await import(module)) as typeof Sdk;
 const client = createClient({ endpoints: endpoints.split(',') });
-process.once('disconnect', () => process.exit());
+const names = Array.from({ length: Number(count) }, (_, index) => `job-${index}`);
+const starts: JobStart[] = [];
+const jobs = scheduleEach(client, 'tenants', {}, ({ name, scheduledAt }) => {
+  starts.push({ name, scheduledAt: scheduledAt.getTime(), delayMs: Date.now() - scheduledAt.getTime() });
+  return sleep(RUN_MS);
+});
 
-const jobs = Array.from({ length: Number(count) }, (_, index) =>
-  schedule(client, `job-${index}`, { cron, path }, ({ scheduledAt }) => {
-    report({ kind: 'started', scheduledAt: scheduledAt.getTime(), delayMs: Date.now() - scheduledAt.getTime() });
-    return sleep(500);
-  }),
-);
-await Promise.all(jobs.map(({ ready }) => ready));
-report({ kind: 'ready' });
+let blockedMs = 0;
+let tickedMs = performance.now();
+setInterval(() => {
+  blockedMs = Math.max(blockedMs, performance.now() - tickedMs - TICK_MS);
+  tickedMs = performance.now();
+}, TICK_MS);
+
+async function onCommand(command: InstanceCommand): Promise<void> {
+  if (command.kind === 'set') jobs.set(names.map((name) => ({ name, cron: command.cron, timeZone: command.timeZone })));
+  if (command.kind === 'close') await client.close();
+  const report: InstanceReport = { starts: starts.splice(0), blockedMs, rssBytes: process.memoryUsage.rss() };
+  blockedMs = 0;
+  process.send?.(report);
+}
+
+process.once('disconnect', () => process.exit());
+process.on('message', (command: InstanceCommand) => void onCommand(command));

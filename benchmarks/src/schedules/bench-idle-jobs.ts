@@ -1,28 +1,17 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, schedule, Schedules, type Client } from '@zkl/client-sdk';
-import { serverCpuMs, withCluster } from './bench-cluster.js';
-import { median } from './latencies.js';
-import { measureBursts } from './schedule-burst.js';
+import { serverCpuMs, withCluster } from '../bench-cluster.js';
+import { median } from '../latencies.js';
 
 type ProcessCluster = Parameters<typeof serverCpuMs>[0];
 
 const INSTANCES = 3;
 
-/** How punctual a schedule is, what idle ones cost, and how many that are due together spread. */
-export async function benchSchedules(
+/** How punctual a schedule is, and what idle ones cost. */
+export async function benchIdleJobs(
   { seconds }: { readonly seconds: number },
   print: (line: string) => void,
 ): Promise<void> {
-  print('| jobs due at once | starts by instance | largest share | last start, ms | expired sessions |');
-  for (const count of [200, 2_000]) {
-    const { bursts, expiredSessions } = await withCluster({ servers: 3 }, ({ endpoints }) =>
-      measureBursts(endpoints, count),
-    );
-    const share = Math.max(...bursts.flatMap(({ counts }) => counts)) / count;
-    const starts = bursts.map(({ counts }) => counts.join('/')).join(', ');
-    const lastMs = median(bursts.map(({ lastDelayMs }) => lastDelayMs));
-    print(`| ${count} | ${starts} | ${Math.round(100 * share)} % | ${lastMs} | ${expiredSessions} |`);
-  }
   await withCluster({ servers: 3 }, async (cluster) => {
     const delaysMs = await measureDelays(cluster, seconds);
     print(`start after the scheduled time: median ${median(delaysMs)} ms, at most ${Math.max(...delaysMs)} ms`);

@@ -1,0 +1,61 @@
+import { fileURLToPath } from 'node:url';
+import { createClient } from '@zkl/client-sdk';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
+import { ReleaseSource } from '../../../tests/upgrade/release-source.js';
+import { withCluster } from '../bench-cluster.js';
+import { Cleanup } from '../locks/cleanup.js';
+import { JobService } from './job-service.js';
+import { JobTrial, type Step } from './job-trial.js';
+
+interface SchedulesOptions {
+  readonly jobs: readonly number[];
+  readonly servers: number;
+  readonly stepSeconds: number;
+  /** The commit whose SDK the instances use. */
+  readonly client?: string;
+}
+
+/** What a list of `scheduleEach` costs, and how that grows with its length. */
+export async function benchSchedules(options: SchedulesOptions, print: (line: string) => void): Promise<void> {
+  await using cleanup = new Cleanup();
+  const sdk = await sdkOf(cleanup, options.client);
+  const program = fileURLToPath(await freshProgram('benchmarks/src/bin/job-instance.ts'));
+  const cli = fileURLToPath(await freshProgram('packages/cli/src/bin/zkl.ts'));
+  const stepMsMax = options.stepSeconds * 1_000;
+  const previous = new Map<string, Step>();
+  print('| jobs | step | s | CPU of servers, s | of instances, s | blocked, s | RSS, MB | expired sessions | result |');
+  for (const count of options.jobs)
+    await withCluster({ servers: options.servers }, async (cluster) => {
+      const { endpoints } = cluster;
+      await using client = createClient({ endpoints, timeoutMs: stepMsMax, logger: false });
+      using service = new JobService(program, [sdk, endpoints.join(), String(count)]);
+      for await (const step of new JobTrial({ cluster, client, service, cli, count, stepMsMax }).steps()) {
+        print(`| ${[count, ...cellsOf(step, previous.get(step.name))].join(' | ')} |`);
+        previous.set(step.name, step);
+      }
+    });
+}
+
+async function sdkOf(cleanup: Cleanup, commit: string | undefined): Promise<string> {
+  if (commit === undefined) return await freshProgram('packages/client-sdk/src/index.ts');
+  const source = await ReleaseSource.of(commit);
+  cleanup.defer(() => source.remove());
+  return await source.module('client-sdk', ['@zkl/client-sdk']);
+}
+
+/** @param previous - The same step with the previous number of jobs. */
+function cellsOf(step: Step, previous: Step | undefined): (string | number)[] {
+  const seconds = (ms: number): string => (ms / 1_000).toFixed(1);
+  const cpu = (of: 'serversCpuMs' | 'instancesCpuMs'): string =>
+    seconds(step[of]) + (previous?.[of] ? ` (× ${(step[of] / previous[of]).toFixed(1)})` : '');
+  return [
+    step.name,
+    seconds(step.wallMs),
+    cpu('serversCpuMs'),
+    cpu('instancesCpuMs'),
+    seconds(step.blockedMs),
+    Math.round(step.rssBytes / 1e6),
+    step.expiredSessions,
+    step.result,
+  ];
+}
