@@ -147,7 +147,7 @@ const UNCHECKED: [owner: string, names: string][] = [
   ['transaction', 'check checkAbsent advanceSequence get exists'],
   ['live', 'onChange'],
   ['watch', 'forEach'],
-  ['sdk', 'isZklError jsonCodec TypedNode TokenGuard Schedules'],
+  ['sdk', 'checkJobDefinition isZklError jsonCodec TypedNode TokenGuard Schedules'],
   ['sdk.TokenGuard', 'admit'],
   ['sdk.PersistentEphemeral', 'set'],
   ['sdk.ServiceDirectory', 'follow'],

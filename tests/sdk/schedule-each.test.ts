@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
+import { checkJobDefinition, scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -44,6 +44,42 @@ it('an invalid definition keeps its job, and the rest of the list applies', asyn
   expect([...errors.keys()]).toEqual(['a', '../x']);
   await untilNames('a,c');
   expect(await records.get('a')).toMatchObject({ cron, timeZone: 'Asia/Tokyo', instances: ['one'] });
+});
+
+it('a new instance runs an invalid definition by its record, and creates none', async () => {
+  const old = scheduleEach(fixture.client(), 'tenants', {}, vi.fn());
+  old.set([{ name: 'a', cron, timeZone: 'Asia/Tokyo' }]);
+  await untilNames('a');
+  await old.close();
+  const work = vi.fn();
+  const jobs = scheduleEach(fixture.client(), 'tenants', {}, work);
+  expect(jobs.set(['new', 'a'].map((name) => ({ name, cron: 'often' }))).size).toBe(2);
+  await records.runNow('a');
+  await until(() => work.mock.calls.length > 0);
+  expect(await records.list()).toMatchObject([{ name: 'a', cron, timeZone: 'Asia/Tokyo' }]);
+});
+
+it('checkJobDefinition throws what set returns', () => {
+  const valid = { name: 'a', cron, timeZone: null };
+  const jobs = scheduleEach(fixture.client(), 'tenants', {}, vi.fn());
+  for (const change of [{ name: 'a/b' }, { name: '..' }, { cron: '0 25 * * *' }, { timeZone: 'Mars' }]) {
+    const row = { ...valid, ...change };
+    expect(() => checkJobDefinition(row)).toThrow(jobs.set([row]).get(row.name)!.message);
+  }
+  expect(() => checkJobDefinition(valid)).not.toThrow();
+  expect(() => checkJobDefinition(null as never)).toThrow('Invalid job definition');
+  expect(() => checkJobDefinition({ ...valid, timezone: 'UTC' } as never)).toThrow('timezone');
+});
+
+it('a job runs in the async context of scheduleEach', async () => {
+  const { context } = fixture;
+  const seen = withResolvers<string | undefined>();
+  const work = () => seen.resolve(context.getStore());
+  const jobs = context.run('startup', () => scheduleEach(fixture.client(), 'tenants', {}, work));
+  context.run('request', () => jobs.set([{ name: 'a', cron }]));
+  await untilNames('a');
+  await records.runNow('a');
+  expect(await seen.promise).toBe('startup');
 });
 
 it('a deleted job finishes its run, and then leaves no record', async () => {

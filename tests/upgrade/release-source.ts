@@ -21,6 +21,7 @@ export const RELEASE_0_4: Release = { name: '0.4', commit: 'b5b04ad5' };
 export const RELEASE_0_5: Release = { name: '0.5', commit: 'eb124dd5' };
 export const RELEASE_0_6: Release = { name: '0.6', commit: '85bf3789' };
 export const RELEASE_0_7: Release = { name: '0.7', commit: '3f0b3fee' };
+export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.

@@ -132,13 +132,8 @@ export { enqueue, Queue, type QueueItem } from './recipes/queue.js';
 export { ReadWriteLock } from './recipes/read-write-lock.js';
 export { runOnce, type RunOnceOptions, type RunOnceResult } from './recipes/run-once.js';
 export { schedule, type ScheduledJob, type ScheduledRun, type ScheduleOptions } from './recipes/schedule.js';
-export {
-  scheduleEach,
-  type JobDefinition,
-  type NamedRun,
-  type ScheduledJobs,
-  type ScheduleEachOptions,
-} from './recipes/schedule/schedule-each.js';
+export type { JobDefinition, NamedRun, ScheduleEachOptions } from './recipes/schedule/job-list.js';
+export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './recipes/schedule/schedule-each.js';
 export { Schedules, type RetryOptions } from './recipes/schedule/schedules.js';
 export type { JobExpression } from './recipes/schedule/disagreement.js';
 export type { JobProblem, JobRun, JobStatus } from './recipes/schedule/status.js';

@@ -28,14 +28,17 @@ export class TenantService {
   readonly busy = new Set<string>();
   readonly calls: TenantCall[] = [];
   readonly instances = new Set<string>();
-  readonly #clocks = new Set<{ wallOffsetMs: number }>();
+  /** These instances read an empty list. */
+  readonly misled = new Set<string>();
+  readonly #processes = new Map<string, { wallOffsetMs: number; kill(): void }>();
   readonly #sim: Simulation;
   readonly #random: Random;
-  readonly #sdk: TenantSdk;
+  readonly #sdks: readonly TenantSdk[];
   #started = 0;
 
-  constructor(sim: Simulation, random: Random, sdk: TenantSdk) {
-    [this.#sim, this.#random, this.#sdk] = [sim, random, sdk];
+  /** @param sdks - The instances use these in turn. */
+  constructor(sim: Simulation, random: Random, sdks: readonly TenantSdk[]) {
+    [this.#sim, this.#random, this.#sdks] = [sim, random, sdks];
   }
 
   callsOf(name: string): TenantCall[] {
@@ -44,14 +47,15 @@ export class TenantService {
 
   /** Starts an instance, which shuts down when its name is removed from `instances`. */
   start(): string {
+    const sdk = this.#sdks[(this.#sim.seed + this.#started) % this.#sdks.length]!;
     const name = `instance-${this.#started++}`;
     this.instances.add(name);
     this.#sim.process(name, async (p) => {
-      this.#clocks.add(running()!);
-      const client = this.#sdk.createClient({ name, logger: false, drainTimeoutMs: this.#random.between(500, 5_000) });
-      const set = this.#open(client);
+      this.#processes.set(name, running()!);
+      const client = sdk.createClient({ name, logger: false, drainTimeoutMs: this.#random.between(500, 5_000) });
+      const set = this.#open(sdk, client);
       while (this.instances.has(name) && !p.signal.aborted) {
-        set([...this.table].map(([name, cron]) => ({ name, cron })));
+        set(this.misled.has(name) ? [] : [...this.table].map(([name, cron]) => ({ name, cron })));
         // The simulation would otherwise repeat the seed, and start the jobs that must stay idle.
         running()!.scheduler.jobs.clear();
         await sleep(this.#random.between(500, POLL_MS_MAX));
@@ -61,14 +65,23 @@ export class TenantService {
     return name;
   }
 
+  kill(instance: string): void {
+    this.instances.delete(instance);
+    this.#processes.get(instance)!.kill();
+  }
+
+  stepClockOf(instance: string, byMs: number): void {
+    this.#processes.get(instance)!.wallOffsetMs += byMs;
+  }
+
   /** Steps the clock that the servers and the instances share. */
   stepClock(byMs: number): void {
-    for (const clock of this.#clocks) clock.wallOffsetMs += byMs;
+    for (const each of this.#processes.values()) each.wallOffsetMs += byMs;
     for (const server of this.#sim.cluster.servers) server.clockOffsetMs += byMs;
   }
 
-  #open(client: Sdk.Client): (list: Sdk.JobDefinition[]) => void {
-    const jobs = this.#sdk.scheduleEach?.(client, 'tenants', { attempts: 1 }, (run) => this.#work(run.name, run));
+  #open(sdk: TenantSdk, client: Sdk.Client): (list: Sdk.JobDefinition[]) => void {
+    const jobs = sdk.scheduleEach?.(client, 'tenants', { attempts: 1 }, (run) => this.#work(run.name, run));
     if (jobs !== undefined) return (list) => void jobs.set(list);
     const open = new Map<string, { readonly cron: string; readonly job: Sdk.ScheduledJob }>();
     return (list) => {
@@ -78,9 +91,7 @@ export class TenantService {
         void job.close();
       }
       for (const { name, cron } of list.filter((each) => !open.has(each.name))) {
-        const job = this.#sdk.schedule(client, name, { cron, path: FOLDER, attempts: 1 }, (run) =>
-          this.#work(name, run),
-        );
+        const job = sdk.schedule(client, name, { cron, path: FOLDER, attempts: 1 }, (run) => this.#work(name, run));
         open.set(name, { cron, job });
       }
     };

@@ -6,18 +6,20 @@ import { Random } from '@zkl/testing/virtual-time';
 import { expectFault } from '../support.js';
 import { FOLDER, POLL_MS_MAX, TenantService, type TenantSdk } from './tenant-service.js';
 
-export const EPISODES = ['deploy', 'outage', 'edit', 'switchOff', 'offAndOn', 'clockBehind'] as const;
+/** The episodes that instances of 0.8 pass too. */
+export const EPISODES_0_8 = ['deploy', 'outage', 'edit', 'switchOff', 'offAndOn', 'clockBehind'] as const;
+export const EPISODES = [...EPISODES_0_8, 'shortList', 'invalidEdit'] as const;
 type Episode = (typeof EPISODES)[number];
 
 const RARELY = '0 3 29 2 *';
 const OFTEN = '*/5 * * * * *';
 const HOUR_MS = 3_600_000;
 
-export function keepsTenantsJobs(episodes?: readonly Episode[], sdk: TenantSdk = currentSdk): Scenario {
+export function keepsTenantsJobs(episodes?: readonly Episode[], sdks: readonly TenantSdk[] = [currentSdk]): Scenario {
   return async (sim) => {
     const random = new Random(sim.seed, 10);
-    const service = new TenantService(sim, random, sdk);
-    for (let left = random.between(1, 4); left > 0; left -= 1) service.start();
+    const service = new TenantService(sim, random, sdks);
+    for (let left = random.between(sdks.length, 4); left > 0; left -= 1) service.start();
     const trial = new Trial(sim, random, service);
     // Random faults come last, because they would excuse what the other episodes forbid.
     for (const episode of [...(episodes ?? [random.pick(EPISODES)]), 'faults'] as const) {
@@ -119,6 +121,9 @@ class Trial {
     this.#service.table.delete(name);
     const offMs = Date.now() + POLL_MS_MAX + 1_000;
     await this.#sleep(8_000, 15_000);
+    if (this.#random.chance(0.3)) this.#service.start();
+    const [oldest = '', ...others] = this.#service.instances;
+    if (others.length > 1 && this.#random.chance(0.3)) this.#service.kill(oldest);
     const onMs = Date.now();
     await this.#define(name, RARELY);
     this.#service.busy.delete(name);
@@ -128,6 +133,51 @@ class Trial {
       times.every((ms) => ms < offMs || ms > onMs),
       'switching on has run an old time',
     );
+  }
+
+  /** A time passes during a long run, while some instances lack the job and one always has it. */
+  async shortList(name: string): Promise<void> {
+    const { instances, misled, busy } = this.#service;
+    while (instances.size < 3) this.#service.start();
+    await this.#define(name, RARELY);
+    await this.#startLongRun(name);
+    const due = new Date(Date.now() + this.#random.between(8_000, 12_000));
+    const dueMs = due.setUTCMilliseconds(0);
+    const cron = `${due.getUTCSeconds()} ${due.getUTCMinutes()} ${due.getUTCHours()} * * *`;
+    await this.#define(name, cron);
+    // An expression is stored between runs.
+    await this.#finishLongRun(name);
+    await this.#startLongRun(name);
+    const [keeper = '', ...others] = this.#random.shuffled([...instances]);
+    const skewed = this.#random.pick([keeper, ...others]);
+    const skewMs = this.#random.pick([-1, 0, 1]) * this.#random.between(1_000, 2 * HOUR_MS);
+    for (const other of others.slice(this.#random.between(0, 1))) misled.add(other);
+    await this.#sim.sleep(Math.max(0, dueMs - Date.now()) + this.#random.between(500, 4_000));
+    this.#service.stepClockOf(skewed, skewMs);
+    misled.clear();
+    await this.#sleep(0, 2 * POLL_MS_MAX);
+    await this.#disturb(name, keeper, this.#random.pick(others));
+    busy.delete(name);
+    await this.#until('a short list has cancelled a run', () =>
+      this.#service.callsOf(name).some(({ scheduledAt }) => scheduledAt === dueMs),
+    );
+    this.#service.stepClockOf(skewed, -skewMs);
+  }
+
+  async invalidEdit(name: string): Promise<void> {
+    const { instances, table } = this.#service;
+    await this.#define(name, RARELY);
+    if (this.#random.chance(0.5)) await this.#startLongRun(name);
+    await this.#define(name, OFTEN);
+    table.set(name, 'often');
+    await this.#sleep(0, 2 * POLL_MS_MAX);
+    const added = this.#service.start();
+    await this.#untilJob(name, 'a deploy has stopped a job', (job) => job.instances.includes(added));
+    for (const old of instances) if (old !== added) instances.delete(old);
+    this.#service.busy.delete(name);
+    await this.#untilJob(name, 'an instance has not left', (job) => job.instances.length === 1);
+    const deployedMs = Date.now();
+    await this.#untilJob(name, 'a deploy has undone an edit', (job) => Number(job.lastSuccessAt) > deployedMs);
   }
 
   async clockBehind(name: string): Promise<void> {
@@ -178,6 +228,25 @@ class Trial {
     await this.#untilListed();
   }
 
+  /** Changes the job's registrations in one way. `keeper` is registered afterwards. */
+  async #disturb(name: string, keeper: string, other: string): Promise<void> {
+    const kind = this.#random.pick(['nothing', 'edit', 'deploy', 'kill', 'reconnect'] as const);
+    this.#sim.log(`the registrations change by: ${kind}`);
+    if (kind === 'edit') await this.#define(name, RARELY);
+    if (kind === 'deploy') {
+      this.#service.start();
+      this.#service.instances.delete(other);
+    }
+    if (kind === 'kill') this.#service.kill(other);
+    if (kind === 'reconnect') {
+      await this.#sim.cluster.servers[0]!.kill();
+      await this.#sleep(0, 15_000);
+      await this.#sim.cluster.servers[0]!.start();
+    }
+    await this.#sleep(0, 2 * POLL_MS_MAX);
+    await this.#untilJob(name, 'an instance lacks a job', (job) => job.instances.includes(keeper));
+  }
+
   /** Resolves when all instances have the definition. */
   async #define(name: string, cron: string): Promise<void> {
     this.#service.table.set(name, cron);
@@ -188,9 +257,10 @@ class Trial {
   }
 
   async #startLongRun(name: string): Promise<void> {
+    const running = (): boolean => this.#service.callsOf(name).some(({ isComplete }) => !isComplete);
     this.#service.busy.add(name);
     await this.#jobs.runNow(name);
-    await this.#until('the run has not started', () => this.#service.callsOf(name).length > 0);
+    await this.#until('the run has not started', running);
   }
 
   async #finishLongRun(name: string): Promise<currentSdk.JobRun> {

@@ -1,19 +1,14 @@
 import { checkSetupArguments, checkClient } from '../base/options/call-arguments.js';
 import type { Client } from '../client/api/client.js';
-import { internalsOf } from './internal/internals-of.js';
+import { internalsOf, untilClosing } from './internal/internals-of.js';
 import { announce } from './schedule/announce.js';
 import { trackJob } from './schedule/duplicates.js';
 import { Runner } from './schedule/runner.js';
 import { settingsOf, type ScheduledRun, type ScheduleOptions } from './schedule/settings.js';
 
 export type { JobExpression } from './schedule/disagreement.js';
-export {
-  scheduleEach,
-  type JobDefinition,
-  type NamedRun,
-  type ScheduledJobs,
-  type ScheduleEachOptions,
-} from './schedule/schedule-each.js';
+export type { JobDefinition, NamedRun, ScheduleEachOptions } from './schedule/job-list.js';
+export { checkJobDefinition, scheduleEach, type ScheduledJobs } from './schedule/schedule-each.js';
 export { Schedules, type RetryOptions } from './schedule/schedules.js';
 export type { ScheduledRun, ScheduleOptions } from './schedule/settings.js';
 export type { JobProblem, JobRun, JobStatus } from './schedule/status.js';
@@ -66,10 +61,12 @@ export function schedule(
   checkSetupArguments('schedule(client, name, options, fn)', options, arguments[4]);
   const settings = settingsOf(name, options, fn, internalsOf(client).name || 'unnamed');
   const untrack = trackJob(client, settings);
-  const runner = new Runner(client, announce(client, settings, options.cron));
+  const closing = new AbortController();
+  const runner = new Runner(client, announce(client, settings, options.cron), untilClosing(client, closing.signal));
   const close = (): Promise<void> => {
     untrack();
-    return runner.close();
+    closing.abort();
+    return runner.untilStopped();
   };
   return { ready: runner.ready, close, [Symbol.asyncDispose]: close };
 }

@@ -28,6 +28,11 @@ export interface QueueTerms extends PlaceTerms {
   readonly holder?: HolderKind | undefined;
   /** The queue only orders the waiters of a recipe, so its front receives no work. */
   readonly isInternal?: boolean | undefined;
+  /**
+   * The caller checks that its entry still exists before it acts as the first. The wait then needs
+   * one watch instead of two, and `untilFree` may be true for an entry that was deleted.
+   */
+  readonly checksOwnEntry?: boolean | undefined;
 }
 
 /** The result of waiting for the blocking entry. */
@@ -159,11 +164,11 @@ export class Contender implements OwnZnode {
       const { inTheWay, isNext, isSecond } = ahead;
       if (inTheWay === undefined) return true;
       // Watch our own entry first, so that if both entries are deleted, its event arrives first.
-      this.#removal ??= new Removal(this.#session, this, this.#seenAt);
+      if (this.#terms.checksOwnEntry !== true) this.#removal ??= new Removal(this.#session, this, this.#seenAt);
       const end = await this.#untilGone(`${folder}/${inTheWay.name}`, ahead.zxid, ahead === guess, signal);
       this.#session.signal.throwIfAborted();
-      if (this.#removal.failure !== undefined) throw this.#removal.failure;
-      if (this.#removal.isKnown) return false;
+      if (this.#removal?.failure !== undefined) throw this.#removal.failure;
+      if (this.#removal?.isKnown === true) return false;
       if (end === 'isUnknown' || (end === 'isGone' && !isSecond)) continue;
       this.#isFirst = isNext;
       return true;

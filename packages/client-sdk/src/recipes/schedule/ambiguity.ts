@@ -3,7 +3,7 @@ import { CronPattern } from 'croner';
 import { badArguments, show } from '../../base/options/validate.js';
 import { joinCron, splitCron, withExplicitRanges, type CronFields } from './cron-fields.js';
 import type { Expression } from './job-record.js';
-import { Timetable } from './timetable.js';
+import { timetableOf } from './timetable.js';
 
 const WEEKDAYS = ['SUN', 'MON', 'TUE', 'WED', 'THU', 'FRI', 'SAT', 'SUN'];
 /** A number after `/` or `#` is a count. */
@@ -59,6 +59,7 @@ function describeWeekdayRange(fields: CronFields, written: string): string | und
   const theirs = splitCron(written)!
     .weekday.replace(/(?<=^|,)(\w+)(?=\/)/g, '$1-7')
     .replace(/(?<=^|,)(0|SUN)-SUN/gi, '0-0');
+  if (theirs === fields.weekday) return undefined;
   const [own, nest] = [fields.weekday, theirs].map((field) => spell({ ...fields, weekday: weekdaysOf(field).join() }));
   if (own === nest) return undefined;
   return `@nestjs/schedule ends this range of weekdays on another day. Write ${own} to keep these times, or ${nest} for its weekdays`;
@@ -98,7 +99,7 @@ function describeZone(timeZone: string): string | undefined {
 }
 
 function describeTimes(expression: Expression, nowMs: number): string {
-  const timetable = new Timetable(expression);
+  const timetable = timetableOf(expression);
   const { timeZone } = expression;
   const local = new Intl.DateTimeFormat('sv-SE', { timeZone, dateStyle: 'short', timeStyle: 'medium' });
   const weekday = new Intl.DateTimeFormat('en', { timeZone, weekday: 'short', timeZoneName: 'shortOffset' });

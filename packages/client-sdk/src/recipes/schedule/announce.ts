@@ -1,7 +1,7 @@
 import { diagnosticsOf, internalsOf } from '../internal/internals-of.js';
 import { describeAmbiguity } from './ambiguity.js';
 import type { JobSettings } from './settings.js';
-import { Timetable } from './timetable.js';
+import { timetableOf } from './timetable.js';
 
 /**
  * Logs an ambiguous expression, and reports the job to the client's observer.
@@ -18,6 +18,6 @@ export function announce(client: object, settings: JobSettings, cron: string): J
       `The job ${name} has the ambiguous schedule '${cron}'. ${ambiguity}`,
       `${settings.cron} ${settings.timeZone}`,
     );
-  const onRun = internalsOf(client).observer?.onSchedule?.(path, (ms) => new Timetable(settings).after(ms));
+  const onRun = internalsOf(client).observer?.onSchedule?.(path, (ms) => timetableOf(settings).after(ms));
   return onRun ? { ...settings, fn: (run) => (onRun(), fn(run)) } : settings;
 }

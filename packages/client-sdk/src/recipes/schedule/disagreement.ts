@@ -2,7 +2,7 @@
  * Instances of a job that have different expressions. That is normal during a deploy. If it lasts,
  * a deploy is stuck, or two services use one name.
  */
-import type { Disagreement, Expression } from './job-record.js';
+import { isSameExpression, type Disagreement, type Expression } from './job-record.js';
 import type { JobInstance } from './job-znodes.js';
 
 /** A shorter agreement is taken for the restart of an instance, and ends no disagreement. */
@@ -35,13 +35,9 @@ export function trackDisagreement(
   instances: readonly JobInstance[],
   nowMs: number,
 ): Disagreement | undefined {
-  const startedAt = instances.find((each) => !isSame(each, instances[0]!))?.stat.ctime;
+  const startedAt = instances.find((each) => !isSameExpression(each, instances[0]!))?.stat.ctime;
   const isOver = stored?.until !== undefined && Math.abs((startedAt ?? nowMs) - stored.until) > RESTART_MS_MAX;
   const open = isOver ? undefined : stored;
   if (startedAt === undefined) return open && { since: open.since, until: open.until ?? nowMs };
   return { since: Math.min(startedAt, open?.since ?? Infinity) };
-}
-
-function isSame(a: Expression, b: Expression): boolean {
-  return a.cron === b.cron && a.timeZone === b.timeZone;
 }

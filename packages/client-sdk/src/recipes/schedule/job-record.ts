@@ -101,6 +101,10 @@ export function timeText(ms: number): string {
   return new Date(ms).toISOString().replace('.000', '');
 }
 
+export function isSameExpression(a: Expression, b: Expression): boolean {
+  return a.cron === b.cron && a.timeZone === b.timeZone;
+}
+
 export function newRecord({ cron, timeZone }: Expression): JobRecord {
   return { format: FORMAT, cron, timeZone, runs: [] };
 }

@@ -33,7 +33,7 @@ export interface JobInstance extends Expression {
   readonly stat: Stat;
   /** For how long the job was missing from the instance's list. */
   readonly offMs?: number;
-  /** For how long it had been back before this registration, which an outage can delay. */
+  /** For how long it has been in the list at this registration. 0.8 stores it only with `offMs`. */
   readonly onMs?: number;
 }
 
@@ -128,14 +128,14 @@ function isSubfolder({ name, stat }: Child): boolean {
 function toInstance({ data, stat }: Child): JobInstance[] {
   const { name, cron, timeZone, offMs, onMs } = parseObject(decodeText(data ?? null));
   const isValid = typeof name === 'string' && typeof cron === 'string' && typeof timeZone === 'string';
+  const durations = typeof onMs === 'number' && { onMs, ...(typeof offMs === 'number' && { offMs }) };
   return isValid && stat !== undefined && stat.ephemeralOwner !== 0n
-    ? [{ name, cron, timeZone, stat, ...(typeof offMs === 'number' && typeof onMs === 'number' && { offMs, onMs }) }]
+    ? [{ name, cron, timeZone, stat, ...durations }]
     : [];
 }
 
 function toPause({ name, data }: Child): JobZnodes['pauses'] {
+  if (!name.startsWith(RESUMED)) return [];
   const { from, until } = parseObject(decodeText(data ?? null));
-  return name.startsWith(RESUMED) && typeof from === 'number' && typeof until === 'number'
-    ? [{ name, from, until }]
-    : [];
+  return typeof from === 'number' && typeof until === 'number' ? [{ name, from, until }] : [];
 }

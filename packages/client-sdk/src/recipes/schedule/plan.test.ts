@@ -306,6 +306,18 @@ it.each([
   expect(statusOf('job', '/job', znodes, at(now)).problems.map(({ kind }) => kind)).toEqual(kinds);
 });
 
+it.each([
+  ['0 3 * * *', '03:00:30', []],
+  ['0 3 * * *', '03:02', ['overdue']],
+  ['a later syntax', '03:02', []],
+])('a job for %s that nobody has planned has at %s the problems %j', (cron, now, kinds) => {
+  const [stat, instances] = [{ mtime: at('2027-01-01T00:00') }, [instance(cron, '2027-01-01T00:00')]];
+  for (const text of ['', JSON.stringify(newRecord(instances[0]!))]) {
+    const znodes = { text, stat, instances, pauses: [] } as unknown as JobZnodes;
+    expect(statusOf('job', '/job', znodes, at(`2027-01-01T${now}`)).problems.map(({ kind }) => kind)).toEqual(kinds);
+  }
+});
+
 it('a record that was written while the clock was ahead does not hide an overdue run', () => {
   const job = new Job('0 3 * * *', '2027-01-01T00:00');
   job.wake();

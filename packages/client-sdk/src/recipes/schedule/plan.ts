@@ -6,7 +6,8 @@ import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.js';
 import { trackDisagreement } from './disagreement.js';
 import type { EndedRun, JobRecord, OpenRun, SkipReason } from './job-record.js';
 import type { JobZnodes, Pause } from './job-znodes.js';
-import { Timetable } from './timetable.js';
+import { offPeriodOf } from './off-period.js';
+import { timetableOf } from './timetable.js';
 
 const RUNS_MAX = 20;
 const ERROR_LENGTH_MAX = 500;
@@ -185,7 +186,7 @@ function withoutRepeat(record: JobRecord, nowMs: number): JobRecord {
 }
 
 function planFrom(record: JobRecord, plannedAt: number): JobRecord {
-  return { ...record, plannedAt, nextAt: new Timetable(record).after(plannedAt) };
+  return { ...record, plannedAt, nextAt: timetableOf(record).after(plannedAt) };
 }
 
 /** Makes the latest time up to `untilMs` that is in no pause the due one, and skips the others. */
@@ -193,18 +194,16 @@ function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs, 
   // If a clock that was ahead gave a pause its start, all times that are not yet planned may be in
   // it.
   const startOf = (from: number, endMs: number): number => (from > endMs ? 0 : from);
+  const off = offPeriodOf(instances);
   const all: readonly Pause[] = [
     // An end before a start that has passed is from a clock that was behind.
     ...pauses.map(({ from, until }) =>
       until < from - PUNCTUAL_MS && from <= nowMs ? { from, until: nowMs } : { from: startOf(from, until), until },
     ),
-    // A long run, or the session of a killed instance, keeps the record of a job that is off.
-    ...instances.flatMap(({ offMs, onMs = 0, stat }) =>
-      offMs === undefined ? [] : [{ from: stat.ctime - onMs - offMs, until: stat.ctime - onMs }],
-    ),
+    ...(off === undefined ? [] : [off]),
     { from: pausedAt === undefined ? Infinity : startOf(pausedAt, nowMs), until: Infinity },
   ].sort((a, b) => a.from - b.from);
-  const times = new Timetable(stored);
+  const times = timetableOf(stored);
   let record = stored;
   /** Takes the times up to `endMs` out of the plan. */
   const take = (endMs: number): { readonly firstMs: number; readonly lastMs: number } | undefined => {

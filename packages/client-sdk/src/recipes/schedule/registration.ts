@@ -1,19 +1,25 @@
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session } from '../../client/api/session.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
-import { newRecord } from './job-record.js';
+import { isSameExpression, newRecord, type Expression } from './job-record.js';
 import { INSTANCES, LISTED_DATA, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
+import { paced } from './pacing.js';
 import type { JobSettings } from './settings.js';
 
 /** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
 export class Registration {
   readonly #createdAtMs = performance.now();
-  #stored: (OwnZnode & { readonly session: Session; readonly data: string }) | undefined;
+  readonly #retiring: AbortSignal;
+  #stored: (OwnZnode & Expression & { readonly session: Session }) | undefined;
   #lastStep: Promise<unknown> = Promise.resolve();
   #offMs: number | undefined;
 
-  /** @param offMs - See `JobInstance`. Only the first znode has it. */
-  constructor(offMs: number | undefined) {
+  /**
+   * @param retiring - Cancels a write that has not started, which could recreate a deleted job.
+   * @param offMs - See `JobInstance`. Only the first znode has it.
+   */
+  constructor(retiring: AbortSignal, offMs: number | undefined) {
+    this.#retiring = retiring;
     this.#offMs = offMs;
   }
 
@@ -22,7 +28,11 @@ export class Registration {
    * expression gets a new znode, because the expression of the newest one applies.
    */
   ensure(session: Session, settings: JobSettings): Promise<OwnZnode> {
-    return this.#inOrder(() => this.#write(session, settings));
+    return this.#inOrder(async () => {
+      const stored = this.#stored;
+      if (stored?.session === session && isSameExpression(stored, settings)) return stored;
+      return await paced(session, this.#retiring, () => this.#write(session, settings));
+    });
   }
 
   /** Never rejects. */
@@ -44,10 +54,8 @@ export class Registration {
   async #write(session: Session, settings: JobSettings): Promise<OwnZnode> {
     const { path, instance, cron, timeZone, isListed } = settings;
     const fields = { name: instance, cron, timeZone };
-    const data = JSON.stringify(fields);
     const previous = this.#stored?.session === session ? this.#stored : undefined;
-    if (previous?.data === data) return previous;
-    const onMs = this.#offMs === undefined ? undefined : Math.round(performance.now() - this.#createdAtMs);
+    const onMs = isListed === true ? Math.round(performance.now() - this.#createdAtMs) : undefined;
     const steps = session.transaction();
     if (previous !== undefined) steps.when(previous.path, { czxid: previous.czxid }).delete(previous.path);
     steps
@@ -62,7 +70,9 @@ export class Registration {
       const created = (await steps.commit(PATIENTLY)).results.at(-1);
       this.#offMs = undefined;
       this.#stored =
-        created?.kind === 'created' ? { path: created.path, czxid: created.stat.czxid, session, data } : undefined;
+        created?.kind === 'created'
+          ? { path: created.path, czxid: created.stat.czxid, session, cron, timeZone }
+          : undefined;
       if (this.#stored !== undefined) return this.#stored;
     } catch (error) {
       const parent = path.slice(0, path.lastIndexOf('/'));

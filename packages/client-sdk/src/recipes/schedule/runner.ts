@@ -1,23 +1,26 @@
 import { LOCK_ENTRY_PREFIX } from '@zkl/wire';
 import { isZklError } from '../../base/api/zkl-error.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import type { Client } from '../../client/api/client.js';
 import type { Session } from '../../client/api/session.js';
 import { closedError } from '../../engine/work/drain.js';
 import { enclosingTasks, outsideTasks, type Task } from '../../engine/work/tasks.js';
 import { Contender, lostError } from '../lock-queue/contender.js';
-import { diagnosticsOf, untilClosing } from '../internal/internals-of.js';
+import { diagnosticsOf } from '../internal/internals-of.js';
 import { pause } from '../internal/lasting.js';
 import { SessionUse } from '../internal/shared-session.js';
 import { untilAborted } from '../internal/until-aborted.js';
 import { Attempt } from './attempt.js';
 import { RUNNERS } from './job-znodes.js';
+import { paced } from './pacing.js';
 import { plan } from './plan.js';
 import { Registration } from './registration.js';
 import type { JobSettings } from './settings.js';
 import { planMove } from './spread.js';
 import { isSkewed, Turn, type Reading } from './turn.js';
+import { watchOrPoll } from './watch-limit.js';
 
 /** The delay after an error that only an operator can resolve doubles within these limits. */
 const RETRY_MS_MIN = 500;
@@ -32,8 +35,7 @@ const LEAVE_MS = 1_000;
 export class Runner {
   readonly #client: Pick<Client, 'session'>;
   readonly #sessions: SessionUse;
-  readonly #closing = new AbortController();
-  /** Aborted when the job or its client is closed. Unlike `#retiring`, it stops an attempt. */
+  /** It aborts `#retiring`, and also stops an attempt. */
   readonly #stopping: AbortSignal;
   readonly #retiring = new AbortController();
   readonly #ready = withResolvers<void>();
@@ -48,12 +50,15 @@ export class Runner {
   /** The id of the move for which it has last passed its turn on. */
   #passedFor: string | undefined;
 
-  /** @param offMs - For how long the job was switched off, if its record may still exist. */
-  constructor(client: Pick<Client, 'session'>, settings: JobSettings, offMs?: number) {
-    this.#registration = new Registration(offMs);
+  /**
+   * @param stopping - Aborted when the application closes the job or its client.
+   * @param offMs - For how long the job was switched off, if its record may still exist.
+   */
+  constructor(client: Pick<Client, 'session'>, settings: JobSettings, stopping: AbortSignal, offMs?: number) {
+    this.#registration = new Registration(this.#retiring.signal, offMs);
     this.#client = client;
     this.#settings = settings;
-    this.#stopping = untilClosing(client, this.#closing.signal);
+    this.#stopping = stopping;
     this.#sessions = new SessionUse(client, settings);
     this.ready.catch(() => undefined);
     this.#finished = outsideTasks(() => this.#run());
@@ -79,18 +84,17 @@ export class Runner {
   async retire(): Promise<void> {
     this.#retiring.abort();
     await this.#finished;
-    // This detaches `#stopping` from the client.
-    this.#closing.abort();
   }
 
-  async close(): Promise<void> {
-    this.#closing.abort();
+  /** Resolves when the instance has left. Call it after `stopping` was aborted. */
+  async untilStopped(): Promise<void> {
     // The job's own function would wait for itself.
     if (!enclosingTasks().some((task) => task === this.#task)) await this.#finished;
   }
 
   async #run(): Promise<void> {
-    const { signal } = joinSignals([this.#stopping, this.#retiring.signal]);
+    const { signal } = this.#retiring;
+    const detach = onAbort(this.#stopping, () => this.#retiring.abort(this.#stopping.reason));
     while (!signal.aborted) {
       try {
         await this.#sessions.retry(signal, (session) => this.#takeTurn(session, signal));
@@ -102,6 +106,7 @@ export class Runner {
         await pause(signal, Math.min(RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures++));
       }
     }
+    detach();
     this.#ready.reject(closedError());
     using limit = joinSignals([], LEAVE_MS);
     await untilAborted(this.#registration.remove(), limit.signal).catch(() => undefined);
@@ -111,12 +116,19 @@ export class Runner {
   async #takeTurn(session: Session, signal: AbortSignal): Promise<void> {
     const { path, instance } = this.#settings;
     await untilAborted(this.#registration.ensure(session, this.#settings), signal);
-    const terms = { folder: `${path}/${RUNNERS}`, isParentRequired: true, prefix: LOCK_ENTRY_PREFIX, data: instance };
+    const terms = {
+      folder: `${path}/${RUNNERS}`,
+      isParentRequired: true,
+      prefix: LOCK_ENTRY_PREFIX,
+      data: instance,
+      // `Turn.read` does. A second watch would halve the jobs that fit after a reconnect.
+      checksOwnEntry: true,
+    };
     let entry = await Contender.join(session, terms, signal, true);
     this.#ready.resolve();
     try {
       for (;;) {
-        if (!(await entry.untilFree(signal))) throw lostError(path);
+        if (!(await watchOrPoll(session, path, signal, () => entry.untilFree(signal)))) throw lostError(path);
         const turn = new Turn(session, entry, path, instance);
         if ((await this.#serve(turn, signal)) === 'ran') return;
         // Rejoin before leaving, so that the next instance cannot pass too and rejoin ahead.
@@ -134,7 +146,10 @@ export class Runner {
     for (;;) {
       const settings = this.#settings;
       const own = await untilAborted(this.#registration.ensure(turn.session, settings), signal);
-      const reading = await turn.read(signal);
+      const reading = await untilAborted(
+        paced(turn.session, signal, () => turn.read(signal)),
+        signal,
+      );
       if (settings !== this.#settings) continue;
       if (!reading.instances.some(({ stat }) => stat.czxid === own.czxid)) throw lostError(settings.path);
       this.#noteSkew(reading);

@@ -6,6 +6,27 @@ import { firstReaching, wallTimeAt } from './wall-clock.js';
 
 const EXAMPLE = "Pass minute, hour, day, month and weekday, such as '0 3 * * *'. Seconds may come first";
 const LENGTH_MAX = 1_000;
+/** A timetable takes 80 KB, for croner's table of 10,000 years, so a job cannot keep its own. */
+const CACHED_MAX = 256;
+const ANSWERS_MAX = 64;
+
+/** Oldest first. */
+const cache = new Map<string, Timetable>();
+
+/**
+ * Parses an expression once for all the jobs and plans that use it.
+ *
+ * @throws {@link BadArgumentsError} if the expression or the zone is invalid.
+ */
+export function timetableOf(expression: Expression): Timetable {
+  const { cron, timeZone } = expression;
+  if (typeof cron !== 'string' || typeof timeZone !== 'string') return new Timetable(expression);
+  const key = JSON.stringify([cron, timeZone]);
+  const timetable = cache.get(key) ?? new Timetable(expression);
+  cache.set(key, timetable);
+  if (cache.size > CACHED_MAX) cache.delete(cache.keys().next().value!);
+  return timetable;
+}
 
 /**
  * The times of a cron expression, in milliseconds since 1970. When the clocks change, an interval
@@ -17,6 +38,8 @@ export class Timetable {
    * The zone of fixed times. `#cron` then gives wall times, because croner loses or repeats some.
    */
   readonly #wallZone: string | undefined;
+  /** The results of `after` by second. Jobs that are due together ask for the same ones. */
+  readonly #answers = new Map<number, number | null>();
 
   /** @throws {@link BadArgumentsError} if the expression or the zone is invalid. */
   constructor({ cron, timeZone }: Expression) {
@@ -45,6 +68,13 @@ export class Timetable {
 
   /** The first time after `ms`. Null if the expression names years, and they are over. */
   after(ms: number): number | null {
+    const second = Math.floor(ms / 1_000);
+    if (this.#answers.size >= ANSWERS_MAX) this.#answers.clear();
+    if (!this.#answers.has(second)) this.#answers.set(second, this.#searchAfter(second * 1_000));
+    return this.#answers.get(second) ?? null;
+  }
+
+  #searchAfter(ms: number): number | null {
     const next = (afterMs: number): number | null => this.#cron.nextRun(new Date(afterMs))?.getTime() ?? null;
     const zone = this.#wallZone;
     if (zone === undefined) return next(ms);

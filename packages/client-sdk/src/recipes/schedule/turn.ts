@@ -1,5 +1,6 @@
 import { isZklError } from '../../base/api/zkl-error.js';
-import { joinSignals } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
+import { withResolvers } from '../../base/signals/with-resolvers.js';
 import type { Session } from '../../client/api/session.js';
 import { lostError, type Contender } from '../lock-queue/contender.js';
 import { pause } from '../internal/lasting.js';
@@ -7,6 +8,7 @@ import { PATIENTLY } from '../internal/own-znode.js';
 import { newRecord, parseRecord, type Expression, type JobRecord, type OpenRun, type RunRecord } from './job-record.js';
 import { PAUSED, readJob, RUN_NOW, RUNNERS, type JobZnodes } from './job-znodes.js';
 import type { Situation } from './plan.js';
+import { watchOrPoll } from './watch-limit.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
 /** From this difference on, either the leader's clock or this machine's counts as wrong. */
@@ -19,6 +21,11 @@ export type Reading = JobZnodes & Situation;
 
 export function isSkewed({ nowMs, localMs }: Pick<Reading, 'nowMs' | 'localMs'>): boolean {
   return Math.abs(localMs - nowMs) > SKEW_MS_MAX;
+}
+
+/** Changes with the record, the operator's commands, the first runner and the instances. */
+function versionOf({ stat, pauseId, token, instances }: JobZnodes): string {
+  return [stat.mzxid, stat.cversion, pauseId, token, ...instances.map((each) => each.stat.mzxid)].join();
 }
 
 /**
@@ -118,14 +125,21 @@ export class Turn {
    */
   async wait(reading: Reading, wakeAt: number, awaitsRunner: boolean, signal: AbortSignal): Promise<void> {
     const done = new AbortController();
-    using either = joinSignals([signal, this.session.signal, done.signal]);
+    const { promise, resolve, reject } = withResolvers<void>();
+    const cancels = [
+      onAbort(signal, resolve),
+      onAbort(this.session.signal, resolve),
+      setAlarm(reading, wakeAt, resolve),
+    ];
+    watchOrPoll(this.session, this.#path, done.signal, (isRepeat) =>
+      this.#untilChange(reading, awaitsRunner, isRepeat, done.signal),
+    ).then(resolve, reject);
     try {
-      await Promise.race([
-        this.#untilChange(reading.zxid, awaitsRunner, either.signal),
-        this.#until(reading, wakeAt, either.signal),
-      ]);
+      await promise;
     } finally {
-      done.abort();
+      for (const cancel of cancels) cancel();
+      // The default reason would capture a stack trace for each job.
+      done.abort(null);
     }
   }
 
@@ -134,7 +148,11 @@ export class Turn {
     return this.session.transaction().when(path, { czxid }).set(this.#path, JSON.stringify(record));
   }
 
-  async #untilChange(from: bigint, awaitsRunner: boolean, signal: AbortSignal): Promise<void> {
+  async #untilChange(reading: Reading, awaitsRunner: boolean, isRepeat: boolean, signal: AbortSignal): Promise<void> {
+    const latest = isRepeat ? await readJob(this.session, this.#path, { ...PATIENTLY, signal }) : reading;
+    if (latest === undefined || versionOf(latest) !== versionOf(reading)) return;
+    if (awaitsRunner && latest.runnerCount !== reading.runnerCount) return;
+    const from = latest.zxid;
     const queue = `${this.#path}/${RUNNERS}/`;
     for await (const event of this.session.watch(this.#path, { ...INTERNAL_CALL, scope: 'subtree', from, signal })) {
       if (event.type === 'reset' || !event.path.startsWith(queue)) return;
@@ -142,18 +160,24 @@ export class Turn {
       if (event.type === 'created' && awaitsRunner) return;
     }
   }
+}
 
-  /** Waking too early is harmless, because the next reading decides. */
-  async #until({ nowMs, localMs }: Reading, wakeAt: number, signal: AbortSignal): Promise<void> {
-    const delayMs = Math.min(wakeAt - nowMs, isSkewed({ nowMs, localMs }) ? CLOCK_CHECK_MS : Infinity);
-    const startMs = performance.now();
-    while (!signal.aborted) {
-      const steadyMs = performance.now() - startMs;
-      // Timers stand still while a machine sleeps, but its wall clock does not.
-      const wallMs = Date.now() - localMs;
-      const leftMs = delayMs - Math.max(steadyMs, wallMs);
-      if (leftMs <= 0 || Math.abs(wallMs - steadyMs) > SKEW_MS_MAX) return;
-      await pause(signal, Math.min(Math.ceil(leftMs), CLOCK_CHECK_MS));
-    }
-  }
+/**
+ * Calls `wake` at a time of the leader's clock, unless the result is called first. Waking too early
+ * is harmless, because the next reading decides.
+ */
+function setAlarm({ nowMs, localMs }: Reading, wakeAt: number, wake: () => void): () => void {
+  const delayMs = Math.min(wakeAt - nowMs, isSkewed({ nowMs, localMs }) ? CLOCK_CHECK_MS : Infinity);
+  const startMs = performance.now();
+  let timer: ReturnType<typeof setTimeout> | undefined;
+  const check = (): void => {
+    const steadyMs = performance.now() - startMs;
+    // Timers stand still while a machine sleeps, but its wall clock does not.
+    const wallMs = Date.now() - localMs;
+    const leftMs = delayMs - Math.max(steadyMs, wallMs);
+    if (leftMs <= 0 || Math.abs(wallMs - steadyMs) > SKEW_MS_MAX) wake();
+    else timer = setTimeout(check, Math.min(Math.ceil(leftMs), CLOCK_CHECK_MS));
+  };
+  check();
+  return () => clearTimeout(timer);
 }

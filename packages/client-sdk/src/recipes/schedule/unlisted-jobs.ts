@@ -46,10 +46,9 @@ export class UnlistedJobs {
     if (!this.#isRunning) void this.#run();
   }
 
-  /** For how long a job has been out of the list, unless its record is known to be gone. */
-  offMsOf(name: string): number | undefined {
-    const droppedAt = this.#droppedAt.get(name);
-    return droppedAt === undefined ? undefined : Math.round(performance.now() - droppedAt);
+  /** When a job left the list, on the steady clock, unless its record is known to be gone. */
+  droppedAt(name: string): number | undefined {
+    return this.#droppedAt.get(name);
   }
 
   /** For the instance that has just left a job. Never rejects. */

@@ -1,0 +1,31 @@
+/**
+ * Thousands of jobs start, change or become due together. If they all sent their requests at once,
+ * they would block the event loop, delay the session's other calls, and keep their temporary
+ * objects for long enough that the heap doubles.
+ */
+import type { Session } from '../../client/api/session.js';
+
+const STEPS_MAX = 256;
+
+/** A step starts when the one that was `STEPS_MAX` places ahead of it has settled. */
+interface Window {
+  readonly settled: (Promise<void> | undefined)[];
+  next: number;
+}
+
+const windows = new WeakMap<Session, Window>();
+const ignore = (): void => undefined;
+
+/**
+ * @param signal - Keeps the step from starting.
+ * @param step - Must wait only for the cluster, which responds to a session in order.
+ */
+export function paced<T>(session: Session, signal: AbortSignal, step: () => Promise<T>): Promise<T> {
+  const start = (): Promise<T> => (signal.aborted ? Promise.reject(signal.reason as Error) : step());
+  const window = windows.get(session) ?? { settled: [], next: 0 };
+  windows.set(session, window);
+  const result = window.settled[window.next]?.then(start) ?? start();
+  window.settled[window.next] = result.then(ignore, ignore);
+  window.next = (window.next + 1) % STEPS_MAX;
+  return result;
+}
