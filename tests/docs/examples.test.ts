@@ -20,7 +20,11 @@ const JOB_PAGES = [
 ];
 /** The part of the package `pg` that an example uses. */
 const PG = `declare module 'pg' {
-  interface Pool { query(text: string, values: unknown[]): Promise<{ rowCount: number | null; rows: any[] }> }
+  class Pool {
+    constructor(options: { query_timeout: number });
+    on(event: 'error', listener: (error: Error) => void): this;
+    query(text: string, values?: unknown[]): Promise<{ rowCount: number | null; rows: any[] }>;
+  }
 }`;
 
 /** Every example: of the exports' comments, the package's page, and the guide. */
