@@ -11,6 +11,7 @@ interface SchedulesOptions {
   readonly jobs: readonly number[];
   readonly servers: number;
   readonly stepSeconds: number;
+  readonly lastStep?: string;
   /** The commit whose SDK the instances use. */
   readonly client?: string;
 }
@@ -32,6 +33,7 @@ export async function benchSchedules(options: SchedulesOptions, print: (line: st
       for await (const step of new JobTrial({ cluster, client, service, cli, count, stepMsMax }).steps()) {
         print(`| ${[count, ...cellsOf(step, previous.get(step.name))].join(' | ')} |`);
         previous.set(step.name, step);
+        if (step.name === options.lastStep) break;
       }
     });
 }
