@@ -6,6 +6,7 @@
 import { setImmediate as nextIteration } from 'node:timers/promises';
 import type { Client, JobProblem, MultiReadItem, Stat as ClientStat } from '@zkl/client-sdk';
 import type { Stat, ZnodeStateMachine } from '@zkl/state-machine';
+import { isDiscardedRead } from '../base/snapshot-load.js';
 import { zxidToBigint } from '../base/zxid-codec.js';
 
 /** How long a count blocks the event loop at once. Its last step may exceed that. */
@@ -29,8 +30,20 @@ export const NO_JOBS: JobCounts = {
   busyMs: 0,
 };
 
-/** Resolves with undefined if `isWanted` has become false during the count. */
+/**
+ * Resolves with undefined if `isWanted` has become false during the count, or if this server was
+ * elected while it loads a snapshot, and has no znodes yet.
+ */
 export async function countJobs(state: State, isWanted: () => boolean): Promise<JobCounts | undefined> {
+  try {
+    return await countInSlices(state, isWanted);
+  } catch (error) {
+    if (isDiscardedRead(error)) return undefined;
+    throw error;
+  }
+}
+
+async function countInSlices(state: State, isWanted: () => boolean): Promise<JobCounts | undefined> {
   const withProblems = { ...NO_JOBS.withProblems };
   let [jobs, busyMs, startMs] = [0, 0, performance.now()];
   const isSpent = (): boolean => performance.now() - startMs >= SLICE_MS;
