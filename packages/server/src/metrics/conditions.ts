@@ -211,7 +211,7 @@ export class Conditions {
     const limit = reason === 'too-many-connections' ? 'limits.connectionsMax' : 'limits.connectionsPerAddressMax';
     this.#options.logger.warn(
       { event: 'connections_refused', reason, count: this.#refused },
-      `rejecting new connections: the limit ${limit} is reached. Look for an application that does not close its clients, or raise the limit. Behind a proxy, all clients share one address`,
+      `rejecting new connections: the limit ${limit} is reached. Look for an application that does not close its clients, or raise the limit. Behind a proxy, all clients share one address. With TLS, the default total is lower while memory is nearly full: then add memory`,
     );
     this.#refused = 0;
   }

@@ -28,7 +28,8 @@ export function cgroupMemoryBytes(root = '/'): number {
   return lowest;
 }
 
-function readOrEmpty(file: string): string {
+/** Reads a file of the kernel that this system may not have. */
+export function readOrEmpty(file: string): string {
   try {
     return readFileSync(file, 'utf8');
   } catch {

@@ -1,7 +1,7 @@
 import { totalmem } from 'node:os';
 import { getHeapStatistics } from 'node:v8';
 import type { Logger } from '../base/logger.js';
-import { cgroupMemoryBytes } from './cgroup-memory.js';
+import { cgroupMemoryBytes, readOrEmpty } from './cgroup-memory.js';
 
 const MIB = 1024 * 1024;
 
@@ -18,15 +18,7 @@ const DATA_SHARE = 0.7;
 const DATA_BYTES_MIN = 16 * MIB;
 
 /** The least memory in which a server with little data can restart, whatever the age of its log. */
-const MEMORY_BYTES_MIN = 256 * MIB;
-
-/**
- * A TLS connection with a session takes about 80 KiB, most of it outside the heap and so outside
- * the budget of `clientMemory`. The rest is for the reserve of connections, and for garbage.
- */
-const TLS_CONNECTION_BYTES = 100 * 1024;
-/** The memory of a server that has neither clients nor data. */
-const EMPTY_SERVER_BYTES = 128 * MIB;
+export const MEMORY_BYTES_MIN = 256 * MIB;
 
 /** How long the memory limit is cached. The cgroup limit can change while the server runs. */
 const CACHE_MS = 10_000;
@@ -36,19 +28,25 @@ const CACHE_MS = 10_000;
  * to this process.
  */
 export function dataBytesByMemory(): () => number {
-  let cached: { readonly atMs: number; readonly dataBytes: number } | undefined;
+  const limitBytes = cachedMemoryBytes();
+  return () => dataBytesFor(limitBytes());
+}
+
+/** Returns a function that gives the memory limit of this process, and is cheap to call. */
+export function cachedMemoryBytes(): () => number {
+  let cached: { readonly atMs: number; readonly bytes: number } | undefined;
   return () => {
     const nowMs = performance.now();
     if (cached === undefined || nowMs - cached.atMs > CACHE_MS) {
-      cached = { atMs: nowMs, dataBytes: dataBytesFor(memoryBytes()) };
+      cached = { atMs: nowMs, bytes: memoryBytes() };
     }
-    return cached.dataBytes;
+    return cached.bytes;
   };
 }
 
-/** How many TLS connections fit into the memory of this process, if it has little data. */
-export function tlsConnectionsByMemory(): number {
-  return Math.floor((Math.max(MEMORY_BYTES_MIN, memoryBytes()) - EMPTY_SERVER_BYTES) / TLS_CONNECTION_BYTES);
+/** The resident memory of this process. On Linux without mapped files, which it can reclaim. */
+export function anonymousBytes(): number {
+  return Number(/^RssAnon:\s*(\d+)/m.exec(readOrEmpty('/proc/self/status'))?.[1]) * 1024 || process.memoryUsage.rss();
 }
 
 /** A new server runs in half the minimum, so a limit that is too low would show only days later. */

@@ -1,4 +1,4 @@
-import { describe, expect, it, onTestFinished, vi } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import type { ServerOptionsInput } from './define-options.js';
 import { OptionError } from './option-error.js';
 import { printableOptions, resolveOptions } from './resolve-options.js';
@@ -17,22 +17,6 @@ function problemsOf(input: ServerOptionsInput): string {
 }
 
 describe('resolveOptions', () => {
-  it.each([
-    { memoryMib: 1_024, mode: 'required', given: undefined, expected: 9_175 },
-    { memoryMib: 128, mode: 'required', given: undefined, expected: 1_310 },
-    { memoryMib: 1_800, mode: 'required', given: undefined, expected: 16_384 },
-    { memoryMib: 1_024, mode: 'required', given: 16_384, expected: 16_384 },
-    { memoryMib: 1_024, mode: 'optional', given: undefined, expected: 16_384 },
-  ] as const)(
-    'allows $expected connections in $memoryMib MiB if TLS is $mode',
-    ({ memoryMib, mode, given, expected }) => {
-      const memory = vi.spyOn(process, 'constrainedMemory').mockReturnValue(memoryMib * 2 ** 20);
-      onTestFinished(() => memory.mockRestore());
-      const tls = { mode, certFile: 'server.pem', keyFile: 'server.key' };
-      expect(resolveOptions({ tls, limits: { connectionsMax: given } }).limits.connectionsMax).toBe(expected);
-    },
-  );
-
   it('makes a cluster of one on loopback out of nothing', () => {
     const options = resolveOptions({});
     expect(options).toMatchObject({ serverId: 1, clusterId: 'zkl', host: '127.0.0.1', port: 7001 });

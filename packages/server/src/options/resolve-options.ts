@@ -7,7 +7,6 @@ import { optionsSchema, type OrHostname, type ParsedOptions, type ServerOptionsI
 import { describeOptions } from './describe-options.js';
 import { isWildcard } from './member-options.js';
 import { formatAddress, isLoopback, memberAt, type MemberAddress, type Members } from './members.js';
-import { tlsConnectionsByMemory } from './memory.js';
 import { OptionError, type OptionProblem } from './option-error.js';
 import { ownMember } from './own-member.js';
 import { settleTls, tlsContradiction, type TlsOptions } from './tls-options.js';
@@ -52,8 +51,7 @@ export function resolveOptions(
   if (!result.success) throw new OptionError(result.error.issues.flatMap((issue) => problemsOf(issue, input, origins)));
   checkAliases(input, origins);
   const serverId = serverIdOf(result.data, input.serverId !== undefined, origins);
-  const limits = limitsOf(result.data, input.limits?.connectionsMax !== undefined);
-  const options = settle({ ...mergeAliases(result.data), serverId, limits });
+  const options = settle({ ...mergeAliases(result.data), serverId });
   const problems = contradictions(options, origins);
   if (problems.length > 0) throw new OptionError(problems);
   return isJoining(options) ? { ...options, initialClusterState: 'existing' } : options;
@@ -73,12 +71,6 @@ function serverIdOf(parsed: ParsedOptions, isGiven: boolean, origins: OptionOrig
   if (typeof found === 'number') return join.length > 0 ? 0 : found;
   const key = 'serverId';
   throw new OptionError([{ key, value: showValue(serverId), ...found, allowed: undefined, origin: origins.get(key) }]);
-}
-
-/** Lowers the default limit on connections if they all use TLS, and would not fit into memory. */
-function limitsOf({ limits, tls }: ParsedOptions, isGiven: boolean): ParsedOptions['limits'] {
-  if (isGiven || tls.mode === 'off' || tls.mode === 'optional') return limits;
-  return { ...limits, connectionsMax: Math.min(limits.connectionsMax, tlsConnectionsByMemory()) };
 }
 
 function settle(parsed: ParsedOptions & { readonly serverId: ServerId }): ServerOptions {

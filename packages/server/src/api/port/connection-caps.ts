@@ -3,6 +3,7 @@ import { reserveOf } from '@zkl/wire';
 import { Holding, HOLDING, type HeldSocket } from '../../coordination/owners/holding.js';
 import type { Owners } from '../../coordination/owners/owners.js';
 import type { ResolvedPortLimits } from '../../options/port-limits.js';
+import type { Capacity } from './tls-memory.js';
 
 /**
  * Enforces a port's connection limits, in total and per remote address. Some slots above the limits
@@ -51,18 +52,24 @@ export class ConnectionCaps {
   /**
    * Charges a counted connection to its address, once it has turned out to be a client and so may
    * not use a slot of the peers. Returns the limit that it exceeds instead.
+   *
+   * @param memory - What the server's memory allows, whatever the limits.
    */
-  admitClient(socket: Socket & HeldSocket): 'too-many-connections' | 'too-many-from-address' | undefined {
+  admitClient(
+    socket: Socket & HeldSocket,
+    memory: Capacity,
+  ): 'too-many-connections' | 'too-many-from-address' | undefined {
     const { connectionsMax, connectionsPerAddressMax } = this.#limits;
     const overAll = this.#open.size - connectionsMax;
     const over = Math.max(overAll, (this.#byAddress.get(socket.remoteAddress ?? '') ?? 0) - connectionsPerAddressMax);
     const owner = this.#owners.of(undefined, socket.remoteAddress);
-    if (over > (this.#mayUseReserve(socket) ? reserveOf(connectionsMax) : 0)) {
+    const isInReserve = over > 0 || memory === 'reserve';
+    if (memory === 'none' || over > reserveOf(connectionsMax) || (isInReserve && !this.#mayUseReserve(socket))) {
       owner.refuse('connections', undefined);
-      return overAll > 0 ? 'too-many-connections' : 'too-many-from-address';
+      return overAll > 0 || memory !== 'free' ? 'too-many-connections' : 'too-many-from-address';
     }
     const holding = (socket[HOLDING] = new Holding(owner, () => socket.destroy()));
-    holding.isInReserve = over > 0;
+    holding.isInReserve = isInReserve;
     holding.add('connections', 1);
     return void socket.once('close', () => holding.end());
   }
