@@ -66,8 +66,8 @@ export class ForeignData {
   onPeerInfo(from: ServerId, theirs: HandshakeInfo, isOutgoing: boolean, refusal?: PeerError): PeerError | undefined {
     const { transport, membership } = this.#core;
     const { history, status } = this.#identity;
-    if (history === undefined) return refusal;
-    if (isOutgoing || transport.admits(from, theirs)) this.#checkRestore(history, from, theirs);
+    if (history !== undefined && (isOutgoing || transport.admits(from, theirs)))
+      this.#checkRestore(history, from, theirs);
     if (isOutgoing && theirs.logRecovered) {
       const isOther = refusal?.code === 'OTHER_HISTORY' || refusal?.code === 'TWO_HISTORIES';
       if (!isOther) this.#mismatches.delete(from);
