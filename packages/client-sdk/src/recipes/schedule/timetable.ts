@@ -8,10 +8,22 @@ const EXAMPLE = "Pass minute, hour, day, month and weekday, such as '0 3 * * *'.
 const LENGTH_MAX = 1_000;
 /** A timetable takes 80 KB, for croner's table of 10,000 years, so a job cannot keep its own. */
 const CACHED_MAX = 256;
+const VALID_MAX = 10_000;
 const ANSWERS_MAX = 64;
 
 /** Oldest first. */
 const cache = new Map<string, Timetable>();
+/** A list can have far more expressions than the cache, and `set` checks them in one call. */
+const valid = new Set<string>();
+
+/** @throws {@link BadArgumentsError} if the expression or the zone is invalid. */
+export function checkExpression(expression: Expression): void {
+  const key = keyOf(expression);
+  if (valid.has(key)) return;
+  timetableOf(expression);
+  if (valid.size >= VALID_MAX) valid.clear();
+  valid.add(key);
+}
 
 /**
  * Parses an expression once for all the jobs and plans that use it.
@@ -19,9 +31,7 @@ const cache = new Map<string, Timetable>();
  * @throws {@link BadArgumentsError} if the expression or the zone is invalid.
  */
 export function timetableOf(expression: Expression): Timetable {
-  const { cron, timeZone } = expression;
-  if (typeof cron !== 'string' || typeof timeZone !== 'string') return new Timetable(expression);
-  const key = JSON.stringify([cron, timeZone]);
+  const key = keyOf(expression);
   const timetable = cache.get(key) ?? new Timetable(expression);
   cache.set(key, timetable);
   if (cache.size > CACHED_MAX) cache.delete(cache.keys().next().value!);
@@ -102,10 +112,17 @@ export class Timetable {
   }
 }
 
+/** Empty for values of the wrong type, which are never stored. */
+function keyOf({ cron, timeZone }: Expression): string {
+  return typeof cron === 'string' && typeof timeZone === 'string' ? JSON.stringify([cron, timeZone]) : '';
+}
+
 /** As in Debian's cron, `*` in the time of day makes an interval. So do the hours `0-23`. */
 function isInterval(cron: string): boolean {
   const { second = '', minute = '', hour = '' } = splitCron(cron) ?? {};
-  return /[*?]/.test(second + minute + hour) || new CronPattern(cron).hour.every(Boolean);
+  if (/[*?]/.test(second + minute + hour)) return true;
+  // A single hour needs no second parse.
+  return !/^\d+$/.test(hour) && new CronPattern(cron).hour.every(Boolean);
 }
 
 function unknownZone(timeZone: unknown): Error {
