@@ -11,10 +11,10 @@ const STEPS_MAX = 256;
 interface Window {
   readonly settled: (Promise<void> | undefined)[];
   next: number;
+  unsettled: number;
 }
 
 const windows = new WeakMap<Session, Window>();
-const ignore = (): void => undefined;
 
 /**
  * @param signal - Keeps the step from starting.
@@ -22,10 +22,16 @@ const ignore = (): void => undefined;
  */
 export function paced<T>(session: Session, signal: AbortSignal, step: () => Promise<T>): Promise<T> {
   const start = (): Promise<T> => (signal.aborted ? Promise.reject(signal.reason as Error) : step());
-  const window = windows.get(session) ?? { settled: [], next: 0 };
+  const window = windows.get(session) ?? { settled: [], next: 0, unsettled: 0 };
   windows.set(session, window);
+  window.unsettled += 1;
+  // A promise keeps the async context of its job, so an idle session must keep none.
+  const onSettled = (): void => {
+    window.unsettled -= 1;
+    if (window.unsettled === 0) windows.delete(session);
+  };
   const result = window.settled[window.next]?.then(start) ?? start();
-  window.settled[window.next] = result.then(ignore, ignore);
+  window.settled[window.next] = result.then(onSettled, onSettled);
   window.next = (window.next + 1) % STEPS_MAX;
   return result;
 }
