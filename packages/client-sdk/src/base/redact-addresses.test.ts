@@ -8,6 +8,8 @@ it.each([
   ['https://api.test?to=me@KEY', 'https://api.test/…'],
   ['curl "https://api.test/?q=two words&key=KEY" -d a=b', 'curl "https://api.test/…" -d a=b'],
   ['"https://api.test/KEY is down"', '"https://api.test/… is down"'],
+  ['GET https://api.test/?q=two words&key=KEY failed', 'GET https://api.test/… words&key=… failed'],
+  ['Failed to parse URL from /report?a=1&key=KEY', 'Failed to parse URL from /report?a=…'],
   ['https://KEY@api.test', 'https://api.test'],
   ['https://KEY/KEY@api.test', 'https://…'],
   ['redis://:KEY@[::1]:6379/0', 'redis://[::1]:6379/…'],

@@ -10,6 +10,8 @@
 const ADDRESS = /(?<!\bfile)(:\\?\/\\?\/)([^\s:/?#;@[]*:(?!\s|\d{1,5}\b)[^@\n]{0,256}@)?(\S*)/g;
 /** In a command line, an address with a query is quoted, and can then contain spaces. */
 const QUOTED_WITH_QUERY = /(["'])https?:\/\/[^\s"'?]*\?[^"'\n]*\1/g;
+/** What is left of a query whose address has no scheme, or an unescaped space. */
+const PARAMETERS = /([?&][\w.%[\]-]{1,64}=)[^\s"')>]+/g;
 /** Begins a path, a query, a fragment, or a property of a database's connection string. */
 const AFTER_HOSTS = /[/\\?#]|[;,]\w+=/;
 const HOSTS = /^(?:(?:^|,)(?:\[[\w:.%]+\]|[\p{L}\w.-]+)(?::\d{1,5}\b)?){0,64}/u;
@@ -17,13 +19,14 @@ const CLOSING_PUNCTUATION = /["')>.,;:]{0,3}$/;
 /** A stack frame of V8, or of Firefox and Safari. */
 const FRAME = /^(?: {4}at .*|[^\s:@]*@\S*):\d+:\d+\)?$/;
 
-/** Reduces each address in a text to its scheme, hosts and ports. `file:` URLs stay whole. */
+/** Reduces each address in a text to its scheme, hosts and ports. `file:` URLs keep their path. */
 export function redactAddresses(text: string): string {
   const escaped = text.replace(QUOTED_WITH_QUERY, (address) => address.replaceAll(' ', '%20'));
-  return escaped.replace(ADDRESS, (_, slashes: string, user: string | undefined, rest: string) => {
+  const redacted = escaped.replace(ADDRESS, (_, slashes: string, user: string | undefined, rest: string) => {
     const end = rest.search(CLOSING_PUNCTUATION);
     return slashes + hostsOf(rest.slice(0, end), user !== undefined) + rest.slice(end);
   });
+  return redacted.replace(PARAMETERS, '$1…');
 }
 
 function hostsOf(address: string, hadUser: boolean): string {
