@@ -1,6 +1,7 @@
 import { setImmediate } from 'node:timers/promises';
 import { checkJobDefinition, scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { readJob } from '../../packages/client-sdk/src/recipes/schedule/job-znodes.js';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
 import { Fixture, withResolvers } from './contract/fixture.js';
@@ -97,6 +98,45 @@ it('a deleted job finishes its run, and then leaves no record', async () => {
   expect(signal.aborted).toBe(false);
   finish.resolve();
   await untilNames('');
+});
+
+it.each(['idle', 'running'])('the next runner cannot see an instance that dropped a job while %s', async (state) => {
+  const finish = withResolvers<void>();
+  const work = vi.fn(() => finish.promise);
+  const client = fixture.client();
+  const jobs = scheduleEach(client, 'tenants', {}, work);
+  jobs.set([{ name: 'a', cron }]);
+  await until(async () => (await records.list())[0]?.nextAt !== undefined);
+  if (state === 'running') {
+    await records.runNow('a');
+    await until(() => work.mock.calls.length > 0);
+  }
+  const from = (await client.get(`${path}/a`)).stat.mzxid;
+  jobs.set([]);
+  finish.resolve();
+  for await (const event of client.watch(path, { scope: 'subtree', types: ['deleted'], from })) {
+    expect(event).toMatchObject({ path: expect.stringContaining('/a/instances/') as string });
+    break;
+  }
+  await untilNames('');
+});
+
+it('the time at which a job returned does not move with a lost connection', async () => {
+  const [proxy, client] = [await fixture.proxy(), fixture.client()];
+  const jobs = scheduleEach(fixture.client({ endpoints: [proxy.address] }), 'tenants', {}, vi.fn());
+  jobs.set([{ name: 'a', cron }]);
+  await untilNames('a');
+  proxy.freeze();
+  jobs.set([]);
+  jobs.set([{ name: 'a', cron }]);
+  const returnedAt = performance.now();
+  for (let count = 0; count < 10; count++) await records.list();
+  const frozenMs = Math.floor(performance.now() - returnedAt);
+  proxy.thaw();
+  const { onMs } = await until(async () =>
+    (await readJob(client, `${path}/a`, {}))?.instances.find(({ offMs }) => offMs !== undefined),
+  );
+  expect(onMs).toBeGreaterThanOrEqual(frozenMs);
 });
 
 it('a job that is deleted while its folder is being created leaves no record', async () => {

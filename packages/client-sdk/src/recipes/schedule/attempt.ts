@@ -39,10 +39,11 @@ export class Attempt {
   }
 
   /** Runs `planned.current` unless the job has changed since the reading, and ends the turn. */
-  async run(reading: Reading, planned: JobRecord): Promise<void> {
+  async run(reading: Reading, planned: JobRecord, beforeRelease?: () => void): Promise<void> {
     try {
       await this.#work.run(() => this.#run(reading, planned));
     } finally {
+      beforeRelease?.();
       this.#held.releaseAtOnce().catch(() => undefined);
     }
   }

@@ -35,13 +35,17 @@ export class Registration {
     });
   }
 
-  /** Never rejects. */
+  /** Deletes the znode ahead of the session's later writes. Never rejects. */
   remove(): Promise<void> {
-    return this.#inOrder(async () => {
-      const stored = this.#stored;
-      this.#stored = undefined;
-      if (stored !== undefined) await giveBack(stored.session, stored).catch(() => undefined);
-    });
+    const deleting = this.#delete();
+    // A write that is under way creates another znode.
+    return this.#inOrder(() => deleting.then(() => this.#delete()));
+  }
+
+  async #delete(): Promise<void> {
+    const stored = this.#stored;
+    this.#stored = undefined;
+    if (stored !== undefined) await giveBack(stored.session, stored).catch(() => undefined);
   }
 
   #inOrder<T>(step: () => Promise<T>): Promise<T> {
@@ -55,6 +59,9 @@ export class Registration {
     const { path, instance, cron, timeZone, isListed } = settings;
     const fields = { name: instance, cron, timeZone };
     const previous = this.#stored?.session === session ? this.#stored : undefined;
+    // The durations count back from the write's arrival, so measure them after an outage has ended.
+    if (this.#offMs !== undefined)
+      await session.exists(path, { ...PATIENTLY, consistency: 'linearizable', signal: this.#retiring });
     const onMs = isListed === true ? Math.round(performance.now() - this.#createdAtMs) : undefined;
     const steps = session.transaction();
     if (previous !== undefined) steps.when(previous.path, { czxid: previous.czxid }).delete(previous.path);

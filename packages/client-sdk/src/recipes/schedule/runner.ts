@@ -49,6 +49,7 @@ export class Runner {
   #isSkewed = false;
   /** The id of the move for which it has last passed its turn on. */
   #passedFor: string | undefined;
+  #isUnlisted = false;
 
   /**
    * @param stopping - Aborted when the application closes the job or its client.
@@ -82,6 +83,7 @@ export class Runner {
 
   /** Leaves the job without interrupting a running attempt. */
   async retire(): Promise<void> {
+    this.#isUnlisted = true;
     this.#retiring.abort();
     await this.#finished;
   }
@@ -136,6 +138,7 @@ export class Runner {
         await untilAborted(turn.entry.leave(), signal);
       }
     } catch (error) {
+      this.#unregisterIfUnlisted();
       entry.leave().catch(() => undefined);
       throw error;
     }
@@ -167,7 +170,7 @@ export class Runner {
       if (wakeAt === undefined) {
         const attempt = new Attempt(turn, settings, this.#stopping, this.#sessions);
         this.#task = attempt.task;
-        await attempt.run(reading, { ...record, instanceSet });
+        await attempt.run(reading, { ...record, instanceSet }, () => this.#unregisterIfUnlisted());
         this.#onHealthy();
         return 'ran';
       }
@@ -181,6 +184,14 @@ export class Runner {
       // An instance with a correct clock needs no polling, and can undo a wrong plan.
       if (this.#isSkewed) return 'passed';
     }
+  }
+
+  /**
+   * Must precede the release of the queue entry. The next runner would take a remaining
+   * registration for an instance that has had the job all along, and run a time when it was off.
+   */
+  #unregisterIfUnlisted(): void {
+    if (this.#isUnlisted) void this.#registration.remove();
   }
 
   #onHealthy(): void {
