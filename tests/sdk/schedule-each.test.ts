@@ -139,6 +139,18 @@ it('the time at which a job returned does not move with a lost connection', asyn
   expect(onMs).toBeGreaterThanOrEqual(frozenMs);
 });
 
+it('a job that returns twice registers both absences', async () => {
+  const client = fixture.client();
+  const jobs = scheduleEach(client, 'tenants', {}, vi.fn());
+  jobs.set([{ name: 'a', cron }]);
+  await untilNames('a');
+  for (const list of [[], [{ name: 'a', cron }], [], [{ name: 'a', cron }]]) jobs.set(list);
+  const { earlier } = await until(async () =>
+    (await readJob(client, `${path}/a`, {}))?.instances.find(({ offMs }) => offMs !== undefined),
+  );
+  expect(earlier).toHaveLength(1);
+});
+
 it('a job that is deleted while its folder is being created leaves no record', async () => {
   const client = fixture.client();
   // This opens the shared session, so that the registration starts at once.

@@ -8,6 +8,7 @@ import { announce } from './announce.js';
 import { trackJob } from './duplicates.js';
 import { parseRecord, type Expression } from './job-record.js';
 import { readJob } from './job-znodes.js';
+import { AbsenceLog } from './off-period.js';
 import { Runner } from './runner.js';
 import { settingsOf, type JobSettings, type ScheduledRun, type ScheduleOptions } from './settings.js';
 import { UnlistedJobs } from './unlisted-jobs.js';
@@ -53,6 +54,7 @@ export class JobList {
   /** Includes those of unlisted jobs whose last attempt is still running. */
   readonly #runners = new Set<Runner>();
   readonly #unlisted: UnlistedJobs;
+  readonly #absences = new AbsenceLog();
   readonly #untrack: () => void;
 
   constructor(
@@ -88,6 +90,7 @@ export class JobList {
       if (runner !== undefined) void this.#retire(name, runner);
     }
     this.#unlisted.keepOnly(names);
+    this.#absences.keepOnly((name) => names.has(name) || this.#unlisted.droppedAt(name) !== undefined);
     return errors;
   }
 
@@ -104,7 +107,7 @@ export class JobList {
     try {
       const settings = announce(this.#client, this.#settingsOf(definition), cron);
       known?.runner?.update(settings);
-      return { definition, runner: known?.runner ?? this.#start(settings, this.#unlisted.droppedAt(name)) };
+      return { definition, runner: known?.runner ?? this.#start(name, settings, this.#unlisted.droppedAt(name)) };
     } catch (error) {
       if (!isZklError(error, 'BAD_ARGUMENTS')) throw error;
       const effect = known?.runner === undefined ? 'runs it only if zkl has a previous one' : 'keeps the previous one';
@@ -116,9 +119,8 @@ export class JobList {
     }
   }
 
-  #start(settings: JobSettings, droppedAt: number | undefined): Runner {
-    const offMs = droppedAt === undefined ? undefined : Math.round(performance.now() - droppedAt);
-    const runner = new Runner(this.#client, settings, this.#stopping, offMs);
+  #start(name: string, settings: JobSettings, droppedAt: number | undefined): Runner {
+    const runner = new Runner(this.#client, settings, this.#stopping, this.#absences.onListed(name, droppedAt));
     this.#runners.add(runner);
     return runner;
   }
@@ -131,7 +133,11 @@ export class JobList {
     try {
       const stored = await this.#readExpression(this.#settingsOf({ name, cron: this.#folder.cron }).path);
       if (stored === undefined || this.#entries.get(name) !== entry || this.#stopping.aborted) return;
-      entry.runner = this.#start(announce(this.#client, this.#settingsOf({ ...stored, name }), stored.cron), droppedAt);
+      entry.runner = this.#start(
+        name,
+        announce(this.#client, this.#settingsOf({ ...stored, name }), stored.cron),
+        droppedAt,
+      );
     } catch (err) {
       // With an invalid name or stored expression there is no previous definition to run.
       if (this.#stopping.aborted || isZklError(err, 'BAD_ARGUMENTS')) return;

@@ -35,6 +35,8 @@ export interface JobInstance extends Expression {
   readonly offMs?: number;
   /** For how long it has been in the list at this registration. 0.8 stores it only with `offMs`. */
   readonly onMs?: number;
+  /** The start and end of earlier absences, in milliseconds before the last one ended. */
+  readonly earlier?: readonly (readonly [number, number])[];
 }
 
 /** The times after `from`, up to and including `until`. */
@@ -125,10 +127,18 @@ function isSubfolder({ name, stat }: Child): boolean {
   return name !== INSTANCES && name !== RUNNERS && stat?.numChildren !== 0;
 }
 
+function isPeriod(value: unknown): value is [number, number] {
+  return Array.isArray(value) && value.length === 2 && value.every(Number.isFinite);
+}
+
 function toInstance({ data, stat }: Child): JobInstance[] {
-  const { name, cron, timeZone, offMs, onMs } = parseObject(decodeText(data ?? null));
+  const { name, cron, timeZone, offMs, onMs, earlier } = parseObject(decodeText(data ?? null));
   const isValid = typeof name === 'string' && typeof cron === 'string' && typeof timeZone === 'string';
-  const durations = typeof onMs === 'number' && { onMs, ...(typeof offMs === 'number' && { offMs }) };
+  const durations = typeof onMs === 'number' && {
+    onMs,
+    ...(typeof offMs === 'number' && { offMs }),
+    ...(Array.isArray(earlier) && { earlier: earlier.filter(isPeriod) }),
+  };
   return isValid && stat !== undefined && stat.ephemeralOwner !== 0n
     ? [{ name, cron, timeZone, stat, ...durations }]
     : [];

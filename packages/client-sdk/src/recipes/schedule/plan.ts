@@ -6,7 +6,7 @@ import { isPlanAhead, PUNCTUAL_MS, trackClockStep } from './clock-step.js';
 import { trackDisagreement } from './disagreement.js';
 import type { EndedRun, JobRecord, OpenRun, SkipReason } from './job-record.js';
 import type { JobZnodes, Pause } from './job-znodes.js';
-import { offPeriodOf } from './off-period.js';
+import { offPeriodsOf } from './off-period.js';
 import { timetableOf } from './timetable.js';
 
 const RUNS_MAX = 20;
@@ -194,13 +194,12 @@ function advance(stored: JobRecord, untilMs: number, { pauses, pausedAt, nowMs, 
   // If a clock that was ahead gave a pause its start, all times that are not yet planned may be in
   // it.
   const startOf = (from: number, endMs: number): number => (from > endMs ? 0 : from);
-  const off = offPeriodOf(instances);
   const all: readonly Pause[] = [
     // An end before a start that has passed is from a clock that was behind.
     ...pauses.map(({ from, until }) =>
       until < from - PUNCTUAL_MS && from <= nowMs ? { from, until: nowMs } : { from: startOf(from, until), until },
     ),
-    ...(off === undefined ? [] : [off]),
+    ...offPeriodsOf(instances),
     { from: pausedAt === undefined ? Infinity : startOf(pausedAt, nowMs), until: Infinity },
   ].sort((a, b) => a.from - b.from);
   const times = timetableOf(stored);

@@ -3,6 +3,7 @@ import type { Session } from '../../client/api/session.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { isSameExpression, newRecord, type Expression } from './job-record.js';
 import { INSTANCES, LISTED_DATA, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
+import type { Absences } from './off-period.js';
 import { paced } from './pacing.js';
 import type { JobSettings } from './settings.js';
 
@@ -12,15 +13,15 @@ export class Registration {
   readonly #retiring: AbortSignal;
   #stored: (OwnZnode & Expression & { readonly session: Session }) | undefined;
   #lastStep: Promise<unknown> = Promise.resolve();
-  #offMs: number | undefined;
+  #absences: Absences | undefined;
 
   /**
    * @param retiring - Cancels a write that has not started, which could recreate a deleted job.
-   * @param offMs - See `JobInstance`. Only the first znode has it.
+   * @param absences - Only the first znode has them.
    */
-  constructor(retiring: AbortSignal, offMs: number | undefined) {
+  constructor(retiring: AbortSignal, absences: Absences | undefined) {
     this.#retiring = retiring;
-    this.#offMs = offMs;
+    this.#absences = absences;
   }
 
   /**
@@ -60,7 +61,7 @@ export class Registration {
     const fields = { name: instance, cron, timeZone };
     const previous = this.#stored?.session === session ? this.#stored : undefined;
     // The durations count back from the write's arrival, so measure them after an outage has ended.
-    if (this.#offMs !== undefined)
+    if (this.#absences !== undefined)
       await session.exists(path, { ...PATIENTLY, consistency: 'linearizable', signal: this.#retiring });
     const onMs = isListed === true ? Math.round(performance.now() - this.#createdAtMs) : undefined;
     const steps = session.transaction();
@@ -70,12 +71,12 @@ export class Registration {
       .create(`${path}/${RUNNERS}`, RUNNERS_DATA, { ifAbsent: true })
       .create(`${path}/${INSTANCES}`, null, { ifAbsent: true })
       .set(`${path}/${INSTANCES}`, isListed === true ? LISTED_DATA : null)
-      .create(`${path}/${INSTANCES}/instance-`, JSON.stringify({ ...fields, offMs: this.#offMs, onMs }), {
+      .create(`${path}/${INSTANCES}/instance-`, JSON.stringify({ ...fields, ...this.#absences, onMs }), {
         mode: 'ephemeralSequential',
       });
     try {
       const created = (await steps.commit(PATIENTLY)).results.at(-1);
-      this.#offMs = undefined;
+      this.#absences = undefined;
       this.#stored =
         created?.kind === 'created'
           ? { path: created.path, czxid: created.stat.czxid, session, cron, timeZone }

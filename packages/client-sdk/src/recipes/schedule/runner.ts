@@ -16,6 +16,7 @@ import { Attempt } from './attempt.js';
 import { RUNNERS } from './job-znodes.js';
 import { paced } from './pacing.js';
 import { plan } from './plan.js';
+import type { Absences } from './off-period.js';
 import { Registration } from './registration.js';
 import type { JobSettings } from './settings.js';
 import { planMove } from './spread.js';
@@ -53,10 +54,10 @@ export class Runner {
 
   /**
    * @param stopping - Aborted when the application closes the job or its client.
-   * @param offMs - For how long the job was switched off, if its record may still exist.
+   * @param absences - When the job was switched off, if its record may still exist.
    */
-  constructor(client: Pick<Client, 'session'>, settings: JobSettings, stopping: AbortSignal, offMs?: number) {
-    this.#registration = new Registration(this.#retiring.signal, offMs);
+  constructor(client: Pick<Client, 'session'>, settings: JobSettings, stopping: AbortSignal, absences?: Absences) {
+    this.#registration = new Registration(this.#retiring.signal, absences);
     this.#client = client;
     this.#settings = settings;
     this.#stopping = stopping;
