@@ -104,7 +104,7 @@ async function runSteps(
       await (signal === 'SIGSTOP' ? cluster.kill(id, 'SIGCONT') : cluster.spawn([id]));
       await untilCaughtUp(cluster);
     });
-    if (readFileSync(logFile).includes('snapshot_receiving', logStart) !== (returnsBy === 'snapshot'))
+    if (readFileSync(logFile).includes('snapshot_received', logStart) !== (returnsBy === 'snapshot'))
       throw new Error(`server ${id} did not catch up by ${returnsBy}`);
   };
 
@@ -132,7 +132,7 @@ async function untilCaughtUp(cluster: ProcessCluster): Promise<void> {
 /** The files of a server's log, oldest first. */
 function segmentsOf(dataFolder: string): string[] {
   return readdirSync(dataFolder)
-    .filter((name) => /^log-\d+\.zkl$/.test(name))
+    .filter((name) => /^log-[\da-f]+\.zkl$/.test(name))
     .sort();
 }
 
