@@ -15,6 +15,10 @@ test("tenants' jobs survive edits, deploys, outages and a wrong clock", { timeou
   await simulate(keepsTenantsJobs(), { seeds, ioTimeoutMs: 240_000 });
 });
 
+test('a short list cancels no run if its instance is the first to return from an outage', async () => {
+  await simulate(keepsTenantsJobs(), { seed: 474, ioTimeoutMs: 240_000 });
+});
+
 async function sdkOf(commit: string): Promise<TenantSdk> {
   const source = await ReleaseSource.of(commit);
   sources.push(source);
