@@ -307,9 +307,10 @@ it.each([
 });
 
 it.each([
-  ['0 3 * * *', '03:00:30', []],
+  ['0 3 * * *', '00:00:30', []],
+  ['0 3 * * *', '00:02', ['overdue']],
   ['0 3 * * *', '03:02', ['overdue']],
-  ['a later syntax', '03:02', []],
+  ['a later syntax', '03:02', ['overdue']],
 ])('a job for %s that nobody has planned has at %s the problems %j', (cron, now, kinds) => {
   const [stat, instances] = [{ mtime: at('2027-01-01T00:00') }, [instance(cron, '2027-01-01T00:00')]];
   for (const text of ['', JSON.stringify(newRecord(instances[0]!))]) {

@@ -2,7 +2,6 @@ import { expressionsOf, trackDisagreement, type JobExpression } from './disagree
 import { CLOCK_STEP_MS_MAX, parseRecord, timeText, type EndedRun, type JobRecord, type OpenRun } from './job-record.js';
 import type { JobZnodes } from './job-znodes.js';
 import { openFailure } from './retry.js';
-import { timetableOf } from './timetable.js';
 
 /** Covers the takeover from a killed instance, and the skew of the reader's clock. */
 const OVERDUE_MS = 60_000;
@@ -76,10 +75,10 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
   const nextAt = isPaused ? undefined : (retryAt ?? record?.dueAt ?? record?.nextAt ?? undefined);
   const failure = describeFailure(runs);
   if (failure !== undefined) problems.push({ kind: 'failed', message: failure });
-  const dueAt = nextAt ?? (isPaused ? undefined : firstUnplannedTime(record, znodes, nowMs));
   const delay =
     (isPaused ? undefined : describeStall(record, nowMs)) ??
-    describeDelay(znodes, isRunning ? current : undefined, dueAt, nowMs);
+    describeDelay(znodes, isRunning ? current : undefined, nextAt, nowMs) ??
+    (isPaused ? undefined : describeUnplanned(record, znodes, nowMs));
   if (delay !== undefined) problems.push({ kind: 'overdue', message: delay });
   if (instances.length === 0 && !isPaused)
     problems.push({ kind: 'noInstance', message: 'No running process has scheduled it. Start one, or remove the job' });
@@ -105,17 +104,13 @@ export function statusOf(name: string, path: string, znodes: JobZnodes, nowMs: n
   };
 }
 
-/** The first time of a job that is new or was reset, if its instances are late in planning it. */
-function firstUnplannedTime(record: JobRecord | undefined, znodes: JobZnodes, nowMs: number): number | undefined {
-  const { text, instances, stat } = znodes;
-  const expression = text.trim() === '' ? instances.at(-1) : record;
-  if (expression === undefined || record?.nextAt !== undefined || nowMs - stat.mtime <= OVERDUE_MS) return undefined;
-  try {
-    return timetableOf(expression).after(stat.mtime) ?? undefined;
-  } catch {
-    // The reader may not know the syntax or the zone of a newer instance.
-    return undefined;
-  }
+/** An instance plans a job as soon as it is new or was reset. Until then, no time of it can run. */
+function describeUnplanned(record: JobRecord | undefined, znodes: JobZnodes, nowMs: number): string | undefined {
+  const isUnplanned = record === undefined ? znodes.text.trim() === '' : record.nextAt === undefined;
+  if (!isUnplanned) return undefined;
+  const since = Math.max(znodes.stat.mtime, znodes.instances[0]?.stat.ctime ?? Infinity);
+  if (nowMs - since <= OVERDUE_MS) return undefined;
+  return `No instance has planned its next run since ${timeText(since)}. Read their logs`;
 }
 
 function describeFailure(runs: readonly EndedRun[]): string | undefined {
