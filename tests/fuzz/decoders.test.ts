@@ -29,6 +29,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
   'packages/cli/src/output/job-tables.ts': 'JSON that it has just written itself',
   'packages/client-sdk/src/client/typed-znode/read-back.ts': 'JSON that an edit has just written',
+  'packages/client-sdk/src/recipes/service-discovery.ts': 'JSON that it has just written itself',
   'packages/server/src/coordination/queue/lock-queues.ts': 'TextDecoder, which takes any bytes',
   'packages/wire/src/lock-entries.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/wire/src/log-writer.ts': 'JSON that it has just written itself',
