@@ -154,7 +154,10 @@ function zookeeper(scene: Scene, batch: number, watchesEach: number): Load {
     await session.sync();
     if (session.watched.has(path)) throw new Error(`${path} has missed its event`);
     await scene.writer.delete(path);
+    // A follower may still have the znode.
+    await session.sync();
     await session.watch(path);
+    if (!session.watched.has(path)) throw new Error(`a new watch on ${path} was refused`);
   };
   return {
     grow: () => times(batch, () => add(added++)),
