@@ -166,17 +166,23 @@ it(
   },
 );
 
-it('a client requests no handover notifications while its locks are free, and requests them again after contention', async () => {
+it('a waiter is notified even if the earlier locks of its session were free', async () => {
   const { session, count } = await spiedSession();
   const lock = new Lock(session, '/sometimes');
-  for (let times = 0; times < 3; times += 1) await (await lock.acquire()).release();
-  expect(count('awaitTurn')).toBe(1);
   const first = await lock.acquire();
   const second = lock.acquire();
   await first.release();
   await (await second).release();
-  await (await lock.acquire()).release();
   expect(count('awaitTurn')).toBe(2);
+});
+
+it('requests for turns do not count against the limits on reads', async () => {
+  await using own = createClient({ endpoints: cluster.endpoints, readsInFlightMax: 1, readsQueuedMax: 0 });
+  const { session, count } = await spiedSession(own);
+  await (await new Lock(session, '/free').acquire()).release();
+  const locks = ['/free-1', '/free-2'].map((path) => new Lock(session, path).acquire());
+  expect(count('awaitTurn')).toBe(3);
+  await Promise.all([roundTrip(session), ...locks]);
 });
 
 it('a lock waiter counts against limits.watchesMax while it waits', async () => {

@@ -1,23 +1,25 @@
+import { createClient, withLock } from '@zkl/client-sdk';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { contend, faultsOf, LockPrograms, type Held } from './lock-trial.js';
 import { Cleanup } from '../support/cleanup.js';
-import { startRelease, type ServerProgram } from './release-servers.js';
+import { leaderOf, startRelease, type ServerProgram } from './release-servers.js';
 import { BuiltRelease, thisRelease } from './programs.js';
 import {
   isInHistory,
-  PREVIOUS_RELEASE,
   RELEASE_0_1,
   RELEASE_0_3,
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
+  RELEASE_0_8,
 } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
 
 describe
   .skipIf(!isInHistory(RELEASE_0_1.commit))
-  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, PREVIOUS_RELEASE])(
+  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8])(
   'clients of release $name and of this release',
   (release) => {
     let last: BuiltRelease;
@@ -43,6 +45,33 @@ describe
         expect(faultsOf(all)).toEqual([]);
         expect(all.length).toBeGreaterThan(700);
         expect(new Set(all.map(({ pid }) => pid)).size).toBe(sdks.length + 3);
+      },
+      TIMEOUT_MS,
+    );
+
+    it(
+      "that release's servers grant free and contended locks to a new client, also across a failover",
+      async () => {
+        await using cleanup = new Cleanup();
+        const cluster = await startRelease(cleanup, last.server);
+        await using client = createClient({ endpoints: cluster.endpoints, sessionTimeoutMs: 30_000, logger: false });
+        const leader = await leaderOf(cluster);
+        const all: Held[] = [];
+        const hold = async ({ token }: Pick<Held, 'token'>): Promise<void> => {
+          const beginMs = performance.now();
+          if (all.length === 40) await cluster.stop([leader], 'SIGKILL');
+          else await client.exists('/');
+          all.push({ token, pid: process.pid, beginMs, endMs: performance.now() });
+        };
+        const callers = Array.from({ length: 8 }, async (_, caller) => {
+          for (let round = 0; round < 10; round += 1) {
+            await withLock(client, `/locks/free-${caller}`, () => undefined);
+            await withLock(client, '/locks/contended', hold);
+          }
+        });
+        await Promise.all(callers);
+        expect(all).toHaveLength(80);
+        expect(faultsOf(all)).toEqual([]);
       },
       TIMEOUT_MS,
     );

@@ -208,10 +208,10 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   /**
    * Asks the server to report when the lock queue entry that the last call creates is the first.
-   * Returns undefined if the current stream cannot do that.
+   * Returns undefined if the current stream cannot do that, or if no write was queued.
    */
   awaitTurn(): Turn | undefined {
-    return this.#gap === undefined ? this.#turns?.request() : undefined;
+    return this.#gap === undefined && this.#queue.waiting.last?.isWrite ? this.#turns?.request() : undefined;
   }
 
   /** Registers a watch on the current stream and on every later one, until it is removed. */

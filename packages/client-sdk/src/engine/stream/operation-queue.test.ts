@@ -1,5 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
-import { Operation } from '../shared/operation.js';
+import { controlOperation, Operation } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
 import { SharedWindow } from './shared-window.js';
 
@@ -77,4 +77,19 @@ it.for(['onAnswered', 'onDown', 'takeAll'] as const)('sessions take turns with l
   second.queue.onSent(second.queue.nextToSend()!);
   expect(third.retry).toHaveBeenCalled();
   expect(third.queue.nextToSend()).toBeDefined();
+});
+
+it('an awaitTurn follows its write although the reads are at their limit, and frees no read', () => {
+  const queue = new OperationQueue({ ...LIMITS, readsInFlightMax: 1 });
+  const [read, turn] = [controlOperation({ kind: 'sync' }), controlOperation({ kind: 'awaitTurn', id: 1 })];
+  for (const operation of [read, write('/lock'), turn]) {
+    queue.add(operation);
+    expect(queue.nextToSend()).toBe(operation);
+    queue.onSent(operation);
+  }
+  queue.add(controlOperation({ kind: 'sync' }));
+  queue.onAnswered(turn);
+  expect(queue.nextToSend()).toBeUndefined();
+  queue.onAnswered(read);
+  expect(queue.nextToSend()).toBeDefined();
 });

@@ -12,6 +12,14 @@ export type QueueLimits = Pick<
 >;
 
 /**
+ * What an operation other than a write counts against the limits on reads. An `awaitTurn` belongs
+ * to the write before it: held back, it would come too late, and delay the writes behind it.
+ */
+function readsOf({ body }: Operation): number {
+  return body.kind === 'control' && body.operation.kind === 'awaitTurn' ? 0 : 1;
+}
+
+/**
  * The operations of a pipeline in call order: first those in flight on the current stream, then
  * those waiting to be sent. Enforces the limits on both.
  */
@@ -85,7 +93,7 @@ export class OperationQueue {
     if (operation.isWrite) {
       this.#writesInFlight += 1;
       this.#bytesInFlight += operation.bytes;
-    } else this.#readsInFlight += 1;
+    } else this.#readsInFlight += readsOf(operation);
   }
 
   /** Removes an operation in flight that has received its reply. */
@@ -95,7 +103,7 @@ export class OperationQueue {
     if (operation.isWrite) {
       this.#writesInFlight -= 1;
       this.#bytesInFlight -= operation.bytes;
-    } else this.#readsInFlight -= 1;
+    } else this.#readsInFlight -= readsOf(operation);
   }
 
   /** After the stream is lost: moves the operations in flight back to the front of the queue. */
@@ -203,13 +211,13 @@ export class OperationQueue {
 
   #countWaiting(operation: Operation, by: 1 | -1): void {
     if (operation.isWrite) this.#writesWaiting += by;
-    else this.#readsWaiting += by;
+    else this.#readsWaiting += by * readsOf(operation);
     this.#bytesWaiting += by * operation.bytes;
   }
 
   #hasRoomFor(operation: Operation): boolean {
     const { writesInFlightMax, readsInFlightMax, bounds } = this.#limits;
-    if (!operation.isWrite) return this.#readsInFlight < readsInFlightMax;
+    if (!operation.isWrite) return this.#readsInFlight + readsOf(operation) <= readsInFlightMax;
     if (this.#writesInFlight === 0) return true;
     return (
       this.#writesInFlight < writesInFlightMax && this.#bytesInFlight + operation.bytes <= bounds.streamBytesInFlightMax

@@ -36,10 +36,6 @@ interface Known {
   readonly parents: Set<string>;
   /** The queues' parent znodes, each with the time at which a join last found it. */
   readonly folders: Map<string, number>;
-  /** The queues that had other entries at their last join. */
-  readonly busy: Set<string>;
-  /** Whether the session's last join found its queue empty. */
-  wasFree: boolean;
 }
 
 const knownBy = new WeakMap<Session, Known>();
@@ -67,33 +63,22 @@ export async function takePlace(
 ): Promise<OwnPlace | undefined> {
   const { folder, isParentRequired = false } = terms;
   const parent = folder.slice(0, folder.lastIndexOf('/'));
-  const known: Known = knownBy.get(session) ?? {
-    parents: new Set(),
-    folders: new Map(),
-    busy: new Set(),
-    wasFree: false,
-  };
+  const known: Known = knownBy.get(session) ?? { parents: new Set(), folders: new Map() };
   knownBy.set(session, known);
-  const { parents, folders, busy } = known;
+  const { parents, folders } = known;
   let missing =
     isParentRequired || parents.has(parent) || seen?.parent !== undefined ? [] : await missingAbove(session, folder);
   for (let isRecent = performance.now() < (folders.get(folder) ?? -Infinity) + RECENT_MS; ; isRecent = false) {
     try {
       const isThere = seen === undefined ? isRecent || isParentRequired : seen.parent !== undefined;
       const joined = joining(session, terms, isThere ? undefined : missing, seen).commit(PATIENTLY);
-      // Asking is wasted on a free lock, so a session that finds its locks free does not ask.
-      const turn =
-        mayAwaitTurn && (!known.wasFree || busy.has(folder)) ? internalsOf(session).session?.awaitTurn() : undefined;
+      const turn = mayAwaitTurn ? internalsOf(session).session?.awaitTurn() : undefined;
       const result = await joined;
       if (seen !== undefined && result.branch === 'else') return undefined;
-      for (const each of [parents, folders, busy]) if (each.size === KNOWN_MAX) each.clear();
+      for (const each of [parents, folders]) if (each.size === KNOWN_MAX) each.clear();
       parents.add(parent);
       if (result.results[0]?.kind === 'existed') folders.set(folder, performance.now());
-      const place = placeIn(result, terms, turn);
-      known.wasFree = place.countBefore === 0;
-      if (known.wasFree) busy.delete(folder);
-      else busy.add(folder);
-      return place;
+      return placeIn(result, terms, turn);
     } catch (error) {
       folders.delete(folder);
       if (isRecent && isZklError(error, 'NO_NODE')) continue;
