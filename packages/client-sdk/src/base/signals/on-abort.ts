@@ -19,10 +19,13 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     return () => undefined;
   }
   const waiting = waitingFor.get(signal) ?? listenTo(signal);
+  let pending: (() => void) | undefined = callback;
   // Wrap the callback so that the same function can be registered twice.
-  const own = (): void => callback();
+  const own = (): void => pending?.();
   waiting.callbacks.add(own);
   return () => {
+    // A long-lived set keeps its former entries reachable until the next full garbage collection.
+    pending = undefined;
     if (!waiting.callbacks.delete(own) || waiting.callbacks.size > 0) return;
     signal.removeEventListener('abort', waiting.listener);
     if (waitingFor.get(signal) === waiting) waitingFor.delete(signal);

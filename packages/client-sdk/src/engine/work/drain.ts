@@ -3,7 +3,6 @@ import type { ClientLogFields } from '../../base/api/client-options.js';
 import { makeError, waitTimeout, type ZklError } from '../../base/api/zkl-error.js';
 import { backgroundTimeout, ProcessHold } from '../../base/process-hold.js';
 import { dispose } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { beginTask, enclosingTasks, HAS_ASYNC_CONTEXT, interrupt, inTask, type Task } from './tasks.js';
 
@@ -148,12 +147,10 @@ export class Drain {
     const finishTask = beginTask(task);
     const { stop } = task;
     let timer: ReturnType<typeof setTimeout> | undefined;
-    const unsubscribe =
-      stop &&
-      onAbort(stop.signal, () => {
-        const when = `${stop.withinMs} ms after its signal was aborted. Make it return when the signal is aborted`;
-        timer = backgroundTimeout(() => this.#reportStuck(task, when), stop.withinMs);
-      });
+    const unsubscribe = stop?.subscribe(() => {
+      const when = `${stop.withinMs} ms after its signal was aborted. Make it return when the signal is aborted`;
+      timer = backgroundTimeout(() => this.#reportStuck(task, when), stop.withinMs);
+    });
     this.#tasks.add(task);
     this.#updateHold();
     return () => {

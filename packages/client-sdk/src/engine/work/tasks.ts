@@ -7,8 +7,8 @@ export interface Task {
   /** The subject of a message, such as "The function of withLock for /a". */
   readonly name: string;
   readonly path?: string;
-  /** The task is reported if it still runs `withinMs` after `signal` was aborted. */
-  readonly stop?: { readonly signal: AbortSignal; readonly withinMs: number } | undefined;
+  /** The task is reported if it still runs `withinMs` after it was asked to stop. */
+  readonly stop?: { subscribe(callback: () => void): () => void; readonly withinMs: number } | undefined;
   /** Receives that report instead of the logger. */
   readonly onStuck?: ((error: DOMException) => void) | undefined;
   /** Its success is recorded, so a shutdown gives it time to finish before it aborts signals. */

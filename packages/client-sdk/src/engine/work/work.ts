@@ -24,6 +24,7 @@
 import { isZklError } from '../../base/api/zkl-error.js';
 import { ifPermitted } from '../../base/if-permitted.js';
 import { joinSignals } from '../../base/signals/join-signals.js';
+import { onAbort } from '../../base/signals/on-abort.js';
 import { callerInterruption, closedError, type Drain } from './drain.js';
 import { INSPECT, SignalUse } from './signal-use.js';
 import { enclosingTasks, type FunctionRun, type Task } from './tasks.js';
@@ -40,6 +41,8 @@ export interface Ownership {
   readonly outlivesFunction?: boolean;
   /** Why the signal was aborted. Default: its `reason`. */
   readonly reason?: () => unknown;
+  /** Replaces `onAbort` for a signal that is only created when it is read. */
+  onStop?(callback: () => void): () => void;
   /** The function has returned, but may have left work running until the signal is aborted. */
   continueInBackground?(): void;
 }
@@ -70,8 +73,11 @@ export class Work {
   constructor(drain: Drain, description: Omit<Task, 'stop'>, ownership?: Ownership) {
     this.#drain = drain;
     this.#ownership = ownership;
-    const stop = ownership && { signal: ownership.untrackedSignal, withinMs: ownership.stopWithinMs };
-    this.task = { ...description, stop };
+    const stop = ownership && {
+      subscribe: (callback: () => void) => ownership.onStop?.(callback) ?? onAbort(ownership.untrackedSignal, callback),
+      withinMs: ownership.stopWithinMs,
+    };
+    this.task = { stop, ...description };
     this.origin = { tasks: [...enclosingTasks(), this.task], startMs: performance.now() };
   }
 

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
 import { Work } from '../../engine/work/work.js';
@@ -90,4 +91,49 @@ it('a release aborts the signal before it deletes the znode', async () => {
   giveBack.mockImplementation(() => Promise.resolve(expect(holding.signal.reason).toBe(RELEASED)));
   await holding[Symbol.asyncDispose]();
   expect(giveBack).toHaveBeenCalledOnce();
+});
+
+describe.each<[string, (held: ReturnType<typeof hold>) => unknown, string]>([
+  ['a release', ({ holding }) => holding.release(), 'released'],
+  ['an expiry', ({ expiry }) => expiry.abort(new Error('expired')), 'expired'],
+  ['a deletion', ({ onLoss }) => onLoss(), 'deleted'],
+  ['a shutdown', ({ stop }) => stop.abort(new Error('closing')), 'closing'],
+])('%s', (_, askToStop, message) => {
+  it.each(['before', 'after'])('remains the reason of a signal that is first taken %s later events', async (when) => {
+    const held = hold();
+    const work = new Work(drainOf(held.session), { name: 'A task' }, held.holding);
+    const argument = work.argument({});
+    await work.run(() => askToStop(held));
+    const early = when === 'before' ? argument.signal : undefined;
+    held.stop.abort();
+    held.expiry.abort();
+    await held.holding.release();
+    const { signal } = { ...argument };
+    expect(signal).toBe(early ?? held.holding.signal);
+    expect(() => signal.throwIfAborted()).toThrow(message);
+  });
+
+  it('calls the subscribers of onStop once, including late ones', async () => {
+    const held = hold();
+    const [early, late, unsubscribed] = [vi.fn(), vi.fn(), vi.fn()];
+    held.holding.onStop(early);
+    held.holding.onStop(unsubscribed)();
+    expect(early).not.toHaveBeenCalled();
+    askToStop(held);
+    expect(early).toHaveBeenCalled();
+    held.holding.onStop(late);
+    await held.holding.release();
+    expect([early, late, unsubscribed].map(({ mock }) => mock.calls.length)).toEqual([1, 1, 0]);
+  });
+});
+
+it('no signal is created for a function that only prints its argument', async () => {
+  const { holding, session } = hold();
+  const drain = drainOf(session);
+  using abort = vi.spyOn(AbortController.prototype, 'abort');
+  const work = new Work(drain, { name: 'A task' }, holding);
+  const outcome = await work.run(() => work.call(() => inspect(work.argument({ token: 1n }))));
+  await holding.releaseAfter(work);
+  expect(outcome).toEqual({ kind: 'succeeded', value: '{ token: 1n }' });
+  expect(abort).not.toHaveBeenCalled();
 });

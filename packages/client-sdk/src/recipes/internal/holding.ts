@@ -56,7 +56,7 @@ const FOLLOW_AFTER_MS = 25;
 /** @param handover - Set if the holder may have writes that the deletion must wait for. */
 type GiveBack = (handover: HandoverOptions | undefined) => Promise<void>;
 
-/** A {@link Holding} tied to a session. Its signal is created lazily, on first use. */
+/** A {@link Holding} tied to a session. Its signal is costly, and so created on first use. */
 export class SessionHolding extends SignalCarrier implements Holding, Ownership {
   readonly token: bigint;
   readonly #session: Session;
@@ -65,6 +65,7 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   readonly #stop: AbortSignal;
   /** A lost holding retains its session too: only the release shows that its work has stopped. */
   readonly #stopRetaining: (() => void) | undefined;
+  readonly #onStop = new Set<() => void>();
   #hasBackgroundWork = false;
   #use: SignalUse | undefined;
   #leaveStop: (() => void) | undefined;
@@ -72,6 +73,8 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
   #controller: AbortController | undefined;
   #leaveSession: (() => void) | undefined;
   #stopFollowing: (() => void) | undefined;
+  /** Why the holder was first asked to stop, which is the reason of the signal. */
+  #stopped: { readonly reason: unknown } | undefined;
   /** Why ownership ended, once it has. */
   #ended: { readonly reason: unknown } | undefined;
   #released: Promise<void> | undefined;
@@ -105,32 +108,32 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
 
   /** The signal for zkl's own use, which does not count as taken by the application. */
   get untrackedSignal(): AbortSignal {
-    const { signal } = this.#session;
+    this.#check();
     if (this.#controller === undefined) {
       this.#controller = new AbortController();
-      if (this.#ended !== undefined) this.#controller.abort(this.#ended.reason);
-      else {
-        this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
-        if (!signal.aborted) this.#leaveStop = onAbort(this.#stop, () => this.#controller?.abort(this.#stop.reason));
-      }
+      if (this.#stopped !== undefined) this.#controller.abort(this.#stopped.reason);
     }
-    // Reading `session.signal` above checked the clock, so this detects an expiry even if the
-    // expiry timer is late.
-    if (signal.aborted) this.#onSessionEnd();
     return this.#controller.signal;
+  }
+
+  /** Like `onAbort` for the signal, but does not create it. The callback must not throw. */
+  onStop(callback: () => void): () => void {
+    this.#check();
+    if (this.#stopped === undefined) this.#onStop.add(callback);
+    else callback();
+    return () => this.#onStop.delete(callback);
   }
 
   /** Why the holding has ended, if it has. A closing client aborts the signal before the end. */
   get ended(): { readonly reason: unknown } | undefined {
-    void this.untrackedSignal;
+    this.#check();
     return this.#ended;
   }
 
   /** Sets the function that is called when ownership ends. */
   onEnd(callback: (reason: unknown) => void): void {
     this.#onEnd = callback;
-    // Reading the signal subscribes to the end of the session.
-    void this.untrackedSignal;
+    this.#check();
   }
 
   /** Nothing shows when such work has stopped, so a session that is given up is left to expire. */
@@ -154,6 +157,16 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.release();
+  }
+
+  /** Brings the state up to date, and subscribes to its changes at the first call. */
+  #check(): void {
+    // Reading the session's signal checks the clock, which detects an expiry whose timer is late.
+    const { signal } = this.#session;
+    if (signal.aborted) this.#onSessionEnd();
+    if (this.#ended !== undefined || this.#leaveSession !== undefined) return;
+    this.#leaveSession = onAbort(signal, () => this.#onSessionEnd());
+    this.#leaveStop = onAbort(this.#stop, () => this.#askToStop(this.#stop.reason));
   }
 
   #take(): AbortSignal {
@@ -194,6 +207,13 @@ export class SessionHolding extends SignalCarrier implements Holding, Ownership 
     this.#leaveStop?.();
     this.#leaveSession?.();
     this.#stopFollowing?.();
+    this.#askToStop(reason);
+  }
+
+  #askToStop(reason: unknown): void {
+    if (this.#stopped !== undefined) return;
+    this.#stopped = { reason };
+    for (const callback of this.#onStop) callback();
     this.#controller?.abort(reason);
   }
 }

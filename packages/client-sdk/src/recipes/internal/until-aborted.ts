@@ -16,7 +16,7 @@ export function untilAborted<T>(promise: Promise<T>, signal: AbortSignal | undef
   if (signal === undefined) return promise;
   return new Promise((resolve, reject) => {
     const leave = onAbort(signal, () => reject(signal.reason as Error));
-    promise.then(resolve, reject).finally(leave);
+    void promise.then(resolve, reject).then(leave);
   });
 }
 
@@ -55,7 +55,7 @@ export function limitOf(call: string, path: string, options: CallOptions, via: o
   if (!(typeof timeoutMs === 'number' && timeoutMs >= 0))
     throw badArguments(`Invalid timeoutMs: ${show(timeoutMs)}`, 'Pass 0 or more milliseconds');
   const wait = drainOf(via).wait(what);
-  if (signal === undefined && timeoutMs === Infinity) return wait;
+  if ((signal ?? wait.signal) === wait.signal && timeoutMs === Infinity) return wait;
   let timeout: DOMException | undefined;
   const joined = new JoinedSignal([signal, wait.signal], timeoutMs, () => {
     // A request that is merely on its way when a short wait ends is not the cluster's fault.

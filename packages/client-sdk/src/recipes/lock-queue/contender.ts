@@ -190,7 +190,7 @@ export class Contender implements OwnZnode {
     const leave = (handover: HandoverOptions | undefined): Promise<void> =>
       handover ? handOver(this.#session, folder, () => this.leave(), handover) : this.leave();
     const holding = new SessionHolding(this.#session, this.czxid, leave, follow, stop);
-    if (holder !== undefined) trackHolder(this.#session, folder, holder, holding.untrackedSignal);
+    if (holder !== undefined) holding.onStop(trackHolder(this.#session, folder, holder));
     return observedHolding(this.#session, folder, holding);
   }
 

@@ -8,7 +8,6 @@
 import { badArguments } from '../../base/options/validate.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { dispose } from '../../base/signals/join-signals.js';
-import { onAbort } from '../../base/signals/on-abort.js';
 import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 import { enclosingTasks, isRunning, type Task } from '../../engine/work/tasks.js';
 import { internalsOf } from '../internal/internals-of.js';
@@ -119,10 +118,10 @@ function localLock(session: object, path: string): readonly [LocalLock, Diagnost
   return [lock, diagnostics];
 }
 
-/** Counts a session as a holder of the lock until the signal is aborted. */
-export function trackHolder(session: object, path: string, kind: HolderKind, signal: AbortSignal): void {
+/** Counts a session as a holder of the lock until the returned function is called. */
+export function trackHolder(session: object, path: string, kind: HolderKind): () => void {
   const [lock, diagnostics] = localLock(session, path);
-  onAbort(signal, lock.hold(diagnostics, kind));
+  return lock.hold(diagnostics, kind);
 }
 
 /** Reports the caller's wait if holders that may be its own block it for the client's timeout. */
