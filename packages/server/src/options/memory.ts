@@ -46,7 +46,13 @@ export function cachedMemoryBytes(): () => number {
 
 /** The resident memory of this process. On Linux without mapped files, which it can reclaim. */
 export function anonymousBytes(): number {
-  return Number(/^RssAnon:\s*(\d+)/m.exec(readOrEmpty('/proc/self/status'))?.[1]) * 1024 || process.memoryUsage.rss();
+  const kib = Number(/^RssAnon:\s*(\d+)/m.exec(readOrEmpty('/proc/self/status'))?.[1]);
+  try {
+    return kib * 1024 || process.memoryUsage.rss();
+  } catch {
+    // Both open a file, and connections can have taken every descriptor. The peak needs none.
+    return process.resourceUsage().maxRSS * 1024;
+  }
 }
 
 /** A new server runs in half the minimum, so a limit that is too low would show only days later. */
