@@ -1,18 +1,11 @@
 import { isZklError } from '../../base/api/zkl-error.js';
 import type { Session } from '../../client/api/session.js';
 import { ensureFolder, giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
-import { pause } from '../internal/lasting.js';
 import { isSameExpression, newRecord, type Expression } from './job-record.js';
 import { INSTANCES, LISTED_DATA, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
 import type { Absences } from './off-period.js';
 import { paced } from './pacing.js';
 import type { JobSettings } from './settings.js';
-
-/** How much later than this instance the others may reconnect after an outage. */
-const RECONNECT_SPREAD_MS = 3_000;
-
-/** When the first job began to register with each session, by `performance.now()`. */
-const firstUses = new WeakMap<Session, number>();
 
 /** An instance's child of `instances`. It outlives errors, because its age has a meaning. */
 export class Registration {
@@ -21,10 +14,11 @@ export class Registration {
   #stored: (OwnZnode & Expression & { readonly session: Session }) | undefined;
   #lastStep: Promise<unknown> = Promise.resolve();
   #absences: Absences | undefined;
+  #hasRegistered = false;
 
   /**
    * @param retiring - Cancels a write that has not started, which could recreate a deleted job.
-   * @param absences - Only the first znode has them.
+   * @param absences - Only the first znode has them, and those that replace it for an edit.
    */
   constructor(retiring: AbortSignal, absences: Absences | undefined) {
     this.#retiring = retiring;
@@ -39,22 +33,8 @@ export class Registration {
     return this.#inOrder(async () => {
       const stored = this.#stored;
       if (stored?.session === session && isSameExpression(stored, settings)) return stored;
-      const delayMs = this.#delayMs(session);
-      if (delayMs > 0) await pause(this.#retiring, delayMs);
       return await paced(session, this.#retiring, () => this.#write(session, settings));
     });
-  }
-
-  /**
-   * An outage can have ended the registrations of the instances that kept the job. An absence that
-   * was registered ahead of their new ones would count for all (tenants' simulation, seed 474).
-   */
-  #delayMs(session: Session): number {
-    const firstUseMs = firstUses.get(session) ?? performance.now();
-    firstUses.set(session, firstUseMs);
-    const offMs = this.#absences?.offMs;
-    const isNewSession = offMs !== undefined && firstUseMs > this.#createdAtMs - offMs;
-    return isNewSession ? firstUseMs + RECONNECT_SPREAD_MS - performance.now() : 0;
   }
 
   /** Deletes the znode ahead of the session's later writes. Never rejects. */
@@ -81,6 +61,7 @@ export class Registration {
     const { path, instance, cron, timeZone, isListed } = settings;
     const fields = { name: instance, cron, timeZone };
     const previous = this.#stored?.session === session ? this.#stored : undefined;
+    if (this.#hasRegistered && previous === undefined) this.#absences = undefined;
     // The durations count back from the write's arrival, so measure them after an outage has ended.
     if (this.#absences !== undefined)
       await session.exists(path, { ...PATIENTLY, consistency: 'linearizable', signal: this.#retiring });
@@ -97,7 +78,7 @@ export class Registration {
       });
     try {
       const created = (await steps.commit(PATIENTLY)).results.at(-1);
-      this.#absences = undefined;
+      this.#hasRegistered = true;
       this.#stored =
         created?.kind === 'created'
           ? { path: created.path, czxid: created.stat.czxid, session, cron, timeZone }

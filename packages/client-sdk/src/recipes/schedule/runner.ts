@@ -17,6 +17,7 @@ import { RUNNERS } from './job-znodes.js';
 import { paced } from './pacing.js';
 import { plan } from './plan.js';
 import type { Absences } from './off-period.js';
+import { noteSession, postponeSkipUntil } from './reconnect-grace.js';
 import { Registration } from './registration.js';
 import type { JobSettings } from './settings.js';
 import { planMove } from './spread.js';
@@ -118,6 +119,7 @@ export class Runner {
 
   async #takeTurn(session: Session, signal: AbortSignal): Promise<void> {
     const { path, instance } = this.#settings;
+    noteSession(session);
     await untilAborted(this.#registration.ensure(session, this.#settings), signal);
     const terms = {
       folder: `${path}/${RUNNERS}`,
@@ -158,6 +160,11 @@ export class Runner {
       if (!reading.instances.some(({ stat }) => stat.czxid === own.czxid)) throw lostError(settings.path);
       this.#noteSkew(reading);
       const stored = turn.recordOf(reading, settings);
+      const decideAt = postponeSkipUntil(turn.session, stored, reading, settings);
+      if (decideAt !== undefined) {
+        await turn.wait(reading, decideAt, false, signal);
+        continue;
+      }
       const { record, wakeAt, isOnHold = false } = plan(stored, reading, settings);
       const staleMs = reading.nowMs + turn.session.timeoutMs - settings.catchUpMs;
       const move = planMove(stored, record, reading, staleMs);
