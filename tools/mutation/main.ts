@@ -1,126 +1,121 @@
 /**
- * `npx nx mutate tools` tries a seeded sample of small changes to the sources, and lists those that
- * no test notices. It is not part of `.ci/run`, because a run takes many minutes.
+ * `npx nx mutate tools` makes small changes to the sources, and lists those that no quick test
+ * notices. See docs/internals/testing.md.
  *
- * If a survivor could lose data, give a lock two holders or grant access, add a short test for its
- * kind of mistake. Others may remain, such as those that change only speed, so survivors do not
- * fail the target. Take a rate only from mutants for which nobody has written tests (`--from`).
- * Mutants that change no behaviour count as missed.
- *
- * - The tests first run once, to find those in which each mutant changes something. A mutant
- *   without any is "not reached". The simulator and the other tiers take no part.
- * - If tests remain after `--budget`, the mutant is "over budget", and does not count as killed.
- * - While the mutated sources are unchanged, a run continues from `reports/mutation`, and tries
- *   only new or edited tests on the survivors. Delete that directory after you remove a test.
+ * Stryker creates the mutants, but does not run the tests: it draws no sample, measures coverage
+ * again in each run, and its Vitest runner loads the server anew for each mutant.
  */
-import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
-import { dirname } from 'node:path';
+import { readFileSync } from 'node:fs';
+import { pathToFileURL } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { findMutants, hashOf, instrument, shuffle } from './mutants.js';
-import { printResult, printSummary, type Result } from './report.js';
-import { DEFAULT_PATHS, findSources, findTests } from './scope.js';
-import { TestWorker, type PassedTest } from './test-worker.js';
-import { chooseTests, tryMutant, type Candidate, type Verdict } from './trial.js';
-
-/** Samples among the first this many mutants of a seed share one measurement of coverage. */
-const INSTRUMENTED_MIN = 500;
-const COVERAGE_TIMEOUT_MS = 20_000;
+import { findTestFiles, tierOf } from '../test-tiers.js';
+import { enterCopyOfCheckout } from './checkout-copy.js';
+import { Coverage } from './coverage.js';
+import { mutate, sample, type Mutant } from './mutants.js';
+import { printResult, printSummary, type Status } from './report.js';
+import { DEFAULT_PATHS, findSources, isBelow, isWithin } from './scope.js';
+import { load, save } from './store.js';
+import { chooseTests, tryMutant, type Candidate, type Verdict, type Worker } from './trial.js';
+import type * as Pool from './worker-pool.js';
 
 function wholeNumber(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError('It must be a non-negative integer.');
+  if (!/^(?:\d+|Infinity)$/.test(text))
+    throw new InvalidArgumentError('It must be a non-negative integer or Infinity.');
   return Number(text);
 }
 
 const command = new Command('npx nx mutate tools --')
-  .argument('[paths...]', 'source files or directories, from the root', DEFAULT_PATHS)
-  .option('--seed <number>', 'decides the order of the mutants', wholeNumber, 1)
-  .option('--count <number>', 'how many mutants to try', wholeNumber, 300)
-  .option('--from <number>', 'the first mutant to try', wholeNumber, 0)
-  .option('--budget <ms>', 'test time for each mutant', wholeNumber, 2_000)
-  .option('--only <numbers>', 'of the sample, try only these, such as 3,17', (text) => text.split(',').map(wholeNumber))
-  .option('--tests <paths...>', 'run these test files or directories, whatever their tier')
+  .argument('[paths...]', 'directories, files or lines (file.ts:10-20), from the root', DEFAULT_PATHS)
+  .option('--count <number>', 'try a sample of this size, instead of all mutants', wholeNumber)
+  .option('--seed <number>', 'decides the sample', wholeNumber, 1)
+  .option('--only <ids>', 'try only these mutants, separated by commas', (text) => text.split(','))
+  .option('--survivors', 'try only the mutants that earlier runs did not kill')
+  .option('--budget <ms>', 'test time for each mutant, or Infinity; 0 only measures coverage', wholeNumber, 2_000)
+  .option('--tests <paths...>', 'run only these files of any tier, or directories, even if tried before')
+  .option('--name <pattern>', 'with --tests, run only the tests whose names match')
+  .option('--list', 'print the saved results, and run no test')
   .parse();
 const [paths] = command.processedArgs as [string[]];
 const options = command.opts<{
+  count?: number;
   seed: number;
-  count: number;
-  from: number;
+  only?: string[];
+  survivors?: true;
   budget: number;
-  only?: number[];
   tests?: string[];
+  name?: string;
+  list?: true;
 }>();
+if (parseInt(process.versions.node, 10) < 22) command.error('Stryker needs Node.js 22 or later.');
 const unknown = paths.find((path) => findSources([path]).length === 0);
 if (unknown !== undefined) command.error(`${unknown} has no source files. Give a path such as packages/wire/src.`);
-const testFiles = findTests(paths, options.tests);
-if (testFiles.length === 0) command.error('--tests names no test file that can run in a shared process.');
+if (options.name !== undefined && options.tests === undefined) command.error('--name needs --tests.');
+const isNamed = (file: string): boolean => options.tests?.some((path) => isBelow(file, path)) === true;
+const testFiles = findTestFiles().filter(
+  (file) => options.tests?.includes(file) === true || (tierOf(file) === 'quick' && /^(?:packages|tests)\//.test(file)),
+);
+const filesToRun = new Set(options.tests ? testFiles.filter(isNamed) : testFiles);
+if (filesToRun.size === 0) command.error('--tests names no test file. Give a path such as tests/sdk.');
+const namePattern = new RegExp(options.name ?? '');
 
-const sources = new Map(findSources(paths).map((path) => [path, readFileSync(path, 'utf8')]));
-const all = [...sources].flatMap(([path, source]) => findMutants(path, source));
-const end = options.from + options.count;
-const drawn = shuffle(all, options.seed).slice(0, Math.max(end, INSTRUMENTED_MIN));
-const numbered = all.map((mutant) => [mutant, drawn.indexOf(mutant)] as const).filter(([, id]) => id >= 0);
-const directory = `reports/mutation/${hashOf([[...sources], drawn]).slice(0, 12)}`;
-console.log(`${sources.size} files have ${all.length} mutants. The results are kept in ${directory}.`);
-
-function load(name: string): unknown {
-  const path = `${directory}/${name}.json`;
-  return existsSync(path) ? JSON.parse(readFileSync(path, 'utf8')) : undefined;
+// The default paths always have their switches, so that one measurement serves any part of them.
+const all: Mutant[] = [];
+const codes = new Map<string, string>();
+for (const path of findSources([...DEFAULT_PATHS, ...paths])) {
+  const { code, mutants } = await mutate(path, readFileSync(path, 'utf8'), all.length);
+  codes.set(path, code);
+  all.push(...mutants);
 }
 
-function save(name: string, value: unknown): void {
-  const path = `${directory}/${name}.json`;
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(`${path}.new`, JSON.stringify(value));
-  renameSync(`${path}.new`, path);
-}
+const savedVerdict = ({ id }: Mutant) => load(`verdicts/${id}`) as Verdict | undefined;
+const isSurvivor = (verdict?: Verdict): boolean =>
+  verdict !== undefined && !testFiles.includes(verdict.killedBy?.file ?? '');
+const within = all.filter((mutant) => paths.some((path) => isWithin(mutant, path)));
+const selected = sample(within, options.seed, options.count ?? Infinity)
+  .filter(({ id }) => options.only?.includes(id) ?? true)
+  .filter((mutant) => !options.survivors || isSurvivor(savedVerdict(mutant)));
+if (selected.length === 0) command.error('No mutant matches these paths and options.');
+console.error(`Selected ${selected.length} of ${within.length} mutants.`);
 
-const worker = await TestWorker.create((pathname) => {
-  const own = numbered.filter(([{ path }]) => pathname.endsWith(`/${path}`));
-  return own[0] && instrument(sources.get(own[0][0].path)!, own);
-});
-
-/** Runs a file without a mutant, to learn which mutants each of its tests reaches. */
-async function measure(file: string): Promise<Candidate[]> {
-  const version = hashOf([file, readFileSync(file, 'utf8')]).slice(0, 12);
-  let tests = load(`coverage/${version}`) as PassedTest[] | undefined;
-  if (tests === undefined) {
-    const { passed, failure } = await worker.run({ file }, COVERAGE_TIMEOUT_MS);
-    console.log(`${file}: ${passed.length} tests`);
-    if (failure !== undefined) {
-      console.log(`  Left out, because it fails without a mutant: ${failure.test ?? 'the file'}`);
-      await worker.reset();
-    }
-    tests = passed;
-    if (failure === undefined || tests.length > 0) save(`coverage/${version}`, tests);
+const coverage = new Coverage(all, selected);
+let worker: Worker | undefined;
+if (!options.list) {
+  for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => process.exit(1));
+  enterCopyOfCheckout();
+  // The test tools find the root from their own location, so load those of the copy.
+  const pool = (await import(pathToFileURL('tools/mutation/worker-pool.ts').href)) as typeof Pool;
+  worker = pool.createWorkerPool((path) => codes.get(path.slice(path.lastIndexOf('/packages/') + 1)));
+  for (const file of filesToRun) {
+    if (options.name !== undefined || coverage.isStale(file)) await coverage.measure(worker, file, options.name);
   }
-  return tests.map((test, index) => ({ ...test, file, key: `${version}:${index}` }));
 }
 
-/** Continues the trial of a mutant with the tests that no earlier run has tried. */
-async function judge(id: number, tests: readonly Candidate[]): Promise<Result> {
-  const mutant = drawn[id]!;
-  const reaching = tests.filter(({ mutants }) => mutants.includes(id));
-  let verdict = (load(`mutants/${id}`) ?? { tried: [] }) as Verdict;
-  const isUntried = ({ key }: Candidate): boolean => !verdict.tried.includes(key);
-  if (verdict.killedBy === undefined) {
-    const files = chooseTests(mutant.path, reaching, options.budget).map((file) => file.filter(isUntried));
-    const next = await tryMutant(worker, id, files);
-    verdict = { ...next, tried: [...verdict.tried, ...next.tried] };
-    save(`mutants/${id}`, verdict);
-  }
-  return { ...verdict, id, mutant, reaching: reaching.length, untried: reaching.filter(isUntried).length };
+/** The names of the tests that have killed mutants in this run, with the latest last. */
+const killers: string[] = [];
+
+/** Continues the trial of a mutant. A kill counts only while its test still reaches the mutant. */
+async function judge(mutant: Mutant, tests: readonly Candidate[]): Promise<Verdict> {
+  const { killedBy, tried = [] } = savedVerdict(mutant) ?? {};
+  if (killedBy && tests.some(({ file, name }) => file === killedBy.file && name === killedBy.test))
+    return { killedBy, tried };
+  if (worker === undefined || options.budget === 0) return { tried };
+  const allowed = tests.filter(({ file, name }) => filesToRun.has(file) && namePattern.test(name));
+  const files = chooseTests(mutant.path, allowed, options.budget, killers.slice(-10)).map((chosen) =>
+    chosen.filter(({ file, key }) => isNamed(file) || !tried.includes(key)),
+  );
+  const next = await tryMutant(worker, all.indexOf(mutant), files);
+  return save(`verdicts/${mutant.id}`, { ...next, tried: [...new Set([...tried, ...next.tried])] });
 }
 
-const tests: Candidate[] = [];
-for (const file of testFiles) tests.push(...(await measure(file)));
-const results: Result[] = [];
-for (let id = options.from; id < Math.min(end, drawn.length); id++) {
-  if (options.only?.includes(id) === false) continue;
-  const result = await judge(id, tests);
-  printResult(result);
-  results.push(result);
+const reaching = coverage.reaching(testFiles);
+const results = new Map<Mutant, Status>();
+for (const mutant of selected) {
+  const tests = reaching.get(mutant.id)!;
+  const verdict = await judge(mutant, tests);
+  if (verdict.killedBy) killers.push(verdict.killedBy.test);
+  results.set(mutant, printResult(mutant, verdict, tests));
 }
 printSummary(paths, results);
-await worker.reset();
-// Vitest takes each killed process for a failure, and sets the exit code.
-process.exit(0);
+// Vitest takes each killed process for a failure, and sets the exit code. The test processes end
+// when their sockets close.
+process.stdout.write('', () => process.exit(0));

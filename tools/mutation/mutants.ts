@@ -1,116 +1,55 @@
-/** Finds the mutants of a source file, draws a sample, and compiles it in behind switches. */
-import { createHash } from 'node:crypto';
-import ts from 'typescript';
+/** Gets the mutants of source files from Stryker, names them, and draws samples. */
+import { readFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { installOnDemand } from '../install-on-demand.js';
+import { hashOf, load, save } from './store.js';
+
+type Range = Record<'start' | 'end', { readonly line: number; readonly column: number }>;
+
+export interface Instrumented {
+  /** Calls the global function `isMutantOn` with the index of a mutant. */
+  readonly code: string;
+  readonly mutants: readonly { readonly location: Range; readonly replacement: string }[];
+}
 
 export interface Mutant {
+  /** Stays the same when other lines of the file change. */
+  readonly id: string;
   readonly path: string;
   readonly line: number;
   /** The original code and what it becomes, in one line. */
   readonly change: string;
-  /** The range of the original code, as offsets. */
-  readonly start: number;
-  readonly end: number;
-  /** Code around the range, in which `SWITCH` stands for the call that says if the mutant is on. */
-  readonly before: string;
-  readonly after: string;
-  /** The range of an operator that becomes a comma, so that its operands become arguments. */
-  readonly operator?: readonly [number, number];
 }
 
-type Change = Pick<Mutant, 'before' | 'after' | 'operator'> & { readonly to: string };
+const STRYKER = new URL('stryker/instrument.ts', import.meta.url);
+const shorten = (code: string): string => code.replace(/\s+/g, ' ').slice(0, 100);
 
-// An expression reads its switch only if the mutant would change its value. The tests that read a
-// switch are then the only ones that can notice the mutant, and far fewer than those of its line.
-const TRUE: Change = { to: 'true', before: '((a) => !a && SWITCH ? true : a)(', after: ')' };
-const FALSE: Change = { to: 'false', before: '((a) => a && SWITCH ? false : a)(', after: ')' };
-const REMOVED: Change = { to: 'removed', before: 'if (SWITCH); else ', after: '' };
-const NOT_AWAITED: Change = { to: 'not awaited', before: '((a) => SWITCH ? undefined : a)(', after: ')' };
-
-const OPERATORS: Readonly<Record<string, string>> = { '<': '<=', '<=': '<', '>': '>=', '>=': '>', '+': '-', '-': '+' };
-/** Calls that a correct program does not depend on. */
-const IGNORED_CALLS = /^assert|\blog(?:ger)?\??\.(?:trace|debug|info|warn|error)$/;
-
-const operatorOf = (node: ts.Node): string => (ts.isBinaryExpression(node) ? node.operatorToken.getText() : '');
-
-function isText(node: ts.Node): boolean {
-  if (ts.isBinaryExpression(node)) return operatorOf(node) === '+' && (isText(node.left) || isText(node.right));
-  return ts.isStringLiteralLike(node) || ts.isTemplateExpression(node);
+async function instrument(path: string, source: string): Promise<Instrumented> {
+  installOnDemand('Stryker', join(import.meta.dirname, 'stryker'));
+  const stryker = (await import(STRYKER.href)) as { instrument: typeof instrument };
+  return stryker.instrument(path, source);
 }
 
-function isIgnored(node: ts.Node): boolean {
-  if (ts.isExpressionStatement(node)) return isIgnored(node.expression);
-  return isText(node) || (ts.isCallExpression(node) && IGNORED_CALLS.test(node.expression.getText()));
+/** @param first - The number that the code passes to `isMutantOn` for its first mutant. */
+export async function mutate(path: string, source: string, first = 0): Promise<{ code: string; mutants: Mutant[] }> {
+  const name = `sources/${hashOf([source, readFileSync(STRYKER, 'utf8')])}`;
+  const found = (load(name) as Instrumented | undefined) ?? save(name, await instrument(path, source));
+  const lines = source.split('\n');
+  const ids = new Set<string>();
+  const mutants = found.mutants.map(({ location: { start, end }, replacement }) => {
+    const text = [...lines.slice(start.line, end.line), lines[end.line]!.slice(0, end.column)].join('\n');
+    const change = `${shorten(text.slice(start.column))}  ->  ${shorten(replacement)}`;
+    let id = hashOf([path, lines[start.line]!.trim(), change]);
+    while (ids.has(id)) id = hashOf(id);
+    ids.add(id);
+    return { id, path, line: start.line + 1, change };
+  });
+  return { code: found.code.replace(/(?<=isMutantOn\()\d+/g, (index) => String(first + Number(index))), mutants };
 }
 
-function isCondition(node: ts.Node): boolean {
-  const { parent } = node;
-  if (ts.isIfStatement(parent)) return parent.expression === node;
-  if (ts.isConditionalExpression(parent) && parent.condition === node) return true;
-  return operatorOf(node) === '===' || operatorOf(node) === '!==';
-}
-
-function* changesOf(node: ts.Node): Generator<Change> {
-  const { parent } = node;
-  if (ts.isExpressionStatement(node) && !node.getText().startsWith('super(')) yield REMOVED;
-  if (!ts.isExpression(node)) return;
-  if (ts.isAwaitExpression(parent) && ts.isExpressionStatement(parent.parent)) yield NOT_AWAITED;
-
-  const [own, outer] = [operatorOf(node), operatorOf(parent)];
-  if (outer === '&&' || outer === '||') {
-    if (own !== outer) yield outer === '&&' ? TRUE : FALSE;
-  } else if (isCondition(node)) yield* [TRUE, FALSE];
-
-  const other = OPERATORS[own];
-  if (other !== undefined && ts.isBinaryExpression(node)) {
-    yield {
-      to: other,
-      before: `((a, b) => (a ${own} b) !== (a ${other} b) && SWITCH ? a ${other} b : a ${own} b)(`,
-      after: ')',
-      operator: [node.operatorToken.getStart(), node.operatorToken.end],
-    };
-  }
-}
-
-/** Lists outer code first. Code outside functions runs before any switch is on, and is left out. */
-export function findMutants(path: string, source: string): Mutant[] {
-  const file = ts.createSourceFile(path, source, ts.ScriptTarget.Latest, true);
-  const mutants: Mutant[] = [];
-  const visit = (node: ts.Node, isInFunction: boolean): void => {
-    if (isIgnored(node)) return;
-    for (const { to, ...edit } of isInFunction ? changesOf(node) : []) {
-      const start = node.getStart();
-      const line = file.getLineAndCharacterOfPosition(start).line + 1;
-      const change = `${node.getText().replace(/\s+/g, ' ').slice(0, 100)}  ->  ${to}`;
-      mutants.push({ path, line, change, start, end: node.end, ...edit });
-    }
-    node.forEachChild((child) => visit(child, isInFunction || ts.isFunctionLike(node)));
-  };
-  visit(file, false);
-  return mutants;
-}
-
-export const hashOf = (value: unknown): string => createHash('sha256').update(JSON.stringify(value)).digest('hex');
-
-/** Orders mutants at random, so that any range of the result is a uniform sample. */
-export function shuffle(mutants: readonly Mutant[], seed: number): Mutant[] {
-  return mutants
-    .map((mutant) => ({ mutant, key: hashOf([seed, mutant.path, mutant.start, mutant.change]) }))
-    .sort((a, b) => (a.key < b.key ? -1 : 1))
-    .map(({ mutant }) => mutant);
-}
-
-/**
- * Rewrites a source so that it calls the global function `isMutantOn` with a mutant's number.
- *
- * @param mutants - Mutants of this source with their numbers, in the order of `findMutants`.
- */
-export function instrument(source: string, mutants: readonly (readonly [Mutant, number])[]): string {
-  const parts = source.split('');
-  for (const [{ start, end, before, after, operator }, id] of mutants.toReversed()) {
-    const withSwitch = (code: string): string => code.replace('SWITCH', `isMutantOn(${id})`);
-    if (operator !== undefined) parts.fill('', ...operator)[operator[0]] = ',';
-    parts[start] = withSwitch(before) + parts[start]!;
-    parts[end - 1] += withSwitch(after);
-  }
-  return parts.join('');
+/** A uniform sample, in the given order. A larger count only adds to it. */
+export function sample(mutants: readonly Mutant[], seed: number, count: number): Mutant[] {
+  const keys = mutants.map(({ id }) => hashOf([seed, id]));
+  const drawn = new Set(keys.toSorted().slice(0, count));
+  return mutants.filter((_, index) => drawn.has(keys[index]!));
 }

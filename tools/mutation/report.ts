@@ -1,37 +1,31 @@
 /** Prints the results of a run. */
 import type { Mutant } from './mutants.js';
-import type { Verdict } from './trial.js';
+import { isWithin } from './scope.js';
+import type { Candidate, Verdict } from './trial.js';
 
-export interface Result extends Verdict {
-  readonly id: number;
-  readonly mutant: Mutant;
-  /** How many tests reach the mutant, and how many of those did not fit into the budget. */
-  readonly reaching: number;
-  readonly untried: number;
-}
+const STATUSES = ['killed', 'SURVIVED', 'OVER BUDGET', 'NOT REACHED', 'not tried'] as const;
+export type Status = (typeof STATUSES)[number];
 
-function statusOf({ killedBy, reaching, untried }: Result): string {
-  if (killedBy !== undefined) return `${killedBy.isTimeout ? 'hangs' : 'fails'} ${killedBy.file}`;
-  return reaching === 0 ? 'NOT REACHED' : `SURVIVED ${reaching - untried} of ${reaching} tests`;
-}
-
-export function printResult(result: Result): void {
-  const { path, line, change } = result.mutant;
-  console.log(`${result.id} ${path}:${line}  ${change}  (${statusOf(result)})`);
-}
-
-export function printSummary(paths: readonly string[], results: readonly Result[]): void {
-  const row = (path: string): Record<string, number> => {
-    const own = results.filter(({ mutant }) => mutant.path.startsWith(path));
-    const left = own.filter(({ killedBy }) => killedBy === undefined);
-    return {
-      mutants: own.length,
-      killed: own.length - left.length,
-      'by timeout': own.filter(({ killedBy }) => killedBy?.isTimeout).length,
-      survived: left.filter(({ reaching, untried }) => reaching > 0 && untried === 0).length,
-      'over budget': left.filter(({ untried }) => untried > 0).length,
-      'not reached': left.filter(({ reaching }) => reaching === 0).length,
-    };
+/** Prints one line with tabs between its fields, and returns the status in it. */
+export function printResult(mutant: Mutant, { killedBy, tried }: Verdict, tests: readonly Candidate[]): Status {
+  const print = (status: Status, detail = ''): Status => {
+    console.log([status, mutant.id, `${mutant.path}:${mutant.line}`, mutant.change, detail].join('\t'));
+    return status;
   };
-  console.table({ ...Object.fromEntries(paths.map((path) => [path, row(path)])), all: row('') });
+  if (killedBy) return print('killed', `${killedBy.file} > ${killedBy.test}${killedBy.isTimeout ? '\thangs' : ''}`);
+  if (tests.length === 0) return print('NOT REACHED');
+  const ran = tests.filter(({ key }) => tried.includes(key)).length;
+  if (ran === tests.length) return print('SURVIVED', `${ran} tests`);
+  return print(ran === 0 ? 'not tried' : 'OVER BUDGET', `${ran} of ${tests.length} tests`);
+}
+
+export function printSummary(paths: readonly string[], results: ReadonlyMap<Mutant, Status>): void {
+  const row = (path: string): Record<string, number> => {
+    const own = [...results].filter(([mutant]) => isWithin(mutant, path));
+    const counts = STATUSES.map(
+      (name) => [name.toLowerCase(), own.filter(([, status]) => status === name).length] as const,
+    );
+    return { mutants: own.length, ...Object.fromEntries(counts) };
+  };
+  console.table({ ...Object.fromEntries(paths.map((path) => [path, row(path)])), all: row('packages') });
 }

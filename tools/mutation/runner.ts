@@ -43,6 +43,8 @@ export default class MutationRunner extends TestRunner {
     // Vitest's main process knows nothing of these runs.
     Object.assign(this, { onTaskUpdate: undefined, onCollected: undefined, onAfterRunFiles: undefined });
     const isMutantOn = (id: number): boolean => {
+      // An array with gaps would be much slower.
+      while (this.#readAt.length < id) this.#readAt.push(0);
       this.#readAt[id] = this.#step;
       if (id !== this.#mutant) return false;
       const isOn = this.#job?.isControl !== true;
@@ -69,7 +71,8 @@ export default class MutationRunner extends TestRunner {
     this.#step++;
     this.#reads = 0;
     this.#running.clear();
-    const filter = job.tests && { testNamePattern: new RegExp(`^ ?(?:${job.tests.map(escapeRegExp).join('|')})$`) };
+    const pattern = job.tests ? `^ ?(?:${job.tests.map(escapeRegExp).join('|')})$` : job.pattern;
+    const filter = pattern !== undefined && { testNamePattern: new RegExp(pattern) };
     const files: File[] = await startTests([{ filepath: join(this.config.root, job.file), ...filter }], this);
     this.#mutant = undefined;
     if (files[0]?.result?.state === 'fail') this.#fail();
@@ -109,7 +112,7 @@ export default class MutationRunner extends TestRunner {
     this.#reads = 0;
     this.#step++;
     if (test.result?.state === 'fail') return this.#fail(nameOf(test));
-    const mutants = this.#readAt.flatMap((readAt, id) => (readAt >= step ? [id] : []));
+    const mutants = this.#job?.tests ? [] : this.#readAt.flatMap((readAt, id) => (readAt >= step ? [id] : []));
     this.#report({ kind: 'passed', test: nameOf(test), mutants });
   }
 

@@ -1,32 +1,37 @@
-/** Selects the sources to mutate, and the tests to run. */
-import { readFileSync } from 'node:fs';
-import { findFiles, findTestFiles, projectOf, tierOf } from '../test-tiers.js';
+/** Selects the sources to mutate. */
+import { findFiles } from '../test-tiers.js';
+import type { Mutant } from './mutants.js';
 
 /** Code outside consensus where a bug loses data, gives a lock two holders or grants access. */
 export const DEFAULT_PATHS = [
-  'packages/log-store/src',
-  'packages/state-machine/src',
-  'packages/server/src/coordination',
-  'packages/server/src/security',
-  'packages/client-sdk/src/client/session',
   'packages/client-sdk/src/recipes',
+  'packages/client-sdk/src/engine/work',
+  'packages/client-sdk/src/engine/handover.ts',
+  'packages/client-sdk/src/client/session',
+  'packages/log-store/src',
+  'packages/client-sdk/src/engine/stream/operation-pipeline.ts',
+  'packages/client-sdk/src/engine/stream/pending-writes.ts',
+  'packages/client-sdk/src/engine/stream/write-identity.ts',
+  'packages/state-machine/src/exactly-once',
+  'packages/state-machine/src/rules/transaction-applier.ts',
+  'packages/state-machine/src/store/undo-log.ts',
+  'packages/server/src/security/auth',
+  'packages/client-sdk/src/backup',
+  'packages/server/src/backup',
+  'packages/server/src/restore-server.ts',
 ];
 
-const NOT_PRODUCT = /\.(?:test|bench|d)\.ts$|\/src\/(?:testing|gen)\//;
-/** Other processes have no mutants. */
-const STARTS_PROCESSES = /from '[^']*(?:child_process|process-cluster|server-process|start-program)/;
+const SOURCES = findFiles(/^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/);
 
-const isBelow = (file: string, paths: readonly string[]): boolean => paths.some((path) => file.startsWith(path));
+/** @param path - A file or directory. Lines after a colon are ignored. */
+export const isBelow = (file: string, path: string): boolean =>
+  `${file}/`.startsWith(path.replace(/\/?(?::.*)?$/, '/'));
 
-export function findSources(paths: readonly string[]): string[] {
-  return findFiles(/^packages\/[^/]+\/src\/.*\.ts$/).filter((file) => isBelow(file, paths) && !NOT_PRODUCT.test(file));
-}
+export const findSources = (paths: readonly string[]): string[] =>
+  SOURCES.filter((file) => paths.some((path) => isBelow(file, path)));
 
-/** The quick tests in `tests/` and below the paths' directories, or those below `testPaths`. */
-export function findTests(paths: readonly string[], testPaths?: readonly string[]): string[] {
-  const defaults = ['tests/', ...paths.map((path) => path.replace(/[^/]+\.ts$/, ''))];
-  return findTestFiles()
-    .filter((file) => (testPaths ? isBelow(file, testPaths) : isBelow(file, defaults) && tierOf(file) === 'quick'))
-    .filter((file) => !['isolated', 'sources'].includes(projectOf(file)))
-    .filter((file) => !file.startsWith('tests/') || !STARTS_PROCESSES.test(readFileSync(file, 'utf8')));
+/** @param path - A directory, a file, or lines as in `file.ts:10` and `file.ts:10-20`. */
+export function isWithin(mutant: Mutant, path: string): boolean {
+  const [first = 0, last = first] = path.split(':')[1]?.split('-').map(Number) ?? [0, Infinity];
+  return mutant.line >= first && mutant.line <= last && isBelow(mutant.path, path);
 }

@@ -1,12 +1,11 @@
 /** Runs tests in one long-lived process, and replaces the process if it hangs or crashes. */
 import { once } from 'node:events';
-import { mkdtempSync, rmSync } from 'node:fs';
 import { createServer, type AddressInfo, type Server, type Socket } from 'node:net';
-import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
+import type { Plugin } from 'vitest/config';
 import { createVitest, type Vitest } from 'vitest/node';
-import { BUNDLED_FILES, bundledPackages, type Rewrite } from '../test-bundle.js';
+import { BUNDLED_FILES } from '../test-bundle.js';
 import { CI_TAGS, PLATFORM_TAGS } from '../test-tiers.js';
 import type { Job, Report, Request } from './messages.js';
 import { processClock } from './process-clock.js';
@@ -34,34 +33,36 @@ interface Child {
 const RUNNER = join(import.meta.dirname, 'runner.ts');
 const LOAD_TIMEOUT_MS = 600_000;
 const CLEANUP_TIMEOUT_MS = 1_000;
+/** Failed tests leave servers and timers behind, which slow a process down. */
+const FAILURES_MAX = 60;
 
 export class TestWorker {
   readonly #vitest: Vitest;
   readonly #listener: Server;
   #child: Child | undefined;
+  #failures = 0;
 
   private constructor(vitest: Vitest, listener: Server) {
     this.#vitest = vitest;
     this.#listener = listener;
   }
 
-  static async create(rewrite: Rewrite): Promise<TestWorker> {
+  /** @param file - One of the test files that the process will run. */
+  static async create(plugin: Plugin, file: string): Promise<TestWorker> {
     const listener = createServer({ noDelay: true }).listen(0, '127.0.0.1');
     await once(listener, 'listening');
-    // A killed process leaves its data directories behind.
-    const directory = mkdtempSync(join(tmpdir(), 'zkl-'));
-    process.once('exit', () => rmSync(directory, { recursive: true, force: true }));
     const resolve = { conditions: ['@zkl/source'] };
     const skipped = [...CI_TAGS, 'planted-bug', ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name)];
     const test = {
       runner: RUNNER,
-      env: { MUTATION_PORT: String((listener.address() as AddressInfo).port), TMPDIR: directory },
+      env: { MUTATION_PORT: String((listener.address() as AddressInfo).port) },
       execArgv: ['--no-warnings', '--max-semi-space-size=64', '--max-old-space-size=1024'],
       server: { deps: { external: [BUNDLED_FILES] } },
+      globalSetup: file.startsWith('tests/') ? ['tests/build/programs.ts'] : [],
       setupFiles: ['tools/test-clock.ts'],
       strictTags: false,
       tags: skipped.map((name) => ({ name, skip: true })),
-      provide: { isShortRun: true },
+      provide: { isShortRun: true, isFullSample: false },
       unstubEnvs: true,
       testTimeout: 0,
       hookTimeout: 0,
@@ -70,14 +71,14 @@ export class TestWorker {
     const vitest = await createVitest(
       'test',
       { config: false, watch: false, reporters: [{}] },
-      { test, resolve, ssr: { resolve }, plugins: [bundledPackages(rewrite)] },
+      { test, resolve, ssr: { resolve }, plugins: [plugin] },
     );
     return new TestWorker(vitest, listener);
   }
 
   /** @param timeoutMs - How long the job may make no progress, without the waits for a CPU. */
   async run(job: Job, timeoutMs: number): Promise<Outcome> {
-    if (this.#child?.socket.destroyed === true) await this.reset();
+    if (this.#child?.socket.destroyed === true || this.#failures >= FAILURES_MAX) await this.reset();
     const { pid, socket, lines } = (this.#child ??= await this.#spawn());
     const send = (request: Request): boolean => socket.write(`${JSON.stringify(request)}\n`);
     const now = processClock(pid);
@@ -117,6 +118,7 @@ export class TestWorker {
     });
     clearInterval(watchdog);
     lines.removeAllListeners('line');
+    if (outcome.failure !== undefined) this.#failures++;
     if (!isDone) {
       fail(false);
       await this.reset();
@@ -128,6 +130,7 @@ export class TestWorker {
   async reset(): Promise<void> {
     const child = this.#child;
     this.#child = undefined;
+    this.#failures = 0;
     if (child?.socket.destroyed === false) process.kill(child.pid, 'SIGKILL');
     await child?.ended;
   }

@@ -8,13 +8,12 @@ const candidate = (name: string, file = 'a/b.test.ts', durationMs = 1): Candidat
   key: name,
   file,
   durationMs,
-  mutants: [7],
 });
 
 function tryWith(hangs: (name: string, isMutated: boolean) => boolean): Promise<Verdict> {
   const run = ({ tests = [], isControl = false }: Job): Promise<Outcome> => {
     const index = tests.findIndex((name) => hangs(name, !isControl));
-    const passed = (index < 0 ? tests : tests.slice(0, index)).map((name) => candidate(name));
+    const passed = (index < 0 ? tests : tests.slice(0, index)).map((name) => ({ ...candidate(name), mutants: [7] }));
     return Promise.resolve({ passed, ...(index >= 0 && { failure: { test: tests[index], isTimeout: true } }) });
   };
   return tryMutant({ run, reset: () => Promise.resolve() }, 7, [[candidate('first'), candidate('second')]]);
@@ -36,5 +35,5 @@ test("the source's own tests run first, then the cheapest, until the budget is s
     candidate('fast', 'd.test.ts', 300),
     candidate('own', 'a/b.test.ts', 800),
   ];
-  expect(chooseTests('a/b.ts', tests, 1_000)).toEqual([[tests[2]], [tests[1]]]);
+  expect(chooseTests('a/b.ts', tests, 1_500)).toEqual([[tests[2]], [tests[1]]]);
 });

@@ -2,9 +2,9 @@
 import { posix } from 'node:path';
 import type { PassedTest, TestWorker } from './test-worker.js';
 
-export interface Candidate extends PassedTest {
+export interface Candidate extends Omit<PassedTest, 'mutants'> {
   readonly file: string;
-  /** Changes with the text of the file, so that an edited test runs again. */
+  /** A short form of the file and the name. */
   readonly key: string;
 }
 
@@ -14,7 +14,7 @@ export interface Verdict {
   readonly tried: readonly string[];
 }
 
-type Worker = Pick<TestWorker, 'run' | 'reset'>;
+export type Worker = Pick<TestWorker, 'run' | 'reset'>;
 
 /** An estimate for evaluating a test file and running its hooks. */
 const FILE_COST_MS = 50;
@@ -22,17 +22,29 @@ const FILE_COST_MS = 50;
 const timeoutFor = (tests: readonly Candidate[]): number =>
   1_000 + 3 * Math.max(...tests.map(({ durationMs }) => durationMs));
 
-/** Groups by file the tests that fit the budget: the cheapest first, and nearby ones preferred. */
-export function chooseTests(path: string, candidates: readonly Candidate[], budgetMs: number): Candidate[][] {
-  const rank = ({ file, durationMs }: Candidate): number => {
+/**
+ * Groups by file the tests that fit the budget: the cheapest first, and nearby ones preferred. Any
+ * budget allows one test.
+ *
+ * @param killers - The names of tests that killed neighbouring mutants, which are also preferred.
+ */
+export function chooseTests(
+  path: string,
+  candidates: readonly Candidate[],
+  budgetMs: number,
+  killers: readonly string[] = [],
+): Candidate[][] {
+  const rank = ({ file, name, durationMs }: Candidate): number => {
     if (file === path.replace(/\.ts$/, '.test.ts')) return durationMs / 100;
-    return durationMs / (posix.dirname(file) === posix.dirname(path) ? 3 : 1);
+    if (killers.includes(name)) return durationMs / 100;
+    return durationMs / (path.startsWith(posix.dirname(file)) ? 10 : 1);
   };
   const files = new Map<string, Candidate[]>();
   let spentMs = 0;
   for (const test of candidates.toSorted((a, b) => rank(a) - rank(b))) {
-    if (spentMs > budgetMs) break;
-    spentMs += test.durationMs + (files.has(test.file) ? 0 : FILE_COST_MS);
+    const costMs = test.durationMs + (files.has(test.file) ? 0 : FILE_COST_MS);
+    if (spentMs > 0 && spentMs + costMs > budgetMs) continue;
+    spentMs += costMs;
     files.set(test.file, [...(files.get(test.file) ?? []), test]);
   }
   return [...files.values()];
@@ -70,6 +82,7 @@ async function confirm(worker: Worker, mutant: number, test: Candidate): Promise
     await worker.reset();
     if (!(await passes())) return undefined;
   }
-  const { failure } = await worker.run(job, timeoutMs);
+  // A test that only just met its timeout without the mutant must not pass for one that hangs.
+  const { failure } = await worker.run(job, 2 * timeoutMs);
   return failure && { file: test.file, test: test.name, isTimeout: failure.isTimeout };
 }
