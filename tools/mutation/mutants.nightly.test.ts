@@ -42,7 +42,8 @@ describe.skipIf(parseInt(process.versions.node, 10) < 22)("Stryker's mutants", {
   });
 
   test('the seed decides the sample, also after lines have moved', async () => {
-    const draw = async (source: string, seed: number) => sample(await mutantsOf(source), seed, 3).map(({ id }) => id);
+    const draw = async (source: string, seed: number) =>
+      sample(await mutantsOf(`${source};\n`.repeat(5)), seed, 3).map(({ id }) => id);
     expect(await draw(`\n${SOURCE}`, 1)).toEqual(await draw(SOURCE, 1));
     expect(await draw(SOURCE, 2)).not.toEqual(await draw(SOURCE, 1));
   });

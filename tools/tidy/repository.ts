@@ -36,7 +36,7 @@ export function readRepository(root: string): SourceFile[] {
 export function findWorkspaces(files: readonly SourceFile[]): Workspace[] {
   return files
     .filter(({ path }) =>
-      /^(?:(?:packages|examples)\/[^/]+\/|tests\/|benchmarks\/|tools\/(?:check-app\/app|site\/vitepress)\/)?package\.json$/.test(
+      /^(?:(?:packages|examples)\/[^/]+\/|tests\/|benchmarks\/|tools\/(?:check-app\/app|mutation\/stryker|site\/vitepress)\/)?package\.json$/.test(
         path,
       ),
     )
