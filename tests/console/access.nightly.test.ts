@@ -96,8 +96,8 @@ describe.skipIf(!hasChromium)('access to the console', () => {
     async () => {
       await using cleanup = new Cleanup();
       const { baseUrl } = await startGuarded(cleanup, { console: 'auto', corsAllowedOrigins: [] });
-      const docs = readFileSync(new URL('../../docs/console.md', import.meta.url), 'utf8');
-      const location = /```nginx\n(.*?)```/s.exec(docs)![1]!.replace('http://10.0.0.1:7001', baseUrl);
+      const docs = readFileSync(new URL('../../docs/operating/proxies.md', import.meta.url), 'utf8');
+      const location = /```nginx\n(location .*?)```/s.exec(docs)![1]!.replace('http://10.0.0.1:7001', baseUrl);
       const url = await startNginx(cleanup, location + location.replace('/ops/zkl/', '/ops/other/'));
       const page = await open(`${url}/ops/zkl`);
       await page.goto(`${url}/ops/zkl/`);
