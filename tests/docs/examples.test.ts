@@ -6,6 +6,7 @@ import { expect, it } from 'vitest';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));
 const source = join(root, 'packages/client-sdk/src');
+const reference = join(root, 'docs/reference/client');
 
 const JOB_PAGES = [
   'quick-start',
@@ -15,7 +16,7 @@ const JOB_PAGES = [
   'live-configuration',
   'service-discovery',
   'partitions',
-  'deploys-and-outages',
+  'shutdown',
   'reference/recipes',
 ];
 /** The part of the package `pg` that an example uses. */
@@ -34,7 +35,8 @@ async function findExamples(): Promise<ReadonlyMap<string, string>> {
     ...files.map((file) => join(source, file)),
     join(source, '../README.md'),
     join(root, 'README.md'),
-    ...[...JOB_PAGES, 'client', 'browsers', 'recipes', 'reference/client'].map((page) => join(root, `docs/${page}.md`)),
+    ...[...JOB_PAGES, 'client', 'browsers', 'recipes'].map((page) => join(root, `docs/${page}.md`)),
+    ...(await readdir(reference)).map((file) => join(reference, file)),
   ];
   const examples = new Map([[join(source, 'pg.d.ts'), PG]]);
   for (const path of paths) {

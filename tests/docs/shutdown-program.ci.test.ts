@@ -1,4 +1,4 @@
-/** Runs the shutdown program of docs/client.md as a real process, and sends it real signals. */
+/** Runs the worker of docs/shutdown.md as a real process, and sends it real signals. */
 import { withLock } from '@zkl/client-sdk';
 import { expect, test } from 'vitest';
 import { blocksOf, Project, readPage } from '../cli/follow-page.js';
@@ -15,7 +15,7 @@ test('the program exits cleanly on either signal, while it holds its lock or wai
   await using cleanup = new Cleanup();
   const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
   await project.linkPackages();
-  const { text } = blocksOf(await readPage('docs/client.md')).find((block) => block.text.includes('SIGTERM'))!;
+  const { text } = blocksOf(await readPage('docs/shutdown.md')).find((block) => block.text.includes('SIGTERM'))!;
   await project.save('worker.mjs', `${FETCH}\n${text}`);
   const start = () => project.start(`ZKL_ENDPOINTS=${cluster.endpoints.join()} exec node worker.mjs`);
   const client = cluster.client();
