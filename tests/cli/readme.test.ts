@@ -88,7 +88,7 @@ test('every command of the guided tour does what the tour says, including the ex
 });
 
 test.each([
-  ['README.md', 'zkl', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
+  ['README.md', 'Use it in a service', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
   ['docs/operating/embedded.md', 'A single server', 'ts', /^\d+ leading\n$/],
 ])('the program in %s under "%s" runs', async (name, heading, language, printed) => {
   const section = (await page(name)).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`))!;

@@ -1,4 +1,4 @@
-// Runs the commands of docs/from-zookeeper.md and of the README's section about ZooKeeper.
+// Runs the commands of docs/from-zookeeper.md.
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, test } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -22,12 +22,6 @@ async function follow(cleanup: Cleanup, page: string, replacements: Record<strin
 }
 
 describe.skipIf(!hasZooKeeper)('the documentation on replacing ZooKeeper', () => {
-  test("the README's commands for replacing ZooKeeper do what it says", async () => {
-    await using cleanup = new Cleanup();
-    const section = /^## Replace ZooKeeper\n.*?^## /ms.exec(await readPage('README.md'))![0];
-    expect(await follow(cleanup, section)).toContain('Created /greeting');
-  });
-
   test('every command in docs/from-zookeeper.md does what the page says', async () => {
     await using cleanup = new Cleanup();
     const zookeeper = await startZooKeeper(cleanup);
