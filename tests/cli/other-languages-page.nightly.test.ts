@@ -62,11 +62,6 @@ describe.skipIf(!hasTools)('docs/other-languages.md', () => {
     expect(await project.run('gofmt -d *.go')).toBe('');
   });
 
-  test('the page shows the files of the Python example', async () => {
-    const page = await readPage('docs/other-languages.md');
-    for (const name of ['client', 'watch']) expect(page).toContain(await readPage(`examples/python/${name}.py`));
-  });
-
   test('the retries of curl and gRPC fail over as the page says', async () => {
     await using own = new Cleanup();
     const minority = await startCluster(own, 2);

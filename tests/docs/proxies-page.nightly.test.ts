@@ -23,9 +23,10 @@ describe.skipIf(nginxPath === undefined)("behind nginx with the manual's configu
   async function startProxy() {
     const port = await freePort();
     const logFile = cluster.path(`nginx-${port}.log`);
-    const local = CONFIGURATION
-      .replace(/listen \d+/, `listen 127.0.0.1:${port}`)
-      .replace(/10\.0\.0\.(\d):7001/g, (_, id: string) => cluster.members[id]!);
+    const local = CONFIGURATION.replace(/listen \d+/, `listen 127.0.0.1:${port}`).replace(
+      /10\.0\.0\.(\d):7001/g,
+      (_, id: string) => cluster.members[id]!,
+    );
     // Whatever the page says, nginx must use no address other than loopback.
     expect(local).not.toMatch(/^ *(listen|server) (?!127\.0\.0\.1:|\{)/m);
     await startNginxWith(cleanup, port, local.replace('server {', `$& access_log ${logFile};`));
