@@ -1,23 +1,20 @@
 import type { Cleanup } from './cleanup.js';
 import type { Say } from '../compare/peers/packages.js';
 
-/** Takes something for a caller, and gives it back. */
-export type Turn = (caller: number) => Promise<unknown>;
-
 /** One way to lock, with its servers running. */
 export interface Contestant {
   readonly name: string;
-  /** Each caller has a lock of its own. */
-  readonly free: Turn;
-  /** All callers want the same lock. Undefined where the client cannot wait for one. */
-  readonly contended?: Turn | undefined;
+  /** Runs `work` under the lock with this number, using the client's own call if it has one. */
+  readonly withLock: (lock: number, work: () => void, caller: number) => Promise<unknown>;
+  /** Whether the client can wait for a lock that is held. */
+  readonly canWait: boolean;
   /**
    * So many wait in the queue of one lock, and then it goes from one to the next. Resolves with how
    * long that took, in milliseconds.
    */
   readonly drain?: ((waiters: number) => Promise<number>) | undefined;
-  /** For zkl: a create and a delete, which a lock cannot be faster than. */
-  readonly twoWrites?: Turn | undefined;
+  /** A plain write to the key with this number. A free lock cannot be faster than two of them. */
+  readonly write?: ((key: number) => Promise<unknown>) | undefined;
 }
 
 /** What contestants are made with. */

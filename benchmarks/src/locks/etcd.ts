@@ -9,7 +9,7 @@ import type { Contestant, Surroundings } from './contestant.js';
 import { npmClient } from './npm-clients.js';
 
 interface Etcd {
-  lock(key: string): { acquire(): Promise<{ release(): Promise<void> }> };
+  lock(key: string): { do(work: () => void): Promise<void> };
   close(): void;
 }
 interface Etcd3 {
@@ -45,5 +45,9 @@ export async function etcdLocks(surroundings: Surroundings): Promise<Contestant 
   }
   const client = new etcd3.Etcd3({ hosts: places.map((place) => `http://${kind.endpoint(place)}`) });
   cleanup.defer(() => client.close());
-  return { name: 'etcd3 on etcd', free: async (caller) => (await client.lock(`free-${caller}`).acquire()).release() };
+  return {
+    name: 'etcd3 on 3 etcd servers',
+    canWait: false,
+    withLock: (lock, work) => client.lock(`lock-${lock}`).do(work),
+  };
 }

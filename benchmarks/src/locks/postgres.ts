@@ -11,8 +11,6 @@ interface Pg {
   readonly Client: new (options: object) => Connection;
 }
 
-const CONTENDED = 1_000;
-
 /** Advisory locks of Postgres, a connection for each caller. They are in memory alone. */
 export async function postgresLocks(surroundings: Surroundings): Promise<Contestant | undefined> {
   const { say, cleanup } = surroundings;
@@ -29,13 +27,10 @@ export async function postgresLocks(surroundings: Surroundings): Promise<Contest
     cleanup.defer(() => connection.end());
     connections.push(connection);
   }
-  const take = async (caller: number, lock: number): Promise<void> => {
+  const withLock = async (lock: number, work: () => void, caller: number): Promise<void> => {
     await connections[caller]!.query('select pg_advisory_lock($1)', [lock]);
+    work();
     await connections[caller]!.query('select pg_advisory_unlock($1)', [lock]);
   };
-  return {
-    name: `Postgres ${version}, advisory locks`,
-    free: (caller) => take(caller, caller),
-    contended: (caller) => take(caller, CONTENDED),
-  };
+  return { name: `Postgres ${version}, advisory locks`, canWait: true, withLock };
 }
