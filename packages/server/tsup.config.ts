@@ -4,15 +4,16 @@ import { CHILD, linkHelperFiles, withoutChildProgram, writeHelperFiles } from '.
 
 export default defineConfig([
   {
-    ...library(),
+    ...library({
+      plugins: [
+        {
+          name: 'helper files',
+          renderChunk: (code, { path }) => ({ code: linkHelperFiles(code, path) }),
+          buildEnd: () => writeHelperFiles('@zkl/server', `${CHILD.name}.js`),
+        },
+      ],
+    }),
     esbuildPlugins: [withoutChildProgram],
-    plugins: [
-      {
-        name: 'helper files',
-        renderChunk: (code, { path }) => ({ code: linkHelperFiles(code, path) }),
-        buildEnd: () => writeHelperFiles('@zkl/server', `${CHILD.name}.js`),
-      },
-    ],
   },
   commandLine({ 'bin/zkl-server': 'src/bin/launch.ts', [CHILD.name]: CHILD.source }),
 ]);

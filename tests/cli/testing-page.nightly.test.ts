@@ -24,6 +24,19 @@ test('a write survives the loss of the leader', async () => {
 });
 `;
 
+const JEST_MOCKS = `jest.mock('@zkl/client-sdk');
+
+test('jest.mock replaces the exports', () => {
+  expect(jest.isMockFunction(require('@zkl/client-sdk').withLock)).toBe(true);
+});
+
+test('jest.spyOn replaces one export', async () => {
+  const sdk = jest.requireActual('@zkl/client-sdk');
+  jest.spyOn(sdk, 'withLock').mockResolvedValue('mocked');
+  expect(await sdk.withLock()).toBe('mocked');
+});
+`;
+
 /** Builds in `../build`, because the nightly checks rebuild the repository's `dist` meanwhile. */
 async function packSinglePackage(project: Project): Promise<void> {
   const steps = [
@@ -61,6 +74,7 @@ test('the examples in docs/testing-your-app.md pass, and Jest works too', { time
   expect(await project.run(`npx vitest run --testTimeout=${PATIENCE_MS}`)).toContain('6 passed');
 
   await project.save('cluster.test.cjs', JEST_TEST);
+  await project.save('mocks.test.cjs', JEST_MOCKS);
   await project.run(`npm install --save-dev ${JEST}`);
-  expect(await project.run(`npx jest --testTimeout=${PATIENCE_MS} cluster.test.cjs`)).toContain('1 passed');
+  expect(await project.run(`npx jest --testTimeout=${PATIENCE_MS} .test.cjs`)).toContain('3 passed');
 });

@@ -6,7 +6,7 @@ import { PREBUILT_FILE, prebuiltConsole } from '../../packages/console/src/build
 import { linkHelperFiles, withoutChildProgram } from '../../packages/server/build/helper-files.js';
 import { nameInOne, type Entry } from './entries.js';
 
-export const TARGET = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;
+const TARGET = { platform: 'node', target: 'node20', logLevel: 'warning' } as const satisfies BuildOptions;
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 export const CLIENT_SOURCES = 'packages/client-sdk/src';

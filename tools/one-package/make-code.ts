@@ -1,10 +1,10 @@
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
-import { transform } from 'esbuild';
 import { writeLicenses } from '@zkl/dev-tools/client-bundle';
+import { toCommonJs } from '@zkl/dev-tools/commonjs';
 import { prebuildConsole } from '../../packages/console/src/build/prebuild.js';
 import { CHILD, writeHelperFiles } from '../../packages/server/build/helper-files.js';
-import { bundle, CLIENT_SOURCES, TARGET, type BundledFile } from './bundle.js';
+import { bundle, CLIENT_SOURCES, type BundledFile } from './bundle.js';
 import type { Entry } from './entries.js';
 
 /**
@@ -18,14 +18,12 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
   await prebuildConsole('dist');
   writeHelperFiles('@zkl/client-sdk (or zkl, if you import that name)', `esm/${CHILD.name}.js`);
   const required = reachable(files, library);
-  await Promise.all(
-    files.map(async ({ path, code }) => {
-      write(path, code);
-      if (!required.has(path)) return;
-      const converted = await transform(code, { ...TARGET, format: 'cjs' });
-      write(path.replace('dist/esm/', 'dist/cjs/'), converted.code);
-    }),
-  );
+  for (const { path, code } of files) {
+    write(path, code);
+    if (!required.has(path)) continue;
+    // `jose` is an ES module, which Jest can load only with `import()`.
+    write(path.replace('dist/esm/', 'dist/cjs/'), await toCommonJs(code, { keepsDynamicImport: true }));
+  }
   const outside = files.flatMap(({ imports }) => imports).filter((path) => !/^(?:node:|zkl:|dist\/|\.)/.test(path));
   return new Set(outside.map(packageOf));
 }
