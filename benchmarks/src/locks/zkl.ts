@@ -7,7 +7,7 @@ import { CALLERS_MAX, type Contestant } from './contestant.js';
 /** The SDK of some release. */
 export type Sdk = Pick<typeof sdk, 'createClient' | 'withLock'> & Pick<typeof recipes, 'Lock'>;
 
-/** `withLock` with its defaults. All callers share one client, as they do with redlock and etcd3. */
+/** `withLock` with its defaults. All callers share one client, as with redlock and etcd3. */
 export async function zklLocks(
   name: string,
   { createClient, Lock, withLock }: Sdk,

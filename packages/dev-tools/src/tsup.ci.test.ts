@@ -75,6 +75,6 @@ test('an ES module can import the exports by name', async () => {
 });
 
 test('a module is loaded on demand without import(), for which Jest needs a flag', async () => {
-  expect(readFileSync(join(directory, 'dist/index.cjs'), 'utf8')).not.toContain('import(');
+  expect(readFileSync(join(directory, 'dist/index.cjs'), 'utf8')).not.toMatch(/\bimport\(/);
   await expect(entry('index').load()).rejects.toThrow('loaded');
 });
