@@ -20,7 +20,7 @@ export type { AcquireOptions } from './internal/holding.js';
  * participants from `enter`.
  *
  * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
- * must then take its place. The path can be reused only after all participants have left.
+ * must then take its place. The path can be reused only after some call of `leave` has resolved.
  */
 export class DoubleBarrier {
   readonly path: string;
@@ -68,9 +68,7 @@ export class DoubleBarrier {
     const own = this.#own;
     if (own === undefined) return;
     this.#own = undefined;
-    const call = { ...PATIENTLY, signal: either.signal };
-    const isOver = async (): Promise<boolean> =>
-      (await readFront(this.#session, this.#members, call)).first === undefined;
+    const isOver = (): Promise<boolean> => this.#isRoundOver(either.signal);
     try {
       const options = { ...INTERNAL_CALL, scope: 'children', types: ['deleted'], signal: either.signal } as const;
       const watch = this.#session.watch(this.#members, options);
@@ -90,6 +88,19 @@ export class DoubleBarrier {
 
   get #members(): string {
     return `${this.path}/members`;
+  }
+
+  /**
+   * A faster participant may already have entered the next round, where it waits for this one. It
+   * has deleted this round's `open` znode before, which distinguishes it from a late participant.
+   */
+  async #isRoundOver(signal: AbortSignal): Promise<boolean> {
+    const call = { ...PATIENTLY, signal };
+    const { first } = await readFront(this.#session, this.#members, call);
+    if (first === undefined) return true;
+    const open = this.#open;
+    if (open === undefined || first.stat.czxid < open.czxid) return false;
+    return (await this.#session.exists(open.path, call))?.czxid !== open.czxid;
   }
 
   /**
