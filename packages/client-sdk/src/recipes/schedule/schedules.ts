@@ -147,19 +147,38 @@ export class Schedules {
       return makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path, hint, cause });
     };
     using _ = recipeWrite(this.#calls);
-    const [inner] = await new Schedules(this.#calls, path).list(options).catch((error: unknown) => {
-      // The grant `write` alone permits a removal.
-      if (isZklError(error, 'NO_AUTH')) return [];
-      throw error;
-    });
-    if (inner !== undefined) throw refuse(`the job ${show(`${name}/${inner.name}`)} is below it`, 'Remove that first');
+    for (;;) {
+      const { inner, cversion } = await this.#findInner(path, options);
+      if (inner !== undefined) throw refuse(`the job ${show(`${name}/${inner}`)} is below it`, 'Remove that first');
+      try {
+        const { branch } = await this.#command(name, options, (steps) => {
+          // A child that was created since the search may be another job.
+          if (cversion !== undefined) steps.when(path, { cversion });
+          return steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path);
+        });
+        if (branch === 'then') return;
+      } catch (cause) {
+        if (!isZklError(cause, 'NOT_EMPTY')) throw cause;
+        throw refuse('a process still schedules it', 'Stop its instances first, or pause it', cause);
+      }
+    }
+  }
+
+  /** The name of a job below `path`, and the `cversion` of `path` before that search. */
+  async #findInner(
+    path: string,
+    options: CallOptions,
+  ): Promise<{ readonly inner?: string | undefined; readonly cversion?: number | undefined }> {
     try {
-      await this.#command(name, options, (steps) =>
-        steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path),
-      );
-    } catch (cause) {
-      if (!isZklError(cause, 'NOT_EMPTY')) throw cause;
-      throw refuse('a process still schedules it', 'Stop its instances first, or pause it', cause);
+      const [stat, [job]] = await Promise.all([
+        this.#calls.exists(path, options),
+        new Schedules(this.#calls, path).list(options),
+      ]);
+      return { inner: job?.name, cversion: stat?.cversion };
+    } catch (error) {
+      // The grant `write` alone permits a removal.
+      if (isZklError(error, 'NO_AUTH')) return {};
+      throw error;
     }
   }
 
