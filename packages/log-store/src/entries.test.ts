@@ -115,3 +115,14 @@ test('a snapshot during another one is refused, and may be retried', async () =>
   await store.saveSnapshot(second, bytesOf('ab'));
   expect(await textsOf(store)).toEqual([]);
 });
+
+test('an append that would fit fails behind one that finds the disk full', async () => {
+  const device = new MemoryDisk();
+  const { store } = await openAndRead(device);
+  await store.append(bytesOf('before'));
+  device.capacityBytes = device.usedBytes;
+  const appends = ['large'.repeat(10_000), 'fits'].map((text) => store.append(bytesOf(text)));
+  await Promise.all(appends.map((append) => expect(append).rejects.toMatchObject({ code: 'DISK_FULL' })));
+  await store.append(bytesOf('fits'));
+  expect(await textsOf(store)).toEqual(['before', 'fits']);
+});
