@@ -1,0 +1,26 @@
+import { afterAll, beforeAll, expect, inject, it } from 'vitest';
+import { JOB_RACES } from './job-table.js';
+import { OWNER_RACES } from './owner-table.js';
+import { explore, startHarness, type Harness } from './race.js';
+import { stopClock, withClock } from './stopped-clock.js';
+import { VALUE_RACES } from './value-table.js';
+
+const SEED = Number(process.env['RACE_SEED'] ?? 1);
+const SAMPLE_SIZE = Number(process.env['RACE_ORDERS'] ?? (inject('isShortRun') ? 2 : 20));
+
+let harness: Harness;
+beforeAll(async () => {
+  stopClock();
+  harness = await withClock(startHarness());
+});
+afterAll(() => withClock(harness.close()));
+
+it.each([...VALUE_RACES, ...OWNER_RACES, ...JOB_RACES].map((race) => [race.name, race] as const))(
+  '%s',
+  async (_, race) => {
+    const { found, isExhaustive } = await explore(harness, race, SAMPLE_SIZE, SEED);
+    expect([...found].filter(([outcome]) => !race.outcomes.includes(outcome))).toEqual([]);
+    // An outcome that never occurs would show that the programs do not meet.
+    if (isExhaustive) expect(race.outcomes.filter((outcome) => !found.has(outcome))).toEqual([]);
+  },
+);
