@@ -1,5 +1,5 @@
 import { setImmediate } from 'node:timers/promises';
-import { checkJobDefinition, scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
+import { checkJobDefinition, jsonCodec, scheduleEach, Schedules, withLock, type JobDefinition } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { readJob } from '../../packages/client-sdk/src/recipes/schedule/job-znodes.js';
 import { Cluster } from '../support/cluster.js';
@@ -58,6 +58,22 @@ it('a new instance runs an invalid definition by its record, and creates none', 
   await records.runNow('a');
   await until(() => work.mock.calls.length > 0);
   expect(await records.list()).toMatchObject([{ name: 'a', cron, timeZone: 'Asia/Tokyo' }]);
+});
+
+it('an invalid definition keeps a record that this instance cannot run either', async () => {
+  const client = fixture.client();
+  const list = ['a', 'b'].map((name) => ({ name, cron }));
+  const old = scheduleEach(client, 'tenants', {}, vi.fn());
+  old.set(list);
+  await untilNames('a,b');
+  await old.close();
+  await client.node(`${path}/a`, jsonCodec<object>()).update((record) => ({ ...record, timeZone: 'Mars' }));
+  const jobs = scheduleEach(fixture.client(), 'tenants', {}, vi.fn());
+  // An instance removes the jobs that it has dropped itself without a delay.
+  for (const next of [list, [], [{ name: 'a', cron: 'often' }]]) jobs.set(next);
+  await until(async () => (await client.exists(`${path}/b`)) === undefined);
+  await jobs.close();
+  expect(await records.list()).toMatchObject([{ name: 'a' }]);
 });
 
 it('checkJobDefinition throws what set returns', () => {

@@ -1,10 +1,9 @@
 /** Races for the record of a scheduled job, between its instances and the operator's commands. */
-import { schedule, scheduleEach, Schedules, type Client, type ScheduledJob } from '@zkl/client-sdk';
+import { schedule, Schedules, type Client, type ScheduledJob } from '@zkl/client-sdk';
 import { RARELY, storeJob } from '../../support/stored-job.js';
 import { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
 import { findEphemeral } from './owner-table.js';
 import { resultOf, type Race, type Setup } from './race.js';
-import { sleep } from './stopped-clock.js';
 
 const [EARLIER, LATER] = [new Date('2024-01-01'), new Date('2024-01-02')];
 const FAILURES = [EARLIER, LATER].map((time) => ({ scheduledAt: time.getTime(), attempts: 1, outcome: 'failed' }));
@@ -23,7 +22,12 @@ class Job {
   }
 
   start(fn: () => unknown = () => (this.callCount += 1)): Promise<void> {
-    this.instance = schedule(this.#client, 'job', { cron: RARELY, timeZone: 'UTC', path: this.commands.path }, fn);
+    this.instance = schedule(
+      this.#client,
+      'job',
+      { cron: RARELY, timeZone: 'UTC', attempts: 3, path: this.commands.path },
+      fn,
+    );
     return this.instance.ready;
   }
 
@@ -46,6 +50,7 @@ async function failedJob({ a, b, path }: Setup): Promise<{ readonly a: Job; read
 export const JOB_RACES: readonly Race[] = [
   {
     name: 'two instances of a job start while a run is requested',
+    isSlow: true,
     outcomes: ['ok | ok | 1,succeeded'],
     async start(setup) {
       const { a, b } = await failedJob(setup);
@@ -67,6 +72,7 @@ export const JOB_RACES: readonly Race[] = [
   },
   ...['active', 'paused'].map((state): Race => ({
     name: `Schedules.pause while an instance starts a run, job ${state}`,
+    ...(state === 'paused' && { preemptions: 2, isSlow: true }),
     outcomes: ['ok | waiting | 0', 'ok | running | 1', 'ok | succeeded | 1'],
     async start(setup) {
       const { a, b } = await failedJob(setup);
@@ -126,24 +132,6 @@ export const JOB_RACES: readonly Race[] = [
         a: () => a.commands.resume('job'),
         b: () => b.commands.resume('job'),
         end: async () => (await a.commands.get('job')).isPaused,
-      };
-    },
-  },
-  {
-    name: 'scheduleEach keeps a job that returns with an invalid definition',
-    outcomes: ['1 | ok | true'],
-    async start({ a, b, path }) {
-      const jobs = scheduleEach(a, 'folder', { path }, () => undefined);
-      const commands = new Schedules(b, `${path}/folder`);
-      jobs.set([{ name: 'job', cron: RARELY }]);
-      while ((await commands.list())[0]?.nextAt === undefined) await sleep(1);
-      return {
-        a() {
-          jobs.set([]);
-          return jobs.set([{ name: 'job', cron: 'often' }]).size;
-        },
-        b: () => commands.pause('job'),
-        end: async () => (await commands.get('job')).isPaused,
       };
     },
   },

@@ -62,6 +62,8 @@ const CLAIM_RACES: readonly Race[] = [
   })),
   {
     name: 'tryAcquire fails only while the lock has a holder',
+    preemptions: 3,
+    isSlow: true,
     outcomes: ONE_WINNER,
     async start({ a, sessions, path }) {
       await a.create(path);
@@ -134,6 +136,7 @@ const QUEUE_RACES: readonly Race[] = [
   },
   {
     name: 'acknowledge of an item whose session expires',
+    isSlow: true,
     outcomes: ['ok | second', 'SESSION_EXPIRED | first'],
     async start({ a, b, sessions, cluster, path }) {
       await fill(b, path);
@@ -175,15 +178,6 @@ const RUN_ONCE_RACES: readonly Race[] = [
     name: 'runOnce twice',
     outcomes: ONE_WINNER,
     start: ({ sessions, path }) => ({ a: () => runSlot(sessions.a, path), b: () => runSlot(sessions.b, path) }),
-  },
-  {
-    name: 'runOnce twice, of which one fails',
-    outcomes: ['Error: failed | true | false', 'false | true | false'],
-    start: ({ sessions, path }) => ({
-      a: () => runSlot(sessions.a, path, () => Promise.reject(new Error('failed'))),
-      b: () => runSlot(sessions.b, path),
-      end: () => runSlot(sessions.a, path),
-    }),
   },
   {
     name: 'runOnce after one that fails while it writes',

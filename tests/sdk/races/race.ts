@@ -35,6 +35,10 @@ export interface Race {
    * a value, `ok` for none, the code of an error, or `blocked`.
    */
   readonly outcomes: readonly string[];
+  /** All orders with at most this many preemptions are run. Default: 1. */
+  readonly preemptions?: number;
+  /** Moves the row to the ci tier. */
+  readonly isSlow?: boolean;
 }
 
 /** The server and the two clients, which all races share. */
@@ -76,8 +80,8 @@ interface Exploration {
 }
 
 /**
- * Runs every order in which one program runs between two requests of the other, and then up to
- * `sampleSize` of the remaining orders.
+ * Runs every order with few preemptions, and then up to `sampleSize` of the others. One preemption
+ * is enough to put a whole program between any two requests of its rival.
  */
 export async function explore(harness: Harness, race: Race, sampleSize: number, seed: number): Promise<Exploration> {
   const random = new Random(seed);
@@ -91,7 +95,7 @@ export async function explore(harness: Harness, race: Race, sampleSize: number, 
     const programs = await withClock(Promise.resolve(race.start(harness.nextSetup())));
     const { outcome, turns, alternatives } = await run(harness.rivals, programs, order);
     if (!found.has(outcome)) found.set(outcome, turns.join(''));
-    for (const other of alternatives) (other.preemptions <= 1 ? required : optional).push(other);
+    for (const other of alternatives) (other.preemptions <= (race.preemptions ?? 1) ? required : optional).push(other);
   }
 }
 

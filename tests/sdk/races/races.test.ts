@@ -15,12 +15,11 @@ beforeAll(async () => {
 });
 afterAll(() => withClock(harness.close()));
 
-it.each([...VALUE_RACES, ...OWNER_RACES, ...JOB_RACES].map((race) => [race.name, race] as const))(
-  '%s',
-  async (_, race) => {
+for (const race of [...VALUE_RACES, ...OWNER_RACES, ...JOB_RACES]) {
+  it(race.name, { tags: race.isSlow === true ? ['slow'] : [] }, async () => {
     const { found, isExhaustive } = await explore(harness, race, SAMPLE_SIZE, SEED);
     expect([...found].filter(([outcome]) => !race.outcomes.includes(outcome))).toEqual([]);
     // An outcome that never occurs would show that the programs do not meet.
     if (isExhaustive) expect(race.outcomes.filter((outcome) => !found.has(outcome))).toEqual([]);
-  },
-);
+  });
+}
