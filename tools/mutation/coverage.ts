@@ -30,7 +30,7 @@ function versionOf(file: string): string {
 export class Coverage {
   readonly #list: string;
   readonly #selected: readonly Mutant[];
-  readonly #lists = new Map<string, { mutants: Mutant[]; changed: Set<string>; lacksSource: boolean }>();
+  readonly #lists = new Map<string, { mutants: Mutant[]; changed: Set<string>; lacksDirectory: boolean }>();
 
   constructor(all: readonly Mutant[], selected: readonly Mutant[]) {
     this.#list = `lists/${hashOf(all)}`;
@@ -43,8 +43,8 @@ export class Coverage {
     const saved = measurementOf(file);
     if (saved?.version !== versionOf(file)) return true;
     return saved.tests.some((test) => {
-      const { mutants, changed, lacksSource } = this.#load(test.list);
-      return lacksSource || test.mutants.some((index) => changed.has(mutants[index]!.path));
+      const { mutants, changed, lacksDirectory } = this.#load(test.list);
+      return lacksDirectory || test.mutants.some((index) => changed.has(mutants[index]!.path));
     });
   }
 
@@ -78,9 +78,12 @@ export class Coverage {
   #load(list: string) {
     if (!this.#lists.has(list)) {
       const mutants = load(list) as Mutant[];
-      const known = new Set(mutants.flatMap(({ id, path }) => [id, path]));
+      const known = new Set(mutants.flatMap(({ id, path }) => [id, path, posix.dirname(path)]));
       const changed = new Set(this.#selected.filter(({ id }) => !known.has(id)).map(({ path }) => path));
-      this.#lists.set(list, { mutants, changed, lacksSource: [...changed].some((path) => !known.has(path)) });
+      // A new source is taken for a change to the others in its directory.
+      const grown = [...changed].filter((path) => !known.has(path)).map((path) => posix.dirname(path));
+      for (const { path } of mutants) if (grown.includes(posix.dirname(path))) changed.add(path);
+      this.#lists.set(list, { mutants, changed, lacksDirectory: grown.some((path) => !known.has(path)) });
     }
     return this.#lists.get(list)!;
   }
