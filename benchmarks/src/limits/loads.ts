@@ -37,7 +37,6 @@ export const LOADS = {
   'unary-sessions': unarySessions,
   watches,
   connections,
-  'zookeeper-connections': (scene) => zookeeper(scene, 64, 1),
   'zookeeper-watches': (scene) => zookeeper(scene, 1, WATCHES_PER_CLIENT),
 } satisfies Record<string, (scene: Scene) => Load>;
 
@@ -84,13 +83,23 @@ function unarySessions({ connect }: Scene): Load {
   };
 }
 
-/** Each client has one connection, for its session. */
-function connections({ connect }: Scene): Load {
+/**
+ * Each client has one connection, for its session. Most use ZooKeeper's protocol, because one
+ * process has too little CPU time for the failover of 10,000 instances of the SDK.
+ */
+function connections(scene: Scene): Load {
+  const others = zookeeper(scene, 63, 1);
   const all: Session[] = [];
   return {
-    grow: () => times(64, async () => all.push(await connect().session())),
-    size: () => all.length,
-    check: () => times(all.length, (index) => all[index]!.set('/bench', '')),
+    async grow() {
+      all.push(await scene.connect().session());
+      await others.grow();
+    },
+    size: () => all.length + others.size(),
+    async check() {
+      await times(all.length, (index) => all[index]!.set('/bench', ''));
+      await others.check();
+    },
   };
 }
 

@@ -13,8 +13,13 @@ import {
   type RawClient,
   type RawRequest,
 } from '@zkl/zookeeper/testing';
+import pLimit from 'p-limit';
 
 const ATTEMPTS_MAX = 100;
+/** Just below the default of `limits.connectionsPerAddressMax`. */
+const CLIENTS_PER_ADDRESS = 11_000;
+/** Enough to saturate a server. With more, this process would miss the handshakes' deadlines. */
+const limitHandshakes = pLimit(128);
 
 /**
  * Connects client number `index` to `first`, and later to the other servers in turn. Clients use
@@ -26,7 +31,7 @@ export function dialerOf({ members, tls }: ProcessCluster, first: string): (inde
   const secureContext = createSecureContext({ ca, cert, key });
   return (index, attempt) => {
     const [host, port] = addresses[attempt % addresses.length]!.split(':') as [string, string];
-    const options = { host, port: Number(port), localAddress: `127.0.0.${2 + (index % 2)}` };
+    const options = { host, port: Number(port), ...(index >= CLIENTS_PER_ADDRESS && { localAddress: '127.0.0.2' }) };
     return tls ? connectTls({ ...options, secureContext }) : connect(options);
   };
 }
@@ -73,10 +78,12 @@ export class ZooKeeperSession {
   async #connect(options: ConnectOptions): Promise<RawClient> {
     for (;;) {
       if (this.#attempts > 0) await delay(Math.random() * 1_000);
-      if (this.#attempts >= ATTEMPTS_MAX) throw new Error('no server accepts a ZooKeeper session');
-      const socket = (this.#socket = this.#dial(this.#attempts++));
-      socket.setTimeout((options.timeoutMs! * 2) / 3, () => socket.destroy());
-      const { client, connected } = await connectRawClient(socket, options);
+      const { client, connected } = await limitHandshakes(() => {
+        if (this.#attempts >= ATTEMPTS_MAX) throw new Error('no server accepts a ZooKeeper session');
+        const socket = (this.#socket = this.#dial(this.#attempts++));
+        socket.setTimeout((options.timeoutMs! * 2) / 3, () => socket.destroy());
+        return connectRawClient(socket, options);
+      });
       if (connected === undefined) continue;
       if (connected.timeoutMs === 0) throw new Error('a ZooKeeper session has expired');
       client.onReceived = (received) => {
