@@ -13,6 +13,7 @@ import {
   RELEASE_0_4,
   RELEASE_0_5,
   RELEASE_0_6,
+  RELEASE_0_7,
   type Release,
 } from './release-source.js';
 
@@ -23,7 +24,16 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each([RELEASE_0_1, RELEASE_0_2, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, PREVIOUS_RELEASE])(
+  it.each([
+    RELEASE_0_1,
+    RELEASE_0_2,
+    RELEASE_0_3,
+    RELEASE_0_4,
+    RELEASE_0_5,
+    RELEASE_0_6,
+    RELEASE_0_7,
+    PREVIOUS_RELEASE,
+  ])(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
     async (release) => {
       const built = await build(release);
@@ -36,10 +46,13 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );
 
-  it('in a rolling upgrade from release 0.6, no call of a current client fails, and a job has no gap', async () => {
-    const built = await build(RELEASE_0_6);
-    await expectRollingUpgrade(built, { createClient, Lock }, (await import(built.sdkModule)) as JobSdk);
-  });
+  it.each([RELEASE_0_6, RELEASE_0_7])(
+    'in a rolling upgrade from release $name, no call of a current client fails, and a job has no gap',
+    async (release) => {
+      const built = await build(release);
+      await expectRollingUpgrade(built, { createClient, Lock }, (await import(built.sdkModule)) as JobSdk);
+    },
+  );
 
   it('a server of release 0.1 refuses a data directory of a later format, and says why', async () => {
     const { status, output } = await startOnFormat(await build(RELEASE_0_1), 2);

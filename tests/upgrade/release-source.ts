@@ -28,7 +28,7 @@ export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
  *
  * @alias
  */
-export const PREVIOUS_RELEASE = RELEASE_0_7;
+export const PREVIOUS_RELEASE = RELEASE_0_8;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {
