@@ -1,0 +1,33 @@
+import { relative } from 'node:path';
+import { parseCLI, startVitest, type TestModule } from 'vitest/node';
+import type { Outcome } from './verdict.js';
+
+/**
+ * Runs `vitest run` with these arguments in a checkout, and changes this process's directory,
+ * arguments and environment to do so. It uses Vitest's API, because the JSON report omits unhandled
+ * errors, and the exit code cannot tell them from intended failures.
+ */
+export async function runTests(directory: string, args: readonly string[]): Promise<Outcome[]> {
+  // The checkout's vitest.config.ts reads all three.
+  process.chdir(directory);
+  process.argv.splice(2, Infinity, 'run', ...args);
+  Object.assign(process.env, { CI: 'true', ALL_VARIANTS: '1' });
+
+  const { filter, options } = parseCLI(['vitest', 'run', ...args]);
+  const vitest = await startVitest('test', filter, { mode: 'quick+ci', ...options });
+  await vitest.close();
+  const outcomes = vitest.state.getTestModules().flatMap(outcomesOf);
+  if (vitest.state.getUnhandledErrors().length > 0) {
+    outcomes.push({ file: 'unhandled errors', test: '', state: 'failed' });
+  }
+  return outcomes;
+}
+
+function outcomesOf(module: TestModule): Outcome[] {
+  const file = relative(process.cwd(), module.moduleId);
+  const broken = [module, ...module.children.allSuites()].filter((suite) => suite.errors().length > 0);
+  return [
+    ...broken.map((suite): Outcome => ({ file, test: suite.type === 'suite' ? suite.fullName : '', state: 'failed' })),
+    ...[...module.children.allTests()].map((test) => ({ file, test: test.fullName, state: test.result().state })),
+  ];
+}
