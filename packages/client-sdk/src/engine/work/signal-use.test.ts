@@ -85,3 +85,11 @@ it('an abort after the work interrupts nothing', () => {
   inInner(() => use.take());
   expect(interrupted()).toEqual([]);
 });
+
+it('a tracked signal gains no enumerable property, and can be read through a proxy', () => {
+  const { controller } = start();
+  const keysOf = (signal: object): unknown[] => Reflect.ownKeys({ ...signal });
+  expect(keysOf(controller.signal)).toEqual(keysOf(new AbortController().signal));
+  controller.abort();
+  expect(new Proxy(controller.signal, {}).aborted).toBe(true);
+});

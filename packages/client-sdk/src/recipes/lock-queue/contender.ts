@@ -147,15 +147,15 @@ export class Contender implements OwnZnode {
 
   /** Waits until no entry blocks this one. False if another client deleted this entry meanwhile. */
   async untilFree(signal: AbortSignal | undefined): Promise<boolean> {
-    if (!(await this.#untilUnblocked(signal))) return false;
+    if (!this.#isFirst && !(await this.#untilUnblocked(signal))) return false;
     if (this.#terms.isInternal !== true) await takeOver(this.#session, this.#terms.folder, { signal });
     return true;
   }
 
   async #untilUnblocked(signal: AbortSignal | undefined): Promise<boolean> {
     const { folder, holder } = this.#terms;
-    using _ = this.#isFirst || holder === undefined ? undefined : trackWait(this.#session, folder);
-    if (!this.#isFirst && this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
+    using _ = holder === undefined ? undefined : trackWait(this.#session, folder);
+    if (this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
     while (!this.#isFirst) {
       const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
       this.#hasWaited = true;
