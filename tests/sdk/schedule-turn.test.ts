@@ -60,3 +60,32 @@ it('a later session stores a result only while nobody has taken the attempt over
   await save();
   expect((await session.get(path)).text()).toBe(JSON.stringify(RECORD));
 });
+
+it('a later session recognizes only its own success as already stored', async () => {
+  const { path, turn } = await start();
+  const started = { scheduledAt: 1, attempts: 1, startedAt: 2, instance: 'own' };
+  const saveAfter = async (change: object) => {
+    await session.set(path, JSON.stringify({ ...RECORD, runs: [{ ...started, outcome: 'succeeded', ...change }] }));
+    await turn.saveThrough(session, { ...started, token: '1' }, RECORD, session.signal);
+  };
+  await saveAfter({});
+  for (const change of [{ outcome: 'failed' }, { startedAt: 1 }, { instance: 'other' }])
+    await expect(saveAfter(change)).rejects.toMatchObject({ code: 'LOCK_LOST' });
+});
+
+it('a runner that awaits another wakes when that joins the queue', async () => {
+  const { path, turn, reading } = await start();
+  await session.create(`${path}/${RUNNERS}/lock-`, '', { mode: 'ephemeralSequential' });
+  await expect(turn.wait(reading, Infinity, true, session.signal)).resolves.toBeUndefined();
+});
+
+it('a runner ignores invalid absences, and takes the start of a pause from its data if possible', async () => {
+  const { path, turn } = await start();
+  const fields = { ...RECORD, name: 'other', onMs: 1, offMs: '1', earlier: [null, [1], [1, null], [2, 1]] };
+  await session.create(`${path}/instances/other`, JSON.stringify(fields), { mode: 'ephemeral', parents: true });
+  const { stat } = await session.create(`${path}/${PAUSED}`);
+  const { instances, pausedAt } = await turn.read(session.signal);
+  expect([instances[0]?.offMs, instances[0]?.earlier, pausedAt]).toEqual([undefined, [[2, 1]], stat.ctime]);
+  await session.set(`${path}/${PAUSED}`, '{"from":5}');
+  expect((await turn.read(session.signal)).pausedAt).toBe(5);
+});

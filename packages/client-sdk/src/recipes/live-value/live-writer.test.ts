@@ -70,6 +70,12 @@ describe('set', () => {
     expect(znode.text).toBe('{"a":1,"b":0}');
   });
 
+  it('replaces a value without fields, although it has missed a change', async () => {
+    const { znode, set } = start('5');
+    await set(ZERO, 0n);
+    expect(znode.text).toBe(JSON.stringify(ZERO));
+  });
+
   it('follows its own earlier calls, which are slow and not shown yet', async () => {
     const { znode, set } = start(JSON.stringify(ZERO));
     vi.spyOn(znode, 'get').mockImplementationOnce(() => setImmediate().then(() => znode.get()));

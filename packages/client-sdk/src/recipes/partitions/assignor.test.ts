@@ -111,6 +111,11 @@ describe('the candidates for an assignment', () => {
     expect(assign('/a', { 0: record(4, ['0']), 1: record(4, ['0']) }, halves)).toEqual(Object.fromEntries(halves));
   });
 
+  it('include the only worker that lists a partition, in every group', () => {
+    const workers = { a: record(1, [], true), b: record(1), c: record(1), d: record(2) };
+    for (const path of range(10)) expect(assign(`/${path}`, workers)['d']).toEqual(['1']);
+  });
+
   it('spread groups of one partition evenly on average', () => {
     const names = range(3).map((at) => `worker-000000000${at}`);
     const workers = Object.fromEntries(names.map((name) => [name, record(1, [], true)]));

@@ -23,10 +23,12 @@ it.each([
   ['0 0 9 ? * 1/2', '0 0 9 ? * MON-SAT/2', '0 0 9 ? * SUN-SAT/2'],
   ['0 0 9 1-7 * MON', '0 9 1-7 * MON', '0 0 9 1-7 * +MON'],
   ['0 9 */1 * 1', '0 9 * * *', '0 9 */1 * +1'],
+  ['30 0 0 1 * 0-6', '30 0 0 * * *', '30 0 0 1 * +0-6'],
   ['0 0 1 * 0-6', '0 0 * * *', '0 0 1 * +0-6'],
   ['0 0 1-31 * MON', '0 0 * * *', '0 0 1-31 * +MON'],
   ['0 9 * * 1/2', '0 9 * * MON,WED,FRI', '0 9 * * SUN,MON,WED,FRI'],
   ['0 9 13 * */2', '0 9 13 * 0-6/2', '0 9 13 * +*/2'],
+  ['0 9 * * 0-SUN', '0 9 * * SUN,MON,TUE,WED,THU,FRI,SAT', '0 9 * * SUN'],
   ['? 9 * * *', '* 9 * * *', '* 9 * * *'],
 ])('%s is spelled %s, or %s for its other meaning', (cron, same, other) => {
   for (const spelling of [same, other]) {
@@ -35,6 +37,10 @@ it.each([
   }
   expect(warningOf(cron)).toContain(`'${same}' to keep these times`);
   expect(timesOf(same)).toEqual(timesOf(cron));
+});
+
+it.each(['30 0 9 1-7 * MON', '0 0 9 1-7 * MON 2031'])('%s has no other spelling', (cron) => {
+  expect(warningOf(cron)).toContain('two jobs');
 });
 
 it('names the next three times in the zone of the job', () => {
@@ -47,6 +53,7 @@ it('names the next three times in the zone of the job', () => {
 it.each([
   ...['@daily', '0 9 1,15 * MON', '0 9 ? * 1-5', '0 0 9 * * 1-5', '0 0 9 * * ?', '0/5 9 * * *'],
   ...['0 0 9 ? * MON-FRI', '0 0 9 ? * FRI#3', '0 0 9 ? * 0', '0 0 9 ? * 1-7', '0 0 9 ? * *', '0 0 12 1/5 * ?'],
+  ...['0 9 * * 2/2', '0 9 * * +1/2', '0 9 * * 1/2,5L', '0 9 1-31 * 0-6', '0 9 1 * 0-5,6L'],
 ])('%s causes no warning', (cron) => expect(warningOf(cron)).toBeUndefined());
 
 it('warns of a zone that is an abbreviation', () => {
@@ -60,6 +67,9 @@ it.each([
   ['0 18 ? * 2-6 *', /hour cannot be \?.*'0 0 18 \? \* MON-FRI \*'/s],
   ['0 ? * * *', /hour cannot be \?.*Write \* instead/s],
   ['61/5 * * * *', /"61\/5 \* \* \* \*"/],
+  ['0/5 * * *', /"0\/5 \* \* \*"/],
+  ['0/5 * * * * * * *', /Invalid cron/],
+  ['0 0 0/2 * *', /Invalid cron/],
   ['0/0 * * * *', /stepping/],
 ])('refuses %s', (cron, message) => expect(() => settings(cron)).toThrow(message));
 

@@ -220,6 +220,58 @@ describe('the next step', () => {
     expect(record).toMatchObject({ runs: [{ reason: 'paused' }], nextAt: dueMs + 48 * HOUR_MS });
   });
 
+  it.each([
+    ['a clock that was behind', 60_001, 'skipped'],
+    ['a leader that was only slightly behind', 60_000, undefined],
+  ])('extends only a pause that ended long before its start: %s', (_, behindMs, outcome) => {
+    const from = dueMs - 1;
+    const { record } = next({ plannedAt: from }, { pauses: [{ name: '', from, until: from - behindMs }] });
+    expect(record.runs[0]?.outcome).toBe(outcome);
+  });
+
+  it('keeps a time that was due before a pause of no duration', () => {
+    const { record } = next({ plannedAt: dueMs - 1 }, { pauses: [{ name: '', from: nowMs, until: nowMs }] });
+    expect(record).toMatchObject({ runs: [], current: { scheduledAt: dueMs } });
+  });
+
+  it.each([
+    ['succeeded', dueMs, 60_001, false],
+    ['succeeded', dueMs, 60_000, true],
+    ['succeeded', dueMs - 1, 60_001, true],
+    ['failed', dueMs, 60_001, true],
+  ] as const)(
+    'after a run that %s for %i, starts a time that is %i ms late: %s',
+    (outcome, scheduledAt, lateMs, starts) => {
+      const { wakeAt } = next({ dueAt: dueMs, runs: [{ ...run, outcome, scheduledAt }] }, { nowMs: dueMs + lateMs });
+      expect(wakeAt === undefined).toBe(starts);
+    },
+  );
+
+  it('restores no last success from a failure, from the future, or without a repeat', () => {
+    const repeat = { ...run, outcome: 'succeeded', scheduledAt: 5, isRetry: true } as const;
+    const lists: JobRecord['runs'][] = [
+      [{ ...run, outcome: 'failed' }, repeat],
+      [{ ...repeat, scheduledAt: nowMs }, repeat],
+      [{ ...run, outcome: 'succeeded' }],
+    ];
+    for (const runs of lists) expect(next({ runs, lastSuccessAt: 5 }).record.lastSuccessAt).toBe(5);
+  });
+
+  it.each([
+    [{}, dueMs],
+    [{ isManual: true }, nowMs],
+  ])('replaces a last success in the future only after a scheduled run: %j', (flags, lastSuccessAt) => {
+    const { record } = next({ current: { ...run, ...flags }, lastSuccessAt: nowMs });
+    const policy = { attempts: 1, retryDelayMs: 0, catchUpMs: Infinity };
+    expect(endAttempt(record, { kind: 'succeeded' }, nowMs, policy)).toMatchObject({ lastSuccessAt });
+  });
+
+  it('lists the repeat of a late time after its skip', () => {
+    const runs = [{ ...run, outcome: 'skipped', reason: 'late' }] as const;
+    const { record } = next({ runs, current: { ...run, attempts: 3, token: '1', isRetry: true } });
+    expect(record.runs.map(({ outcome }) => outcome)).toEqual(['skipped', 'failed']);
+  });
+
   it('gives a manual run no time before the plan, even if the leader is a year behind', () => {
     const behind = { nowMs: at('2026-01-01T00:00'), requestedAt: 0 };
     expect(next({}, behind).record.current?.scheduledAt).toBe(dueMs);
@@ -282,6 +334,7 @@ it('the last success before a run is no failure, and outlasts the list of runs',
   const runs = outcomes.map((outcome, scheduledAt) => ({ outcome, scheduledAt, attempts: 1 }));
   expect(lastSuccessBefore({ ...record, lastSuccessAt: 2, runs }, 2)).toBe(0);
   expect(lastSuccessBefore({ ...record, lastSuccessAt: 2 }, 3)).toBe(2);
+  expect(lastSuccessBefore({ ...record, lastSuccessAt: 2 }, 2)).toBeUndefined();
 });
 
 it('a job that shuts its instances down fails in the end', () => {

@@ -52,3 +52,19 @@ it('is refused while another run is open or requested, and for a time that has n
   expect(() => reopen(failed, { ...NO_COMMANDS, requestedAt: 1 }, request)).toThrow('another run is requested');
   expect(() => retry(failed, undefined, 0)).toThrow('in the future');
 });
+
+it('a retry replaces neither the retry of another time, nor an ordinary run of its own', () => {
+  const failed = jobWith('failed', 'failed');
+  expect(() => retry(retry(failed, 1), 2)).toThrow('has not ended');
+  expect(() => retry({ ...failed, current: { scheduledAt: DAY_MS, attempts: 1 } }, 1)).toThrow('has not ended');
+});
+
+it('a command that is given again applies to the latest pause', () => {
+  const request = { name: 'job', scheduledAt: undefined, nowMs: DAY_MS - 3_600_000 };
+  const { current } = reopen(retry(jobWith('failed')), { ...NO_COMMANDS, pauseId: '7' }, request);
+  expect(current?.ignoredPause).toBe('7');
+});
+
+it('a success after a step back of the clock ends the problem', () => {
+  expect(openFailure(jobWith('succeeded', 'failed').runs.toReversed())).toBeUndefined();
+});

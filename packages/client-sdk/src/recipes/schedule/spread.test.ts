@@ -1,6 +1,7 @@
 import { expect, it } from 'vitest';
 import { newRecord } from './job-record.js';
 import type { JobInstance } from './job-znodes.js';
+import { endAttempt } from './plan.js';
 import { planMove } from './spread.js';
 
 const IDLE = { ...newRecord({ cron: '0 3 * * *', timeZone: 'UTC' }), nextAt: 100_000 };
@@ -42,6 +43,13 @@ it('a move waits for an instance that has not joined the queue, until the job is
   expect(move).toMatchObject({ atMs: IDLE.nextAt, awaitsRunner: true });
 });
 
-it('a job does not move before its new expression is on record', () => {
-  expect(planMove(IDLE, { ...IDLE, cron: '0 4 * * *' }, queued([instance(1)]), 0)).toBeUndefined();
+it.each([{ cron: '0 4 * * *' }, { timeZone: 'Japan' }])('a job does not move before %j is on record', (change) => {
+  expect(planMove(IDLE, { ...IDLE, ...change }, queued([instance(1)]), 0)).toBeUndefined();
+});
+
+it('an interrupted run moves at once to the instance with the newest session', () => {
+  const policy = { attempts: 1, retryDelayMs: 0, catchUpMs: Infinity };
+  const record = endAttempt({ ...IDLE, current: { scheduledAt: 50, attempts: 1 } }, { kind: 'stopped' }, 60, policy);
+  const instances = [1n, 3n, 2n].map((id) => ({ stat: { czxid: id, ephemeralOwner: id } }) as JobInstance);
+  expect(planMove(record, record, queued(instances), 0)).toMatchObject({ czxid: 3n, atMs: 0 });
 });

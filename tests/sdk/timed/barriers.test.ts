@@ -1,0 +1,76 @@
+import { Barrier, DoubleBarrier, type Client } from '@zkl/client-sdk';
+import { expect, vi } from 'vitest';
+import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, timedTests } from './timed-test.js';
+
+const it = timedTests(SHORT_HISTORY);
+const participant = async (client: Client, size = 2) => new DoubleBarrier(await client.session(), '/round', size);
+
+it('only an ephemeral barrier ends with its session', async ({ admin, childrenOf }) => {
+  const session = await admin.session();
+  await new Barrier(session, '/ephemeral').raise({ ephemeral: true });
+  await new Barrier(session, '/persistent').raise();
+  await session.close();
+  expect(await childrenOf('/')).toEqual(['persistent']);
+});
+
+it('an object that has no barrier of its own lifts any', async ({ admin }) => {
+  const [one, other] = [new Barrier(admin, '/a'), new Barrier(admin, '/a')];
+  await one.raise();
+  expect([await other.raise(), await one.lift(), await one.raise()]).toEqual([false, true, true]);
+  expect([await other.lift(), await one.lift(), await other.raise()]).toEqual([true, false, true]);
+  expect(await one.lift()).toBe(true);
+});
+
+it('a refusal is not taken for a missing barrier', async ({ admin }) => {
+  const [barrier, error] = [new Barrier(admin, '/a'), refusal('NO_AUTH')];
+  vi.spyOn(admin, 'get').mockRejectedValue(error);
+  vi.spyOn(admin, 'delete').mockRejectedValue(error);
+  await expect(barrier.wait()).rejects.toBe(error);
+  await expect(barrier.lift()).rejects.toBe(error);
+});
+
+it('a waiter that has missed changes continues only if its barrier was lifted', async ({ admin, client }) => {
+  const waiter = client();
+  const { stat } = await admin.create('/a');
+  await overflowHistory(admin);
+  const waiting = new Barrier(waiter, '/a').wait();
+  expect(await isPending(waiting)).toBe(true);
+  await admin.transaction().delete('/a').create('/a').commit();
+  await waiting;
+  vi.spyOn(waiter, 'get').mockResolvedValueOnce({ stat } as never);
+  await new Barrier(waiter, '/a').wait();
+});
+
+it('neither a participant that gave up nor another znode opens a double barrier', async ({ admin }) => {
+  const [first, second] = [await participant(admin), await participant(admin)];
+  await expect(first.enter({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  await admin.put('/round/members/note', '');
+  const entering = second.enter();
+  expect(await isPending(entering)).toBe(true);
+  await first.leave();
+  await Promise.all([entering, first.enter()]);
+});
+
+it('a participant that has missed changes waits until the barrier is open', async ({ admin, sessions }) => {
+  const [first, second] = [await participant(admin), await participant(admin)];
+  vi.spyOn(sessions[0]!, 'exists').mockImplementationOnce(() => overflowHistory(admin).then(() => undefined));
+  const entering = first.enter();
+  expect(await isPending(entering)).toBe(true);
+  await Promise.all([entering, second.enter()]);
+  await sessions[1]!.close();
+  await first.leave();
+  expect(await admin.exists('/round/open')).toBeUndefined();
+});
+
+it('a replacement enters a running round at once, and the others wait for it', async ({ admin, sessions }) => {
+  const [lost, slow, fast] = [await participant(admin, 3), await participant(admin, 3), await participant(admin, 3)];
+  await Promise.all([lost.enter(), slow.enter(), fast.enter()]);
+  await sessions[0]!.close();
+  const leaving = fast.leave();
+  const replacement = await participant(admin, 3);
+  await settle();
+  await replacement.enter();
+  await expect(slow.leave({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  expect([await isPending(leaving), await isPending(slow.leave())]).toEqual([true, false]);
+  await Promise.all([leaving, replacement.leave()]);
+});

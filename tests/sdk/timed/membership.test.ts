@@ -1,0 +1,87 @@
+import { Group, PersistentEphemeral, ServiceDirectory } from '@zkl/client-sdk';
+import { expect, vi } from 'vitest';
+import { z } from 'zod';
+import { isPending, refusal, refuseCommits, settle, sleep, timedTests } from './timed-test.js';
+
+const it = timedTests();
+
+it('a persistent ephemeral znode has the latest data in each session', async ({ admin, cluster, sessions, logged }) => {
+  const own = new PersistentEphemeral(admin, '/a', 'first', 30_000);
+  const stored = async () => (await admin.get('/a')).text();
+  await own.set('before');
+  await own.ready;
+  expect([await stored(), sessions[0]!.timeoutMs]).toEqual(['before', 30_000]);
+  await own.set('after');
+  expect(await stored()).toBe('after');
+  refuseCommits(sessions[0]!, refusal('SESSION_EXPIRED'));
+  await own.set('expired');
+  await cluster.expireSession(sessions[0]!);
+  await sleep(1_000);
+  expect([await stored(), logged('recipe_failed')]).toEqual(['expired', 0]);
+  refuseCommits(sessions[1]!, refusal('NO_AUTH'));
+  await expect(own.set('refused')).rejects.toMatchObject({ code: 'NO_AUTH' });
+  await own[Symbol.asyncDispose]();
+  expect(await admin.exists('/a')).toBeUndefined();
+});
+
+it("a persistent ephemeral znode waits for another session's, and leaves it alone", async ({ admin, sessions }) => {
+  const other = await admin.session();
+  await other.create('/a', 'other', { mode: 'ephemeral' });
+  const own = new PersistentEphemeral(admin, '/a');
+  expect(await isPending(own.ready)).toBe(true);
+  await own.set('waiting');
+  expect((await admin.get('/a')).text()).toBe('other');
+  const create = sessions[1]!.create.bind(sessions[1]);
+  vi.spyOn(sessions[1]!, 'create').mockImplementationOnce((...args) => own.set('creating').then(() => create(...args)));
+  await other.close();
+  await settle();
+  expect((await admin.get('/a')).text()).toBe('creating');
+});
+
+it('ready rejects if the recipe or its client is closed first', async ({ admin, client, logged }) => {
+  await admin.create('/a');
+  const closed = client();
+  const [one, two] = [new PersistentEphemeral(admin, '/a'), new PersistentEphemeral(closed, '/a')];
+  await settle();
+  await Promise.all([one.close(), closed.close()]);
+  await expect(one.ready).rejects.not.toHaveProperty('code');
+  await expect(two.ready).rejects.toMatchObject({ code: 'CLIENT_CLOSED' });
+  expect(logged('recipe_failed')).toBe(0);
+});
+
+it('a refused znode is retried, and reported once for each series of refusals', async ({ admin, logged, sessions }) => {
+  await admin.create('/full');
+  await admin.setQuota('/full', { countHard: 1 });
+  const own = new PersistentEphemeral(admin, '/full/a');
+  await expect(own.ready).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+  await sleep(300);
+  await admin.setQuota('/full', { countHard: 2 });
+  await sleep(300);
+  expect(logged('recipe_failed')).toBe(1);
+  vi.spyOn(sessions.at(-1)!, 'create').mockRejectedValueOnce(refusal('UNAVAILABLE', true));
+  await admin.transaction().delete('/full/a').create('/full/b').commit();
+  await sleep(300);
+  expect(logged('recipe_failed')).toBe(2);
+});
+
+it('a group does not take a refusal for having no members', async ({ admin }) => {
+  vi.spyOn(admin, 'children').mockImplementation(() => {
+    throw refusal('NO_AUTH');
+  });
+  await expect(new Group(admin, '/group').members()).rejects.toMatchObject({ code: 'NO_AUTH' });
+});
+
+it('a view of a service omits invalid instances, and reports each once', async ({ admin, logged }) => {
+  const slowSchema = z.number().refine(() => sleep(1).then(() => true));
+  const services = new ServiceDirectory(admin, '/services', slowSchema);
+  await services.announce('api', 'invalid', undefined as never).ready;
+  expect(logged('invalid_data')).toBe(1);
+  await admin.put('/services/api/a', '1');
+  const view = await services.follow('api');
+  expect(view.instances()).toEqual([{ id: 'a', value: 1 }]);
+  const onChange = vi.fn();
+  view.onChange(onChange);
+  await admin.put('/services/api/a', '2');
+  await settle();
+  expect([onChange.mock.calls, logged('invalid_data')]).toEqual([[[[{ id: 'a', value: 2 }]]], 2]);
+});

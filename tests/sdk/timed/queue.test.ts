@@ -1,0 +1,66 @@
+import { enqueue, Queue } from '@zkl/client-sdk';
+import { expect, vi } from 'vitest';
+import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
+
+const it = timedTests(SHORT_HISTORY);
+
+it('a producer may reuse its buffer, and disposal returns an item', async ({ admin }) => {
+  const buffer = Buffer.from('a');
+  await Promise.all([enqueue(admin, '/queue', buffer), Promise.resolve(buffer.fill('b'))]);
+  const queue = new Queue(await admin.session(), '/queue');
+  await (await queue.take())[Symbol.asyncDispose]();
+  expect((await admin.get('/queue/claims')).stat.numChildren).toBe(0);
+  const item = await queue.take();
+  await item.acknowledge();
+  expect([item.text(), item.signal.aborted]).toEqual(['a', true]);
+});
+
+it('a waiting consumer reads again only for a new or returned item', async ({ admin }) => {
+  const session = await admin.session();
+  const queue = new Queue(session, '/queue');
+  const reads = vi.spyOn(session, 'multiRead');
+  const taking = queue.take();
+  await settle();
+  await expect(queue.take({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  await settle();
+  expect(reads).toHaveBeenCalledOnce();
+  await queue.put('a');
+  expect((await taking).text()).toBe('a');
+});
+
+it('a consumer that has missed changes reads the queue again', async ({ admin }) => {
+  const session = await admin.session();
+  const rival = () => enqueue(admin, '/queue', 'a').then(() => overflowHistory(admin));
+  vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(rival));
+  expect((await new Queue(session, '/queue').take()).text()).toBe('a');
+});
+
+it('a consumer skips an item that is deleted before its claim', async ({ admin }) => {
+  const session = await admin.session();
+  for (const text of ['a', 'b']) await enqueue(admin, '/queue', text);
+  const rival = () => admin.delete('/queue/items/item-0000000000');
+  vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(rival));
+  expect((await new Queue(session, '/queue').take()).text()).toBe('b');
+});
+
+it('a consumer that gives up returns an item that it claims too late', async ({ admin, childrenOf }) => {
+  const session = await admin.session();
+  const queue = new Queue(session, '/queue');
+  await queue.put('a');
+  vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(() => sleep(50)));
+  await expect(queue.take({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
+  await sleep(100);
+  expect(await childrenOf('/queue/claims')).toEqual([]);
+  expect(await isPending(queue.take())).toBe(false);
+});
+
+it('take rejects if it may not read the items, or not create the claims', async ({ admin }) => {
+  const session = await admin.session();
+  const [queue, error] = [new Queue(session, '/queue'), refusal('NO_AUTH')];
+  await queue.put('a');
+  vi.spyOn(session, 'multiRead').mockResolvedValueOnce({ answers: [{ kind: 'failed', error }] } as never);
+  await expect(queue.take()).rejects.toBe(error);
+  const limit = () => admin.setQuota('/queue', { countHard: 1 });
+  vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(limit));
+  await expect(queue.take()).rejects.toMatchObject({ code: 'QUOTA_EXCEEDED' });
+});
