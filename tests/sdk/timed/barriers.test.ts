@@ -1,6 +1,6 @@
 import { Barrier, DoubleBarrier, type Client } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
-import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, timedTests } from './timed-test.js';
+import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
 const it = timedTests(SHORT_HISTORY);
 const participant = async (client: Client, size = 2) => new DoubleBarrier(await client.session(), '/round', size);
@@ -73,4 +73,19 @@ it('a replacement enters a running round at once, and the others wait for it', a
   await expect(slow.leave({ timeoutMs: 10 })).rejects.toMatchObject({ name: 'TimeoutError' });
   expect([await isPending(leaving), await isPending(slow.leave())]).toEqual([true, false]);
   await Promise.all([leaving, replacement.leave()]);
+});
+
+it('a group that enters while the previous round is being closed leaves together', async ({ admin, sessions }) => {
+  const [previous, fast, slow] = [await participant(admin, 1), await participant(admin), await participant(admin)];
+  await previous.enter();
+  // The response that shows the empty barrier arrives late.
+  vi.spyOn(sessions[0]!, 'listChildren').mockImplementationOnce((path) =>
+    admin.listChildren(path).finally(() => sleep(100)),
+  );
+  const closing = previous.leave();
+  await settle();
+  await Promise.all([fast.enter(), slow.enter(), closing]);
+  const leaving = fast.leave();
+  expect(await isPending(leaving)).toBe(true);
+  await Promise.all([leaving, slow.leave()]);
 });

@@ -21,6 +21,8 @@ export type { AcquireOptions } from './internal/holding.js';
  *
  * Not guaranteed: that the barrier opens if a participant dies before it opens. Another participant
  * must then take its place. The path can be reused only after some call of `leave` has resolved.
+ * Until then the round stays open for participants that restart, even if all have died, and `enter`
+ * resolves at once. Give a round that must start afresh a new path.
  */
 export class DoubleBarrier {
   readonly path: string;
@@ -68,12 +70,12 @@ export class DoubleBarrier {
     const own = this.#own;
     if (own === undefined) return;
     this.#own = undefined;
-    const isOver = (): Promise<boolean> => this.#isRoundOver(either.signal);
     try {
       const options = { ...INTERNAL_CALL, scope: 'children', types: ['deleted'], signal: either.signal } as const;
       const watch = this.#session.watch(this.#members, options);
       using _ = { [dispose]: () => watch.close() };
-      await watch.ready(PATIENTLY);
+      const memberZxid = await watch.ready(PATIENTLY);
+      const isOver = (): Promise<boolean> => this.#isRoundOver(memberZxid, either.signal);
       const leaving = handOver(this.#session, this.path, () => own.leave());
       await untilAborted(leaving, either.signal);
       if (!(await isOver())) await untilEvent(watch, isOver, signal, this.#session.signal);
@@ -93,13 +95,15 @@ export class DoubleBarrier {
   /**
    * A faster participant may already have entered the next round, where it waits for this one. It
    * has deleted this round's `open` znode before, which distinguishes it from a late participant.
+   *
+   * @param memberZxid - A zxid before this participant left. The next round cannot begin earlier.
    */
-  async #isRoundOver(signal: AbortSignal): Promise<boolean> {
+  async #isRoundOver(memberZxid: bigint, signal: AbortSignal): Promise<boolean> {
     const call = { ...PATIENTLY, signal };
     const { first } = await readFront(this.#session, this.#members, call);
     if (first === undefined) return true;
     const open = this.#open;
-    if (open === undefined || first.stat.czxid < open.czxid) return false;
+    if (open === undefined || first.stat.czxid <= memberZxid) return false;
     return (await this.#session.exists(open.path, call))?.czxid !== open.czxid;
   }
 
