@@ -73,3 +73,14 @@ it('a failed read is not taken for a missing job, but remove needs no right to l
   await jobs.remove('job');
   expect(await admin.exists('/job')).toBeUndefined();
 });
+
+it('remove ends although the children of the job change after each of its reads', async ({ admin, client }) => {
+  await storeJob(admin, '/job');
+  const own = client();
+  const reads = vi.spyOn(own, 'exists').mockImplementation(async (path) => {
+    expect(reads.mock.calls.length).toBeLessThan(20);
+    return await admin.exists(path).finally(() => new Schedules(admin, '/').resume('job'));
+  });
+  await new Schedules(own, '/').remove('job');
+  expect(await admin.exists('/job')).toBeUndefined();
+});

@@ -24,6 +24,9 @@ import {
 import { reopen } from './retry.js';
 import { statusOf, type JobStatus } from './status.js';
 
+/** How often `remove` searches again. Other clients' commands could otherwise delay it for ever. */
+const RACES_MAX = 8;
+
 /** Options of {@link Schedules.retry}. */
 export interface RetryOptions extends CallOptions {
   /** A time among the job's `runs` that has failed. Default: the one of the problem `failed`. */
@@ -147,13 +150,13 @@ export class Schedules {
       return makeError({ code: 'NOT_EMPTY', message, outcome: 'rejected', path, hint, cause });
     };
     using _ = recipeWrite(this.#calls);
-    for (;;) {
+    for (let racesLost = 0; ; racesLost += 1) {
       const { inner, cversion } = await this.#findInner(path, options);
       if (inner !== undefined) throw refuse(`the job ${show(`${name}/${inner}`)} is below it`, 'Remove that first');
       try {
         const { branch } = await this.#command(name, options, (steps) => {
           // A child that was created since the search may be another job.
-          if (cversion !== undefined) steps.when(path, { cversion });
+          if (cversion !== undefined && racesLost < RACES_MAX) steps.when(path, { cversion });
           return steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path);
         });
         if (branch === 'then') return;
