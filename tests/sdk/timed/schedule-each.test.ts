@@ -127,6 +127,15 @@ it('a dropped job stays while another job is below it', async ({ admin, children
   expect([await childrenOf(FOLDER), logged('recipe_failed')]).toEqual([[], 0]);
 });
 
+it('an invalid name that has left the list does not keep other jobs from being removed', async (clients) => {
+  const { admin, client, childrenOf, logged } = clients;
+  const [dropping, keeping] = [await start(admin, [JOB, { ...JOB, name: '' }]), await start(client())];
+  await dropping.set();
+  await keeping.jobs.close();
+  await sleep(1_000);
+  expect([await childrenOf(FOLDER), logged('recipe_failed')]).toEqual([[], 1]);
+});
+
 it('an invalid definition gets one runner, also after a failed read', async ({ admin, client, sessions, logged }) => {
   await start(admin);
   const { jobs, set } = await start(client(), []);

@@ -112,7 +112,8 @@ export class UnlistedJobs {
       }
     } catch (error) {
       if (isZklError(error, 'NOT_EMPTY')) return;
-      if (!isZklError(error, 'NO_NODE')) throw error;
+      // A definition with an invalid name has no record either.
+      if (!isZklError(error, 'NO_NODE') && !isZklError(error, 'BAD_ARGUMENTS')) throw error;
     }
     this.#forget(name);
   }
