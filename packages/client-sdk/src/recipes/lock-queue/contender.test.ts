@@ -3,6 +3,7 @@ import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
 import { Contender, holdIfFree, untilFirst, type QueueTerms } from './contender.js';
+import { LOOK } from './places.js';
 
 const LOCK: QueueTerms = { folder: QUEUE_PATH, prefix: 'lock-', isParentRequired: true };
 const READ: QueueTerms = { ...LOCK, prefix: 'read-', waitsFor: (prefix) => prefix !== 'read-' };
@@ -81,6 +82,41 @@ it.each([
   queue.turn = Promise.resolve({ isFirst: row.isFirst, czxid, zxid: czxid } as TurnReply);
   const waiter = await join();
   expect(await waiter.state()).toBe(row.state);
+});
+
+describe('a waiter in a long queue that the server will not notify', () => {
+  let earlier: string[];
+  beforeEach(() => {
+    earlier = Array.from({ length: LOOK }, () => queue.add());
+    queue.turn = Promise.resolve(undefined);
+  });
+
+  it('succeeds its predecessor without listing the queue', async () => {
+    const multiRead = vi.spyOn(queue.session, 'multiRead');
+    const waiter = await join();
+    expect(await waiter.state()).toBe('waits');
+    for (const path of earlier) queue.delete(path, true);
+    expect(await waiter.state()).toBe('holds');
+    expect(multiRead.mock.calls.flatMap(([reads]) => reads).filter((read) => 'children' in read)).toEqual([]);
+  });
+
+  it('keeps waiting when its predecessor gives up', async () => {
+    const waiter = await join();
+    queue.delete(earlier.at(-1)!);
+    expect(await waiter.state()).toBe('waits');
+  });
+
+  it.each(['delete', 'put'] as const)('notices that its entry is gone or replaced (%s)', async (change) => {
+    const entry = await Contender.join(queue.session, LOCK, undefined, true);
+    queue[change](entry.path);
+    expect(await Promise.race([entry.untilFree(undefined), settle('waits')])).toBe(false);
+  });
+
+  it('holds the lock if the queue has emptied meanwhile', async () => {
+    const entry = await Contender.join(queue.session, LOCK, undefined, true);
+    for (const path of earlier) queue.delete(path);
+    expect(await Promise.race([entry.untilFree(undefined), settle('waits')])).toBe(true);
+  });
 });
 
 describe('a waiter does not succeed the holder if', () => {

@@ -8,7 +8,7 @@ import { SessionHolding, type AcquireOptions } from '../internal/holding.js';
 import { observedHolding, observedWait } from './observed-locks.js';
 import { giveBack, PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 import { Removal, type OnLoss } from '../internal/removal.js';
-import { PlacesAhead, type Ahead } from './places.js';
+import { LOOK, PlacesAhead, type Ahead } from './places.js';
 import { readFront, type Front } from './queue-front.js';
 import { trackHolder, trackWait, type HolderKind } from './self-wait.js';
 import { takePlace, type OwnPlace, type PlaceTerms } from './take-place.js';
@@ -156,10 +156,14 @@ export class Contender implements OwnZnode {
     const { folder, holder } = this.#terms;
     using _ = holder === undefined ? undefined : trackWait(this.#session, folder);
     if (this.#turn !== undefined) await this.#untilTurn(this.#turn, signal);
+    // A lost connection brings all its waiters here at once. If each of them listed a long queue,
+    // the session's other calls would wait for seconds behind those reads.
+    let triesGuess = this.#turn !== undefined && this.#countBefore >= LOOK;
     while (!this.#isFirst) {
       const guess = this.#hasWaited ? undefined : this.#ahead.guess(this.#countBefore);
       this.#hasWaited = true;
-      const ahead = guess ?? (await untilAborted(this.#look(), signal));
+      const ahead = guess ?? (await untilAborted(this.#look(triesGuess), signal));
+      triesGuess = false;
       if (ahead === undefined) return false;
       const { inTheWay, isNext, isSecond } = ahead;
       if (inTheWay === undefined) return true;
@@ -231,8 +235,9 @@ export class Contender implements OwnZnode {
     else this.#hasWaited = true;
   }
 
-  async #look(): Promise<Ahead | undefined> {
-    const ahead = await this.#ahead.look();
+  async #look(triesGuess = false): Promise<Ahead | undefined> {
+    const confirmed = triesGuess ? await this.#ahead.confirmGuess(this.#countBefore) : undefined;
+    const ahead = confirmed ?? (await this.#ahead.look());
     this.#session.signal.throwIfAborted();
     if (ahead === undefined) return undefined;
     this.#seenAt = ahead.zxid;

@@ -1,5 +1,5 @@
 import { formatEntryName, lockEntryOf, parseEntryName, type EntryName } from '@zkl/wire/internal';
-import type { Child, ChildrenPage } from '../../base/api/results.js';
+import type { Child, ChildrenPage, Stat } from '../../base/api/results.js';
 import type { Session } from '../../client/api/session.js';
 import { PATIENTLY, type OwnZnode } from '../internal/own-znode.js';
 
@@ -89,7 +89,20 @@ export class PlacesAhead {
 
   /** Whether the entry at `path` exists and is older than ours. */
   async isThere(path: string): Promise<boolean> {
-    const stat = await this.#session.exists(path, this.#options);
+    return this.#isOlder(await this.#session.exists(path, this.#options));
+  }
+
+  /** Like `look`, but reads only our entry and the guessed one. Undefined unless both exist. */
+  async confirmGuess(count: number): Promise<Ahead | undefined> {
+    const guess = this.guess(count);
+    if (guess?.inTheWay === undefined) return undefined;
+    const reads = [{ exists: this.#own.path }, { exists: `${this.#folder}/${guess.inTheWay.name}` }] as const;
+    const { answers, zxid } = await this.#session.multiRead(reads, this.#options);
+    const [own, other] = answers.map((answer) => (answer.kind === 'failed' ? undefined : answer.stat));
+    return own?.czxid === this.#own.czxid && this.#isOlder(other) ? { ...guess, zxid } : undefined;
+  }
+
+  #isOlder(stat: Stat | undefined): boolean {
     return stat !== undefined && stat.ephemeralOwner !== 0n && stat.czxid < this.#own.czxid;
   }
 
