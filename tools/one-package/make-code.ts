@@ -22,7 +22,8 @@ export async function makeCode(library: readonly Entry[], commands: readonly Ent
     write(path, code);
     if (!required.has(path)) continue;
     // `jose` is an ES module, which Jest can load only with `import()`.
-    write(path.replace('dist/esm/', 'dist/cjs/'), await toCommonJs(code, { keepsDynamicImport: true }));
+    const converted = await toCommonJs(code, { keepsDynamicImport: true, keepsBuiltinsLive: true });
+    write(path.replace('dist/esm/', 'dist/cjs/'), converted);
   }
   const outside = files.flatMap(({ imports }) => imports).filter((path) => !/^(?:node:|zkl:|dist\/|\.)/.test(path));
   return new Set(outside.map(packageOf));

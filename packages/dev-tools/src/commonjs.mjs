@@ -1,5 +1,7 @@
 import { rollup } from 'rollup';
 
+const BUILTIN_NAMESPACE = /^import \* as (\w+) from ("node:[\w/]+");$/gm;
+
 /**
  * Converts one bundled ES module to CommonJS, and changes nothing but its imports and exports.
  *
@@ -7,14 +9,17 @@ import { rollup } from 'rollup';
  * and overwrites the export `x` at an assignment to `this.#x`. esbuild exports getters.
  *
  * @param {string} code
- * @param {{ keepsDynamicImport?: boolean }} options - By default, `import()` becomes a deferred
- *   `require`.
+ * @param {object} options
+ * @param {boolean} [options.keepsDynamicImport] - By default, it becomes a deferred `require`.
+ * @param {boolean} [options.keepsBuiltinsLive] - By default, `import * as fs` copies the module
+ *   when it is loaded, and so ignores later spies and instrumentation.
  * @returns {Promise<string>}
  */
-export async function toCommonJs(code, { keepsDynamicImport = false } = {}) {
+export async function toCommonJs(code, { keepsDynamicImport = false, keepsBuiltinsLive = false } = {}) {
+  const load = () => (keepsBuiltinsLive ? code.replace(BUILTIN_NAMESPACE, 'var $1 = require($2);') : code);
   const bundle = await rollup({
     input: 'chunk',
-    plugins: [{ name: 'one chunk', resolveId: (id, _, { isEntry }) => ({ id, external: !isEntry }), load: () => code }],
+    plugins: [{ name: 'one chunk', resolveId: (id, _, { isEntry }) => ({ id, external: !isEntry }), load }],
     treeshake: false,
     logLevel: 'silent',
   });
