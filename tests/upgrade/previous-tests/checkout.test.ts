@@ -57,5 +57,6 @@ it("combines a release's public tests with the working tree's product", { tags: 
   expect(edited.filter((path) => readFileSync(join(checkout, path), 'utf8') === 'edited')).toEqual(product);
   const missing = Object.keys(RELEASE).filter((path) => !existsSync(join(checkout, path)));
   expect(missing).toEqual([...Object.keys(INTERNAL_TESTS), `${SOURCE}/deleted.ts`]);
+  expect(runProgramSync('git', ['ls-files', '--deleted'], { cwd: checkout })).toBe('');
   expect(realpathSync(join(checkout, 'node_modules/@zkl/a'))).toBe(realpathSync(join(checkout, 'packages/a')));
 });

@@ -36,6 +36,8 @@ export async function checkOutTests(root: string, commit: string, directory: str
   for (const path of tests.filter((test) => !selected.includes(test))) rmSync(join(directory, path));
   for (const path of released.filter(isProduct)) rmSync(join(directory, path));
   for (const path of filesOf(root).filter(isProduct)) cpSync(join(root, path), join(directory, path));
+  // Some tests read every file that git lists.
+  runProgramSync('git', ['add', '--all'], { cwd: directory });
   linkDependencies(join(root, 'node_modules'), join(directory, 'node_modules'));
   return selected;
 }

@@ -4,6 +4,11 @@ import type { IntendedChange } from './verdict.js';
 export const INTENDED_CHANGES: readonly IntendedChange[] = [
   {
     file: 'tests/docs/reference-pages.test.ts',
+    test: 'keeps the reference of errors as the table has it',
+    reason: 'One link differs, because the reference of the client is split into pages.',
+  },
+  {
+    file: 'tests/docs/reference-pages.test.ts',
     test: 'keeps the reference of options as the schema has it',
     reason: 'The text of `limits.connectionsMax` adds that TLS connections are refused near the memory limit.',
   },
