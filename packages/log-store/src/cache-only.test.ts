@@ -36,6 +36,8 @@ describe('data that a killed process left only in the page cache', () => {
     const maker = new BlockMaker();
     const { store } = await openAndRead(device);
     await store.write({ blocks: maker.several(2) });
+    // Once the next segment is preallocated, the last frame is not in the last file.
+    await new Promise(setImmediate);
     fault = 'EIO';
     await expect(store.write({ blocks: maker.several(3) })).rejects.toMatchObject({ code: 'DISK_FAILED' });
     fault = undefined;

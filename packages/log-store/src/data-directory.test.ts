@@ -1,10 +1,13 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readdirSync } from 'node:fs';
+import fsp, { chmod, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
-import { openDataFolder } from './data-directory.js';
+import { segmentName, snapshotName } from './base/format.js';
+import { openDataFolder, readServerId, refuseUnfinishedRestore } from './data-directory.js';
+import { failOnce, replace, systemError } from './testing/test-system.js';
 
 let root: string;
 let directory: string;
@@ -173,6 +176,82 @@ describe('openDataFolder', () => {
       exitCode: 4,
       message: restoreFirst,
     });
+  });
+
+  const snapshot = snapshotName({ epoch: 1, counter: 1 });
+
+  it.each([
+    ['restore-step', 'FOLDER_FOREIGN', 'interrupted'],
+    ['restore-new', 'FOLDER_FOREIGN', 'interrupted'],
+    ['photo.jpg', 'FOLDER_FOREIGN', 'photo.jpg'],
+    [snapshot, 'FOLDER_DAMAGED', 'meta'],
+  ])('rejects a directory with only the file %s, as readServerId does', async (name, code, word) => {
+    await writeFile(join(root, name), '');
+    const error = { code, message: expect.stringContaining(word) as string };
+    expect(await refusal(root, self)).toMatchObject(error);
+    expect(readdirSync(root)).toEqual([name]);
+    await expect(readServerId(root)).rejects.toMatchObject(error);
+  });
+
+  it('completes a restore that was interrupted after its last move', async () => {
+    expect(await readServerId(directory)).toBeUndefined();
+    expect(await refusal(directory, self)).toBe('opened');
+    await writeFile(join(directory, 'restore-step'), 'in before-restore-1\n');
+    expect(() => refuseUnfinishedRestore(directory, readdirSync(directory))).not.toThrow();
+    expect(await readServerId(directory)).toBe(self.serverId);
+    expect(await refusal(directory, self)).toBe('opened');
+    expect(await readdir(directory)).not.toContain('restore-step');
+  });
+
+  it.each([
+    ['mkdir', 'ENOSPC', 'DISK_FULL'],
+    ['mkdir', 'ELOOP', 'FOLDER_NOT_WRITABLE'],
+    ['mkdir', 'ENAMETOOLONG', 'FOLDER_NOT_WRITABLE'],
+    ['mkdir', 'ENOENT', 'FOLDER_NOT_WRITABLE'],
+    ['mkdir', 'EIO', 'EIO'],
+    ['access', 'EROFS', 'FOLDER_NOT_WRITABLE'],
+  ] as const)('reports a failure of %s with %s as %s', async (call, fault, code) => {
+    failOnce(call, directory, fault);
+    expect(await refusal(directory, self)).toMatchObject({ code });
+  });
+
+  it('creates a parent directory that several servers need at once', async () => {
+    const outcomes = await Promise.all(['1', '2'].map((name) => refusal(join(directory, name), self)));
+    expect(outcomes).toEqual(['opened', 'opened']);
+  });
+
+  it.each([
+    ['hard-state', 'read-only', 'FOLDER_NOT_WRITABLE'],
+    [segmentName(1), 'read-only', 'FOLDER_NOT_WRITABLE'],
+    [snapshot, 'private', 'FOLDER_NOT_WRITABLE'],
+    ['history', 'private', 'FOLDER_NOT_WRITABLE'],
+    [snapshot, 'read-only', undefined],
+    [snapshot, 'on a bad sector', undefined],
+    ['server.key', 'private', undefined],
+  ])('checks its permissions if %s is %s', { tags: 'modes' }, async (name, state, code) => {
+    expect(await refusal(root, self)).toBe('opened');
+    const path = join(root, name);
+    await writeFile(path, '');
+    const { open } = fsp;
+    replace(fsp, 'open', (...values: Parameters<typeof open>) => {
+      if (values[0] !== path || (state === 'read-only' && values[1] === 'r')) return open(...values);
+      return Promise.reject(Object.assign(systemError(state === 'on a bad sector' ? 'EIO' : 'EACCES'), { path }));
+    });
+    const message = expect.stringMatching(`${name}.*chmod`) as string;
+    expect(await refusal(root, self)).toEqual(code ? expect.objectContaining({ code, message }) : 'opened');
+  });
+
+  it('does not write its identity before its hard state', async () => {
+    await mkdir(join(root, 'hard-state.tmp'));
+    expect(await refusal(root, self)).toBeInstanceOf(Error);
+    expect(await readServerId(root)).toBeUndefined();
+  });
+
+  it('keeps the hard state of a directory that has nothing else', async () => {
+    await writeFile(join(root, 'hard-state'), 'corrupt');
+    const store = await openDataFolder(root, self);
+    expect((await store.open()).damage).toContain('hard-state');
+    await store.close();
   });
 
   it('completes the interrupted creation of a data directory', async () => {

@@ -1,9 +1,10 @@
-import { ZXID_ZERO } from '@zkl/consensus';
+import { compareZxid, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker, comparableBlock, pattern } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
 import type { LogStoreError } from './base/errors.js';
 import type { DiskOperation } from './disk/disk-operation.js';
 import { MemoryDisk } from './disk/memory-disk.js';
+import type { FileLogStore } from './file-log-store.js';
 import { DIRECTORY, openAndRead, readBlocks, storeOn } from './testing/test-store.js';
 
 const code = (expected: string): unknown => expect.objectContaining({ code: expected });
@@ -31,6 +32,17 @@ describe('a full disk', () => {
     await store.note({ history: '9f0c' });
     await store.write({ blocks: [new BlockMaker().next()] });
     expect([...store.notes.keys()]).toEqual(['life', 'history']);
+  });
+
+  it('accepts a truncation after the last append that fits', async () => {
+    const device = new MemoryDisk();
+    const { store } = await openAndRead(device);
+    device.capacityBytes = device.usedBytes;
+    await store.write({ blocks: new BlockMaker().several(1, { payloadBytes: 1896 }) });
+    await expect(store.append([pattern(1, 1)])).rejects.toEqual(code('DISK_FULL'));
+    expect(device.files.filter((path) => path.endsWith('.tmp'))).toEqual([]);
+    await store.write({ blocks: [], truncateTo: ZXID_ZERO });
+    expect(await readBlocks(store, ZXID_ZERO)).toEqual([]);
   });
 
   it('rejects appends without writing anything, and accepts them again once there is space', async () => {
@@ -127,6 +139,87 @@ describe('a disk error', () => {
     },
   );
 
+  it.each<[string, (store: FileLogStore) => Promise<unknown>]>([
+    ['note', (store) => store.note({ history: '9f0c' })],
+    ['noteDamage', (store) => store.noteDamage('a bad sector')],
+    ['setAside', (store) => store.setAside('another history')],
+    ['raiseFormat', (store) => store.raiseFormat(2)],
+    ['saveSnapshot', (store) => store.saveSnapshot({ epoch: 1, counter: 2 }, chunks())],
+    ['installSnapshot', (store) => store.installSnapshot({ epoch: 2, counter: 1 }, chunks())],
+  ])('in any change that %s makes is fatal, and loses nothing', async (_, call) => {
+    const filled = new MemoryDisk();
+    const first = (await openAndRead(filled)).store;
+    await first.write({ blocks: new BlockMaker().several(2, { payloadBytes: 1000 }) });
+    await first.saveSnapshot(ZXID_ZERO, []);
+    await new Promise(setImmediate);
+    for (let failing = 1; ; failing += 1) {
+      let left = Infinity;
+      const device = filled.fork({
+        fault: ({ kind }) => (/write|sync|rename|remove|list/.test(kind) && --left === 0 ? 'EIO' : undefined),
+      });
+      const store = storeOn(device, { snapshotsKept: 1 });
+      await store.open();
+      left = failing;
+      const error = await call(store).then(
+        () => undefined,
+        (error: unknown) => error,
+      );
+      if (left > 0) return expect([error, failing > 3]).toEqual([undefined, true]);
+      expect(error, `change ${failing}`).toEqual(code('DISK_FAILED'));
+      expect(store.failure).toBe(error);
+      await expect(async () => call(store)).rejects.toBe(error);
+      device.crash(() => 0);
+      const { lastZxid } = await storeOn(device).open();
+      expect(compareZxid(lastZxid, { epoch: 1, counter: 2 })).toBeGreaterThanOrEqual(0);
+    }
+  });
+
+  it.each(['write', 'sync', 'syncFolder', 'remove'])(
+    'in a %s for a larger segment fails the append that needs it',
+    async (failing) => {
+      const { device, fail } = fallible();
+      const { store } = await openAndRead(device);
+      await store.append([pattern(10, 1)]);
+      await new Promise(setImmediate);
+      fail(({ kind }) => (kind === failing ? 'EIO' : undefined));
+      await expect(store.append([pattern(5000, 1)])).rejects.toEqual(code('DISK_FAILED'));
+      expect(store.failure).toEqual(code('DISK_FAILED'));
+    },
+  );
+
+  it.each([10, 1500])('during preallocation fails a later write of %i bytes', async (bytes) => {
+    const { device, fail } = fallible();
+    const { store } = await openAndRead(device);
+    fail(({ kind }) => (kind === 'rename' ? (fail(undefined), 'EIO') : undefined));
+    await store.append([new Uint8Array(1000)]);
+    // The large write needs the next segment, and so waits for the preallocation itself.
+    if (bytes === 10) await new Promise(setImmediate);
+    await expect(store.append([new Uint8Array(bytes)])).rejects.toEqual(code('DISK_FAILED'));
+    expect(store.failure).toEqual(code('DISK_FAILED'));
+  });
+
+  it.each(['ENOSPC', 'EIO'])('%s within allocated space is fatal, because a part may be written', async (fault) => {
+    const { device, fail } = fallible();
+    const { store } = await openAndRead(device);
+    fail(() => fault);
+    await expect(store.append([pattern(10, 1)])).rejects.toMatchObject({ code: 'DISK_FAILED', cause: { code: fault } });
+    expect(store.failure?.message.includes('space')).toBe(fault === 'ENOSPC');
+  });
+
+  it.each([
+    ['EIO', 1],
+    ['EPERM', 2],
+  ])(
+    '%s in the rename of snapshot %i is fatal, because no reader of snapshot 1 explains it',
+    async (fault, counter) => {
+      const { device, fail } = fallible();
+      const { store } = await openAndRead(device);
+      await store.saveSnapshot({ epoch: 1, counter: 1 }, []);
+      fail(({ kind }) => (kind === 'rename' ? fault : undefined));
+      await expect(store.saveSnapshot({ epoch: 1, counter }, [])).rejects.toEqual(code('DISK_FAILED'));
+    },
+  );
+
   it('while reading the log is reported as LOG_DAMAGED', async () => {
     const { device, fail } = fallible();
     const { store } = await openAndRead(device);
@@ -186,6 +279,7 @@ describe('appending blocks', () => {
     const maker = new BlockMaker();
     await store.write({ blocks: maker.several(1) });
     await store.write({ blocks: maker.several(50, { payloadBytes: 2000 }) });
+    await store.write({ blocks: [], truncateTo: maker.last });
     await store.read(ZXID_ZERO, 10);
     expect(operations).toEqual(['write', 'write']);
   });
@@ -202,4 +296,34 @@ it('close() abandons the preallocation of the next segment, and removes its file
   await store.close();
   expect(pieces).toBeLessThan(4);
   expect(device.files.filter((path) => path.endsWith('.tmp'))).toEqual([]);
+});
+
+it('one segment is preallocated as the log grows, so a rollover needs no free space', async () => {
+  const device = new MemoryDisk();
+  const segmentBytes = 600_000;
+  const { store } = await openAndRead(device, { segmentBytes });
+  const segmentsAfter = async (bytes: number): Promise<number> => {
+    await store.append([new Uint8Array(bytes)]);
+    await new Promise(setImmediate);
+    return store.sizeBytes / segmentBytes;
+  };
+  expect([await segmentsAfter(10), await segmentsAfter(10)]).toEqual([1, 1]);
+  expect([await segmentsAfter(500_000), await segmentsAfter(10), await segmentsAfter(90_000)]).toEqual([2, 2, 2]);
+  device.capacityBytes = device.usedBytes;
+  expect(await segmentsAfter(20_000)).toBe(2);
+  device.capacityBytes = Infinity;
+  expect(await segmentsAfter(100_000)).toBe(2);
+  // This write needs the next segment before the log has grown enough to complete it.
+  expect(await segmentsAfter(500_000)).toBe(3);
+  await store.close();
+});
+
+it('a block of many megabytes replaces the preallocated segment with a larger one', async () => {
+  const device = new MemoryDisk();
+  const { store } = await openAndRead(device);
+  await store.append([pattern(10, 1)]);
+  const lastZxid = await store.append([new Uint8Array(8 << 20)]);
+  await store.close();
+  expect(device.files).not.toContain(`${DIRECTORY}/log-00000000000002.zkl`);
+  expect(await storeOn(device).open()).toMatchObject({ lastZxid, damage: undefined });
 });

@@ -1,4 +1,5 @@
-import { COUNTER_MAX, ZXID_ZERO, type Zxid } from '@zkl/consensus';
+import { Readable } from 'node:stream';
+import { COUNTER_MAX, joinOperations, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from './disk/memory-disk.js';
@@ -125,4 +126,29 @@ test('an append that would fit fails behind one that finds the disk full', async
   await Promise.all(appends.map((append) => expect(append).rejects.toMatchObject({ code: 'DISK_FULL' })));
   await store.append(bytesOf('fits'));
   expect(await textsOf(store)).toEqual(['before', 'fits']);
+});
+
+test('append uses the last zxid of the last epoch, and then refuses', async () => {
+  const { store } = await openAndRead(new MemoryDisk());
+  const epoch = 0xffff_ffff;
+  await store.installSnapshot({ epoch, counter: COUNTER_MAX - 1 }, Readable.from([]));
+  expect(await store.append(bytesOf('a'))).toEqual({ epoch, counter: COUNTER_MAX });
+  await expect(store.append(bytesOf('b'))).rejects.toMatchObject({ code: 'ARGUMENT_INVALID' });
+});
+
+test.each([
+  ['no array', undefined],
+  ['an entry of another type', [new Uint16Array(1)]],
+  ['more than fits into a block', [Object.defineProperty(new Uint8Array(), 'byteLength', { value: 2 ** 53 })]],
+])('append refuses %s', async (_, entries) => {
+  const { store } = await openAndRead(new MemoryDisk());
+  await expect(store.append(entries as never)).rejects.toMatchObject({ code: 'ARGUMENT_INVALID' });
+});
+
+test('entries refuses a block with fewer entries than zxids', async () => {
+  const { store } = await openAndRead(new MemoryDisk());
+  await store.write({
+    blocks: [{ ...new BlockMaker().next({ count: 2 }), payload: joinOperations(bytesOf('abc'), 3) }],
+  });
+  await expect(textsOf(store)).rejects.toThrow('use read()');
 });

@@ -1,7 +1,9 @@
+import { ZXID_ZERO } from '@zkl/consensus';
+import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
 import { inspectFolder } from './inspect.js';
 import { MemoryDisk } from './disk/memory-disk.js';
-import { fillDirectory, DIRECTORY } from './testing/test-store.js';
+import { fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
 async function filled(): Promise<MemoryDisk> {
   const device = new MemoryDisk();
@@ -43,8 +45,45 @@ describe('inspectFolder', () => {
       name: path.slice(DIRECTORY.length + 1),
       tail: 'damaged',
       tailOffset: 1024,
+      reason: expect.stringContaining('1024') as string,
     });
     expect(found.faults[0]).toMatch('offset 1024');
+  });
+
+  it('counts what a segment holds, and reports its blocks and truncations in order', async () => {
+    const device = new MemoryDisk();
+    const { store } = await openAndRead(device);
+    await store.write({ blocks: new BlockMaker().several(1) });
+    await store.write({ truncateTo: ZXID_ZERO, blocks: new BlockMaker().several(2, { epoch: 2, count: 3 }) });
+    await store.close();
+    const events: unknown[] = [];
+    const { segments } = await inspectFolder(DIRECTORY, {
+      disk: device.attach(),
+      onBlock: ({ epoch }) => events.push(epoch),
+      onTruncate: (to) => events.push(to),
+    });
+    expect(events).toEqual([1, ZXID_ZERO, 2, 2]);
+    expect(segments[0]).toMatchObject({
+      frames: 2,
+      blocks: 3,
+      writes: 7,
+      first: { epoch: 1, counter: 1 },
+      last: { epoch: 2, counter: 6 },
+      epochs: [1, 2],
+    });
+  });
+
+  it('reports a corrupt identity, and a hard state that is missing or corrupt', async () => {
+    const device = new MemoryDisk();
+    device.plant(`${DIRECTORY}/lock`, Buffer.from('x'));
+    expect((await inspectFolder(DIRECTORY, { disk: device.attach() })).faults).toEqual([]);
+    device.plant(`${DIRECTORY}/meta`, Buffer.from('x'));
+    const faults = ['meta', 'hard-state'].map((name): unknown => expect.stringContaining(name));
+    expect(await inspectFolder(DIRECTORY, { disk: device.attach() })).toMatchObject({ faults, hardState: undefined });
+    device.plant(`${DIRECTORY}/hard-state`, Buffer.from('x'));
+    expect((await inspectFolder(DIRECTORY, { disk: device.attach() })).hardStateSlots).toEqual([undefined, undefined]);
+    const disk = device.fork({ fault: ({ path }) => (path.endsWith('meta') ? 'EIO' : undefined) }).attach();
+    await expect(inspectFolder(DIRECTORY, { disk })).rejects.toMatchObject({ code: 'DISK_FAILED' });
   });
 
   it('finds damage in any snapshot, not only in the newest', async () => {

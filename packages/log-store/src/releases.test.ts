@@ -6,8 +6,10 @@ import { fileURLToPath } from 'node:url';
 import type { Block } from '@zkl/consensus';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openDataFolder } from './data-directory.js';
+import { MemoryDisk } from './disk/memory-disk.js';
 import type { FileLogStore } from './file-log-store.js';
 import { inspectFolder } from './inspect.js';
+import { fillDirectory } from './testing/test-store.js';
 
 const releases = fileURLToPath(new URL('../testdata/releases/', import.meta.url));
 
@@ -57,4 +59,18 @@ describe.each(readdirSync(releases))('the data directory of release %s', (releas
     expect(segments.filter(({ tail }) => tail !== 'clean')).toEqual([]);
     expect(snapshots.map(({ state }) => state)).toEqual(['whole', 'whole']);
   });
+});
+
+// Earlier releases must read these files after a downgrade, so a change needs a new format version.
+it('writes the same bytes as release 0.8', async () => {
+  const device = new MemoryDisk();
+  await fillDirectory(device);
+  const paths = device.files.filter((path) => /hard-state|snapshot|log-0*[12]\./.test(path));
+  expect(paths.map((path) => `${path} ${hashOf(device.contents(path)).slice(0, 16)}`)).toEqual([
+    '/data/hard-state 813bc3633c91c46a',
+    '/data/log-00000000000001.zkl a6028595aa9ea35d',
+    '/data/log-00000000000002.zkl 3e313c0c7d9d62bd',
+    '/data/snapshot-0000000100000004.zkl 348442b47f30bc49',
+    '/data/snapshot-0000000200000004.zkl 8fe24a9ad4df3c5e',
+  ]);
 });

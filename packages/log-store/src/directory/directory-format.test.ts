@@ -10,6 +10,7 @@ describe('the format version of a store without a meta file', () => {
     await store.open();
     await store.note({ history: '9f0c' });
     await store.raiseFormat(2);
+    await expect(store.raiseFormat(99)).rejects.toMatchObject({ code: 'ARGUMENT_INVALID' });
     await store.close();
     const again = storeOn(disk);
     await again.open();

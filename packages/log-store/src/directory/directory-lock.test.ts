@@ -1,9 +1,13 @@
 import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { readdirSync } from 'node:fs';
+import { mkdir, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises';
+import { Server, type ListenOptions } from 'node:net';
 import { hostname, tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { openDataFolder } from '../data-directory.js';
+import { failOnce, replace, systemError } from '../testing/test-system.js';
 import { acquireLockSocket } from './lock-socket.js';
 import { lockFolder } from './directory-lock.js';
 
@@ -133,5 +137,100 @@ describe('the lock on a data directory', () => {
     await writeFile(join(directory, 'lock'), '{"pid":');
     await (await lockFolder(directory)).release();
     expect(await readdir(directory)).toEqual([]);
+  });
+});
+
+/** Locks and unlocks the directory. Returns `locked`, or the code of the error. */
+async function tryLock(path = directory): Promise<unknown> {
+  try {
+    await (await lockFolder(path)).release();
+    return 'locked';
+  } catch (error) {
+    return (error as NodeJS.ErrnoException).code;
+  }
+}
+
+/** Simulates a file system without sockets. */
+function refuseSockets(): void {
+  const listen = Reflect.get(Server.prototype, 'listen') as (...values: unknown[]) => Server;
+  replace(Server.prototype, 'listen', function (this: Server, options?: ListenOptions, ...rest: unknown[]) {
+    if (options?.path?.includes('/lock-') !== true) return listen.call(this, options, ...rest);
+    return this.emit('error', systemError('ENOTSUP'));
+  });
+}
+
+describe('locking', { tags: 'linux' }, () => {
+  it.each([
+    ['writeFile', 'ENOSPC', 'locked'],
+    ['writeFile', 'EEXIST', 'FOLDER_IN_USE'],
+    ['writeFile', 'EIO', 'EIO'],
+    ['chmod', 'ENOENT', 'locked'],
+    ['rename', 'EIO', 'EIO'],
+  ] as const)('when %s fails with %s gives %s, and leaves nothing behind', async (call, code, outcome) => {
+    failOnce(call, directory, code);
+    expect(await tryLock()).toBe(outcome);
+    expect(readdirSync(directory)).toEqual([]);
+    expect(await tryLock()).toBe('locked');
+  });
+
+  it('on macOS, excludes by a socket that all users can check, also with a long path', async () => {
+    replace(process, 'platform', 'darwin');
+    const deep = join(directory, 'a'.repeat(120));
+    await mkdir(deep);
+    const lock = await lockFolder(deep);
+    expect(lock.weakness).toBeUndefined();
+    await rm(join(deep, 'lock'));
+    expect((await stat(join(deep, readdirSync(deep)[0]!))).mode & 0o666).toBe(0o666);
+    let nowMs = performance.now();
+    const clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 2_000));
+    expect(await tryLock(deep).finally(() => clock.mockRestore())).toBe('FOLDER_IN_USE');
+    await lock.release();
+  });
+
+  it('without sockets warns, and still excludes a server in this container', async () => {
+    const warnings: string[] = [];
+    const options = { clusterId: 'orders', serverId: 1, onUnguarded: (text: string) => warnings.push(text) };
+    await (await openDataFolder(directory, options)).close();
+    refuseSockets();
+    const store = await openDataFolder(directory, options);
+    expect(await tryLock()).toBe('FOLDER_IN_USE');
+    await store.close();
+    expect(warnings).toEqual([expect.stringContaining('ENOTSUP')]);
+  });
+
+  /** No process has this id, which is above the limit of Linux. */
+  const pid = 2 ** 30;
+
+  it.each([
+    ['a live process', 'darwin', 'without', {}, 'FOLDER_IN_USE'],
+    ['a live process of unknown age', 'darwin', 'without', { started: '' }, 'FOLDER_IN_USE'],
+    ['a reused process id', 'darwin', 'without', { started: '1' }, 'locked'],
+    ['a dead process', 'darwin', 'without', { pid }, 'locked'],
+    ['a live process', 'darwin', 'with', {}, 'locked'],
+    ['a live process', 'linux', 'without', { host: undefined }, 'locked'],
+  ])('with the lock file of %s, on %s %s sockets', async (_, platform, sockets, change, outcome) => {
+    replace(process, 'platform', platform);
+    if (sockets === 'without') refuseSockets();
+    const lock = await lockFolder(directory);
+    const named = JSON.parse(await readFile(join(directory, 'lock'), 'utf8')) as object;
+    await lock.release();
+    await writeFile(join(directory, 'lock'), JSON.stringify({ ...named, ...change }));
+    expect(await tryLock()).toBe(outcome);
+  });
+
+  it.each(['this', 'another'])("without /proc respects the lock file of %s user's process", async (user) => {
+    replace(process, 'platform', 'darwin');
+    replace(process, 'kill', () => {
+      if (user === 'another') throw systemError('EPERM');
+    });
+    await writeFile(join(directory, 'lock'), JSON.stringify({ pid, started: '1' }));
+    expect(await tryLock()).toBe('FOLDER_IN_USE');
+  });
+
+  it('fails on a full disk if the lock file is the only lock', async () => {
+    replace(process, 'platform', 'darwin');
+    refuseSockets();
+    failOnce('writeFile', directory, 'ENOSPC');
+    expect(await tryLock()).toBe('ENOSPC');
   });
 });

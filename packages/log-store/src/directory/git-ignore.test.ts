@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { afterEach, beforeEach, expect, it } from 'vitest';
 import { openDataFolder, readServerId } from '../data-directory.js';
 import { RestoreTarget } from '../restore-target.js';
+import { failOnce } from '../testing/test-system.js';
 import { HARD_STATE_ZERO } from './hard-state-file.js';
 
 const self = { clusterId: 'orders', serverId: 1, segmentBytes: 8192 };
@@ -83,4 +84,16 @@ it('starts again after rm -rf DIR/*', async () => {
   for (const name of await readdir(directory)) if (!name.startsWith('.')) await rm(join(directory, name));
   await startAndStop();
   expect(untracked()).toBe('');
+});
+
+it.each([
+  ['writeFile', 'first'],
+  ['writeFile', 'second'],
+  ['rename', 'second'],
+] as const)('starts without the file if %s fails in the %s step', async (call, step) => {
+  await writeFile(join(root, 'package.json'), '{}');
+  if (step === 'second') await readServerId(directory);
+  failOnce(call, join(directory, '.gitignore'), 'EIO');
+  await (await openDataFolder(directory, self)).close();
+  expect(await readdir(directory)).not.toContain('.gitignore');
 });

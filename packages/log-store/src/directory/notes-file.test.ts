@@ -21,6 +21,8 @@ describe('Notes', () => {
       ['members', '1,2,3'],
       ['candidate', '41aa with spaces'],
     ]);
+    await again.change({ members: undefined, candidate: undefined });
+    expect((await opened(disk)).all.size).toBe(0);
   });
 
   it('treats a damaged file as missing, and returns a warning', async () => {
@@ -39,6 +41,8 @@ describe('Notes', () => {
     await disk.makeFolder('data');
     const notes = await opened(disk);
     await expect(notes.change({ history: 'two\nlines' })).rejects.toThrow('contains a line break');
+    await expect(notes.change({ 'two words': 'a' })).rejects.toThrow(RangeError);
+    await expect(notes.change({ history: 1 as never })).rejects.toThrow(RangeError);
     expect(notes.all.size).toBe(0);
   });
 });

@@ -5,6 +5,7 @@ import { DAMAGE_FILE } from '../base/format.js';
 import { LogMap } from '../log/log-map.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
 import { readDamage } from './damage-file.js';
+import { readHardState } from './hard-state-file.js';
 import { recoverDirectory } from './recovery.js';
 import { scanDirectory } from './directory-scan.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead, storeOn } from '../testing/test-store.js';
@@ -114,8 +115,22 @@ describe('setting data aside', () => {
         if (isNoted || sameZxid(found.recovered.lastZxid, ZXID_ZERO)) expectEmpty(found, where);
         else expect(found.recovered, where).toEqual(before.recovered);
         await found.store.close();
+        if (!isNoted) continue;
+        const { newest } = await readHardState(copy.attach(), `${DIRECTORY}/set-aside-1`);
+        expect(newest, where).toMatchObject(before.recovered.hardState);
       }
     }
+  });
+
+  it.each(['lost', 'without a promise'])('resets a hard state that was %s', async (how) => {
+    const device = new MemoryDisk();
+    await fillDirectory(device);
+    if (how === 'lost') device.plant(`${DIRECTORY}/hard-state`, undefined);
+    const { store } = await openAndRead(device);
+    if (how !== 'lost') await store.write({ blocks: [], hardState: { acceptedEpoch: 0, currentEpoch: 0 } });
+    await store.setAside(REASON);
+    await store.close();
+    expectEmpty(await openAndRead(device), 'after the start');
   });
 
   it('with a damage reason leaves an empty store that reports the damage until it is repaired', async () => {
@@ -150,6 +165,31 @@ describe('setting data aside', () => {
 });
 
 describe('setting data aside repeatedly', () => {
+  it('adds the damage of later calls, and is not undone by a repair', async () => {
+    const device = new MemoryDisk();
+    const { store } = await openAndRead(device);
+    await store.append([Buffer.from('a')]);
+    await store.setAside(REASON, 'first');
+    await store.setAside(REASON, 'second');
+    await store.write({ blocks: [], repaired: true });
+    await store.close();
+    expect((await openAndRead(device)).recovered).toMatchObject({ lastZxid: ZXID_ZERO, damage: 'first; second' });
+  });
+
+  it('mixes no files of different copies', async () => {
+    const device = new MemoryDisk();
+    for (const copy of [1, 2]) device.plant(`${DIRECTORY}/set-aside-${copy}/old`, Buffer.from('x'));
+    const failing = await openAndRead(device.fork({ fault: ({ kind }) => (kind === 'remove' ? 'EIO' : undefined) }));
+    await expect(failing.store.setAside(REASON)).rejects.toMatchObject({ code: 'DISK_FAILED' });
+    const { store } = await openAndRead(device);
+    await store.setAside(REASON);
+    expect(device.files.filter((path) => path.endsWith('/old'))).toEqual([`${DIRECTORY}/set-aside-1/old`]);
+    await expect(store.append([Buffer.from('a')])).rejects.toMatchObject({ code: 'LOG_DAMAGED' });
+    await store.noteDamage('found later');
+    await store.close();
+    expect((await openAndRead(device)).recovered.damage).toBe('found later');
+  });
+
   it('keeps the first copy, and replaces the most recent one', async () => {
     const device = new MemoryDisk();
     await fillDirectory(device);

@@ -2,6 +2,7 @@ import { expect, it } from 'vitest';
 import type { Disk } from '../disk/disk.js';
 import { segmentName, snapshotName } from '../base/format.js';
 import { MemoryDisk } from '../disk/memory-disk.js';
+import { StrictDisk } from '../testing/test-strict-disk.js';
 import { isDataFile, swapData, rollBackInterruptedSwap } from './swap-data.js';
 
 const COMMON = ['meta', 'hard-state', 'history', segmentName(2)];
@@ -55,3 +56,17 @@ it.each([{ old: OLD }, { old: [] }])(
     expect([...outcomes]).toEqual([JSON.stringify([old, []]), JSON.stringify([NEW, old])]);
   },
 );
+
+it('each step of a restore and of its rollback is durable before the next one starts', async () => {
+  const device = new MemoryDisk();
+  plant(device, '/data', OLD);
+  plant(device, '/data/restore-new', NEW);
+  const disk = new StrictDisk(device);
+  expect(await disk.check(swapData(disk, '/data'))).toBe('before-restore-1');
+  expect(device.files).not.toContain('/data/restore-step');
+
+  device.plant('/data/meta', undefined);
+  device.plant('/data/restore-step', Buffer.from('in before-restore-1\n'));
+  await disk.check(rollBackInterruptedSwap(disk, '/data'));
+  expect([dataIn(device, '/data'), device.files.length]).toEqual([OLD, OLD.length]);
+});

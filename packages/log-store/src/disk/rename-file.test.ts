@@ -1,4 +1,5 @@
 import { rename } from 'node:fs/promises';
+import { setTimeout as delay } from 'node:timers/promises';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { renameFile } from './rename-file.js';
 
@@ -26,4 +27,19 @@ it.each([
   vi.mocked(rename).mockRejectedValue(inUse);
   await expect(renameFile('a', 'b')).rejects.toBe(inUse);
   expect(rename).toHaveBeenCalledTimes(attempts);
+});
+
+it('does not repeat a rename of a missing file on Windows', async () => {
+  runOn('win32');
+  vi.mocked(rename).mockRejectedValueOnce(Object.assign(new Error('missing'), { code: 'ENOENT' }));
+  await expect(renameFile('a', 'b')).rejects.toThrow('missing');
+});
+
+it('waits between the attempts', async () => {
+  runOn('win32');
+  vi.mocked(rename).mockRejectedValueOnce(inUse);
+  vi.mocked(delay).mockReturnValueOnce(new Promise(() => undefined));
+  void renameFile('a', 'b');
+  await new Promise(setImmediate);
+  expect(rename).toHaveBeenCalledTimes(1);
 });

@@ -1,5 +1,9 @@
-import type { Block } from '@zkl/consensus';
+import { Readable } from 'node:stream';
+import { endOf, type Block } from '@zkl/consensus';
+import { BlockMaker } from '@zkl/consensus/testing';
 import { describe, expect, it } from 'vitest';
+import { MemoryDisk } from '../disk/memory-disk.js';
+import { openAndRead } from '../testing/test-store.js';
 import { EpochMarks } from './epoch-marks.js';
 
 function block(epoch: number, firstCounter: number, timeMs: number, leader = epoch): Block {
@@ -28,6 +32,8 @@ describe('EpochMarks', () => {
     const marks = new EpochMarks();
     for (const each of [block(3, 8, 70), block(4, 1, 90)]) marks.push(each);
     expect(marks.all.map(({ epoch }) => epoch)).toEqual([4]);
+    marks.purge({ epoch: 3, counter: 8 });
+    expect(marks.all).toHaveLength(1);
     marks.purge({ epoch: 4, counter: 1 });
     expect(marks.all).toEqual([]);
   });
@@ -50,4 +56,19 @@ describe('EpochMarks', () => {
     for (let epoch = 1; epoch <= 50; epoch += 1) marks.push(block(epoch, 1, epoch));
     expect(marks.all.map(({ epoch }) => epoch)).toEqual(Array.from({ length: 32 }, (_, i) => 19 + i));
   });
+});
+
+it("a store's marks follow its truncations, restarts and installed snapshots", async () => {
+  const device = new MemoryDisk();
+  const first = (await openAndRead(device)).store;
+  const maker = new BlockMaker();
+  const blocks = [1, 2, 3].map((epoch) => maker.next({ epoch }));
+  await first.write({ blocks });
+  await first.write({ truncateTo: endOf(blocks[1]!), blocks: [] });
+  await first.close();
+  const { store } = await openAndRead(device);
+  const marks = blocks.slice(0, 2).map(({ epoch, leader, timeMs }) => ({ epoch, leader, timeMs }));
+  expect([first.epochMarks, store.epochMarks]).toEqual([marks, marks]);
+  await store.installSnapshot(maker.last, Readable.from([]));
+  expect(store.epochMarks).toEqual([]);
 });
