@@ -3,6 +3,15 @@ import { OPEN_ACL, type Acl, type Stat } from '@zkl/wire';
 import { CREATE_FLAGS, requests, type RawClient, type RawRequest } from '@zkl/zookeeper/testing';
 import { resolveOptions } from '../../packages/server/src/options/resolve-options.js';
 import { importZooKeeper } from '../../packages/server/src/restore-server.js';
+import {
+  encodeLog,
+  encodeSnapshot,
+  numbered,
+  txn,
+  writeDataDir,
+  zxid,
+} from '../../packages/zookeeper/src/testing/test-files.js';
+import { temporaryDirectory, type Cleanup } from '../support/cleanup.js';
 import type { TestServerOptions } from '../support/cluster.js';
 
 type ImportRequest = Parameters<typeof importZooKeeper>[1];
@@ -12,6 +21,18 @@ export function runImport(server: TestServerOptions, directory: string, request:
   const { dependencies: _dependencies, logger: _logger, ...input } = server;
   const options = resolveOptions({ zookeeper: { enabled: true }, ...input });
   return importZooKeeper(options, { directories: [directory], keepSessions: false, wait: false, ...request });
+}
+
+export const SESSION = zxid(0x8100_0001, 7);
+
+/** Writes a ZooKeeper data directory with one session, whose ephemeral znode has an ACL. */
+export async function smallSource(cleanup: Cleanup, { timeoutMs = 4_000, epoch = 3 } = {}): Promise<string> {
+  const acl = [{ permissions: 1, scheme: 'world', id: 'anyone' }];
+  const create = { ...txn.create('/lock', 1, { acl, isEphemeral: true }), session: SESSION };
+  return writeDataDir(await temporaryDirectory(cleanup), {
+    'snapshot.0': encodeSnapshot({ sessions: [[SESSION, timeoutMs]], znodes: [{ path: '' }] }),
+    [`log.${epoch.toString(16)}00000001`]: encodeLog(numbered(zxid(epoch, 1), [create])),
+  });
 }
 
 /** Clients on loopback may do everything under each of these ACLs. */

@@ -3,32 +3,13 @@ import { join } from 'node:path';
 import { compareZxids, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
-import {
-  encodeLog,
-  encodeSnapshot,
-  numbered,
-  txn,
-  writeDataDir,
-  zxid,
-} from '../../packages/zookeeper/src/testing/test-files.js';
+import { encodeLog, numbered, txn, zxid } from '../../packages/zookeeper/src/testing/test-files.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { endOf, zklServer } from '../support/server-process.js';
 import { NEVER_MS } from '../support/until.js';
 import { openSession, startZklServer, tryConnect } from './harness.js';
-import { randomWrites, readTree, runImport, sendWrites } from './import-support.js';
+import { randomWrites, readTree, runImport, sendWrites, SESSION, smallSource } from './import-support.js';
 import { hasZooKeeper, startZooKeeper } from './real-zookeeper.js';
-
-const SESSION = zxid(0x8100_0001, 7);
-
-/** Writes a ZooKeeper data directory with one session, whose ephemeral znode has an ACL. */
-async function smallSource(cleanup: Cleanup, { timeoutMs = 4_000, epoch = 3 } = {}): Promise<string> {
-  const acl = [{ permissions: 1, scheme: 'world', id: 'anyone' }];
-  const create = { ...txn.create('/lock', 1, { acl, isEphemeral: true }), session: SESSION };
-  return writeDataDir(await temporaryDirectory(cleanup), {
-    'snapshot.0': encodeSnapshot({ sessions: [[SESSION, timeoutMs]], znodes: [{ path: '' }] }),
-    [`log.${epoch.toString(16)}00000001`]: encodeLog(numbered(zxid(epoch, 1), [create])),
-  });
-}
 
 describe('the import of ZooKeeper data', () => {
   it('an import ends the ZooKeeper sessions, and waits for the longest session timeout', async () => {
@@ -53,29 +34,6 @@ describe('the import of ZooKeeper data', () => {
     const { client } = await openSession(cleanup, address);
     expect(await client.call(requests.getChildren('/'))).toEqual(['zookeeper']);
     expect((await tryConnect(cleanup, address, { session: SESSION })).connected?.timeoutMs).toBe(0);
-  });
-
-  it('an import that keeps the sessions does not wait, and warns about fencing tokens beyond 53 bits', async () => {
-    await using cleanup = new Cleanup();
-    const source = await smallSource(cleanup, { timeoutMs: NEVER_MS, epoch: 2 ** 21 });
-    const server = { port: 0, dataFolder: await temporaryDirectory(cleanup) };
-    const report = await runImport(server, source, { wait: true, keepSessions: true });
-    expect(report).toMatchObject({ znodes: 2, sessionsEnded: 0, sessionsKept: 1 });
-    expect(report.epoch).toBeGreaterThanOrEqual(2 ** 21 + 65_536);
-    expect(report.warnings).toEqual([expect.stringContaining('password'), expect.stringContaining('53 bits')]);
-  });
-
-  it('an import refuses ACLs that unauthenticated clients could bypass, and changes nothing', async () => {
-    await using cleanup = new Cleanup();
-    // The import opens no listener, and probes no address because the port is 0.
-    const server = { host: '0.0.0.0', port: 0, dataFolder: await temporaryDirectory(cleanup) };
-    await expect(runImport(server, await smallSource(cleanup))).rejects.toMatchObject({
-      code: 'CONFIGURATION',
-      message: expect.stringMatching(
-        /"\/lock" has an ACL, but anyone can bypass it.*\n.*no data was changed/,
-      ) as string,
-    });
-    expect(await readdir(server.dataFolder)).toEqual([]);
   });
 });
 

@@ -1,8 +1,9 @@
 import { create as createMessage, type MessageInitShape } from '@bufbuild/protobuf';
-import { Code, ConnectError, type ConnectRouter } from '@connectrpc/connect';
+import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
 import {
   AttachResponseSchema,
+  BackupService,
   ClusterService,
   ErrorDetailSchema,
   Outcome,
@@ -185,6 +186,8 @@ export class TestServer {
   requests = 0;
   /** A member list that differs from the cluster's. */
   list: TestMemberList | undefined;
+  /** A test of backups must set this. */
+  backups: ServiceImpl<typeof BackupService> | undefined;
 
   private constructor(cluster: TestCluster, id: number) {
     this.#cluster = cluster;
@@ -333,6 +336,10 @@ export class TestServer {
   #routes(router: ConnectRouter): void {
     const cluster = this.#cluster;
     router.service(SessionService, { exchange: (request) => this.#exchange(request) });
+    router.service(BackupService, {
+      backup: (request, context) => this.backups!.backup(request, context),
+      readLog: (request, context) => this.backups!.readLog(request, context),
+    });
     router.service(ClusterService, {
       status: () =>
         this.#serve('status', () => ({

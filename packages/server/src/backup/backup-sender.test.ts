@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import type { Page } from './backup-pages.js';
 import { BackupSender } from './backup-sender.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -63,4 +64,27 @@ it('tells the reader of a failure, and is free for the next', async () => {
   const { sender, id } = start(() => Promise.reject(new Error('the snapshot is damaged')));
   expect(await sender.page(id, 0)).toMatchObject({ message: 'The backup cannot continue: the snapshot is damaged.' });
   expect(sender.begin(true, 'ops')).toBeTypeOf('string');
+});
+
+it('is free for the next after the last page, and leaves no timer that would abort it', async () => {
+  const last = { data: Uint8Array.of(1), end: { head: { zxid: { epoch: 1, counter: 1 } } } } as unknown as Page;
+  async function* pagesOf() {
+    yield await Promise.resolve(last);
+  }
+  const sender = new BackupSender(pagesOf, { info: vi.fn(), warn: vi.fn() });
+  for (let round = 0; round < 2; round++) {
+    const id = sender.begin(false, 'ops') as string;
+    await vi.advanceTimersByTimeAsync(299_999);
+    expect([await sender.page(id, 0), sender.sentAtMs]).toEqual([last, Date.now()]);
+    await vi.advanceTimersByTimeAsync(1_000);
+  }
+});
+
+it('is cancelled only with its own id, also while a page is awaited', async () => {
+  const { sender, id } = start();
+  sender.cancel('another');
+  expect(await sender.page(id, 0)).toEqual({ data: Uint8Array.of(1) });
+  const asked = sender.page(id, 1);
+  sender.cancel(id);
+  expect(await asked).toMatchObject({ code: 'NOT_SYNCED' });
 });

@@ -1,11 +1,13 @@
-import { gzipSync } from 'node:zlib';
+import { Readable } from 'node:stream';
+import { crc32, gzipSync } from 'node:zlib';
 import { compareZxid } from '@zkl/consensus';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import { decodeBackup, encodeBackup } from './backup-file.js';
-import { openingOf } from './frames.js';
+import { FRAME, FrameWriter, openingOf, STANDARD_INPUT, type Frame } from './frames.js';
 import { beginLog, type BackupHead } from './heads.js';
 import { loadBackup } from './load-backup.js';
 import { decodeLog } from './log-file.js';
+import { verifyBackup } from './verify-backup.js';
 import { framesOf, recorded, RECORDED } from '../testing/test-frames.js';
 
 const [BACKUP, LOG] = [recorded('zklb'), recorded('zklw')];
@@ -79,9 +81,42 @@ describe('format 1', () => {
     await expect(readBackup(Buffer.concat(pieces))).rejects.toThrow(told);
   });
 
+  it.each<['backup' | 'log', number, Partial<Frame>, string]>([
+    ['backup', FRAME.head, { kind: FRAME.blocks }, 'header is missing'],
+    ['backup', FRAME.foot, { kind: FRAME.digest }, 'unexpected type'],
+    ['backup', FRAME.foot, { body: Buffer.alloc(32) }, 'SHA-256'],
+    ['log', FRAME.blocks, { kind: FRAME.snapshot }, 'unexpected type'],
+    ['log', FRAME.blocks, { body: Buffer.alloc(100, 1) }, 'is damaged'],
+  ])('refuses a %s with right checksums around a wrong frame of type %i (%#)', async (what, changed, wrong, told) => {
+    const [frames, writer] = [framesOf(what === 'log' ? LOG : BACKUP), new FrameWriter()];
+    const pieces: Uint8Array[] = [openingOf(what)];
+    let frame: Frame | undefined = { kind: FRAME.head, body: await frames.begin(what) };
+    for (; frame !== undefined; frame = await frames.next()) {
+      const { kind, body } = frame.kind === changed ? { ...frame, ...wrong } : frame;
+      pieces.push(...writer.frame(kind, body));
+    }
+    await expect((what === 'log' ? readLog : readBackup)(Buffer.concat(pieces))).rejects.toThrow(told);
+  });
+
+  it('does not take an impossible length or format for a torn write', async () => {
+    const header = Buffer.alloc(16, 0xff);
+    header.writeUInt32LE(crc32(header.subarray(0, 12)), 12);
+    await expect(readLog(Buffer.concat([LOG, header]))).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+    await expect(readLog(Buffer.from('ZKLWx'))).rejects.toMatchObject({ code: 'BACKUP_DAMAGED' });
+  });
+
+  it('reads a backup that arrives in pieces on standard input', async () => {
+    const pieces = Readable.from([BACKUP.subarray(0, 5), BACKUP.subarray(5, 700), BACKUP.subarray(700)]);
+    const stdin = vi.spyOn(process, 'stdin', 'get').mockReturnValue(pieces as typeof process.stdin);
+    onTestFinished(() => stdin.mockRestore());
+    expect(await verifyBackup(STANDARD_INPUT)).toMatchObject([{ digest: '7572a85523045dfc' }]);
+  });
+
   it.each([
     ['empty', Buffer.alloc(0)],
     ['compressed', gzipSync(BACKUP)],
+    ['decompress it', Buffer.from('28b52ffd00', 'hex')],
+    ['do not match the file format', Buffer.from('a text of some length')],
     ['UTF-16', Buffer.from('\ufeffZKLB and so on', 'utf16le')],
     ['log file of "zkl backup follow"', LOG],
     ['format 2, but this release reads format 1: upgrade this program', openingOf('backup', 2)],

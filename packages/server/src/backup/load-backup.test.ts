@@ -1,4 +1,4 @@
-import { appendFile, mkdtemp, rm, writeFile } from 'node:fs/promises';
+import { appendFile, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
@@ -7,7 +7,7 @@ import { ZnodeStateMachine } from '@zkl/state-machine';
 import { encodeCommand, LEVEL_MAX } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, onTestFinished, vi } from 'vitest';
 import { inspectFollowFolder } from '../bin/inspect-follow.js';
-import { encodeBackup } from './backup-file.js';
+import { writeBackup } from '../testing/test-backups.js';
 import { followPath } from './follow-files.js';
 import { FollowFolder } from './follow-folder.js';
 import { FRAME, FrameWriter, withFrames } from './frames.js';
@@ -51,22 +51,9 @@ function stateAt(counter: number, text?: string): ZnodeStateMachine {
   return state;
 }
 
-async function save(state: ZnodeStateMachine, digest = state.digest, chain = 1): Promise<void> {
-  const { appliedZxid: zxid, firstLimits, timeMs, znodeCount: znodes } = state;
-  const { level, plan, limits } = state.rules;
-  const server = {
-    release: '0.2.0',
-    clusterId: 'c',
-    serverId: 1,
-    members: [{ id: 1, address: 'a:1' }],
-    maxSessionTimeoutMs: 1,
-  };
-  const data = { level, plan, limits, firstLimits, zxid, snapshotZxid: zxid, timeMs, savedAtMs: 1, digest, znodes };
-  const head = { ...server, ...data, history: undefined, parentHistory: undefined };
-  await writeFile(
-    followPath(folder, chain, zxid, 'zklb'),
-    encodeBackup({ head, snapshot: state.snapshot(), blocks: [] }),
-  );
+function save(state: ZnodeStateMachine, digest = state.digest, chain = 1): Promise<void> {
+  const head = { digest, savedAtMs: 1, members: [{ id: 1, address: 'a:1' }] };
+  return writeBackup(followPath(folder, chain, state.appliedZxid, 'zklb'), state, head);
 }
 
 const append = (counter: number, digest = stateAt(counter).digest) =>

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { MINUTE_MS, TestLog } from '../testing/test-backups.js';
 import { TimeSearch } from './time-search.js';
 
 const NOW = 10_000;
@@ -13,6 +14,7 @@ function searchOf(times: number[], time: number): TimeSearch {
 
 it.each([
   ['a right clock', [600, 605, 605, 610], 607, 3, 0],
+  ['the exact time of a write', [600, 605, 610], 605, 2, 0],
   ['a time after the last write', [600, 605], 700, 2, 0],
   ['a time after a clock was far ahead', [600, FUTURE, 605, 610], 607, 3, 0],
   ['a time while a clock was far ahead', [600, FUTURE, 605, 610], 602, 1, 1],
@@ -66,4 +68,10 @@ it('throws the reason of a gap only for a time in it', () => {
   };
   expect([resolve(602), resolve(700)]).toEqual([1, 9]);
   expect(() => resolve(650)).toThrow('no log');
+});
+
+it('gives a block without a time that of the write before it', () => {
+  const search = new TimeSearch(MINUTE_MS);
+  for (const block of new TestLog(2).add(undefined, { timeMs: 0 }).blocks) search.addBlock(block);
+  expect(search.resolve()).toMatchObject({ zxid: { counter: 1 } });
 });

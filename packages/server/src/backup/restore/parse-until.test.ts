@@ -16,6 +16,11 @@ it.each(['', '14:30', '1773480600', '2026-03-14T09:30', '2026-02-30T09:30Z', '20
   (given) => expect(() => parseUntil(given, timeMs)).toThrow('give a time with its zone'),
 );
 
+it.each(['0:100', '1:4294967296', '4294967296:1', '1:100:1', 1n << 64n, new Date(-1), 7 as never])(
+  'refuses %s, which is neither a possible zxid nor a possible time',
+  (given) => expect(() => parseUntil(given, timeMs)).toThrow('or epoch:counter'),
+);
+
 it('says how to write a zxid that looks like a time of day', () => {
   expect(() => parseUntil('1:43', timeMs)).toThrow('write 0x10000002b');
 });

@@ -1,0 +1,35 @@
+// The tests of the import that need no server.
+import { readdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { NEVER_MS } from '../support/until.js';
+import { runImport, smallSource } from './import-support.js';
+
+const limits = { logSegmentBytes: 1 << 20 };
+
+it('an import that keeps the sessions does not wait, and warns about fencing tokens beyond 53 bits', async () => {
+  await using cleanup = new Cleanup();
+  const source = await smallSource(cleanup, { timeoutMs: NEVER_MS, epoch: 2 ** 21 });
+  const server = { port: 0, limits, dataFolder: await temporaryDirectory(cleanup) };
+  const report = await runImport(server, source, { wait: true, keepSessions: true });
+  expect(report).toMatchObject({ znodes: 2, sessionsEnded: 0, sessionsKept: 1 });
+  expect(report.epoch).toBeGreaterThanOrEqual(2 ** 21 + 65_536);
+  expect(report.warnings).toEqual([expect.stringContaining('password'), expect.stringContaining('53 bits')]);
+});
+
+it('an import refuses ACLs that unauthenticated clients could bypass, and changes nothing', async () => {
+  await using cleanup = new Cleanup();
+  // The import opens no listener, and probes no address because the port is 0.
+  const server = { host: '0.0.0.0', port: 0, limits, dataFolder: await temporaryDirectory(cleanup) };
+  await expect(runImport(server, await smallSource(cleanup))).rejects.toMatchObject({
+    code: 'CONFIGURATION',
+    message: expect.stringMatching(/"\/lock" has an ACL, but anyone can bypass it.*\n.*no data was changed/) as string,
+  });
+  expect(await readdir(server.dataFolder)).toEqual([]);
+
+  const policyFile = join(await temporaryDirectory(cleanup), 'policy.yaml');
+  await writeFile(policyFile, 'grants: []');
+  const report = await runImport({ ...server, auth: { policyFile } }, await smallSource(cleanup));
+  expect(report).toMatchObject({ sessionsEnded: 1, warnings: [] });
+});
