@@ -1,17 +1,20 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeCommand } from '@zkl/wire';
-import { expect, it, onTestFinished } from 'vitest';
+import { SignJWT } from 'jose';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { WatchedFiles } from '../../base/watched-files.js';
 import { silentLogger, type LogFields, type Logger } from '../../base/logger.js';
 import type { ServerOptionsInput } from '../../options/define-options.js';
 import { resolveOptions } from '../../options/resolve-options.js';
+import { directoryOfTest } from '../../testing/test-backups.js';
 import { AccessControl } from './access-control.js';
 import { checkKeySet, parseKeySet } from './key-set.js';
 import { NEEDS } from './needs.js';
 import { Permit } from './permit.js';
+import { authorizationOf, readToken } from './tokens.js';
 
 /** The token of `ops` is "foo". */
 const POLICY = `callers: { ops: { token: "sha256:2c26b46b68ffc68ff99b453c1d30413413422d706483bfa0f98a5e886266e7ae" } }
@@ -30,7 +33,7 @@ function controlOf(policy: string | undefined, options: ServerOptionsInput = {})
   const logger: Logger = { ...silentLogger, info: keep, warn: keep, child: () => logger };
   const files = new WatchedFiles(logger);
   const control = new AccessControl(
-    resolveOptions({ ...options, auth: policy === undefined ? {} : { policyFile } }),
+    resolveOptions({ ...options, auth: policy === undefined ? {} : { policyFile, ...options.auth } }),
     logger,
     files,
   );
@@ -39,12 +42,13 @@ function controlOf(policy: string | undefined, options: ServerOptionsInput = {})
     control.stop();
     rmSync(folder, { recursive: true });
   });
-  return { control, log };
+  return { control, log, files, policyFile };
 }
 
 it.each([
   ['127.0.0.1', [], undefined],
   ['127.0.0.1', [], POLICY],
+  ['127.0.0.1', ['credentials_do_not_count'], 'callers: { a: { subject: a } }'],
   ['*', ['open_to_everybody'], undefined],
   ['0.0.0.0', ['credentials_do_not_count'], POLICY],
   ['0.0.0.0', ['open_to_everybody', 'credentials_do_not_count'], TRIAL],
@@ -100,6 +104,7 @@ it('makes no permit without a policy, unless changes are audited', async () => {
   const { control, log } = controlOf(undefined, { audit: { level: 'changes' } });
   const permit = await control.ofRequest(LOCAL, 'Basic whatever');
   expect(permit.checkMethod('/metrics')).toBeUndefined();
+  expect([await permit.authenticate('foo'), permit.check(undefined)]).toEqual([undefined, undefined]);
   permit.auditWrite(encodeCommand({ kind: 'delete', path: '/a', expectedVersion: -1 }), 'OUTCOME_UNKNOWN');
   expect(log).toMatchObject([{ event: 'audit', caller: 'anyone', by: 'none', method: 'Delete', path: '/a' }]);
 });
@@ -143,6 +148,11 @@ it('skips private, shared, weak, broken and unsuitable keys', () => {
     expect(warning).toMatch(new RegExp(`skipped key 1, .*${why}`));
   }
   expect(parse(good, { ...good, use: 'enc' }).warning).toBeUndefined();
+  expect(parse({ ...good, use: 'enc' }).warning).toContain('encryption');
+  expect(parse({ ...good, alg: 'EdDSA' }).keys).toHaveLength(1);
+  const most = Array.from({ length: 64 }, () => good);
+  expect(parse(...most).keys).toHaveLength(64);
+  expect(() => parse(...most, good)).toThrow('up to 64');
   expect(() => parseKeySet('[]', 'keys.json')).toThrow('expected JSON');
 });
 
@@ -163,4 +173,109 @@ it('audits the names in a certificate that matches no caller', () => {
     { caller: 'anyone', by: 'certificate', certificate: 'zkl:old, old.example' },
     { caller: 'anyone', by: 'certificate', certificate: 'CN=old' },
   ]);
+});
+
+it.each([
+  [{ mode: 'off' }, 1],
+  [{ mode: 'required', clientCertificates: 'none' }, 1],
+  [{ mode: 'required', clientCertificates: 'required' }, 0],
+] as const)('warns about certificates in the policy only if %j requests none', (tls, warnings) => {
+  const files = tls.mode === 'off' ? {} : { certFile: 'c', keyFile: 'k', caFile: 'a' };
+  const options = { tls: { ...tls, ...files }, host: tls.mode === 'off' ? '127.0.0.1' : '*' };
+  expect(controlOf('callers: { a: { certificate: a } }', options).log).toHaveLength(warnings);
+});
+
+it('does not warn about peers without a secret if there is no policy to bypass', () => {
+  expect(controlOf(undefined, { members: '1=127.0.0.1:1,2=127.0.0.1:2' }).log).toEqual([]);
+});
+
+it('applies a new policy to open connections, audits it, and warns again', async () => {
+  const { control, log, files, policyFile } = controlOf(POLICY, { audit: { level: 'changes' } });
+  const permit = await control.ofRequest(LOCAL, 'Bearer foo');
+  const listener = vi.fn();
+  permit.onChange(listener);
+  writeFileSync(policyFile, 'callers: { ops: { subject: ops } }');
+  await files.reload();
+  expect([permit.isRevoked, listener.mock.calls.length]).toEqual([true, 1]);
+  expect(log).toMatchObject([{ method: 'ReloadPolicy' }, { event: 'credentials_do_not_count' }, { event: 'reloaded' }]);
+});
+
+it('accepts a JWT, and revokes its open connections when its key is removed', async () => {
+  const { publicKey, privateKey } = generateKeyPairSync('ed25519');
+  const jwksFile = join(await directoryOfTest(onTestFinished), 'keys.json');
+  writeFileSync(jwksFile, JSON.stringify({ keys: [publicKey.export({ format: 'jwk' })] }));
+  expect(() => checkKeySet(jwksFile)).not.toThrow();
+  const auth = { jwksFile, jwtIssuer: 'issuer', jwtAudience: 'zkl' };
+  const { control, log, files } = controlOf('callers: { app: { subject: billing } }', { auth });
+  const claims = new SignJWT({ iss: 'issuer', aud: 'zkl', sub: 'billing' }).setExpirationTime('1h');
+  const jwt = await claims.setProtectedHeader({ alg: 'EdDSA' }).sign(privateKey);
+  const permit = await control.ofRequest(LOCAL, `Bearer ${jwt}`);
+  permit.onChange(() => undefined);
+  expect(permit.callerName).toBe('app');
+  writeFileSync(jwksFile, '{ "keys": [] }');
+  await files.reload();
+  expect(permit.isRevoked).toBe(true);
+  expect(log).toMatchObject([{ event: 'jwks_keys_unusable' }, { event: 'reloaded' }]);
+});
+
+it.each([
+  ['a.b.c', 'token', 'app'],
+  ['x.y.z', 'jwt', 'anyone'],
+  ['x.y', 'token', 'anyone'],
+  ['x.y. z', 'token', 'anyone'],
+])('takes %s for a %s of %s', async (token, by, name) => {
+  const hash = createHash('sha256').update('a.b.c').digest('hex').toUpperCase();
+  const { control } = controlOf(`callers: { app: { token: "sha256:${hash}" } }`);
+  expect((await control.ofRequest(LOCAL, `Bearer ${token}`)).identity).toMatchObject({ by, caller: { name } });
+});
+
+it('reads a token of 1 to 8,192 visible characters', () => {
+  const tokens = ['x'.repeat(8_192), 'x'.repeat(8_193), 'a b', ''];
+  expect(tokens.map((token) => 'hash' in readToken(token))).toEqual([true, false, false, false]);
+});
+
+it.each([
+  ['Basic proxy', undefined, 'Basic proxy'],
+  ['Basic proxy', 'Bearer a', 'Bearer a'],
+  ['Basic proxy', 'none', undefined],
+  ['Bearer a', 'none', 'Bearer a'],
+])('with authorization %s and zkl-authorization %s, it uses %s', (authorization, own, used) => {
+  expect(authorizationOf({ authorization, 'zkl-authorization': own })).toBe(used);
+});
+
+it('does not take a closed socket for a local one', async () => {
+  const closed = {
+    get remoteAddress(): string {
+      throw new Error('the socket has closed');
+    },
+  };
+  const permit = await controlOf(POLICY).control.ofRequest(closed, 'Bearer foo');
+  expect(permit.checkMethod('/metrics')?.code).toBe('CREDENTIALS_REFUSED');
+});
+
+it('audits repeated refusals when it stops', () => {
+  const { control, log } = controlOf(POLICY);
+  for (let call = 0; call < 3; call++) control.ofConnection(LOCAL)?.check(NEEDS.backup);
+  control.stop();
+  expect(log).toMatchObject([{ count: 1 }, { count: 2 }]);
+});
+
+it('logs again after ten seconds what it would refuse', () => {
+  const { control, log } = controlOf(TRIAL);
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const lines = [0, 9_999, 1].map((ms) => {
+    vi.advanceTimersByTime(ms);
+    control.ofConnection(LOCAL)?.check(NEEDS.backup);
+    return log.length;
+  });
+  expect(lines).toEqual([1, 1, 2]);
+});
+
+it('counts the refusals of a limited number of callers separately', () => {
+  const { refusals } = controlOf(POLICY, { audit: { level: 'off' } }).control;
+  const refusal = { method: 'Get', code: 'NO_AUTH', reason: '' };
+  for (const caller of [...Array(4_098).keys(), 0]) refusals.refused({ ...refusal, caller: `${caller}` });
+  const repeated = refusals.counts.filter(({ refused }) => refused === 2);
+  expect(repeated.map(({ caller }) => caller)).toEqual(['0', '(others)']);
 });

@@ -36,3 +36,8 @@ it('audits every path of the largest transaction, and none of a larger one', () 
   const tooLarge = encodeCommand(transaction(...steps, create('/a')));
   expect(auditEntriesOf(tooLarge, 'OUTCOME_UNKNOWN')).toMatchObject([{ path: undefined }]);
 });
+
+it('audits no path of a transaction that was rejected as a whole', () => {
+  const [error] = new TestTree().apply(create('/a/b'));
+  expect(auditEntriesOf(encodeCommand(transaction(create('/a'))), error!)).toMatchObject([{ path: undefined }]);
+});

@@ -14,3 +14,9 @@ it('serves a quiet address after one job of each flood, and bounds the floods', 
   await expect(queue.add('a', () => Promise.reject(new Error('broken')))).rejects.toThrow('broken');
   expect(await queue.add('a', job)).toBe(2_051);
 });
+
+it('bounds the jobs of many quiet addresses', async () => {
+  const queue = new FairQueue();
+  const jobs = Array.from({ length: 4_100 }, (_, at) => queue.add(`${at}`, () => Promise.resolve()) ?? []).flat();
+  expect(await Promise.all(jobs)).toHaveLength(4_096);
+});

@@ -28,7 +28,11 @@ const exists = (path: string) => ({ path, target: 'exists', operator: '=', opera
 it('requires write at the path, and also read if the existing znode is returned', () => {
   expect(missing(create('/inbox/a'))).toBeUndefined();
   expect(missing(create('/other'))).toEqual({ method: 'Create', needs: 'write', path: '/other' });
-  expect(missing({ ...create('/inbox/a'), ifAbsent: true })).toMatchObject({ path: '/inbox/a' });
+  expect(missing({ ...create('/inbox/a'), ifAbsent: true })).toMatchObject({
+    path: '/inbox/a',
+    needs: 'read and write',
+  });
+  expect(missing({ kind: 'setQuota', path: '/inbox', quota: null })).toMatchObject({ needs: 'admin' });
 });
 
 it.each([
@@ -51,7 +55,7 @@ it('checks every comparison of a transaction, and every step of both branches', 
   const allowed: Command = { kind: 'transaction', compares: [compare], then: [step], else: [step] };
   const refusal = { method: 'Transact', path: '/other' };
   expect(missing(allowed)).toBeUndefined();
-  expect(missing({ ...allowed, compares: [compare, exists('/other')] })).toMatchObject(refusal);
+  expect(missing({ ...allowed, compares: [compare, exists('/other')] })).toEqual({ ...refusal, needs: 'read' });
   expect(missing({ ...allowed, then: [step, create('/other')] })).toMatchObject(refusal);
   expect(missing({ ...allowed, else: [step, create('/other')] })).toMatchObject(refusal);
 });

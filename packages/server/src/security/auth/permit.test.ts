@@ -1,7 +1,8 @@
-import { CommandReader, encodeCommand } from '@zkl/wire';
+import { asCaller, CommandReader, encodeCommand, LEVEL_OF_CALLERS } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { silentLogger, type LogFields, type Logger } from '../../base/logger.js';
 import { AuditLog } from '../audit-log.js';
+import { CallerStamper } from './caller-stamper.js';
 import type { Trust } from './identify.js';
 import { NEEDS } from './needs.js';
 import { Permit } from './permit.js';
@@ -19,11 +20,11 @@ const jwt = (subject: string, key = 'key') => ({ by: 'jwt', subject, key, expire
 const watch = (permit: Permit, path = '/apps/ann') => permit.check(NEEDS.watch, path)?.code;
 
 /** Each caller owns `/apps/NAME`. Its name is also its token, subject and certificate name. */
-function trustOf(names: string[]): Trust {
+function trustOf(names: string[], enforce = true): Trust {
   const byName = new Map(names.map((name) => [name, name]));
   const policy = new Policy({
     digest: '',
-    enforce: true,
+    enforce,
     callers: new Set(names),
     owners: { certificate: byName, subject: byName, token: new Map(names.map((name) => [hashOf(name), name])) },
     groups: new Map(),
@@ -48,7 +49,7 @@ function setUp(token?: PresentedToken, names?: string[], isZooKeeper = false) {
   const issuer = { trust, audit, refusals, held: new Set<Permit>(), hasPolicy: true, check: readToken };
   const certificate = names && { names, addresses: [], commonName: '', issuer: '', expiresAtMs: Infinity };
   const permit = new Permit(issuer, { address: undefined, encrypted: true, certificate, isZooKeeper }, token);
-  return { permit, log, setCallers: (...callers: string[]) => (issuer.trust = trustOf(callers)) };
+  return { permit, log, issuer, setCallers: (...callers: string[]) => (issuer.trust = trustOf(callers)) };
 }
 
 function deletion(path: string, clientId?: string): CommandReader {
@@ -87,6 +88,7 @@ it.each([
   expect(permit.checkCommand(deletion('/apps/anyone'))?.code).toBe(REFUSED);
   expect(permit.checkHeartbeat('KeepAlive', 1_001)?.code).toBe(REFUSED);
   expect(permit.allows(NEEDS.watch, '/apps/anyone')).toBe(false);
+  expect(permit.checkMethod('/zkl.v1.AuthService/WhoAmI')).toBeUndefined();
 });
 
 it.each([
@@ -165,3 +167,66 @@ it("audits refusals and operators' calls with their caller", () => {
   const methods = ['Delete', 'Close', 'EndSession', 'RemoveMembers', 'Backup'];
   expect(log).toMatchObject(methods.map((method) => ({ event: 'audit', caller: 'ann', by: 'token', method })));
 });
+
+it('neither refuses nor revokes with "enforce: false"', async () => {
+  const { permit, issuer } = setUp(readToken('ann'));
+  issuer.trust = trustOf(['ann', 'bob'], false);
+  expect([await permit.authenticate('bob'), permit.callerName]).toEqual([undefined, 'bob']);
+  issuer.trust = trustOf([], false);
+  expect([watch(permit), permit.allows(NEEDS.backup), permit.isRevoked]).toEqual([undefined, true, false]);
+});
+
+it('accepts a valid token after a wrong first one', async () => {
+  const { permit } = setUp(readToken('eve'));
+  expect([await permit.authenticate('ann'), watch(permit), permit.tokenHoldsMs]).toEqual([undefined, undefined, 0]);
+});
+
+it('is revoked when a JWT expires that was presented on an open connection', async () => {
+  const { permit, issuer } = setUp();
+  const listener = vi.fn();
+  const stop = permit.onChange(() => undefined);
+  stop();
+  permit.onChange(listener);
+  stop();
+  issuer.check = (subject) => jwt(subject);
+  await permit.authenticate('ann');
+  permit.refresh();
+  vi.advanceTimersByTime(1_000);
+  expect([permit.tokenHoldsMs, issuer.held.has(permit)]).toEqual([CLOCK_TOLERANCE_MS, true]);
+  vi.advanceTimersByTime(CLOCK_TOLERANCE_MS);
+  expect(permit.isRevoked).toBe(true);
+  expect(listener).toHaveBeenCalledTimes(2);
+});
+
+it.each([
+  [undefined, ['ann']],
+  [readToken('eve'), ['eve']],
+])('audits no certificate that matches a caller, or that a token overrides (%#)', (token, names) => {
+  const { permit, log } = setUp(token, names);
+  watch(permit, '/');
+  expect(log).toMatchObject([{ certificate: undefined }]);
+});
+
+it('stamps the writes of a stream with its first caller, also after the caller has changed', () => {
+  const { permit, setCallers } = setUp(undefined, ['eve']);
+  const stamper = new CallerStamper(permit);
+  const { bytes } = deletion('/a', 'client');
+  const stamp = (by: CallerStamper): number[] => [...by.named(bytes, LEVEL_OF_CALLERS)];
+  const as = (name: string): number[] => [...asCaller(Buffer.from(name), bytes)];
+  expect([stamper.isOutdated, stamp(stamper), stamper.isOutdated]).toEqual([false, as(''), false]);
+  setCallers('eve');
+  permit.refresh();
+  expect([stamp(stamper), stamper.isOutdated]).toEqual([as(''), true]);
+  expect(stamp(new CallerStamper(permit))).toEqual(as('eve'));
+});
+
+it.each([{ level: LEVEL_OF_CALLERS - 1 }, { hasId: false }, { isZooKeeper: true }, { enforce: false }])(
+  'does not stamp a write with %j',
+  ({ level = LEVEL_OF_CALLERS, hasId = true, isZooKeeper = false, enforce = true }) => {
+    const { permit, issuer } = setUp(readToken('ann'), undefined, isZooKeeper);
+    issuer.trust = trustOf(['ann'], enforce);
+    permit.refresh();
+    const { bytes } = deletion('/a', hasId ? 'client' : undefined);
+    expect(new CallerStamper(permit).named(bytes, level)).toBe(bytes);
+  },
+);

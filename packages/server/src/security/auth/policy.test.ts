@@ -19,6 +19,10 @@ describe('a policy file', () => {
     ['grants: [', 'invalid YAML'],
     ['grants: []\n---\nenforce: false', 'must contain one YAML document'],
     ['grants: []\ngrants: []', ':2: "grants" appears twice'],
+    ['grants: all', 'must be a list'],
+    ['callers: { a: { subject: { b: c } } }', 'must be a single string'],
+    ['? [a]\n: b', 'must be a single string'],
+    ['callers: { a: { token: abc } }', 'its hash'],
     ['deny: []', 'no key "deny"'],
     ['enforce: no', 'true or false'],
     ['enforce:', 'is missing'],
@@ -42,6 +46,39 @@ describe('a policy file', () => {
 
   it.each(['{ token: hunter2 }', '{ token:hunter2 }', 'hunter2'])('does not repeat the token in %s', (caller) => {
     expect(() => parse(`callers: { a: ${caller} }`)).toThrow(/^(?![^]*hunter2)/);
+  });
+
+  it.each(['- a', 'grants: [', 'callers: { a: b }', grant('to: anyone, path: /, allow: all')])(
+    'reports the error in %j, and none that follows from it',
+    (text) => expect(() => parse(text)).toThrow(/^p\.yaml:\d: .*$/),
+  );
+
+  it('reports the first twenty errors in the order of their lines', () => {
+    const text = `grants:\n${'  - { to: anyone, allow: read }\n'.repeat(20)}deny: []`;
+    expect(() => parse(text)).toThrow(/^p\.yaml:2: (?:.*\n){19}p\.yaml:21: .*\n.* 1 more$/);
+  });
+
+  it.each(['enforce: TRUE\ncallers:\ngrants:', '{ callers, grants }'])('%j is enforced and allows nothing', (text) => {
+    expect(parse(text).content).toMatchObject({ enforce: true, grants: [] });
+  });
+
+  it.each([
+    [grant('to: anyone, path: /, allow: read'), []],
+    ['callers: { a: { subject: A } }', ['a has no grant']],
+    ['enforce: false\ncluster: [{ to: anyone, allow: operate }]', ['enforce: false', 'operate']],
+  ])('%j causes the warnings %j', (text, warnings) => {
+    expect(policyWarnings(parse(text))).toEqual(warnings.map((part): unknown => expect.stringContaining(part)));
+  });
+
+  it('explains which lines give a caller its rights', () => {
+    const policy = parse(`callers: { a: { subject: A } }
+groups: { team: [a] }
+grants: [{ to: team, path: /top/a, allow: admin }]
+cluster: [{ to: a, allow: observe }]`);
+    const at = (path: string): string => explain(policy, 'a', path).join('\n');
+    expect(at('/top/a')).toMatch(/team.*\n(?:.*yes, by line 3.*\n){3}.*\n.*observe +yes, by line 4.*\n.*operate +no$/);
+    expect(['/top', '/top/a', '/other'].map((path) => at(path).includes('exists'))).toEqual([true, false, false]);
+    expect([...policy.content.owners.subject.keys()]).toEqual(['A']);
   });
 
   it('is read the same in turns, with other work in between', async () => {
@@ -110,10 +147,17 @@ describe('grants', () => {
     expect(caller.mayAt(READ, '/apppdcdshh')).toBe(false);
   });
 
+  it('do not cover a path without a leading slash, or an empty one that a slash follows', () => {
+    const caller = parse(grant('to: anyone, path: /app, allow: read')).caller('anyone');
+    expect([caller.mayAt(READ, 'xapp'), caller.may(EXISTS, Buffer.from('/app'), 0, 0)]).toEqual([false, false]);
+  });
+
   it('tell names apart that have the same hash', () => {
     const first = grant('to: anyone, path: /pvweap, allow: read');
     expect(parse(first).caller('anyone').mayAt(READ, '/dawcpf')).toBe(false);
-    const both = parse(`${first}\n  - { to: anyone, path: /dawcpf, allow: write }`).caller('anyone');
+    const both = parse(`${first}
+  - { to: anyone, path: /dawcpf, allow: write }
+  - { to: anyone, path: /pvweap/below, allow: write }`).caller('anyone');
     expect(['/pvweap', '/dawcpf'].flatMap((path) => [both.mayAt(READ, path), both.mayAt(WRITE, path)])).toEqual([
       true,
       false,
@@ -134,6 +178,10 @@ describe('the right "zookeeper"', () => {
       '  zookeeper yes, by line 2 (zookeeper at /app to anyone)',
     ]);
     expect(explain(onlyZooKeeper, 'anyone', '/other')).toContain('  zookeeper no');
+    const mixed = parse(
+      `${grant('to: anyone, path: /app, allow: zookeeper')}\n  - { to: anyone, path: /, allow: admin }`,
+    );
+    expect(explain(mixed, 'anyone', '/other')).toContain('  zookeeper no');
     expect(policyWarnings(onlyZooKeeper)).toEqual([
       expect.stringContaining('every znode without an ACL at or below /app'),
     ]);

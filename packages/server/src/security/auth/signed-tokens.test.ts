@@ -52,3 +52,26 @@ it('quotes a claim as short, printable text', () => {
   expect(quoteClaim('a\n\u009b')).toBe('"a\\n\\u009b"');
   expect(quoteClaim('a'.repeat(1_000))).toHaveLength(259);
 });
+
+it('verifies a JWT once for concurrent calls, caches several, and caches no refusal', async () => {
+  const { first, second, check } = await setUp();
+  const texts = [await first.sign(), await second.sign(), 'a.b.c'];
+  const checks = texts.map(check);
+  expect(check(texts[0]!)).toBe(checks[0]);
+  expect(await checks[2]).toHaveProperty('problem', expect.stringContaining('well-formed'));
+  expect(texts.map((text) => check(text) instanceof Promise)).toEqual([false, false, true]);
+});
+
+it('skips a key for another algorithm', async () => {
+  const { first, tokens, check } = await setUp();
+  const { publicKey } = await generateKeyPair('EdDSA');
+  tokens.setKeys([{ fingerprint: 'other', jwk: { ...(await exportJWK(publicKey)) } }, first]);
+  expect(await check(await first.sign())).toMatchObject({ key: 'first' });
+});
+
+it('refuses at once while too many JWTs of one address wait', async () => {
+  const tokens = new SignedTokens('issuer', 'zkl');
+  const checks = Array.from({ length: 513 }, (_, at) => tokens.check('a.b.c', `${at}`));
+  expect(checks.pop()).toHaveProperty('problem', expect.stringContaining('try again'));
+  expect(await checks.pop()).toEqual({ by: 'jwt', problem: NO_KEY });
+});
