@@ -59,7 +59,7 @@ describe('a data directory', () => {
     const log = new TestLog(1).add([creation('/a'), creation('/b')]);
     await write(log, { notes: { members: '1,2' } });
     const { state, ...source } = await read();
-    expect(state.digest).toBe(log.stateAt().digest);
+    expect([state.digest, source.history]).toEqual([log.stateAt().digest, undefined]);
     expect(source).toMatchObject({ committedZxid: log.zxidAt(1), memberIds: [1, 2], isUntilIdle: false, warnings: [] });
     expect((await read(zxid(2))).state.znodeCount).toBe(3);
     await expect(read(zxid(4))).rejects.toMatchObject({ code: 'CONFIGURATION' });

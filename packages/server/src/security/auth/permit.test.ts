@@ -176,8 +176,10 @@ it('neither refuses nor revokes with "enforce: false"', async () => {
   expect([watch(permit), permit.allows(NEEDS.backup), permit.isRevoked]).toEqual([undefined, true, false]);
 });
 
-it('accepts a valid token after a wrong first one', async () => {
-  const { permit } = setUp(readToken('eve'));
+it('refuses all calls after a wrong first token, until a valid one follows', async () => {
+  const { permit } = setUp();
+  await permit.authenticate('eve');
+  expect(watch(permit, '/apps/anyone')).toBe(REFUSED);
   expect([await permit.authenticate('ann'), watch(permit), permit.tokenHoldsMs]).toEqual([undefined, undefined, 0]);
 });
 
