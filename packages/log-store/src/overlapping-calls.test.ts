@@ -239,6 +239,23 @@ test('a snapshot that is saved during a truncation purges nothing', async () => 
   });
 });
 
+test('a snapshot that is saved during an append purges the log', async () => {
+  const { store, pause } = await pausable();
+  const resume = await pause(() => store.append([NEW]), 'write');
+  await store.saveSnapshot(zxidOf(3), [OLD]);
+  await resume();
+  expect(await store.read(ZXID_ZERO)).toEqual({ kind: 'gone' });
+});
+
+test('a truncation is refused if a purge that has started removes the log before it', async () => {
+  const { store, pause } = await pausable();
+  for (const zxid of [ZXID_ZERO, zxidOf(2)]) await store.saveSnapshot(zxid, [OLD]);
+  const resume = await pause(() => store.saveSnapshot(zxidOf(3), [NEW]), 'remove');
+  const refused = expect(truncate(1)(store)).rejects.toMatchObject({ code: 'ARGUMENT_INVALID' });
+  await nextTurn();
+  await Promise.all([resume(), refused]);
+});
+
 test('a snapshot is not acknowledged if a truncation overtakes its rename', async () => {
   const { store, pause } = await pausable();
   const resumeTruncation = await pause(truncate(1), 'write');
