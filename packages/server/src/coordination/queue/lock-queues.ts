@@ -94,8 +94,7 @@ export class LockQueues {
     isOwn: (entry: QueuedEntry) => boolean,
   ): ReadSteps<QueueView> {
     let queue: Queue | undefined;
-    // The CommonJS build cannot parse a bare `yield` in every position.
-    while ((queue = this.#load(lock)) === undefined) yield undefined;
+    while ((queue = this.#load(lock)) === undefined) yield;
     const parent = this.#tree.exists(lock);
     const nextNumber = parent.kind === 'exists' && parent.stat ? nextEntryNumber(parent.stat) : 0;
     const own = queue.entries.withSecret(keyOf(secretHash)).find(isOwn);
