@@ -117,7 +117,8 @@ it('the table of required grants lists exactly the methods of the protocol', () 
 });
 
 describe.each(WAYS)('authorization over %s', (way) => {
-  it('each method serves the callers that have its grant, and refuses all others', async () => {
+  const tags = way === 'frames' || way === 'gRPC' ? [] : ['variant'];
+  it('each method serves the callers that have its grant, and refuses all others', { tags }, async () => {
     const callers = ALL.split(' ').map((name) => ({ name, transport: guarded.as(name, way) }));
     for (const method of METHODS.filter((one) => carries(way, one))) {
       const [request, allowed] = CASES[method.parent.name] ?? CASES[method.name]!;

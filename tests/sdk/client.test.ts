@@ -162,7 +162,7 @@ it('writes continue after the leader dies, and fail with a clear error after a m
   expect((await writer.get('/a')).text()).toBe('together');
 });
 
-it('a client that is pinned to one server learns of each new leader', async () => {
+it('a client that is pinned to one server learns of each new leader', { tags: 'slow' }, async () => {
   await using own = await Cluster.start(3);
   const first = await own.untilLeader();
   const [here, there] = [1, 2, 3].filter((id) => id !== first);

@@ -40,29 +40,33 @@ afterAll(async () => {
 });
 
 describe('a lock that another process holds', () => {
-  it('the lock of a killed holder passes to the waiter after the session timeout, and not before', async () => {
-    await using holder = await startHolder('/killed');
-    await using session = await client.session({ timeoutMs: PATIENCE_MS });
-    const next = new Lock(session, '/killed').acquire().then((held) => ({ held, atMs: monotonicMs() }));
-    await until(async () => (await client.exists('/killed'))?.numChildren === 2);
-    const told = (): number => holder.lines.filter(({ event }) => event === 'confirmed').length;
-    const before = told();
-    await until(() => told() >= before + 2);
-    holder.signal('SIGKILL');
-    await using cleanup = new Cleanup();
-    const sessions = createRpcClient(SessionService, connectTo(cleanup, cluster.url(1)));
-    const witness = await openSession(sessions, TIMEOUT_MS + LATER_MS);
-    const { held, atMs } = await next;
-    const last = holder.lines.findLast(({ event }) => event === 'confirmed');
-    const aliveAtMs = Number(last?.expiresAtMs) - TIMEOUT_MS * (1 - MARGIN);
-    // The session timeout, not the closed connection, released the lock, and did so before a
-    // session with a longer timeout expired.
-    expect(atMs - aliveAtMs).toBeGreaterThanOrEqual(TIMEOUT_MS);
-    await sessions.keepAlive({ session: witness.ref });
-    await sessions.close({ session: witness.ref });
-    expect(held.token).toBeGreaterThan(tokenOf(await holder.line('held')));
-    await held.release();
-  });
+  it(
+    'the lock of a killed holder passes to the waiter after the session timeout, and not before',
+    { tags: 'slow' },
+    async () => {
+      await using holder = await startHolder('/killed');
+      await using session = await client.session({ timeoutMs: PATIENCE_MS });
+      const next = new Lock(session, '/killed').acquire().then((held) => ({ held, atMs: monotonicMs() }));
+      await until(async () => (await client.exists('/killed'))?.numChildren === 2);
+      const told = (): number => holder.lines.filter(({ event }) => event === 'confirmed').length;
+      const before = told();
+      await until(() => told() >= before + 2);
+      holder.signal('SIGKILL');
+      await using cleanup = new Cleanup();
+      const sessions = createRpcClient(SessionService, connectTo(cleanup, cluster.url(1)));
+      const witness = await openSession(sessions, TIMEOUT_MS + LATER_MS);
+      const { held, atMs } = await next;
+      const last = holder.lines.findLast(({ event }) => event === 'confirmed');
+      const aliveAtMs = Number(last?.expiresAtMs) - TIMEOUT_MS * (1 - MARGIN);
+      // The session timeout, not the closed connection, released the lock, and did so before a
+      // session with a longer timeout expired.
+      expect(atMs - aliveAtMs).toBeGreaterThanOrEqual(TIMEOUT_MS);
+      await sessions.keepAlive({ session: witness.ref });
+      await sessions.close({ session: witness.ref });
+      expect(held.token).toBeGreaterThan(tokenOf(await holder.line('held')));
+      await held.release();
+    },
+  );
 
   it(
     'a holder paused past its session timeout loses the lock: its signal is aborted, and its writes and token are refused',
@@ -131,7 +135,7 @@ it('a lock serves 50 contenders one at a time when the leader is killed', { tags
   expect(new Set(served.map(({ token }) => token)).size).toBe(50);
 });
 
-it('a watch delivers each change once and in order across elections', async () => {
+it('a watch delivers each change once and in order across elections', { tags: 'slow' }, async () => {
   const elections = inject('isShortRun') ? 2 : 5;
   await using own = await Cluster.start(3);
   await using writer = createClient({ endpoints: own.endpoints });

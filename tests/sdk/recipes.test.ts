@@ -133,35 +133,39 @@ describe('a lock', () => {
   });
 });
 
-it('a lock with 20 contenders has one holder at a time and strands no waiter when the leader dies', async () => {
-  await using own = await Cluster.start(3);
-  const clients = Array.from({ length: 20 }, () => createClient({ endpoints: own.endpoints }));
-  let holders = 0;
-  let most = 0;
-  const tokens: bigint[] = [];
-  try {
-    const contending = clients.map(async (each) => {
-      const session = await each.session({ timeoutMs: PATIENCE_MS });
-      for (let i = 0; i < 3; i += 1) {
-        const held = await new Lock(session, '/contended').acquire();
-        holders += 1;
-        most = Math.max(most, holders);
-        tokens.push(held.token);
-        await each.exists('/contended');
-        holders -= 1;
-        await held.release();
-      }
-    });
-    await until(() => tokens.length >= 15);
-    await own.kill([await own.untilLeader()]);
-    await Promise.all(contending);
-  } finally {
-    await Promise.all(clients.map((each) => each.close()));
-  }
-  expect(most).toBe(1);
-  expect(tokens).toHaveLength(60);
-  expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
-});
+it(
+  'a lock with 20 contenders has one holder at a time and strands no waiter when the leader dies',
+  { tags: 'slow' },
+  async () => {
+    await using own = await Cluster.start(3);
+    const clients = Array.from({ length: 20 }, () => createClient({ endpoints: own.endpoints }));
+    let holders = 0;
+    let most = 0;
+    const tokens: bigint[] = [];
+    try {
+      const contending = clients.map(async (each) => {
+        const session = await each.session({ timeoutMs: PATIENCE_MS });
+        for (let i = 0; i < 3; i += 1) {
+          const held = await new Lock(session, '/contended').acquire();
+          holders += 1;
+          most = Math.max(most, holders);
+          tokens.push(held.token);
+          await each.exists('/contended');
+          holders -= 1;
+          await held.release();
+        }
+      });
+      await until(() => tokens.length >= 15);
+      await own.kill([await own.untilLeader()]);
+      await Promise.all(contending);
+    } finally {
+      await Promise.all(clients.map((each) => each.close()));
+    }
+    expect(most).toBe(1);
+    expect(tokens).toHaveLength(60);
+    expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
+  },
+);
 
 describe('other lock types', () => {
   it('a read-write lock admits many readers or one writer, in arrival order', async () => {

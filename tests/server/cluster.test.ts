@@ -58,7 +58,7 @@ describe('three servers in one process', () => {
     await cluster.untilConverged();
   });
 
-  it('the servers report equal state digests at common zxids while writes continue', async () => {
+  it('the servers report equal state digests at common zxids while writes continue', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const cluster = await startCluster(cleanup, 3, { timing: WAIT_FOR_LEADER });
     const all = [1, 2, 3].map((id) => clientsOf(cleanup, cluster, id));

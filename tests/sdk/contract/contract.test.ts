@@ -37,11 +37,20 @@ afterEach(async () => {
   await fixture[Symbol.asyncDispose]();
 });
 
+/** These rows call the recipe of another row. */
+const ADAPTERS = /^(?:nestjs|schedule each)/;
+
+/** `npm test` leaves out the cells that reach only code which other cells reach too. */
+function isVariant(name: string, rule: string): boolean {
+  if (rule === 'innerWork') return !['with-lock', 'leader-election terms', 'lock'].includes(name);
+  return ADAPTERS.test(name) && rule !== 'shutdown' && rule !== 'failures';
+}
+
 describe.each(Object.keys(TABLE) as (keyof typeof TABLE)[])('%s', (name) => {
   const row = { ...TABLE[name], ...DATA_TABLE[name], ...WORK_TABLE[name] };
   for (const rule of [...RULES, ...DATA_RULES, ...SIGNAL_RULES]) {
     const cell = row[rule];
-    if (typeof cell === 'function') it(rule, () => cell(fixture));
+    if (typeof cell === 'function') it(rule, { tags: isVariant(name, rule) ? ['variant'] : [] }, () => cell(fixture));
   }
 });
 

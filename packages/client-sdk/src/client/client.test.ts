@@ -565,7 +565,7 @@ describe('deadlines and interruptions', () => {
     end.open();
   });
 
-  it('waits for a server that is busy, and does not make it busier', async () => {
+  it('waits for a server that is busy, and does not make it busier', { tags: 'slow' }, async () => {
     const client = open({ attemptTimeoutMs: 500, discover: false, endpoints: [cluster.server(1).address] });
     await client.register.write('0');
     const server = cluster.server(1);

@@ -272,21 +272,25 @@ describe('a cluster of three servers', () => {
     expect(leaderSnapshot).toBeDefined();
   });
 
-  it('completes a snapshot transfer that takes several times the synchronization timeout', async () => {
-    cluster = new Cluster(3);
-    await cluster.startAll();
-    const { id, member } = await cluster.leader();
-    const far = [1, 2, 3].find((other) => other !== id)!;
-    await cluster.members.get(far)!.node.stop({ graceful: false });
-    for (let i = 0; i < 400; i++) await write(member, `${i}-${'x'.repeat(200)}`);
-    for (const store of cluster.stores.values()) store.isSlow = true;
-    const beganMs = performance.now();
-    await cluster.start(far);
-    await allEqual(cluster.members.values(), 400);
-    expect(performance.now() - beganMs).toBeGreaterThan(1_000);
-    // One attempt is enough, because a slow transfer does not time out while it makes progress.
-    expect(cluster.stores.get(far)!.installs).toBe(1);
-  });
+  it(
+    'completes a snapshot transfer that takes several times the synchronization timeout',
+    { tags: 'slow' },
+    async () => {
+      cluster = new Cluster(3);
+      await cluster.startAll();
+      const { id, member } = await cluster.leader();
+      const far = [1, 2, 3].find((other) => other !== id)!;
+      await cluster.members.get(far)!.node.stop({ graceful: false });
+      for (let i = 0; i < 400; i++) await write(member, `${i}-${'x'.repeat(200)}`);
+      for (const store of cluster.stores.values()) store.isSlow = true;
+      const beganMs = performance.now();
+      await cluster.start(far);
+      await allEqual(cluster.members.values(), 400);
+      expect(performance.now() - beganMs).toBeGreaterThan(1_000);
+      // One attempt is enough, because a slow transfer does not time out while it makes progress.
+      expect(cluster.stores.get(far)!.installs).toBe(1);
+    },
+  );
 
   it('applies committed writes on a follower whose disk is stalled, and acks when it resumes', async () => {
     cluster = new Cluster(3);

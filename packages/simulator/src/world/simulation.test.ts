@@ -23,11 +23,16 @@ async function pass(seeds: readonly number[], options?: RunWorldOptions): Promis
   return reached;
 }
 
-it("a holder's deadline is never later than the leader's, if messages are late, lost or repeated", async () => {
-  const reached = await pass(seedsOf('deadlines', inject('isShortRun') ? 3 : 6));
-  for (const kind of ['stream', 'unary', 'lease', 'zookeeper']) expect(reached).toContain(`deadline compared: ${kind}`);
-  expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
-});
+it(
+  "a holder's deadline is never later than the leader's, if messages are late, lost or repeated",
+  { tags: 'slow' },
+  async () => {
+    const reached = await pass(seedsOf('deadlines', inject('isShortRun') ? 3 : 6));
+    for (const kind of ['stream', 'unary', 'lease', 'zookeeper'])
+      expect(reached).toContain(`deadline compared: ${kind}`);
+    expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));
+  },
+);
 
 it(
   "whoever receives work sees the giver's writes, if each connection has its own delay",
