@@ -66,6 +66,12 @@ describe('loading', () => {
     await expect(counterAt(minute(2))).rejects.toThrow('no earlier state');
   });
 
+  it('ignores a backup that somebody else has put into the directory', async () => {
+    await write(['1']);
+    await writeBackup(join(directory, 'orders.zklb'), LOG.stateAt(2));
+    expect(await counterAt()).toBe(1);
+  });
+
   it('stops within a block, and refuses a zxid between two epochs', async () => {
     const log = new TestLog(1).add([creation('/a'), creation('/b')]).add(undefined, { epoch: 3 });
     await write(['1 1-3 3'], log);
