@@ -38,6 +38,22 @@ it("a persistent ephemeral znode waits for another session's, and leaves it alon
   expect((await admin.get('/a')).text()).toBe('creating');
 });
 
+it('after an outage, a new session replaces the znode without a gap', async ({ admin, cluster, sessions }) => {
+  const own = new PersistentEphemeral(admin, '/a', 'first', 10_000);
+  await own.ready;
+  const from = (await admin.get('/a')).stat.czxid;
+  await cluster.server(1).kill();
+  await sleep(11_000);
+  await cluster.restart(1);
+  const events = admin.watch('/a', { from })[Symbol.asyncIterator]();
+  const [deleted, created] = [await events.next(), await events.next()];
+  await settle();
+  await own.set('second');
+  const { stat } = await admin.get('/a');
+  expect([deleted, created]).toMatchObject([{ value: { zxid: stat.czxid } }, { value: { zxid: stat.czxid } }]);
+  expect(stat).toMatchObject({ ephemeralOwner: sessions[1]!.id, version: 1 });
+});
+
 it('ready rejects if the recipe or its client is closed first', async ({ admin, client, logged }) => {
   await admin.create('/a');
   const closed = client();
@@ -74,7 +90,7 @@ it('a group does not take a refusal for having no members', async ({ admin }) =>
 it('a view of a service omits invalid instances, and reports each once', async ({ admin, logged }) => {
   const slowSchema = z.number().refine(() => sleep(1).then(() => true));
   const services = new ServiceDirectory(admin, '/services', slowSchema);
-  await services.announce('api', 'invalid', undefined as never).ready;
+  await services.announce('api', 'invalid', 'text' as never).ready;
   expect(logged('invalid_data')).toBe(1);
   await admin.put('/services/api/a', '1');
   const view = await services.follow('api');

@@ -147,3 +147,13 @@ it('a worker that is stopped by a revocation starts no further partition', async
   await worker.finished;
   expect(group.calls).toHaveLength(1);
 });
+
+it("a join keeps the stored assignment, and another recipe's entry delays no worker", async ({ admin }) => {
+  await using group = new TestWorkers('/group');
+  await (await admin.session()).create(`${WORKERS}/lock-`, '', { mode: 'ephemeralSequential', parents: true });
+  for (let count = 0; count < 3; count++) {
+    group.start(admin, 6);
+    await settle();
+  }
+  expect(group.calls).toHaveLength(6 + 3 + 2);
+});

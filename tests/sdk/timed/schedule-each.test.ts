@@ -35,7 +35,7 @@ it('an edit replaces the registration, and an unchanged list writes nothing', as
 });
 
 it('an edit applies before the session is open, after a refusal, and after a deletion', async (clients) => {
-  const { admin, sessions } = clients;
+  const { admin, sessions, logged } = clients;
   const jobs = scheduleEach(admin, 'tenants', {}, () => sleep(100));
   for (const list of [[OFTEN], [JOB]]) jobs.set(list);
   await settle();
@@ -47,6 +47,7 @@ it('an edit applies before the session is open, after a refusal, and after a del
   await settle().then(allow);
   await sleep(200);
   expect((await statusOf(admin)).expressions).toMatchObject([{ cron: '0 0 29 2 *' }]);
+  expect(logged('recipe_failed')).toBe(0);
 });
 
 it('close waits for the run of a dropped job, and ends all work of the list', async (clients) => {

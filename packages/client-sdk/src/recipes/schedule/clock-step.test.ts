@@ -37,3 +37,8 @@ it.each<[string, Partial<JobRecord>, Partial<JobRecord>]>([
   const clockStep = { from: NOW, to: 0, isAccepted: true, lastSuccessAt: 9 };
   expect(track({ ...fields, clockStep }).record).toMatchObject({ ...expected, clockStep: undefined });
 });
+
+it('an accepted step is kept until the clock is back where it was', () => {
+  const clockStep = { from: NOW + 1, to: 0, isAccepted: true };
+  expect(track({ plannedAt: 1, nextAt: 2, clockStep }).record).toMatchObject({ plannedAt: 1, clockStep });
+});

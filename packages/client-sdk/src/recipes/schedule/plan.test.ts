@@ -311,6 +311,8 @@ describe('the next step', () => {
     const clockStep = { from: plannedAt, to: nowMs - 120_000 };
     expect(next({ plannedAt, clockStep, current: run }).record.current).toEqual(run);
     expect(next({ plannedAt, clockStep, dueAt: dueMs }).record.current?.scheduledAt).toBe(dueMs);
+    for (const fields of [{ dueAt: clockStep.to }, { current: { ...run, scheduledAt: clockStep.to } }])
+      expect(next({ plannedAt, clockStep, ...fields }).record.current?.scheduledAt).toBe(clockStep.to);
     expect(next({ plannedAt, clockStep, dueAt: plannedAt }).record.current).toBeUndefined();
   });
 

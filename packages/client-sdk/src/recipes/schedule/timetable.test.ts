@@ -30,6 +30,7 @@ it.each<[string, object]>([
   ['a zone that is no string', { timeZone: null }],
 ])('%s is refused', (_, change) => {
   const valid = { cron: '* * * * *'.padEnd(1_000), timeZone: 'UTC' };
+  expect(new Timetable(valid).after(0)).toBe(60_000);
   checkExpression(valid);
   expect(() => checkExpression({ ...valid, ...change })).toThrow('BAD_ARGUMENTS');
 });
