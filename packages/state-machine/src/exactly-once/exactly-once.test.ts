@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
-import type { Result, TransactionOperation, WriteId } from '@zkl/wire';
+import { nameHash, type Result, type TransactionOperation, type WriteId } from '@zkl/wire';
 import { DEFAULT_LIMITS, type StateLimits } from '../limits.js';
-import { Feeder } from '../testing/blocks.js';
+import { bytesOf, Feeder } from '../testing/blocks.js';
 
 function feederWith(limits: Partial<StateLimits> = {}): Feeder {
   return new Feeder({ limits: { ...DEFAULT_LIMITS, ...limits } });
@@ -89,6 +89,14 @@ describe('exactly-once writes', () => {
     expect(feeder.machine.clientCount).toBe(7);
   });
 
+  it('client ids with the same hash are different clients', () => {
+    const [hashSeed, clients] = [0x811c_9dc5 | 0, ['declinate', 'macallums']];
+    expect(new Set(clients.map((name) => nameHash(bytesOf(name), 0, name.length, hashSeed))).size).toBe(1);
+    const feeder = new Feeder({ hashSeed });
+    for (const client of [...clients, ...clients]) feeder.set('/', 'x', -1, id(client, 1));
+    expect(version(feeder, '/')).toBe(2);
+  });
+
   it('request ids up to 2^53 - 1 are supported', () => {
     const feeder = feederWith();
     const largest = Number.MAX_SAFE_INTEGER;
@@ -163,6 +171,26 @@ describe('the limits of the exactly-once table', () => {
     expect(codeOf(feeder.set('/a', 'x', -1, id('d', 1)))).toBe('TOO_MANY_CLIENTS');
     expect(codeOf(feeder.set('/a', 'x', -1, id('c', 4, 3)))).toBe('set');
     expect(codeOf(feeder.set('/a', 'x', -1, id('d', 1)))).toBe('set');
+  });
+
+  it.each([
+    [4, 10],
+    [5, 11],
+  ])('at feature level %i, space for exactly 10 replies takes %i', (level, count) => {
+    const sample = feederWith();
+    sample.set('/', 'x');
+    const { dataBytes } = sample.machine;
+    sample.set('/', 'x', -1, id('c', 1));
+    const feeder = feederWith({ replyBytesMax: 10 * (sample.machine.dataBytes - dataBytes) });
+    feeder.raiseLevel(level);
+    for (let request = 1; request <= 15; request++) {
+      // Another caller's transaction must not make the set count as one that returns values.
+      feeder.applyAll([
+        { command: { kind: 'transaction', compares: [], then: [{ kind: 'get', path: '/' }], else: [] } },
+        { command: { kind: 'set', path: '/', data: null, expectedVersion: -1 }, writeId: id('c', request) },
+      ]);
+    }
+    expect(version(feeder, '/')).toBe(count);
   });
 
   describe('the reserve of stored replies', () => {

@@ -1,5 +1,6 @@
 import { encodeCommand, LEVEL_OF_LONG_PATHS, LEVEL_OF_SEQUENCES, PATH_BYTES_MAX, SEQUENCE_MAX } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
+import { ChangeHistory } from '../history/change-history.js';
 import { Feeder } from '../testing/blocks.js';
 import { ZnodeStateMachine } from '../znode-state-machine.js';
 
@@ -27,6 +28,21 @@ describe('advanceSequence', () => {
     expect(feeder.machine.get('/q')).toMatchObject({ stat: { cversion: 15, numChildren: 1 } });
     expect(feeder.createSequential('/q/n')).toMatchObject({ path: '/q/n0000000008' });
     expect((await restored(feeder.machine.snapshot())).digest).toBe(feeder.machine.digest);
+  });
+
+  it('is noticed by a read in steps only if it raises the counter', () => {
+    const feeder = new Feeder({ history: new ChangeHistory() });
+    feeder.raiseLevel(LEVEL_OF_SEQUENCES);
+    const tail = feeder.machine.followChanges();
+    for (const isRaised of [true, false]) {
+      feeder.transact({ then: [advance('/', 8)] });
+      expect(tail.takeAttributeChange()).toBe(isRaised);
+    }
+  });
+
+  it('fails for an invalid path', () => {
+    const result = feederAt(LEVEL_OF_SEQUENCES).transact({ then: [advance('q', 8)] });
+    expect(result).toMatchObject({ committed: false, results: [{ code: 'BAD_ARGUMENTS' }] });
   });
 
   it('is undone if a later step fails', () => {
@@ -70,6 +86,8 @@ describe('a path of more than 4,096 bytes', () => {
     expect(feeder.create(path, 'a')).toMatchObject({ kind: 'created', path });
     expect(feeder.createSequential(path.slice(0, -10))).toMatchObject({ kind: 'created' });
     expect(feeder.createSequential(path.slice(0, -9))).toMatchObject({ code: 'BAD_ARGUMENTS' });
+    const invalid = { path: path.replace('/', 'x'), target: 'exists', operator: '=', operand: false } as const;
+    expect(feeder.transact({ compares: [invalid] })).toMatchObject({ code: 'BAD_ARGUMENTS', path: invalid.path });
     expect(feeder.create(`${path}x`)).toMatchObject({ code: 'BAD_ARGUMENTS' });
     expect((await restored(feeder.machine.snapshot())).get(path)).toMatchObject({ kind: 'node' });
   });

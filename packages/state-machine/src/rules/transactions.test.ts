@@ -192,3 +192,46 @@ it.each([
   };
   expect([-1, 0, 1, 2].filter(commits)).toEqual([-1, 1]);
 });
+
+it.each([
+  ['compares', { path: '/', target: 'exists', operator: '=', operand: true }],
+  ['then', get('/')],
+  ['else', get('/')],
+])('the list `%s` may have exactly transactionOperationsMax entries', (list, entry) => {
+  const feeder = new Feeder({ limits: { transactionOperationsMax: 2 } });
+  expect(feeder.transact({ [list]: [entry, entry] })).toMatchObject({ committed: true });
+  expect(feeder.transact({ [list]: [entry, entry, entry] })).toMatchObject({ code: 'BAD_ARGUMENTS' });
+});
+
+// Servers of different releases apply the same log, so the exact boundary must not change.
+it.each([
+  ['returns', [check('/a', -1), get('/a')]],
+  ['replaces', [set('/a')]],
+])('each transaction %s at most transactionBytesMax, less 128 bytes for an operation', (_, then) => {
+  const feeder = new Feeder({ limits: { transactionBytesMax: 1_128 } });
+  feeder.create('/a');
+  for (const length of [1_000, 1_001, 1_000]) {
+    feeder.set('/a', 'x'.repeat(length));
+    expect(feeder.transact({ then })).toMatchObject({ committed: length === 1_000 });
+  }
+});
+
+it.each([
+  ['version', [0, 1, 2]],
+  ['cversion', [1, 2, 3]],
+  ['czxid', [0, 1, 2].map((counter) => ({ epoch: 1, counter }))],
+  ['mzxid', [0, 1, 2].map((epoch) => ({ epoch, counter: 2 }))],
+  ['value', ['l', 'm', 'n'].map(bytesOf)],
+])('each operator compares the %s with a lower, an equal and a higher operand', (target, operands) => {
+  const feeder = new Feeder();
+  feeder.create('/a');
+  feeder.set('/a', 'm');
+  feeder.transact({ then: [create('/a/b'), create('/a/c')] });
+  const holds = (operator: string, operand: unknown): boolean => {
+    const always = { path: '/', target: 'exists', operator: '=', operand: true } as const;
+    const result = feeder.transact({ compares: [{ path: '/a', target, operator, operand } as never, always] });
+    return result.kind === 'transaction' && result.branch === 'then';
+  };
+  const holding = operands.map((operand) => ['<', '=', '>', '!='].filter((operator) => holds(operator, operand)));
+  expect(holding).toEqual([['>', '!='], ['='], ['<', '!=']]);
+});
