@@ -30,6 +30,23 @@ describe('the steady clock', () => {
     expect(clock.nowMs() - before - 37).toBeCloseTo(slept + 2_500, 3);
   });
 
+  it('counts a short sleep before its first reading, and in every later one', () => {
+    const at = machine(10);
+    at.asleepMs += 10;
+    const clock = new SteadyClock();
+    at.asleepMs += 500;
+    for (const nowMs of [clock.nowMs(), clock.nowMs()]) expect(nowMs - at.awakeMs).toBeCloseTo(500, 3);
+  });
+
+  it('does not take the steps of an uptime in whole seconds for sleep', () => {
+    const at = machine(1_000);
+    const clock = new SteadyClock();
+    for (let calls = 0; calls < 10; calls += 1) {
+      at.awakeMs += 300;
+      expect(clock.nowMs()).toBe(at.awakeMs);
+    }
+  });
+
   it('reads the uptime ten times a second, however often it is called', () => {
     const at = machine(10);
     const clock = new SteadyClock();

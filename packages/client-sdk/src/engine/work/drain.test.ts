@@ -1,4 +1,5 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { onAbort } from '../../base/signals/on-abort.js';
 import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { Diagnostics } from '../shared/diagnostics.js';
 import { callerInterruption, Drain } from './drain.js';
@@ -77,6 +78,38 @@ describe('the release', () => {
     expect(steps.release).not.toHaveBeenCalled();
   });
 
+  it('does not count a finished task among those that have called close', async () => {
+    const [first, second] = [start(), start(), start()];
+    inTask(first.task, close);
+    await first.finish();
+    const onClosed = inTask(second.task, close);
+    await vi.advanceTimersByTimeAsync(TIMEOUT_MS - 1);
+    expect(onClosed).not.toHaveBeenCalled();
+    await vi.advanceTimersByTimeAsync(1);
+    expect(onClosed).toHaveBeenCalled();
+    expect(steps.onOverdue).toHaveBeenCalledOnce();
+  });
+
+  it('is awaited by close, which gets its error', async () => {
+    const error = new Error('The release has failed');
+    await expect(drain.close({ ...steps, release: () => Promise.reject(error) })).rejects.toBe(error);
+  });
+
+  it('happens at once if the tasks are abandoned', () => {
+    start();
+    close();
+    expect(drain.isIdle).toBe(false);
+    drain.abandon();
+    expect(drain.isIdle).toBe(true);
+    expect(steps.release).toHaveBeenCalled();
+  });
+
+  it('follows an acquisition that is undone, and leaves no timer', async () => {
+    drain.stayOpenFor(Promise.reject(new Error('The acquisition was aborted')));
+    await drain.close(steps);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   it('waits up to a second for an acquisition to be undone', async () => {
     drain.stayOpenFor(withResolvers().promise);
     const onClosed = close();
@@ -137,6 +170,35 @@ describe('after close', () => {
     await waitIn(unserved, 1);
     expect(served.interruption).toBeUndefined();
     expect(inTask(unserved, () => callerInterruption(drain))?.reason).toMatchObject({ code: 'CLIENT_CLOSED' });
+  });
+});
+
+describe('a task that is asked to stop', () => {
+  function startStoppable() {
+    const report = vi.fn();
+    const controller = new AbortController();
+    const stop = { subscribe: (callback: () => void) => onAbort(controller.signal, callback), withinMs: 100 };
+    drain = new Drain({ report }, TIMEOUT_MS);
+    return { report, abort: () => controller.abort(), ...start({ path: '/a', onStuck: undefined, stop }) };
+  }
+
+  it('is reported once if it keeps running', async () => {
+    const { report, abort } = startStoppable();
+    abort();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(report).toHaveBeenCalledWith({ event: 'still_running', path: '/a' }, expect.any(String));
+    close();
+    await vi.advanceTimersByTimeAsync(TIMEOUT_MS);
+    expect(report).toHaveBeenCalledOnce();
+  });
+
+  it.each(['before', 'soon after'])('is not reported if it finishes %s that', async (when) => {
+    const { report, abort, finish } = startStoppable();
+    if (when === 'before') await finish();
+    abort();
+    await finish();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(report).not.toHaveBeenCalled();
   });
 });
 

@@ -1,9 +1,10 @@
 import { inspect } from 'node:util';
-import { expect, it, onTestFinished } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { makeError } from '../../base/api/zkl-error.js';
 import { closedError, Drain } from './drain.js';
-import { beginTask, inTask } from './tasks.js';
-import { Work, type Outcome } from './work.js';
+import { withLoopTasks } from './loop-tasks.js';
+import { beginTask, enclosingTasks, inTask, outsideTasks } from './tasks.js';
+import { continueInBackground, derivedSignal, hasEnded, Work, type Outcome } from './work.js';
 
 type Argument = { readonly token: bigint; readonly signal: AbortSignal };
 
@@ -68,4 +69,67 @@ it('a finished task no longer refers to its ownership', async () => {
   const { work, run } = setUp();
   await run(() => expect(work.task.stop).toBeDefined());
   expect(work.task.stop).toBeUndefined();
+});
+
+it('an abort error of its own is a failure of a function that was not asked to stop', async () => {
+  expect(await setUp().run(() => AbortSignal.abort().throwIfAborted())).toMatchObject({ kind: 'failed' });
+});
+
+it.each<[string, (signal: AbortSignal) => unknown, string]>([
+  ['inspects', (signal) => inspect(signal), 'succeeded'],
+  ['reads', (signal) => signal.aborted, 'interrupted'],
+  ['derives another from', (signal) => derivedSignal(() => [signal])(), 'interrupted'],
+])('the outcome of a loss for a function that %s a bare signal', async (_, use, kind) => {
+  const { stop, work, run } = setUp();
+  expect(await run(() => (use(work.bareSignal), stop.abort(REASON)))).toMatchObject({ kind });
+});
+
+it('a job does not start inside an interrupted function, and interrupts its callers', async () => {
+  const { drain, stop, run } = setUp();
+  const [caller, job] = [new Work(drain, { name: 'The caller' }), new Work(drain, { name: 'A job', isJob: true })];
+  const startJob = (): Promise<unknown> => job.run(() => 'started').catch((error: unknown) => error);
+  const outcome = await run(({ signal: _ }) => {
+    void drain.close();
+    stop.abort(closedError());
+    return caller.run(() => caller.call(startJob));
+  });
+  expect(outcome).toMatchObject({ value: { kind: 'interrupted', value: { code: 'CLIENT_CLOSED' } } });
+});
+
+it('only a shutdown counts as nested, and only inside another function', async () => {
+  const { drain, work } = setUp();
+  const ask = (): boolean[] => [closedError(), REASON].map((reason) => work.isNestedInShutdown(reason));
+  expect(await work.run(ask)).toEqual([false, false]);
+  expect(await drain.run({ name: 'The outer task' }, () => work.run(ask))).toEqual([true, false]);
+});
+
+it.each([undefined, { reason: REASON }])('an adapter finds the ownership of an argument (ended: %j)', (ended) => {
+  const { drain, stop } = setUp();
+  const ownership = { untrackedSignal: stop.signal, stopWithinMs: 1, ended, continueInBackground: vi.fn() };
+  const argument = new Work(drain, { name: 'A task' }, ownership).argument({ count: 1 });
+  continueInBackground(argument);
+  expect(ownership.continueInBackground).toHaveBeenCalled();
+  expect(hasEnded(argument)).toBe(ended !== undefined);
+  expect(JSON.stringify(argument)).toBe('{"count":1}');
+});
+
+it('background work is no part of the task that starts it', async () => {
+  expect(await setUp().work.run(() => outsideTasks(enclosingTasks))).toEqual([]);
+});
+
+it('the body of a loop is a task, and the code after a call of next is not', async () => {
+  const { drain } = setUp();
+  const generate = () =>
+    withLoopTasks(async function* (startBody) {
+      for (const name of await Promise.resolve(['first', 'second'])) {
+        const finish = startBody(new Work(drain, { name }));
+        yield name;
+        finish();
+      }
+    });
+  const enclosing: string[][] = [];
+  for await (const _ of generate()) enclosing.push(drain.enclosing().map(({ name }) => name));
+  expect(enclosing).toEqual([['first'], ['second']]);
+  expect((await generate().next()).value).toBe('first');
+  expect(drain.isIdle).toBe(true);
 });

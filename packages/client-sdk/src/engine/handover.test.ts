@@ -1,0 +1,170 @@
+import { getEventListeners } from 'node:events';
+import { describe, expect, it } from 'vitest';
+import { INTERNALS } from '../client/internals.js';
+import { startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
+import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
+import { WriteOrigins } from './stream/write-origins.js';
+
+/** A quarter of the session timeout. */
+const LIMIT_MS = 2_500;
+
+async function start() {
+  const { cluster, client, session, events } = await startScriptedSession();
+  const { handover, clusterAccess } = session[INTERNALS].caller!;
+  const timeouts = (): number => events.filter((event) => event === 'handover_timed_out').length;
+  return { cluster, client, session, handover, activity: clusterAccess.activity, timeouts };
+}
+
+describe('a handover waits', () => {
+  it('for the earlier writes of another stream, and then leaves nothing behind', async () => {
+    const { cluster, client, handover, timeouts } = await start();
+    const { signal } = new AbortController();
+    track(client.exists('/read'));
+    expect(handover.untilWritten('/lock')).toBeUndefined();
+    track(client.delete('/earlier'));
+    const wait = track(handover.untilWritten('/lock', { signal, withinMs: 500 }));
+    await cluster.reply(ABSENT);
+    expect(wait.status).toBe('pending');
+    await cluster.reply(DELETED);
+    expect(wait.status).toBe('resolved');
+    const next = [handover.lastWait, handover.lastWaitFor('/lock'), handover.untilWritten('/q', { isItem: true })];
+    expect(next).toEqual([undefined, undefined, undefined]);
+    await advance(500);
+    expect([timeouts(), getEventListeners(signal, 'abort')]).toEqual([0, []]);
+  });
+
+  it('for the writes of its own stream only if it bypasses that', async () => {
+    const { session, handover } = await start();
+    track(session.delete('/a'));
+    expect(handover.delay('/lock', () => Promise.resolve())).toBeUndefined();
+    expect(handover.untilWritten('/lock', { bypassesStream: true })).toBeDefined();
+  });
+
+  it('for no write that was never sent, or whose session has ended', async () => {
+    const { cluster, client, session } = await start();
+    track(session.delete('/a'));
+    cluster.stream.sendGoodbye('SESSION_EXPIRED');
+    cluster.pause();
+    track(client.delete('/b', { timeoutMs: 10 }));
+    await advance();
+    expect(client[INTERNALS].caller!.handover.untilWritten('/lock', { bypassesStream: true })).toBeUndefined();
+  });
+
+  it('for the calls of recipes, unless it is an item', async () => {
+    const { handover, activity } = await start();
+    const finishRecipe = activity.recipeWrites.begin();
+    const release = track(handover.untilWritten('/lock'));
+    expect(handover.untilWritten('/q', { isItem: true })).toBeUndefined();
+    const finishUpdate = activity.compoundWrites.begin();
+    const item = track(handover.untilWritten('/q', { isItem: true }));
+    const last = track(handover.lastWait);
+    finishUpdate();
+    await advance();
+    expect([item.status, release.status, last.status]).toEqual(['resolved', 'pending', 'pending']);
+    expect(handover.untilWritten('/q', { isItem: true })).toBeUndefined();
+    finishRecipe();
+    await advance();
+    expect(last.status).toBe('resolved');
+  });
+
+  it.each([true, false])('for the latest handover before it (items: %s)', async (isItem) => {
+    const { cluster, session, handover } = await start();
+    for (const path of ['/a', '/b']) {
+      track(session.delete(path));
+      track(handover.untilWritten('/q', { isItem, bypassesStream: true }));
+    }
+    await cluster.reply(DELETED, ABSENT);
+    const waits = [handover.lastWait, handover.lastWaitFor('/q'), handover.untilWritten('/q', { isItem: true })];
+    const first = track(Promise.race(waits.map((wait) => Promise.resolve(wait))));
+    await advance();
+    expect(first.status).toBe('pending');
+    await cluster.reply(DELETED);
+    expect(first.status).toBe('resolved');
+  });
+
+  it("for a function's own updates, and not for a backlog from before it", async () => {
+    const { handover, activity } = await start();
+    const origins = (activity.origins = new WriteOrigins());
+    const backlog = [activity.compoundWrites.begin(), origins.beginCompound({})];
+    track(handover.untilWritten('/handle'));
+    await advance();
+    const finishOwn = origins.beginCompound(undefined);
+    const own = track(handover.untilWritten('/lock', { origin: { tasks: [], startMs: performance.now() } }));
+    const last = track(handover.lastWait);
+    finishOwn();
+    await advance();
+    expect([own.status, last.status]).toEqual(['resolved', 'pending']);
+    for (const finish of backlog) finish();
+    await advance();
+    expect(handover.untilWritten('/q', { isItem: true })).toBeUndefined();
+  });
+
+  it('for all updates if the runtime cannot tell whose they are', async () => {
+    const { handover, activity } = await start();
+    activity.origins = undefined;
+    activity.compoundWrites.begin();
+    expect(handover.untilWritten('/lock', { origin: { tasks: [], startMs: 0 } })).toBeDefined();
+  });
+
+  it('until the watches of another stream show the event that granted the work', async () => {
+    const { cluster, client, handover } = await start();
+    cluster.stream.send({ events: [{ zxid: (1n << 32n) + 7n }] });
+    const { watch } = trackWatch(client, '/a');
+    await cluster.reply(WATCHING);
+    for (const path of ['/a', '/b']) track(client.exists(path));
+    const wait = track(handover.untilWatchesCatchUp('/lock'));
+    await cluster.reply(ABSENT);
+    expect(wait.status).toBe('pending');
+    await cluster.reply({ ...ABSENT, zxid: { epoch: 1, counter: 7 } });
+    expect(wait.status).toBe('resolved');
+    watch.close();
+    expect(handover.untilWatchesCatchUp('/lock')).toBeUndefined();
+  });
+
+  it('no longer than its limit, which is reported once for simultaneous waits of one kind', async () => {
+    const { client, handover, activity, timeouts } = await start();
+    activity.compoundWrites.begin();
+    trackWatch(client, '/a');
+    const waits = ['/a', '/b'].map((path) => track(handover.untilWritten(path)));
+    await advance(LIMIT_MS - 1);
+    expect(waits[0]!.status).toBe('pending');
+    await advance(1);
+    expect([waits[1]!.status, timeouts()]).toEqual(['resolved', 1]);
+    track(handover.untilWritten('/c', { withinMs: 10 }));
+    track(handover.untilWatchesCatchUp('/c', { withinMs: 10 }));
+    await advance();
+    expect(timeouts()).toBe(3);
+  });
+
+  it('for nothing once its session has ended', async () => {
+    const { client, session, handover, activity } = await start();
+    activity.compoundWrites.begin();
+    trackWatch(client, '/a');
+    const wait = track(handover.untilWritten('/lock'));
+    session.abandon();
+    await advance();
+    expect([wait.status, session.state]).toEqual(['resolved', 'closed']);
+    expect([handover.untilWritten('/lock'), handover.untilWatchesCatchUp('/lock')]).toEqual([undefined, undefined]);
+  });
+});
+
+it.each([
+  ['an update', ['release']],
+  ['a write of another stream', ['release']],
+  ["a recipe's call", ['release', 'record']],
+])('an exit during %s sends %j, and nothing twice', async (pending, expected) => {
+  const { cluster, client, handover, activity } = await start();
+  const sent: string[] = [];
+  const send = (name: string) => () => Promise.resolve(sent.push(name));
+  activity.recipeWrites.begin();
+  track(client.delete('/a'));
+  track(handover.delay('/lock', send('release'), { isRelease: true }));
+  track(handover.delay('/job', send('record')));
+  if (pending !== 'a write of another stream') await cluster.reply(DELETED);
+  if (pending === 'an update') activity.compoundWrites.begin();
+  handover.onExit();
+  expect(sent).toEqual(expected);
+  expect(handover.untilWritten('/lock')).toBeUndefined();
+  await advance();
+  expect(sent).toEqual(['release', 'record']);
+});
