@@ -1,7 +1,7 @@
 import { getEventListeners } from 'node:events';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { INTERNALS } from '../client/internals.js';
-import { startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
+import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
 import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
 import { WriteOrigins } from './stream/write-origins.js';
 
@@ -167,4 +167,13 @@ it.each([
   expect(handover.untilWritten('/lock')).toBeUndefined();
   await advance();
   expect(sent).toEqual(['release', 'record']);
+});
+
+it.each([{ path: '/lock' }, {}])('a wait that reaches its limit is logged with the fields %j', async (fields) => {
+  const warn = vi.fn();
+  const { handover, clusterAccess } = startScripted({ logger: { info: warn, warn } }).client[INTERNALS].caller!;
+  clusterAccess.activity.compoundWrites.begin();
+  track(handover.untilWritten(fields.path));
+  await advance(LIMIT_MS);
+  expect(warn.mock.calls[0]?.[0]).toStrictEqual({ event: 'handover_timed_out', ...fields });
 });

@@ -96,3 +96,25 @@ it("a client's unacknowledged reaps can be listed", () => {
   });
   expect(['a', 'unknown'].map((clientId) => feeder.machine.namedReaps(clientId))).toEqual([reaps, []]);
 });
+
+it('restored clients expire in the order of their last writes, also across epochs', async () => {
+  const [feeder, copy] = [new Feeder(OPTIONS), new Feeder(OPTIONS)];
+  const idOf = (clientId: string): WriteId => ({ clientId, requestId: 1, answeredThrough: 0 });
+  for (const clientId of ['a', 'b', 'c', 'b']) feeder.delete('/none', -1, idOf(clientId));
+  Object.assign(feeder, { epoch: 2, counter: 0 }).delete('/none', -1, idOf('a'));
+  await copy.machine.restore(stream(feeder.machine.snapshot()));
+  Object.assign(copy, feeder.machine.appliedZxid, { timeMs: feeder.timeMs + RETENTION_MS - 2 });
+  for (const left of [['a', 'b'], ['a'], []]) {
+    copy.delete('/none');
+    expect(['a', 'b', 'c'].filter((clientId) => copy.machine.isAnswered(idOf(clientId)))).toEqual(left);
+  }
+});
+
+it('a client that has expired is in neither the digest nor a snapshot', async () => {
+  const [feeder, copy] = [new Feeder(OPTIONS), new Feeder(OPTIONS)];
+  feeder.create('/a', '', { clientId: 'a', requestId: 1, answeredThrough: 0 });
+  feeder.timeMs += RETENTION_MS;
+  feeder.create('/b');
+  await copy.machine.restore(stream(feeder.machine.snapshot()));
+  expect([copy.machine.clientCount, copy.machine.digest]).toEqual([0, feeder.machine.digest]);
+});

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
 import { encodeCommand } from '@zkl/wire';
+import { ChangeHistory } from '../history/change-history.js';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { namesOf, stream } from '../testing/dump.js';
 import {
@@ -234,4 +235,13 @@ it.each([
   };
   const holding = operands.map((operand) => ['<', '=', '>', '!='].filter((operator) => holds(operator, operand)));
   expect(holding).toEqual([['>', '!='], ['='], ['<', '!=']]);
+});
+
+it('a failed transaction leaves no change for watches to report', () => {
+  const feeder = new Feeder({ history: new ChangeHistory() });
+  const [tail, paths] = [feeder.machine.followChanges(), [] as string[]];
+  feeder.transact({ then: [create('/undone'), get('/missing')] });
+  feeder.transact({ then: [create('/kept')] });
+  tail.read(({ path }) => paths.push(path));
+  expect(paths).toEqual(['/kept']);
 });

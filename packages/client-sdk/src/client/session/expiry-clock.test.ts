@@ -31,3 +31,10 @@ describe('the expiry clock', () => {
     expect(clock.expiresAtMs).toBe(1_850);
   });
 });
+
+it('a confirmation with a wrong number does not affect the other heartbeats', () => {
+  const clock = new ExpiryClock(1_000, 0);
+  const [first, second] = [clock.sent(100), clock.sent(200)];
+  for (const number of [second + 1, second, first]) clock.confirmed(number);
+  expect([clock.expiresAtMs, clock.isWaiting]).toEqual([1_150, false]);
+});

@@ -1,4 +1,5 @@
 import { describe, expect, it, vi } from 'vitest';
+import { INTERNALS } from '../../client/internals.js';
 import { startScripted, track, trackAbortable, trackWatch } from '../../testing/scripted-cluster.js';
 import { ABSENT, advance, DELETED, failed, refused, type ScriptedStream } from '../../testing/scripted-stream.js';
 
@@ -111,6 +112,13 @@ describe('behind a write that was refused before it reached the log', () => {
     expect(cluster.stream.writeIds).toEqual([5, 6].map((requestId) => ({ clientId, requestId, answeredThrough: 4 })));
   });
 
+  it('the old number of a resent write is acknowledged, so that the cluster never applies it', async () => {
+    const { cluster, client, clientId } = await start();
+    for (const path of ['/refused', '/resent']) track(client.delete(path));
+    await cluster.reply(refused('MEMORY_FULL'), refused('OUT_OF_ORDER'));
+    expect(cluster.stream.writeIds).toEqual([{ clientId, requestId: 4, answeredThrough: 3 }]);
+  });
+
   it('a write that is aborted was certainly not applied, and a watch gets its reply', async () => {
     const { cluster, client } = await start();
     track(client.delete('/refused'));
@@ -167,4 +175,14 @@ it('the late error of an aborted write does not affect the next call', async () 
   await cluster.reply(failed('NO_NODE'));
   await cluster.cut();
   expect(cluster.stream.received).toEqual(['delete /b']);
+});
+
+it('a rollback that another stream reports replaces the stream, and the id of an idle client', async () => {
+  const { cluster, client, expectNewId } = await start();
+  const old = cluster.stream;
+  client[INTERNALS].caller!.clusterAccess.histories.onRollback(0);
+  track(client.delete('/a'));
+  await advance();
+  expect(old.isClosed).toBe(true);
+  expectNewId();
 });
