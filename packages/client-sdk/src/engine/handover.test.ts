@@ -1,5 +1,6 @@
 import { getEventListeners } from 'node:events';
 import { describe, expect, it, vi } from 'vitest';
+import { INTERNAL_CALL } from '../base/internal-call.js';
 import { INTERNALS } from '../client/internals.js';
 import { startScripted, startScriptedSession, track, trackWatch } from '../testing/scripted-cluster.js';
 import { ABSENT, advance, DELETED, WATCHING } from '../testing/scripted-stream.js';
@@ -20,10 +21,11 @@ describe('a handover waits', () => {
     const { cluster, client, handover, timeouts } = await start();
     const { signal } = new AbortController();
     track(client.exists('/read'));
+    track(client.delete('/internal', INTERNAL_CALL));
     expect(handover.untilWritten('/lock')).toBeUndefined();
     track(client.delete('/earlier'));
     const wait = track(handover.untilWritten('/lock', { signal, withinMs: 500 }));
-    await cluster.reply(ABSENT);
+    await cluster.reply(ABSENT, DELETED);
     expect(wait.status).toBe('pending');
     await cluster.reply(DELETED);
     expect(wait.status).toBe('resolved');

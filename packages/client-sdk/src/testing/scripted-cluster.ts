@@ -76,6 +76,7 @@ class ScriptedCluster {
   channel(serverId: number): Channel {
     return {
       aliveAtMs: 0,
+      transferAtMs: -Infinity,
       unary: (method, _request, _timeoutMs, onResult) => {
         this.calls.push(method.name);
         const code = this.failures[method.name];

@@ -66,7 +66,7 @@ it.each([1, 2, 3])(
         );
       }
 
-      // The snapshot is read after the writes, and a server that restores it must catch up with them.
+      // The snapshot is read after the writes. A server that restores it then catches up.
       await copy.machine.restore(stream(snapshot));
       expect(copy.machine.digest).toBe(digest);
       for (const { writeId, ...position } of log) {

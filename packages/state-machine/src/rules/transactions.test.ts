@@ -245,3 +245,11 @@ it('a failed transaction leaves no change for watches to report', () => {
   tail.read(({ path }) => paths.push(path));
   expect(paths).toEqual(['/kept']);
 });
+
+it('a read of an invalid path fails its transaction, and each error names its own path', () => {
+  const results = [
+    { code: 'BAD_ARGUMENTS', path: 'invalid' },
+    { code: 'RUNTIME_INCONSISTENCY', path: '/a' },
+  ];
+  expect(new Feeder().transact({ then: [get('invalid'), get('/a')] })).toMatchObject({ results });
+});

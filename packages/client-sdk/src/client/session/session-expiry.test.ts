@@ -106,6 +106,17 @@ describe('the timeout counts from the sending of', () => {
   });
 });
 
+it('a confirmation that waits in the socket after a pause is read before the session expires', async () => {
+  const { server, signal, sleep } = await start();
+  server.welcome();
+  await vi.advanceTimersByTimeAsync(TIMEOUT_MS / 4);
+  sleep(TRUSTED_MS - TIMEOUT_MS / 4);
+  // It arrives right after the next check of the clock, which is made every second.
+  setTimeout(() => server.send({ pong: 1n }), 500);
+  await vi.advanceTimersByTimeAsync(600);
+  expect(signal.aborted).toBe(false);
+});
+
 describe('a session is lost', () => {
   it('before its timeout if the cluster is silent, although nobody reads its state', async () => {
     const { server, signal } = await start();

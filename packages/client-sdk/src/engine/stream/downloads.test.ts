@@ -68,14 +68,17 @@ it('replaces the stream of a call that timed out only after a snapshot has arriv
   expect(server.closedStreams).toBe(1);
 });
 
-it('replaces the stream of a call that timed out only after a transfer of events', async () => {
-  const { server, timeOut } = await start('events');
-  await timeOut();
-  expect(server.closedStreams).toBe(0);
-  server.transferAtMs = -Infinity;
-  await vi.advanceTimersByTimeAsync(200);
-  expect(server.closedStreams).toBe(1);
-});
+it.each([{}, { atLeast: (1n << 32n) + 1n }])(
+  'replaces the stream of a call that timed out only after a transfer of events: %o',
+  async (options) => {
+    const { server, timeOut } = await start('events');
+    await timeOut(options);
+    expect(server.closedStreams).toBe(0);
+    server.transferAtMs = -Infinity;
+    await vi.advanceTimersByTimeAsync(200);
+    expect(server.closedStreams).toBe(1);
+  },
+);
 
 it('names the transfer that a call has timed out behind', async () => {
   const { client } = await start('events');

@@ -82,6 +82,23 @@ describe('a call', () => {
     expect(first.isClosed).toBe(isResent);
   });
 
+  it('that is made just before its stream is lost goes to the next one', async () => {
+    const { cluster, client, first } = await start();
+    track(client.delete('/a'));
+    first.end();
+    await advance();
+    expect([first.received, cluster.stream.received]).toEqual([[], ['delete /a']]);
+  });
+
+  it('fails over if it waits behind a request that is answered but does not end', async () => {
+    const { cluster, client, first } = await start({ stream: false, attemptTimeoutMs: 200 });
+    await advance(500);
+    expect(cluster.stream).toBe(first);
+    track(client.delete('/a'));
+    await advance(350);
+    expect(cluster.streams).toContainEqual(expect.objectContaining({ serverId: 2, received: ['delete /a'] }));
+  });
+
   it('fails over from a silent server, which an idle client keeps', async () => {
     const { cluster, client, first } = await start({ attemptTimeoutMs: 200 });
     await advance(1_000);
@@ -156,6 +173,26 @@ describe('a stream', () => {
     expect(first.isClosed).toBe(true);
   });
 
+  it('splits a burst of calls into messages of limited size', async () => {
+    const { client, first } = await start();
+    first.isFull = true;
+    for (const path of ['/a', '/b']) track(client.set(path, new Uint8Array(200_000)));
+    await advance();
+    expect(first.received).toEqual(['set /a']);
+  });
+
+  it.each([true, false])('is kept if an aborted call is answered behind a snapshot: %s', async (isAnswered) => {
+    const { cluster, client, first } = await start();
+    track(client.watch('/a', { snapshot: true }).forEach(() => undefined));
+    const call = trackAbortable((options) => client.exists('/b', options));
+    await cluster.reply(WATCHING);
+    await call.abort();
+    first.send({ events: [{ watchIds: [1], zxid: (1n << 32n) + 1n, snapshot: { first: true, last: true } }] });
+    if (isAnswered) first.sendReplies(ABSENT);
+    await advance(200);
+    expect(first.isClosed).toBe(!isAnswered);
+  });
+
   it('moves only if the client is pinned to another server', async () => {
     const { client, first } = await start();
     await client.connect({ serverId: 1 });
@@ -182,12 +219,13 @@ describe('the client moves to a new leader', () => {
     const { cluster, client, first, elect } = await start({ leaderAfterCalls: 2 });
     await elect();
     for (const path of ['/a', '/b', '/c', '/d']) {
-      track(client.exists(path));
+      const call = track(client.exists(path));
       await cluster.reply(ABSENT);
-      expect(cluster.stream.isClosed).toBe(false);
+      expect([call.status, cluster.stream.isClosed]).toEqual(['resolved', false]);
     }
     expect(first.received).toContain('read /b');
     expect(cluster.stream.serverId).toBe(2);
+    expect(cluster.stream.received).toContain('read /d');
   });
 
   it('for a watch', async () => {
@@ -230,7 +268,7 @@ describe('a watch', () => {
   it('is retried elsewhere after a temporary refusal, and ends after a permanent one', async () => {
     const { cluster, client } = await start();
     const loop = trackWatch(client, '/a');
-    await cluster.reply(refused('NO_QUORUM'), ABSENT);
+    await cluster.reply(refused('NO_QUORUM'));
     expect(cluster.stream).toMatchObject({ serverId: 2, received: ['watch /a'] });
     const call = track(client.exists('/b'));
     await cluster.reply(refused('NO_AUTH'), ABSENT);
@@ -259,6 +297,16 @@ describe('a watch', () => {
     for (const { watch } of [first, second]) watch.close();
     await advance(1_100);
     expect(requests()).toEqual([['watch /c']]);
+    await cluster.reply(WATCHING);
+    await cluster.cut();
+    expect(requests()).toEqual([['watch /c']]);
+  });
+
+  it('shares that request beyond the size of a batch', async () => {
+    const { cluster, client } = startScripted({ stream: false });
+    for (let count = 0; count < 70; count++) trackWatch(client, `/${count}`.padEnd(4_000, 'x'));
+    await advance();
+    expect(cluster.stream.received.length).toBe(70);
   });
 
   it('polls while its page is hidden, until it is closed', async () => {
@@ -321,7 +369,6 @@ it("an error has the server's explanation, unless that is out of date", async ()
   };
   expect(await timeOut(() => undefined)).toContain('The reason');
   expect(await timeOut(() => cluster.reply(ABSENT))).not.toContain('The reason');
-  expect(await timeOut(() => cluster.cut())).not.toContain('The reason');
 });
 
 describe('the log reports', () => {

@@ -186,3 +186,16 @@ it('a rollback that another stream reports replaces the stream, and the id of an
   expect(old.isClosed).toBe(true);
   expectNewId();
 });
+
+it('writes for data that were replaced fail, also behind an aborted one, and reads continue', async () => {
+  const { cluster, client } = await start();
+  const aborted = trackAbortable((options) => client.delete('/aborted', options));
+  const write = track(client.delete('/a'));
+  track(client.exists('/read'));
+  await advance();
+  await aborted.abort();
+  cluster.view.history = new Uint8Array(16).fill(2);
+  await cluster.cut();
+  expect(write.error).toMatchObject({ outcome: 'unknown' });
+  expect(cluster.stream.received).toEqual(['read /read']);
+});

@@ -113,6 +113,19 @@ it.each([undefined, { reason: REASON }])('an adapter finds the ownership of an a
   expect(JSON.stringify(argument)).toBe('{"count":1}');
 });
 
+it('the origin of a function includes the functions around it', async () => {
+  const { drain, work } = setUp();
+  const inner = await work.run(() => new Work(drain, { name: 'The inner task' }));
+  expect(inner.origin.tasks).toEqual([work.task, inner.task]);
+});
+
+it('a task keeps its context when another one finishes', () => {
+  const task = { name: 'A task' };
+  onTestFinished(beginTask(task));
+  const finishOther = beginTask({ name: 'Another task' });
+  expect(inTask(task, () => (finishOther(), enclosingTasks()))).toEqual([task]);
+});
+
 it('background work is no part of the task that starts it', async () => {
   expect(await setUp().work.run(() => outsideTasks(enclosingTasks))).toEqual([]);
 });
@@ -132,4 +145,22 @@ it('the body of a loop is a task, and the code after a call of next is not', asy
   expect(enclosing).toEqual([['first'], ['second']]);
   expect((await generate().next()).value).toBe('first');
   expect(drain.isIdle).toBe(true);
+});
+
+it('reading a kept signal checks the ownership again, and its listeners get the abort', () => {
+  const { drain, stop } = setUp();
+  const ownership = {
+    stopWithinMs: 1,
+    isExpired: false,
+    get untrackedSignal(): AbortSignal {
+      if (this.isExpired) stop.abort(REASON);
+      return stop.signal;
+    },
+  };
+  const { signal } = new Work(drain, { name: 'A task' }, ownership).argument({});
+  const listener = vi.fn();
+  signal.addEventListener('abort', listener);
+  ownership.isExpired = true;
+  expect(signal.aborted).toBe(true);
+  expect(listener).toHaveBeenCalledOnce();
 });
