@@ -210,6 +210,17 @@ describe('a fenced znode', () => {
     expect([await textOf('/moved'), BigInt(await textOf('/moved/token'))]).toEqual(['second', second]);
   });
 
+  it("accepts a holder whose acquisition was the cluster's last write, after a move", async () => {
+    await client.put('/latest/token', String(foreign));
+    await withLock(client, '/lock', ({ token }) => fencedSet(client, '/latest', 'new', token));
+    expect(await textOf('/latest')).toBe('new');
+  });
+
+  it('refuses an earlier holder of the cluster that it has moved from', async () => {
+    await client.put('/copied/token', String(foreign));
+    expect((await failure(fencedSet(client, '/copied', 'stale', foreign - 1n))).code).toBe('BAD_VERSION');
+  });
+
   it('stays protected by a lock in another cluster', async () => {
     await client.create('/remote');
     await fencedSet(client, '/remote', 'a', foreign);

@@ -1,4 +1,5 @@
 import {
+  leaderTerms,
   Lock,
   MultiLock,
   Queue,
@@ -123,4 +124,30 @@ it('does not report two clients that schedule one job', async () => {
   for (const each of [client, fixture.client({ timeoutMs: TIMEOUT_MS })])
     await schedule(each, 'job', { cron: RARELY }, nothing).ready;
   expect(reports()).toEqual([]);
+});
+
+it('reports a wait for the function of another client of this process', async () => {
+  await withLock(fixture.client(), '/a', async () => {
+    lock().catch(nothing);
+    await until(() => reports().length > 0);
+  });
+  expect(reports()).toEqual([expect.stringContaining('hot reload')]);
+});
+
+it.each([
+  ['continues', 1],
+  ['has finished', 0],
+  ['has a closed client', 0],
+])('a second candidate of this process, if the first %s, causes %i reports', async (state, count) => {
+  const old = fixture.client({ timeoutMs: TIMEOUT_MS });
+  const [first, second] = [leaderTerms(old, '/a'), leaderTerms(client, '/a', waiting())];
+  await first.next();
+  const term = second.next();
+  await untilEntries('/a', 2);
+  if (state === 'has finished') await first.return();
+  if (state === 'has a closed client') await old.close();
+  // The logger is called after the timers, in a microtask.
+  await Promise.resolve(reports());
+  expect(reports()).toHaveLength(count);
+  await Promise.all([first.return(), term, second.return()]);
 });

@@ -1,5 +1,6 @@
+import type { Duplex } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
-import { createClient, withLock, type Client, type Session } from '@zkl/client-sdk';
+import { createClient, withLock, type Client, type ClientOptions, type Session } from '@zkl/client-sdk';
 import type { TestCluster } from '@zkl/testing';
 import { NEVER_MS } from '../../support/until.js';
 
@@ -12,7 +13,7 @@ export class Rival {
   readonly #sockets: ReturnType<TestCluster['network']['connect']>[] = [];
   readonly #gate: ReturnType<TestCluster['network']['gate']>;
 
-  constructor({ network, endpoints }: TestCluster) {
+  constructor({ network, endpoints }: TestCluster, options: Partial<ClientOptions> = {}) {
     const party = network.addClient();
     this.#gate = network.gate(party, 1);
     this.client = createClient({
@@ -20,6 +21,7 @@ export class Rival {
       logger: false,
       attemptTimeoutMs: NEVER_MS,
       sessionTimeoutMs: SESSION_TIMEOUT_MS,
+      ...options,
       connect: ({ host, port }) => {
         const socket = network.connect(party, `${host}:${port}`);
         this.#sockets.push(socket);
@@ -37,6 +39,11 @@ export class Rival {
 
   get hasRequest(): boolean {
     return this.#sockets.some((socket) => !socket.destroyed && (socket.connecting || socket.writableLength > 0));
+  }
+
+  /** The connections, in the order in which the client has opened them. */
+  get sockets(): readonly Duplex[] {
+    return this.#sockets;
   }
 
   hold(): void {

@@ -2,6 +2,7 @@
  * Runs an in-memory cluster under fake timers. All of its I/O goes through `setImmediate`, which
  * stays real, so nothing more can happen once no immediate is pending.
  */
+import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
 import { vi } from 'vitest';
 import { PATIENCE_MS } from '../../support/until.js';
@@ -11,6 +12,11 @@ const ITERATIONS_MAX = 10_000;
 
 export function stopClock(): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'] });
+  // A new session hashes its secret. In the thread pool, that would look like an idle event loop.
+  vi.spyOn(crypto.subtle, 'digest').mockImplementation((algorithm, data) => {
+    const hash = createHash(algorithm as string).update(data as Uint8Array);
+    return Promise.resolve(new Uint8Array(hash.digest()).buffer);
+  });
 }
 
 /** Resolves when the server and its clients have done all that they can do without a timer. */

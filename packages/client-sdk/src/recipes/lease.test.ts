@@ -1,3 +1,4 @@
+import { getEventListeners } from 'node:events';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { makeError } from '../base/api/zkl-error.js';
 import type { Client } from '../client/api/client.js';
@@ -19,13 +20,13 @@ interface Call {
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** A client whose calls get these replies in order, each after a round trip. */
+/** A client whose calls get these replies in order, each after its `replyMs` or a round trip. */
 function clientWith(...replies: object[]) {
   const sent: object[] = [];
   const read = async (call: Call): Promise<unknown> => {
     sent.push({ method: call.method.name, ...call.request() });
-    const reply = replies.shift();
-    await new Promise((resolve) => setTimeout(resolve, ROUND_TRIP_MS));
+    const reply: { replyMs?: number } | undefined = replies.shift();
+    await new Promise((resolve) => setTimeout(resolve, reply?.replyMs ?? ROUND_TRIP_MS));
     if (reply instanceof Error) throw reply;
     return call.result(reply);
   };
@@ -87,4 +88,28 @@ it('two acquisitions have different ids, or the server would grant both the same
   await outcomeOf(acquireLease(client, '/a', { ttlMs: 500 }));
   await outcomeOf(acquireLease(client, '/a', { ttlMs: 500 }));
   expect(sent[0]).not.toEqual(sent[1]);
+});
+
+it('a refusal has no holder if that has just left, and nothing to release', async () => {
+  const { client, sent } = clientWith({ lease: '' });
+  expect(await outcomeOf(acquireLease(client, '/a', { ttlMs: 500 }))).toEqual({ acquired: false, holder: undefined });
+  expect(sent).toHaveLength(1);
+});
+
+it('a refused waiter has left the queue and its signal when the call resolves', async () => {
+  const [startMs, { signal }] = [performance.now(), new AbortController()];
+  const acquiring = acquireLease(clientWith(QUEUED).client, '/a', { ttlMs: 500, waitMs: 1, signal });
+  expect(await outcomeOf(acquiring.then(() => performance.now() - startMs))).toBe(2 * ROUND_TRIP_MS);
+  expect(getEventListeners(signal, 'abort')).toEqual([]);
+});
+
+it.each([
+  { waitingCall: 'has ended', replyMs: ROUND_TRIP_MS, calls: 'Acquire Acquire Release Release' },
+  { waitingCall: 'has joined again', replyMs: 2_000, calls: 'Acquire Acquire Release Acquire Release Release' },
+])('an aborted waiter withdraws its entry if the waiting call $waitingCall', async ({ replyMs, calls }) => {
+  const { client, sent } = clientWith(QUEUED, { ...QUEUED, replyMs }, {}, QUEUED);
+  const abort = new AbortController();
+  setTimeout(() => abort.abort(), ROUND_TRIP_MS + 1);
+  await outcomeOf(acquireLease(client, '/a', { ttlMs: 500, waitMs: Infinity, signal: abort.signal }));
+  expect(sent).toMatchObject(calls.split(' ').map((method) => ({ method })));
 });

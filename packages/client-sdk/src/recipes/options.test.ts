@@ -6,9 +6,11 @@ import { Barrier } from './barrier.js';
 import { DoubleBarrier } from './double-barrier.js';
 import { fencedGet, fencedSet, TokenGuard } from './fencing.js';
 import { LeaderElection, leaderTerms } from './leader-election.js';
+import { acquireLease, releaseLease, renewLease } from './lease.js';
 import { liveValue } from './live-value.js';
 import { Lock } from './lock.js';
 import { MultiLock } from './multi-lock.js';
+import { onlyOne } from './only-one.js';
 import { withPartitions } from './partitions.js';
 import { Queue } from './queue.js';
 import { ReadWriteLock } from './read-write-lock.js';
@@ -45,6 +47,9 @@ describe('a recipe refuses options that it does not have', () => {
     ['enter', both, () => new DoubleBarrier(session, '/a', 1).enter(wrong)],
     ['leave', both, () => new DoubleBarrier(session, '/a', 1).leave(wrong)],
     ['runOnce', `${both}, path, keepMs`, () => runOnce(session, 'a', 1, work, wrong)],
+    ['acquireLease', both, () => acquireLease(client, '/a', { ttlMs: 1, ...wrong })],
+    ['renewLease', both, () => renewLease(client, 'secret', wrong)],
+    ['releaseLease', both, () => releaseLease(client, 'secret', wrong)],
   ])('%s: there are %s', async (call, known, run) => {
     const running = (async () => run())();
     await expect(running).rejects.toMatchObject({
@@ -62,6 +67,25 @@ describe('a recipe names the argument that is wrong', () => {
     await expect(call(recipe, '/a', work)).rejects.toThrow(`Invalid client for ${recipe.name}: "/a"`);
   });
 
+  it.each<[name: string, problem: string, run: () => unknown]>([
+    ['ttlMs', 'missing', () => call(acquireLease, client, '/a', {})],
+    ['data', 'a number', () => call(acquireLease, client, '/a', { ttlMs: 1, data: 7 })],
+    ['path', 'relative', () => call(acquireLease, client, 'a', { ttlMs: 1 })],
+    ['client', 'null', () => call(acquireLease, null, '/a', { ttlMs: 1 })],
+    ['client', 'missing', () => call(renewLease, undefined, 'secret')],
+    ['lease', 'an object', () => call(releaseLease, client, { lease: 'secret' })],
+    ['timeoutMs', 'negative', () => call(withLock, client, '/a', work, { timeoutMs: -1 })],
+    ['timeoutMs', 'text', () => call(withLock, client, '/a', work, { timeoutMs: '1' })],
+    ['sessionTimeoutMs', 'given with a session', () => runOnce(session, 'a', 1, work, { sessionTimeoutMs: 1 })],
+    ['onLeader', 'text', () => call(leaderTerms, client, '/a', { onLeader: 'log' })],
+    ['quietMs', 'missing with all options', () => call(onlyOne, client, 'a', undefined, work)],
+    ['quietMs', 'in options that are null', () => call(onlyOne, client, 'a', null, work)],
+    ['permits', 'zero', () => new Semaphore(session, '/a', 0)],
+    ['permits', 'a fraction', () => new Semaphore(session, '/a', 1.5)],
+  ])('%s is %s', async (name, _, run) => {
+    await expect(call(run)).rejects.toThrow(new RegExp(`^BAD_ARGUMENTS.*${name}`));
+  });
+
   it('a relative path of a lock or an election is quoted whole', async () => {
     await expect(withLock(client, 'locks/a', work)).rejects.toThrow('The path "locks/a"');
     await expect(call(leaderTerms, client, 'leaders/a')).rejects.toThrow('The path "leaders/a"');
@@ -71,18 +95,21 @@ describe('a recipe names the argument that is wrong', () => {
     await expect(call(leaderTerms, client, '/a', work)).rejects.toThrow('for await');
   });
 
-  it.each([undefined, null, { token: 1n }, 'abc', '', 1.5, NaN])('the fencing token %o is refused', async (token) => {
-    const guard = new TokenGuard(5n);
-    const refusal = { code: 'BAD_ARGUMENTS', outcome: 'rejected' };
-    await expect(call(guard.admit.bind(guard), token)).rejects.toMatchObject(refusal);
-    await expect(call(fencedGet, client, '/a', token)).rejects.toMatchObject(refusal);
-    await expect(call(fencedSet, client, '/a', '', token)).rejects.toMatchObject(refusal);
-    expect(guard.highest).toBe(5n);
-  });
+  it.for([undefined, null, { token: 1n }, [7], 'abc', '', 1.5, NaN])(
+    'the fencing token %o is refused',
+    async (token) => {
+      const guard = new TokenGuard(5n);
+      const refusal = { code: 'BAD_ARGUMENTS', outcome: 'rejected' };
+      await expect(call(guard.admit.bind(guard), token)).rejects.toMatchObject(refusal);
+      await expect(call(fencedGet, client, '/a', token)).rejects.toMatchObject(refusal);
+      await expect(call(fencedSet, client, '/a', '', token)).rejects.toMatchObject(refusal);
+      expect(guard.highest).toBe(5n);
+    },
+  );
 
   it('fencing tokens that arrive as text are compared as numbers', () => {
     const guard = new TokenGuard();
-    for (const token of ['9', '10']) guard.admit(token as never);
+    for (const token of ['9', '10', 10]) guard.admit(token as never);
     expect(() => guard.admit('9' as never)).toThrow('out of date');
   });
 });

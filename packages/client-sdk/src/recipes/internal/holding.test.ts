@@ -1,7 +1,10 @@
+import { getEventListeners } from 'node:events';
 import { inspect } from 'node:util';
 import { describe, expect, it, onTestFinished, vi } from 'vitest';
 import type { Session } from '../../client/api/session.js';
+import { INTERNALS } from '../../client/internals.js';
 import { Work } from '../../engine/work/work.js';
+import { fakeInternals } from '../../testing/fake-internals.js';
 import { RELEASED, SessionHolding } from './holding.js';
 import { drainOf } from './internals-of.js';
 import type { OnLoss } from './removal.js';
@@ -136,4 +139,30 @@ it('no signal is created for a function that only prints its argument', async ()
   await holding.releaseAfter(work);
   expect(outcome).toEqual({ kind: 'succeeded', value: '{ token: 1n }' });
   expect(abort).not.toHaveBeenCalled();
+});
+
+it.each([0, 2])('a holding whose signal was read %i times leaves no listener behind', async (reads) => {
+  const { holding, expiry, stop } = hold();
+  for (let count = 0; count < reads; count++) expect(holding.signal.aborted).toBe(false);
+  await holding.release();
+  expect(holding.signal.aborted).toBe(true);
+  expect([expiry, stop].flatMap(({ signal }) => getEventListeners(signal, 'abort'))).toEqual([]);
+});
+
+it.each([
+  ['expire release', 1],
+  ['return release', 1],
+  ['expire return release', 1],
+  ['return expire release', 0],
+])('after the steps "%s", a holding lets its session be closed %i times', async (order, count) => {
+  const [expiry, stopRetaining] = [new AbortController(), vi.fn()];
+  const internals = fakeInternals({ session: { deferredClose: { retain: () => stopRetaining } } as never });
+  const session = { signal: expiry.signal, [INTERNALS]: internals } as unknown as Session;
+  const holding = new SessionHolding(session, 1n, () => Promise.resolve());
+  for (const step of order.split(' ')) {
+    if (step === 'expire') expiry.abort();
+    else if (step === 'return') holding.continueInBackground();
+    else await holding.release();
+  }
+  expect(stopRetaining).toHaveBeenCalledTimes(count);
 });

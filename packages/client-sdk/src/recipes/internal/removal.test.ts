@@ -59,3 +59,20 @@ it('a znode that can be neither watched nor read counts as lost', async () => {
   await vi.advanceTimersByTimeAsync(1_000);
   expect(onLoss.mock.calls).toEqual([[DENIED]]);
 });
+
+it.each([
+  ['the refusal of its watch', undefined, 0],
+  ['the pause before a read', 0, 0],
+  ['a read', 1_000, 1],
+])('nothing more is sent after a release during %s', async (_, afterMs, reads) => {
+  const { queue, path, removal } = start();
+  const [get, watch] = [vi.spyOn(queue.session, 'get'), vi.spyOn(queue.session, 'watch')];
+  queue.failWatches(path, BUSY);
+  if (afterMs !== undefined) {
+    await vi.advanceTimersByTimeAsync(0);
+    vi.advanceTimersByTime(afterMs);
+  }
+  removal.ignore();
+  await vi.advanceTimersByTimeAsync(2_000);
+  expect([get.mock.calls.length, watch.mock.calls.length]).toEqual([reads, 0]);
+});

@@ -103,3 +103,20 @@ it('closes the session soon after a refused release, which frees the lock', asyn
   await vi.advanceTimersByTimeAsync(1_000);
   expect(close).toHaveBeenCalledOnce();
 });
+
+it('keeps one listener of the process for as long as any session is idle', async () => {
+  process.emit('beforeExit', 0);
+  const before = process.listenerCount('beforeExit');
+  const [first, second] = [setUp(), setUp()];
+  for (const { useOnce } of [first, first, second, second]) await useOnce();
+  expect(process.listenerCount('beforeExit')).toBe(before + 1);
+  await vi.advanceTimersByTimeAsync(60_000);
+  expect(process.listenerCount('beforeExit')).toBe(before);
+});
+
+it('opens no session for a call that was already aborted', async () => {
+  const client = { session: vi.fn() };
+  await expect(new SessionUse(client).retry(AbortSignal.abort('enough'), vi.fn())).rejects.toBe('enough');
+  await vi.advanceTimersByTimeAsync(0);
+  expect(client.session).not.toHaveBeenCalled();
+});

@@ -1,6 +1,7 @@
 import { setImmediate as settle } from 'node:timers/promises';
 import type { TurnReply } from '@zkl/wire';
 import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
+import { withResolvers } from '../../base/signals/with-resolvers.js';
 import { MemoryQueue, QUEUE_PATH } from '../../testing/memory-queue.js';
 import { Contender, holdIfFree, untilFirst, type QueueTerms } from './contender.js';
 import { LOOK } from './places.js';
@@ -204,4 +205,47 @@ it('a persistent child is no contender, even with the name of one', async () => 
   queue.put(queue.add(), 0n);
   const waiter = await join();
   expect(await waiter.state()).toBe('holds');
+});
+
+it('an entry is not free if its session expires during the read', async () => {
+  queue.add('read-');
+  const reading = (await Contender.join(queue.session, READ, undefined)).isFree();
+  queue.expiry.abort();
+  await expect(reading).rejects.toBe(queue.expiry.signal.reason);
+});
+
+it('a try does not report a held lock if its session expires during the read', async () => {
+  queue.add();
+  const trying = holdIfFree(queue.session, LOCK);
+  queue.expiry.abort();
+  await expect(trying).rejects.toBe(queue.expiry.signal.reason);
+});
+
+it.each(['a watch', 'the server'])('a turn that %s reports is void if the session is overdue', async (source) => {
+  const [holder, turn] = [queue.add(), withResolvers<TurnReply>()];
+  if (source === 'the server') queue.turn = turn.promise;
+  const waiter = await join();
+  // After a pause of the process, only a read of the signal detects the expiry.
+  Object.assign(queue.session, { signal: AbortSignal.abort('expired') });
+  const czxid = { epoch: 0, counter: 2 };
+  queue.delete(holder);
+  turn.resolve({ isFirst: true, czxid, zxid: czxid } as TurnReply);
+  expect(await waiter.state()).toBe('expired');
+});
+
+it('a waiter reads the queue if the request for its turn is lost', async () => {
+  const holder = queue.add();
+  queue.turn = Promise.resolve(undefined);
+  const waiter = await join();
+  queue.delete(holder);
+  expect(await waiter.state()).toBe('holds');
+});
+
+it('a lock passes along its queue without a listing', async () => {
+  const list = vi.spyOn(queue.session, 'multiRead');
+  for (const { entry, state } of [await join(), await join(), await join(), await join()]) {
+    expect(await state()).toBe('holds');
+    await entry.leave();
+  }
+  expect(list).not.toHaveBeenCalled();
 });
