@@ -54,11 +54,13 @@ afterEach(async () => {
 });
 
 /** Lets any amount of time pass, and returns the reports. */
-function reports(): string[] {
+async function reports(): Promise<string[]> {
   for (const [timer, fn] of timers) {
     clearTimeout(timer);
     fn();
   }
+  // The logger is called in a microtask.
+  await Promise.resolve();
   return fixture.lines.filter(({ event }) => event === 'waits_for_itself').map(({ message }) => message);
 }
 
@@ -84,8 +86,8 @@ it.each<[string, () => Promise<unknown>]>([
   ['runOnce in itself', () => once(() => once(nothing))],
 ])('reports %s, once', async (_, run) => {
   run().catch(nothing);
-  await until(() => reports().length > 0);
-  expect(reports()).toEqual([expect.stringMatching(/waits for itself at .*\/a.*: it holds that lock/)]);
+  await until(async () => (await reports()).length > 0);
+  expect(await reports()).toEqual([expect.stringMatching(/waits for itself at .*\/a.*: it holds that lock/)]);
 });
 
 it('does not report a call that waits for the function of another task', async () => {
@@ -94,7 +96,7 @@ it('does not report a call that waits for the function of another task', async (
   await started.promise;
   const second = withLock(client, '/a', nothing);
   await until(() => timers.size > 0);
-  const seen = reports();
+  const seen = await reports();
   finished.resolve();
   await Promise.all([first, second]);
   expect(seen).toEqual([]);
@@ -117,21 +119,21 @@ it('does not report waits for other processes, or for the items of a queue', asy
       untilEntries('/c/takers', count),
     ]);
   }
-  expect(reports()).toEqual([]);
+  expect(await reports()).toEqual([]);
 });
 
 it('does not report two clients that schedule one job', async () => {
   for (const each of [client, fixture.client({ timeoutMs: TIMEOUT_MS })])
     await schedule(each, 'job', { cron: RARELY }, nothing).ready;
-  expect(reports()).toEqual([]);
+  expect(await reports()).toEqual([]);
 });
 
 it('reports a wait for the function of another client of this process', async () => {
   await withLock(fixture.client(), '/a', async () => {
     lock().catch(nothing);
-    await until(() => reports().length > 0);
+    await until(async () => (await reports()).length > 0);
   });
-  expect(reports()).toEqual([expect.stringContaining('hot reload')]);
+  expect(await reports()).toEqual([expect.stringContaining('hot reload')]);
 });
 
 it.each([
@@ -146,8 +148,6 @@ it.each([
   await untilEntries('/a', 2);
   if (state === 'has finished') await first.return();
   if (state === 'has a closed client') await old.close();
-  // The logger is called after the timers, in a microtask.
-  await Promise.resolve(reports());
-  expect(reports()).toHaveLength(count);
+  expect(await reports()).toHaveLength(count);
   await Promise.all([first.return(), term, second.return()]);
 });

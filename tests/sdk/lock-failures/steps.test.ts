@@ -198,6 +198,8 @@ describe('a lock', () => {
     expect(next.token).toBeGreaterThan(lost.token);
     await lost.release();
     expect((await lock.tryAcquire())?.token).toBe(next.token);
+    expect(await stateOf(lock.acquire({ timeout: 1 } as object))).toBe('BAD_ARGUMENTS');
+    expect(await new Lock(otherSession, path, { reentrant: true }).tryAcquire()).toBeUndefined();
   });
 
   test('is not re-entrant by default', async ({ otherSession, path }) => {

@@ -5,6 +5,7 @@ import type { Client } from '../client/api/client.js';
 import { INTERNALS } from '../client/internals.js';
 import { fakeInternals } from '../testing/fake-internals.js';
 import type { Caller } from '../engine/caller.js';
+import { drainOf } from './internal/internals-of.js';
 import { acquireLease, renewLease } from './lease.js';
 
 const ROUND_TRIP_MS = 300;
@@ -112,4 +113,13 @@ it.each([
   setTimeout(() => abort.abort(), ROUND_TRIP_MS + 1);
   await outcomeOf(acquireLease(client, '/a', { ttlMs: 500, waitMs: Infinity, signal: abort.signal }));
   expect(sent).toMatchObject(calls.split(' ').map((method) => ({ method })));
+});
+
+it('a closing client stays open until its waiter has left the queue, and no longer', async () => {
+  const { client } = clientWith(QUEUED, QUEUED);
+  const startMs = performance.now();
+  acquireLease(client, '/a', { ttlMs: 500, waitMs: Infinity }).catch(() => undefined);
+  await vi.advanceTimersByTimeAsync(ROUND_TRIP_MS + 1);
+  const closing = drainOf(client).close();
+  expect(await outcomeOf(closing.then(() => performance.now() - startMs))).toBe(3 * ROUND_TRIP_MS);
 });

@@ -69,6 +69,7 @@ describe('a recipe names the argument that is wrong', () => {
 
   it.each<[name: string, problem: string, run: () => unknown]>([
     ['ttlMs', 'missing', () => call(acquireLease, client, '/a', {})],
+    ['waitMs', 'negative', () => call(acquireLease, client, '/a', { ttlMs: 1, waitMs: -1 })],
     ['data', 'a number', () => call(acquireLease, client, '/a', { ttlMs: 1, data: 7 })],
     ['path', 'relative', () => call(acquireLease, client, 'a', { ttlMs: 1 })],
     ['client', 'null', () => call(acquireLease, null, '/a', { ttlMs: 1 })],

@@ -166,3 +166,11 @@ it.each([
   }
   expect(stopRetaining).toHaveBeenCalledTimes(count);
 });
+
+it('an expiry is reported at once, and the release after it is not', async () => {
+  const [{ holding, expiry }, onEnd] = [hold(), vi.fn()];
+  holding.onEnd(onEnd);
+  expiry.abort('expired');
+  await holding.release();
+  expect(onEnd.mock.calls).toEqual([['expired']]);
+});
