@@ -12,10 +12,14 @@ const ITERATIONS_MAX = 10_000;
 
 export function stopClock(): void {
   vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'setInterval', 'clearInterval', 'Date', 'performance'] });
-  // A new session hashes its secret. In the thread pool, that would look like an idle event loop.
-  vi.spyOn(crypto.subtle, 'digest').mockImplementation((algorithm, data) => {
-    const hash = createHash(algorithm as string).update(data as Uint8Array);
-    return Promise.resolve(new Uint8Array(hash.digest()).buffer);
+  hashSynchronously();
+}
+
+/** A new session hashes its secret in the thread pool, for which the fake timers would not wait. */
+export function hashSynchronously(): void {
+  vi.spyOn(crypto.subtle, 'digest').mockImplementation((_, data) => {
+    const hash = createHash('sha256').update(data as Uint8Array);
+    return Promise.resolve(Uint8Array.from(hash.digest()).buffer);
   });
 }
 

@@ -2,13 +2,12 @@
  * Tests of recipes that wait and retry. They run against an in-memory server under fake timers,
  * which advance only when nothing else can happen, so a delay is exact and takes no real time.
  */
-import { createHash } from 'node:crypto';
 import type { Client, ClientLogFields, NodeClientOptions, Session, ZklError } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from '@zkl/testing';
 import { afterAll, beforeAll, it, vi } from 'vitest';
 import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.js';
 import { onSession } from '../../../packages/testing/src/test-client.js';
-import { sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
+import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
 
 export { withResolvers } from '../../../packages/client-sdk/src/base/signals/with-resolvers.js';
 export { sleep };
@@ -76,14 +75,6 @@ export function timedTests(
       const clients = new Clients(cluster, path);
       await withTimers(test(clients)).finally(() => withTimers(clients.close()));
     });
-}
-
-/** A new session hashes its secret in the thread pool, for which the fake timers would not wait. */
-function hashSynchronously(): void {
-  vi.spyOn(crypto.subtle, 'digest').mockImplementation((_, data) => {
-    const hash = createHash('sha256').update(data as Uint8Array);
-    return Promise.resolve(Uint8Array.from(hash.digest()).buffer);
-  });
 }
 
 async function withTimers<T>(promise: Promise<T>): Promise<T> {
