@@ -20,7 +20,6 @@ const withHandle =
 /** These wait in a session of the application. */
 const HANDLES: Readonly<Record<string, Run>> = {
   Lock: withHandle((session, path, options) => new zkl.Lock(session, path, { reentrant: true }).acquire(options)),
-  MultiLock: withHandle((session, path, options) => new zkl.MultiLock(session, [path]).acquire(options)),
   ReadWriteLock: withHandle((session, path, options) => new zkl.ReadWriteLock(session, path).acquireWrite(options)),
   Semaphore: withHandle((session, path, options) => new zkl.Semaphore(session, path, 1).acquire(options)),
 };

@@ -58,7 +58,7 @@ export function useScenes(): (name: string, test: (scene: Scene) => Promise<unkn
   let count = 0;
   beforeAll(async () => {
     stopClock();
-    const server = { timing: { maxSessionTimeoutMs: SESSION_TIMEOUT_MS } };
+    const server = { timing: { tickMs: 20, maxSessionTimeoutMs: SESSION_TIMEOUT_MS } };
     const cluster = await withClock(startTestCluster({ servers: 1, server }));
     const other = cluster.client({ logger: false, sessionTimeoutMs: SESSION_TIMEOUT_MS });
     shared = { cluster, other, otherSession: await withClock(other.session()) };

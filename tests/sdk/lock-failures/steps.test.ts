@@ -247,11 +247,14 @@ test('a semaphore does not count a persistent child as a permit', async ({ other
   expect([await stateOf(acquire()), await stateOf(acquire())]).toEqual(['ok', 'blocked']);
 });
 
-test('a MultiLock is lost with any of its locks', async ({ other, otherSession, path }) => {
-  await using held = await new MultiLock(otherSession, [`${path}/a`, `${path}/b`]).acquire();
+test('a MultiLock is lost with any lock, and reports a refused release', async ({ other, path }) => {
+  await using session = await other.session();
+  const held = await new MultiLock(session, [`${path}/a`, `${path}/b`]).acquire();
   await other.deleteRecursive(`${path}/b`);
   await settle();
   expect(held.signal.aborted).toBe(true);
+  failTransactions(session, [DENIED]);
+  await expect(held.release()).rejects.toBe(DENIED);
 });
 
 describe('a view that cannot be opened', () => {
