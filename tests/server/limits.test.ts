@@ -51,8 +51,8 @@ it(
     await cluster.untilUp();
 
     for (const [i, endpoint] of cluster.endpoints.entries()) {
-      // Cover both encodings of the error: a session stream carries the code itself, and a unary call
-      // carries it as an error detail.
+      // Cover both encodings of the error: a session stream carries the code itself, and a unary
+      // call carries it as an error detail.
       await using client = createZklClient({ endpoints: [endpoint], server: i + 1, stream: i !== 1 });
       const value = new Uint8Array(1_000_000);
       let taken = 0;
