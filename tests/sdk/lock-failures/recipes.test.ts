@@ -58,7 +58,17 @@ async function hold(run: Run, client: Client, path: string): Promise<() => Promi
 
 const test = useScenes();
 
-describe.each(Object.entries({ ...HANDLES, ...FUNCTIONS, tryAcquire, lease }))('%s', (_, run) => {
+/** @param variants - Here these recipes only run the code of others, so the ci tier tests them. */
+function describeEach(
+  runs: Readonly<Record<string, Run>>,
+  variants: readonly string[],
+  declare: (run: Run, name: string) => void,
+): void {
+  for (const [name, run] of Object.entries(runs))
+    describe(name, { tags: variants.includes(name) ? ['variant'] : [] }, () => declare(run, name));
+}
+
+describeEach({ ...HANDLES, ...FUNCTIONS, tryAcquire, lease }, ['ReadWriteLock', 'withLock'], (run) => {
   test('an abort during any request starts no work, and leaves no entry', async ({ join, other, path }) => {
     const own = join();
     for (let turns = 0, hasRun = false; !hasRun; turns++) {
@@ -114,7 +124,7 @@ describe.each(Object.entries({ ...HANDLES, ...FUNCTIONS, tryAcquire, lease }))('
   });
 });
 
-describe.each(Object.entries({ ...HANDLES, ...FUNCTIONS }))('%s', (name, run) => {
+describeEach({ ...HANDLES, ...FUNCTIONS }, ['Lock', 'runOnce'], (run, name) => {
   test('waits without polling, and leaves no watch or warning', async ({ join, other, path }) => {
     const [own, finish] = [join(), await hold(run, other, path)];
     const watches: { readonly value: Watch }[][] = [];
@@ -146,7 +156,7 @@ describe.each(Object.entries({ ...HANDLES, ...FUNCTIONS }))('%s', (name, run) =>
   });
 });
 
-describe.each(Object.entries(FUNCTIONS))('%s', (_, run) => {
+describeEach(FUNCTIONS, ['runOnce'], (run) => {
   const moved = new zkl.ZklError({ code: 'SESSION_MOVED', message: 'Moved', outcome: 'rejected' });
   const expired = new zkl.ZklError({ code: 'SESSION_EXPIRED', message: 'Expired', outcome: 'rejected' });
 

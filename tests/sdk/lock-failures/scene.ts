@@ -8,7 +8,8 @@ import { afterAll, beforeAll, it, vi } from 'vitest';
 import { onSession } from '../../../packages/testing/src/test-client.js';
 import { resultOf } from '../races/race.js';
 import { Rival, SESSION_TIMEOUT_MS } from '../races/rival.js';
-import { sleep, stopClock, withClock } from '../races/stopped-clock.js';
+import { sleep, stopClock } from '../races/stopped-clock.js';
+import { withTimers } from '../timed/timed-test.js';
 
 export const DENIED = new ZklError({ code: 'NO_AUTH', message: 'Denied', outcome: 'rejected' });
 export const BUSY = new ZklError({ code: 'THROTTLED', message: 'Busy', outcome: 'rejected', retryable: true });
@@ -58,12 +59,14 @@ export function useScenes(): (name: string, test: (scene: Scene) => Promise<unkn
   let count = 0;
   beforeAll(async () => {
     stopClock();
-    const server = { timing: { tickMs: 20, maxSessionTimeoutMs: SESSION_TIMEOUT_MS } };
-    const cluster = await withClock(startTestCluster({ servers: 1, server }));
+    const server = {
+      timing: { tickMs: 100, heartbeatMs: 100, electionTimeoutMs: 1_000, maxSessionTimeoutMs: SESSION_TIMEOUT_MS },
+    };
+    const cluster = await withTimers(startTestCluster({ servers: 1, server }));
     const other = cluster.client({ logger: false, sessionTimeoutMs: SESSION_TIMEOUT_MS });
-    shared = { cluster, other, otherSession: await withClock(other.session()) };
+    shared = { cluster, other, otherSession: await withTimers(other.session()) };
   });
-  afterAll(() => withClock(shared.cluster.close()));
+  afterAll(() => withTimers(shared.cluster.close()));
 
   return (name, test) =>
     it(name, async () => {
@@ -73,10 +76,10 @@ export function useScenes(): (name: string, test: (scene: Scene) => Promise<unkn
         return participants.at(-1)!;
       };
       try {
-        await withClock(test({ ...shared, join, path: `/scene-${count++}` }));
+        await withTimers(test({ ...shared, join, path: `/scene-${count++}` }));
       } finally {
         for (const participant of participants) participant.release();
-        await withClock(Promise.all(participants.map(({ client }) => client.close())));
+        await withTimers(Promise.all(participants.map(({ client }) => client.close())));
       }
     });
 }

@@ -77,7 +77,8 @@ export function timedTests(
     });
 }
 
-async function withTimers<T>(promise: Promise<T>): Promise<T> {
+/** Awaits a promise, and runs the next timer whenever nothing else can settle it. */
+export async function withTimers<T>(promise: Promise<T>): Promise<T> {
   let isSettled = false;
   void Promise.allSettled([promise]).then(() => (isSettled = true));
   for (const endMs = performance.now() + TEST_MS_MAX; performance.now() < endMs; vi.advanceTimersToNextTimer()) {
