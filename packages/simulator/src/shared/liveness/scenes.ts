@@ -14,6 +14,8 @@ export interface SceneContext<V extends FaultyServer> extends PermanentFaultCont
   readonly syncTimeouts: number;
   /** Starts writes. The result tells whether all of them have been committed. */
   write(count: number, bytes: number): () => boolean;
+  /** The only server that `write` may use, if its client is pinned. */
+  readonly pinnedTo?: V | undefined;
   /** Starts writes of this size through all servers, more than a slow link carries in a scene. */
   flood(bytes: number): void;
   epoch(): number;
@@ -63,10 +65,14 @@ export class Scenes<V extends FaultyServer> {
     context.bandwidths.limit(() => this.#rateOf(LARGE_BYTES, 1.1 + (slowest - 1.1) * random.fraction()));
     const count = random.between(1, 8);
     const isWritten = context.write(count, LARGE_BYTES);
-    for (let now = 0; !isWritten(); now += STEP) {
+    const servedMax = 4 * (count + 2) * slowest;
+    for (let now = 0, served = 0; !isWritten(); now += STEP) {
       yield* this.#runFor(STEP);
       this.#require(context.epoch() === epoch, 'slow-link-keeps-leader', 'a large write has caused an election');
-      this.#require(now < 4 * (count + 2) * slowest, 'slow-link-keeps-leader', 'large writes are not committed');
+      const isInTime = served < servedMax && now < 2 * servedMax;
+      this.#require(isInTime, 'slow-link-keeps-leader', 'large writes are not committed');
+      // A follower that falls behind withdraws, and a client that is pinned to it has to wait.
+      if (context.pinnedTo === undefined || context.shownBy(context.pinnedTo) !== undefined) served += STEP;
     }
   }
 

@@ -107,13 +107,14 @@ export class WorldLiveness {
     const { network, settings, servers, random } = this.#context;
     // Large values share a connection with a session's heartbeats, or a follower forwards them.
     const [contender] = this.#contenders.keys();
-    const isPinned = scene === 'largeWrites' && random.chance(0.5);
-    const client = isPinned ? this.#makeClient(random.pick(servers).id) : contender!.client;
+    const pinnedTo = scene === 'largeWrites' && random.chance(0.5) ? random.pick(servers) : undefined;
+    const client = pinnedTo ? this.#makeClient(pinnedTo.id) : contender!.client;
     return new Scenes({
       ...this.#injection,
       bandwidths: network.bandwidths,
       syncTimeouts: DEFAULT_TIMING.syncTimeoutMs / settings.electionTimeoutMs,
       write: (count, bytes) => transferValues(client, count, bytes),
+      pinnedTo,
       flood: (bytes) => {
         for (const { id } of [...servers, ...servers]) startFlood(this.#makeClient(id), bytes);
       },
