@@ -171,6 +171,30 @@ it.each([
   expect(sent).toEqual(['release', 'record']);
 });
 
+it.each(['update', 'write'])('an exit sends an acknowledgement although it can lose a later %s', async (later) => {
+  const { client, session, handover, activity } = await start();
+  const acknowledge = vi.fn(() => Promise.resolve());
+  activity.recipeWrites.begin();
+  track(session.delete('/result'));
+  track(handover.delay('/item', acknowledge));
+  if (later === 'update') activity.compoundWrites.begin();
+  else track(client.delete('/status'));
+  handover.onExit();
+  expect(acknowledge).toHaveBeenCalledOnce();
+});
+
+it('an exit sends no acknowledgement behind an item that it drops', async () => {
+  const { handover, activity } = await start();
+  const send = vi.fn(() => Promise.resolve());
+  const finishUpdate = activity.compoundWrites.begin();
+  track(handover.delay('/results', send, { isItem: true }));
+  finishUpdate();
+  track(handover.delay('/item', send));
+  activity.compoundWrites.begin();
+  handover.onExit();
+  expect(send).not.toHaveBeenCalled();
+});
+
 it.each([{ path: '/lock' }, {}])('a wait that reaches its limit is logged with the fields %j', async (fields) => {
   const warn = vi.fn();
   const { handover, clusterAccess } = startScripted({ logger: { info: warn, warn } }).client[INTERNALS].caller!;

@@ -33,6 +33,12 @@ export interface HandoverOptions {
   readonly isRelease?: boolean | undefined;
 }
 
+interface UnsentWrite {
+  readonly isRelease: boolean | undefined;
+  /** An update, or a write of another stream, was pending at its call. */
+  readonly followsWork: boolean;
+}
+
 /**
  * The waits of one client or session. Each is undefined if there is nothing to wait for, so that
  * the call behind it keeps its place among the caller's other calls. None rejects.
@@ -43,7 +49,7 @@ export class Handover {
   readonly #ends = new Set<() => void>();
   readonly #lastWaitByPath = new Map<string | undefined, Promise<void>>();
   /** Each waiting write, as the function that sends it. */
-  readonly #unsent = new Map<() => unknown, HandoverOptions>();
+  readonly #unsent = new Map<() => unknown, UnsentWrite>();
   #lastWait: Promise<void> | undefined;
   /** Like `#lastWait`, without the waits that include the writes of recipes. */
   #lastWaitForItems: Promise<void> | undefined;
@@ -103,21 +109,29 @@ export class Handover {
       this.#unsent.delete(send);
       return (written ??= write());
     };
-    this.#unsent.set(send, options);
+    const { compoundWrites, writing } = this.#caller.clusterAccess.activity;
+    // `untilWritten` has just removed the other streams whose writes are all confirmed.
+    const followsWork =
+      compoundWrites.finished !== undefined || [...writing].some((each) => each !== this.#caller.pipeline.progress);
+    this.#unsent.set(send, { isRelease: options.isRelease, followsWork });
     return wait.then(send);
   }
 
   /**
    * Sends the waiting writes at once, because no promise continues after an exit. The exit loses a
    * running update, and can lose the unconfirmed writes of another stream. An item, a record or an
-   * acknowledgement would state that they are done, so only releases are sent then.
+   * acknowledgement would state that they are done, so only releases are sent behind them.
    */
   onExit(): void {
     this.end();
     const mayLoseWork =
       this.#caller.clusterAccess.activity.compoundWrites.finished !== undefined ||
       this.#writesOfOtherStreams({}).some((wait) => wait !== undefined);
-    for (const [send, { isRelease }] of this.#unsent) if (isRelease || !mayLoseWork) send();
+    let isBehindLoss = false;
+    for (const [send, { isRelease, followsWork }] of this.#unsent) {
+      isBehindLoss ||= mayLoseWork && followsWork;
+      if (isRelease || !isBehindLoss) send();
+    }
   }
 
   /** Call after the reply or the event that grants work, before the application gets it. */
