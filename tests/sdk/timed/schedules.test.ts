@@ -84,3 +84,11 @@ it('remove ends although the children of the job change after each of its reads'
   await new Schedules(own, '/').remove('job');
   expect(await admin.exists('/job')).toBeUndefined();
 });
+
+it('a job can be removed together with the one below it', async ({ admin }) => {
+  await storeJob(admin, '/job');
+  await storeJob(admin, '/job/inner');
+  const jobs = new Schedules(admin, '/');
+  await Promise.all([jobs.remove('job/inner'), jobs.remove('job')]);
+  expect(await admin.exists('/job')).toBeUndefined();
+});

@@ -152,7 +152,11 @@ export class Schedules {
     using _ = recipeWrite(this.#calls);
     for (let racesLost = 0; ; racesLost += 1) {
       const { inner, cversion } = await this.#findInner(path, options);
-      if (inner !== undefined) throw refuse(`the job ${show(`${name}/${inner}`)} is below it`, 'Remove that first');
+      if (inner !== undefined) {
+        // The search can overtake a removal of that job which was called before this one.
+        if (racesLost < RACES_MAX && !(await this.#calls.exists(`${path}/${inner}`, options))) continue;
+        throw refuse(`the job ${show(`${name}/${inner}`)} is below it`, 'Remove that first');
+      }
       try {
         const { branch } = await this.#command(name, options, (steps) => {
           // A child that was created since the search may be another job.
