@@ -66,7 +66,7 @@ export class ScriptedStream {
   hello: AttachHello | undefined;
   lastPing = 0n;
   isClosed = false;
-  /** Whether the client is told that its send buffer is full. */
+  /** Whether the stream reports a full send buffer. */
   isFull = false;
   readonly #client: Receiver;
 
