@@ -30,6 +30,7 @@ export function needsUpgrade(reason: string, release?: string): BackupError {
 /** Returns a `catch` handler that converts a file system error to a BackupError naming `path`. */
 export function unreadable(path: string): (error: NodeJS.ErrnoException) => never {
   return (error) => {
+    if (error.code === 'EISDIR') throw unusable(`${path} is a directory: name one backup file in it`);
     throw unusable(error.code === 'ENOENT' ? `${path} does not exist` : `${path} cannot be read: ${error.message}`);
   };
 }

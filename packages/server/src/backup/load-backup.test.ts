@@ -167,3 +167,7 @@ it.each([
   await using followed = await FollowFolder.open(folder);
   await expect(followed.resume()).rejects.toMatchObject(UPGRADE);
 });
+
+it('asks for a file when it is given a directory as one backup', { tags: 'posix' }, async () => {
+  await expect(withFrames(folder, (frames) => frames.begin('log'))).rejects.toThrow('name one backup file');
+});
