@@ -136,31 +136,35 @@ describe('a client of three real servers', () => {
   });
 });
 
-it('writes continue after the leader dies, and fail with a clear error after a majority dies', async () => {
-  await using own = await Cluster.start(3);
-  // The write must move to the next leader without waiting for any timeout.
-  await using writer = createClient({ endpoints: own.endpoints, timeoutMs: NEVER_MS, attemptTimeoutMs: NEVER_MS });
-  await writer.create('/a');
-  const leaderId = await own.untilLeader();
-  await own.kill([leaderId]);
-  await eventually('the write', writer.set('/a', 'after'));
-  await own.kill([await own.untilLeader()]);
-  const error = await failure(writer.set('/a', 'alone', { timeoutMs: 3_000 }));
-  expect(['NO_QUORUM', 'NO_LEADER', 'OUTCOME_UNKNOWN', 'REQUEST_TIMEOUT']).toContain(error.code);
-  expect(
-    (await writer.get('/a', { consistency: 'local', timeoutMs: 3_000 }).catch(() => undefined))?.text() ?? 'after',
-  ).toBe('after');
-  const reports = await writer.cluster.statusAll({ timeoutMs: PATIENCE_MS });
-  expect(reports.filter(({ kind }) => kind === 'ok')).toHaveLength(1);
-  await own.start(leaderId);
-  await until(() =>
-    writer.set('/a', 'together', { timeoutMs: 1_000 }).then(
-      () => true,
-      () => false,
-    ),
-  );
-  expect((await writer.get('/a')).text()).toBe('together');
-});
+it(
+  'writes continue after the leader dies, and fail with a clear error after a majority dies',
+  { tags: 'slow' },
+  async () => {
+    await using own = await Cluster.start(3);
+    // The write must move to the next leader without waiting for any timeout.
+    await using writer = createClient({ endpoints: own.endpoints, timeoutMs: NEVER_MS, attemptTimeoutMs: NEVER_MS });
+    await writer.create('/a');
+    const leaderId = await own.untilLeader();
+    await own.kill([leaderId]);
+    await eventually('the write', writer.set('/a', 'after'));
+    await own.kill([await own.untilLeader()]);
+    const error = await failure(writer.set('/a', 'alone', { timeoutMs: 3_000 }));
+    expect(['NO_QUORUM', 'NO_LEADER', 'OUTCOME_UNKNOWN', 'REQUEST_TIMEOUT']).toContain(error.code);
+    expect(
+      (await writer.get('/a', { consistency: 'local', timeoutMs: 3_000 }).catch(() => undefined))?.text() ?? 'after',
+    ).toBe('after');
+    const reports = await writer.cluster.statusAll({ timeoutMs: PATIENCE_MS });
+    expect(reports.filter(({ kind }) => kind === 'ok')).toHaveLength(1);
+    await own.start(leaderId);
+    await until(() =>
+      writer.set('/a', 'together', { timeoutMs: 1_000 }).then(
+        () => true,
+        () => false,
+      ),
+    );
+    expect((await writer.get('/a')).text()).toBe('together');
+  },
+);
 
 it('a client that is pinned to one server learns of each new leader', { tags: 'slow' }, async () => {
   await using own = await Cluster.start(3);

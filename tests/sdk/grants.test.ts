@@ -18,7 +18,7 @@ import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, inject, it, vi } from 'vitest';
 import { WriteIdentity } from '../../packages/client-sdk/src/engine/stream/write-identity.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
@@ -50,7 +50,7 @@ const endOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 describe('writes that the policy forbids', () => {
-  it.each(CHANNELS)(
+  it.each(CHANNELS.filter((channel) => !inject('isShortRun') || channel !== 'frames by requests'))(
     '1,000 forbidden writes do not disturb the session or the order of the allowed writes between them, over %s',
     async (channel) => {
       await using client = cluster.client(channel);

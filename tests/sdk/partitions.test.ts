@@ -23,7 +23,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 const childrenOf = async (path: string): Promise<number> => (await client.exists(path))?.numChildren ?? 0;
 
 describe('rebalancing', () => {
-  it('rebalancing moves only the partitions that a joining or leaving worker requires', async () => {
+  it('rebalancing moves only the partitions that a joining or leaving worker requires', { tags: 'slow' }, async () => {
     await using group = new TestWorkers('/moves/orders');
     const first = group.start(client, 12);
     await group.untilCounts(12);

@@ -58,19 +58,23 @@ it.for<[string, (client: Client) => Promise<unknown>]>([
   expect(sockets.map((socket) => socket.destroyed)).toEqual([false, false]);
 });
 
-it('a session opens, and takes and releases a lock, while the data connection is blocked', async () => {
-  const { client, sockets } = observedClient();
-  await client.exists('/');
-  sockets[0]!.cork();
-  const writing = client.create('/delayed');
-  await eventually(
-    'the lock',
-    withLock(client, '/blocked/lock', () => undefined, { sessionTimeoutMs: 8_000 }),
-  );
-  expect(await (await client.session()).exists('/delayed')).toBeUndefined();
-  sockets[0]!.uncork();
-  await writing;
-});
+it(
+  'a session opens, and takes and releases a lock, while the data connection is blocked',
+  { tags: 'slow' },
+  async () => {
+    const { client, sockets } = observedClient();
+    await client.exists('/');
+    sockets[0]!.cork();
+    const writing = client.create('/delayed');
+    await eventually(
+      'the lock',
+      withLock(client, '/blocked/lock', () => undefined, { sessionTimeoutMs: 8_000 }),
+    );
+    expect(await (await client.session()).exists('/delayed')).toBeUndefined();
+    sockets[0]!.uncork();
+    await writing;
+  },
+);
 
 it.for([false, true])(
   "a lock's function sees earlier writes in the client's mirror (ifAvailable: %s)",

@@ -172,7 +172,7 @@ describe('a watch', () => {
     expect(await next).toEqual({ value: undefined, done: true });
   });
 
-  it('a slow watch consumer with a small buffer loses no events', async () => {
+  it('a slow watch consumer with a small buffer loses no events', { tags: 'slow' }, async () => {
     await client.create('/slow', '0');
     const watch = client.watch('/slow', { bufferMax: 8, data: true });
     await watch.ready();

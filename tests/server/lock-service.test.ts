@@ -95,7 +95,7 @@ describe('LockService', () => {
     expect((await new Inspector(client).listLocks('/taken')).locks).toMatchObject([{ holders: [{ token }] }]);
   });
 
-  it('a waiter keeps its place when its server stops, and withLock waits behind it', async () => {
+  it('a waiter keeps its place when its server stops, and withLock waits behind it', { tags: 'slow' }, async () => {
     const first = await on(1).acquire(terms('/order'));
     const request = terms('/order', NEVER_MS);
     const broken = on(2)
@@ -116,7 +116,7 @@ describe('LockService', () => {
     expect(await third).toBeGreaterThan(second.token);
   });
 
-  it('a waiter outlasts its TTL while its call is open, and no longer', async () => {
+  it('a waiter outlasts its TTL while its call is open, and no longer', { tags: 'slow' }, async () => {
     const holder = await on(1).acquire(terms('/ttl'));
     const sentAtMs = performance.now();
     const waiting = on(2).acquire({ ...terms('/ttl', NEVER_MS), ttlMs: 2_000 });
@@ -176,7 +176,7 @@ describe('LockService', () => {
     expect(await client.exists('/bad')).toBeUndefined();
   });
 
-  it('a write that a lost majority leaves unconfirmed has the status UNAVAILABLE', async () => {
+  it('a write that a lost majority leaves unconfirmed has the status UNAVAILABLE', { tags: 'slow' }, async () => {
     await using own = new Cleanup();
     const small = await startCluster(own, 2);
     const leader = await small.leader();
@@ -233,7 +233,7 @@ describe("the SDK's lease", () => {
     await expect(renewLease(client, 'nonsense')).rejects.toMatchObject({ code: 'BAD_ARGUMENTS' });
   });
 
-  it('is renewed while waiters fill its connection', async () => {
+  it('is renewed while waiters fill its connection', { tags: 'slow' }, async () => {
     await using own = new Cleanup();
     const small = await startCluster(own, 1, { limits: { http2StreamsMax: 3 } });
     const [shared, observer] = [small.client({ attemptTimeoutMs: NEVER_MS }), small.client()];

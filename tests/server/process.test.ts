@@ -213,7 +213,7 @@ async function contentsOf(folder: string): Promise<Map<string, Buffer>> {
 }
 
 describe('zkl-server config', () => {
-  it('`config print` shows the effective options and their sources, without secrets', async () => {
+  it('`config print` shows the effective options and their sources, without secrets', { tags: 'slow' }, async () => {
     await using cleanup = new Cleanup();
     const environment = { ZKL_PEER_SECRET: 'correct horse battery staple', ZKL_LIMITS_VALUE_BYTES_MAX: '2048' };
     const printed = await endOf(

@@ -27,7 +27,9 @@ afterEach(async () => {
 });
 
 async function start(options: CreateServerOptions = {}): Promise<ZklServer> {
-  const server = await createServer({ port: 0, logger: false, dataFolder: join(folder, 'data'), ...options });
+  // Each new log segment is filled with zeros, which takes most of the time of a start.
+  const limits = { logSegmentBytes: 256 << 10 };
+  const server = await createServer({ port: 0, logger: false, dataFolder: join(folder, 'data'), limits, ...options });
   servers.push(server);
   await server.ready;
   return server;

@@ -43,16 +43,20 @@ async function done(cluster: TestCluster): Promise<bigint> {
   return new Counter(cluster.client(), '/done').get();
 }
 
-test('the pool goes on when the leader of the cluster is killed, and no work is lost or done twice', async () => {
-  await using cluster = await startTestCluster({ servers: 3 });
-  const worker = await Worker.start(cluster);
-  await worker.lead();
-  for (let i = 0; i < 20; i++) {
-    if (i === 10) void cluster.killLeader();
-    await worker.work();
-  }
-  expect(await done(cluster)).toBe(20n);
-});
+test(
+  'the pool goes on when the leader of the cluster is killed, and no work is lost or done twice',
+  { tags: 'slow' },
+  async () => {
+    await using cluster = await startTestCluster({ servers: 3 });
+    const worker = await Worker.start(cluster);
+    await worker.lead();
+    for (let i = 0; i < 20; i++) {
+      if (i === 10) void cluster.killLeader();
+      await worker.work();
+    }
+    expect(await done(cluster)).toBe(20n);
+  },
+);
 
 test('another worker takes over when the session of the first ends, and the first knows before that', async () => {
   await using cluster = await startTestCluster({ servers: 3 });
@@ -66,7 +70,7 @@ test('another worker takes over when the session of the first ends, and the firs
   expect(leads.token).toBeGreaterThan(led.token);
 });
 
-test('a minority serves nobody, and all is well when the network is whole again', async () => {
+test('a minority serves nobody, and all is well when the network is whole again', { tags: 'slow' }, async () => {
   await using cluster = await startTestCluster({ servers: 3 });
   const worker = await Worker.start(cluster);
   await worker.work();

@@ -7,7 +7,7 @@ afterEach(() => {
   vi.restoreAllMocks();
 });
 
-it('warns when fake timers stall the cluster', async () => {
+it('warns when fake timers stall the cluster', { tags: 'slow' }, async () => {
   await using _cluster = await startTestCluster({ servers: 1, timeoutMs: 60_000 });
   const heldBack: (() => void)[] = [];
   vi.stubGlobal('setImmediate', (callback: () => void) => void heldBack.push(callback));

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { encodeCommand, isValidWriteId, type CommandTags } from './command-codec.js';
 import { decodeCommand } from './command-decoder.js';
 import { CommandReader } from './command-reader.js';
@@ -60,7 +60,7 @@ describe('the command codec', () => {
         buffer.set(bytes, offset);
         expect(decodeCommand(buffer, offset, bytes.length)).toEqual({ command: written, ...tags });
       }),
-      { numRuns: 1000 },
+      { numRuns: inject('isShortRun') ? 200 : 1000 },
     );
   });
 
@@ -72,7 +72,7 @@ describe('the command codec', () => {
         const decoded = decodeCommand(bytes);
         if (decoded !== undefined) expect([...encodeCommand(decoded.command, decoded)]).toEqual([...bytes]);
       }),
-      { numRuns: 2000 },
+      { numRuns: inject('isShortRun') ? 400 : 2000 },
     );
   });
 
@@ -88,7 +88,7 @@ describe('the command codec', () => {
         if (decoded !== undefined) expect(isCommand).toBe(true);
         expect(reader.listCount).toBeLessThanOrEqual(60);
       }),
-      { numRuns: 5000 },
+      { numRuns: inject('isShortRun') ? 1000 : 5000 },
     );
   });
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { encodeCommand } from './command-codec.js';
 import { appendEncodedWrite, appendOperation, appendWrite } from './operation-codec.js';
@@ -135,7 +135,7 @@ describe('the operations of a session stream', () => {
       fc.property(items, (list) => {
         expect(decode(encode(list), reader)).toEqual(list);
       }),
-      { numRuns: 500 },
+      { numRuns: inject('isShortRun') ? 100 : 500 },
     );
   });
 
@@ -158,7 +158,7 @@ describe('the operations of a session stream', () => {
         const list = decode(bytes);
         if (list !== undefined) expect(list.length).toBeLessThanOrEqual(bytes.length);
       }),
-      { numRuns: 5000 },
+      { numRuns: inject('isShortRun') ? 1000 : 5000 },
     );
   });
 

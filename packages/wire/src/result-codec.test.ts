@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { decodeResult, encodeResult } from './result-codec.js';
 import { ResultEncoder } from './result-encoder.js';
 import { result } from './testing/arbitraries.js';
@@ -10,7 +10,7 @@ describe('the result codec', () => {
       fc.property(result, (written) => {
         expect(decodeResult(encodeResult(written))).toEqual(written);
       }),
-      { numRuns: 500 },
+      { numRuns: inject('isShortRun') ? 100 : 500 },
     );
   });
 
@@ -24,7 +24,7 @@ describe('the result codec', () => {
         const encoded = written.map((one) => encoder.encode(one));
         encoded.forEach((bytes, i) => expect(Buffer.compare(bytes, encodeResult(written[i]!))).toBe(0));
       }),
-      { numRuns: 30 },
+      { numRuns: inject('isShortRun') ? 6 : 30 },
     );
   });
 
@@ -47,7 +47,7 @@ describe('the result codec', () => {
       fc.property(tagged, (bytes) => {
         expect(() => decodeResult(bytes)).not.toThrow();
       }),
-      { numRuns: 2000 },
+      { numRuns: inject('isShortRun') ? 400 : 2000 },
     );
   });
 

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
 import { countCodePoints, readUtf8, utf8Length, writeUtf8 } from './utf8.js';
 
@@ -79,7 +79,7 @@ describe('UTF-8', () => {
         }
         expect(countCodePoints(bytes, 0, bytes.length)).toBe(expected);
       }),
-      { numRuns: 3000 },
+      { numRuns: inject('isShortRun') ? 600 : 3000 },
     );
   });
 });

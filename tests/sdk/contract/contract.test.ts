@@ -39,10 +39,12 @@ afterEach(async () => {
 
 /** These rows call the recipe of another row. */
 const ADAPTERS = /^(?:nestjs|schedule each)/;
+/** The recipes keep these rules mostly in code that they share. */
+const SHARED_RULES = ['innerWork', 'callbacks', 'sessionTimeout', 'idle', 'loggedArgument'];
 
 /** `npm test` leaves out the cells that reach only code which other cells reach too. */
 function isVariant(name: string, rule: string): boolean {
-  if (rule === 'innerWork') return !['with-lock', 'leader-election terms', 'lock'].includes(name);
+  if (SHARED_RULES.includes(rule)) return !['with-lock', 'leader-election terms', 'lock'].includes(name);
   return ADAPTERS.test(name) && rule !== 'shutdown' && rule !== 'failures';
 }
 

@@ -237,7 +237,7 @@ describe('routing', () => {
     for (const writes = leader.requests; leader.requests === writes;) await client.set('/a', null);
   });
 
-  it('stays as it was when the server to be pinned to does not answer', async () => {
+  it('stays as it was when the server to be pinned to does not answer', { tags: 'slow' }, async () => {
     const client = open();
     await client.create('/a');
     await cluster.server(3).stop();

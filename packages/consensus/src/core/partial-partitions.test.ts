@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, inject, it } from 'vitest';
 import { runStory } from '../testing/story.js';
 
 /**
@@ -29,6 +29,6 @@ it('a connected majority elects a leader, whatever the other voters reach and ha
       const played = runStory([...commands, 'status', '----', ''].join('\n'));
       expect(played).toMatch(/^[1-6] leading, serving/m);
     }),
-    { seed: 1, numRuns: 60 },
+    { seed: 1, numRuns: inject('isShortRun') ? 12 : 60 },
   );
 });

@@ -21,7 +21,11 @@ afterEach(async () => {
 });
 
 async function start(dependencies: ServerDependencies = {}): Promise<ZklServer> {
-  const server = await createServerIn(dependencies, { port: 0, dataFolder: folder });
+  const server = await createServerIn(dependencies, {
+    port: 0,
+    dataFolder: folder,
+    limits: { logSegmentBytes: 256 << 10 },
+  });
   servers.push(server);
   await server.ready;
   return server;

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, inject, it } from 'vitest';
 import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { ChangeHistory, type ChangeHistoryOptions } from './change-history.js';
@@ -206,7 +206,7 @@ describe('changes of persistent znodes that the history has evicted', () => {
           expect(some).toEqual(all!.slice(0, some!.length));
         });
       }),
-      { numRuns: 25 },
+      { numRuns: inject('isShortRun') ? 5 : 25 },
     );
   });
 });

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, inject, it } from 'vitest';
 import { Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
@@ -26,7 +26,7 @@ async function digestOf(chunks: Iterable<Uint8Array>): Promise<string> {
   return copy.digest;
 }
 
-it.each([1 << 14, 1 << 17, 1 << 20])(
+it.each(inject('isShortRun') ? [1 << 17] : [1 << 14, 1 << 17, 1 << 20])(
   'a snapshot keeps old values through compaction of %i-byte slabs',
   async (slabBytes) => {
     const feeder = filled(slabBytes);

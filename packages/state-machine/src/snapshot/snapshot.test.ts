@@ -134,7 +134,7 @@ describe('a snapshot', () => {
     expect((await restored([bytes], { hashSeed: 5 })).digest).toBe(one.machine.digest);
   });
 
-  it('a snapshot reuses a few chunk buffers, however large the state is', () => {
+  it('a snapshot reuses a few chunk buffers, however large the state is', { tags: 'slow' }, () => {
     const feeder = new Feeder();
     for (let i = 0; i < 12; i++) feeder.create(`/large${i}`, 'x'.repeat(DEFAULT_LIMITS.valueBytesMax));
     const memory = new Set<ArrayBufferLike>();

@@ -181,7 +181,7 @@ describe('the end of a session', () => {
     expect(leaders.names()).toEqual([]);
   });
 
-  it('is brought to its end by the next leader, wherever this one was lost', async () => {
+  it('is brought to its end by the next leader, wherever this one was lost', { tags: 'slow' }, async () => {
     for (let room = 0; room < 12; room++) {
       const leaders = new Leaders();
       leaders.endings.begin();

@@ -69,7 +69,7 @@ describe('the marks of time', () => {
     expect(age()).toBeGreaterThan(5 * HOUR_MS - 2 * MARK_PERIOD_MS);
   });
 
-  it('reach back over months with a restart each week, in a table that stays small', async () => {
+  it('reach back over months with a restart each week, in a table that stays small', { tags: 'slow' }, async () => {
     const servers = new Servers();
     const age = servers.create('/a');
     for (let week = 1; week <= 8; week++) {

@@ -213,7 +213,7 @@ describe('a bad start', () => {
     await dial(cluster, identity());
   });
 
-  it('of many at once gives way to those that come later', async () => {
+  it('of many at once gives way to those that come later', { tags: 'slow' }, async () => {
     const cluster = await open({ handshakesMax: 4, handshakeTimeoutMs: 2_000, probeTimeoutMs: 50 });
     const stuck = Array.from({ length: 20 }, () => send(cluster, Buffer.alloc(1)));
     await until(() => cluster.get(1).port.connections >= 20 || cluster.get(1).logger.of('peer_refused').length >= 10);

@@ -78,7 +78,7 @@ async function failureOf(sending: Promise<void>): Promise<PeerError> {
 }
 
 describe('a snapshot transfer', () => {
-  it('of 50 MiB to a slow receiver holds little in memory', async () => {
+  it('of 50 MiB to a slow receiver holds little in memory', { tags: 'slow' }, async () => {
     const { cluster, to } = await start();
     const source = new Source(50);
     let takenBytes = 0;
@@ -182,7 +182,7 @@ describe('a snapshot transfer', () => {
     await until(() => errors.length === 1);
   });
 
-  it('waits longer for an installation that only takes its time', async () => {
+  it('waits longer for an installation that only takes its time', { tags: 'slow' }, async () => {
     const { cluster, to } = await start({ snapshotStallMs: 500, snapshotInstallMs: 20_000 });
     let finish: (() => void) | undefined;
     to.install = async (chunks) => {
