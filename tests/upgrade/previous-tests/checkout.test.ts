@@ -44,6 +44,7 @@ it("combines a release's public tests with the working tree's product", { tags: 
   }
   mkdirSync(join(root, 'node_modules/@zkl'), { recursive: true });
   symlinkSync('../../packages/a', join(root, 'node_modules/@zkl/a'));
+  writeFileSync(join(root, 'node_modules/.package-lock.json'), 'installed');
   for (const args of [['init'], ['add', '.'], ['commit', '--no-gpg-sign', '--message=Release']]) {
     runProgramSync('git', ['-c', 'user.name=Test', '-c', 'user.email=test@example.com', ...args], { cwd: root });
   }
@@ -58,5 +59,6 @@ it("combines a release's public tests with the working tree's product", { tags: 
   const missing = Object.keys(RELEASE).filter((path) => !existsSync(join(checkout, path)));
   expect(missing).toEqual([...Object.keys(INTERNAL_TESTS), `${SOURCE}/deleted.ts`]);
   expect(runProgramSync('git', ['ls-files', '--deleted'], { cwd: checkout })).toBe('');
+  expect(readFileSync(join(checkout, 'node_modules/.package-lock.json'), 'utf8')).toBe('installed');
   expect(realpathSync(join(checkout, 'node_modules/@zkl/a'))).toBe(realpathSync(join(checkout, 'packages/a')));
 });

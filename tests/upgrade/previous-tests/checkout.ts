@@ -54,6 +54,9 @@ function linkDependencies(from: string, to: string): void {
     if (name === '@zkl' || name === '.bin') {
       // These hold relative links, whose copies lead to the workspaces of the new checkout.
       cpSync(join(from, name), join(to, name), { recursive: true, verbatimSymlinks: true });
+    } else if (name === '.package-lock.json') {
+      // Without it, a test of `npm start` reinstalls the dependencies while other tests use them.
+      cpSync(join(from, name), join(to, name));
     } else if (!name.startsWith('.')) {
       symlinkSync(join(from, name), join(to, name));
     }
