@@ -138,6 +138,7 @@ export class Caller {
     toResult: (result: Reply, origin: Origin) => T,
     options: CallOptions,
   ): Promise<T> {
+    this.handover.due.beforeCall(options);
     return this.#call((pipeline, repeat) =>
       pipeline.call<T>({ kind: 'write', command }, path, bytes, toResult, options, repeat),
     );
@@ -152,6 +153,7 @@ export class Caller {
     const atLeast = options.atLeast === undefined ? undefined : toZxid(zxid('atLeast', options.atLeast));
     checkConsistency(options);
     const linearizable = options.consistency !== 'local';
+    this.handover.due.beforeCall(options);
     return this.#call((pipeline, repeat) =>
       pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options, repeat),
     );

@@ -7,6 +7,7 @@
 import { onAbort } from '../base/signals/on-abort.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
+import { DueHandovers } from './due-handovers.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
 import type { WatchProgress } from './stream/watch-progress.js';
 import type { FunctionRun } from './work/tasks.js';
@@ -44,6 +45,7 @@ interface UnsentWrite {
  * the call behind it keeps its place among the caller's other calls. None rejects.
  */
 export class Handover {
+  readonly due: DueHandovers = new DueHandovers();
   readonly #limitMs: number;
   readonly #caller: Caller;
   readonly #ends = new Set<() => void>();
@@ -66,7 +68,7 @@ export class Handover {
     return this.#lastWait;
   }
 
-  /** Like `lastWait`, for a call that must not overtake the handover of one path. */
+  /** Resolves when the last handover of `path` is sent or due. Undefined if it is. */
   lastWaitFor(path: string): Promise<void> | undefined {
     return this.#lastWaitByPath.get(path);
   }
@@ -102,18 +104,29 @@ export class Handover {
 
   /** Calls `write` after `untilWritten`. Without a wait, returns undefined and calls nothing. */
   delay<T>(path: string | undefined, write: () => Promise<T>, options: HandoverOptions = {}): Promise<T> | undefined {
+    const { compoundWrites, recipeWrites, writing } = this.#caller.clusterAccess.activity;
+    // A program cannot order its calls behind the end of a function, a lease or a session.
+    const hasPlace = options.origin === undefined && path !== undefined;
+    const mayBeDue = hasPlace && !options.isItem && (recipeWrites.finished !== undefined || !this.due.isEmpty);
+    const untilDue = mayBeDue ? this.untilWritten(path, { ...options, isItem: true }) : undefined;
     const wait = this.untilWritten(path, options);
     if (wait === undefined) return undefined;
     let written: Promise<T> | undefined;
     const send = (): Promise<T> => {
       this.#unsent.delete(send);
-      return (written ??= write());
+      return (written ??= this.due.write(send, write));
     };
-    const { compoundWrites, writing } = this.#caller.clusterAccess.activity;
     // `untilWritten` has just removed the other streams whose writes are all confirmed.
     const followsWork =
       compoundWrites.finished !== undefined || [...writing].some((each) => each !== this.#caller.pipeline.progress);
     this.#unsent.set(send, { isRelease: options.isRelease, followsWork });
+    if (untilDue !== undefined) {
+      void untilDue.then(() => this.#unsent.has(send) && this.due.add(send));
+      this.#lastWaitByPath.set(path, untilDue);
+    } else if (mayBeDue) {
+      this.due.add(send);
+      this.#lastWaitByPath.delete(path);
+    }
     return wait.then(send);
   }
 

@@ -2,6 +2,7 @@ import { create } from '@bufbuild/protobuf';
 import { WatchBatchSchema } from '@zkl/protocol';
 import { expect, it } from 'vitest';
 import type { Caller } from '../../engine/caller.js';
+import { DueHandovers } from '../../engine/due-handovers.js';
 import { CLIENT_BOUNDS } from '../../base/options/client-bounds.js';
 import { SharedBatch } from '../../engine/stream/shared-batch.js';
 import { ZklWatch } from './zkl-watch.js';
@@ -16,6 +17,7 @@ it.each([
     rooted: (path: string) => path,
     clusterAccess: { histories: { changes: 0 }, options: { drain: { enclosing: () => [] }, bounds: CLIENT_BOUNDS } },
     watchPipeline: { addWatch: () => (isOnStream = true), removeWatch: () => (isOnStream = false) },
+    handover: { due: new DueHandovers() },
   } as unknown as Caller;
   const controller = new AbortController();
   const watch = new ZklWatch(caller, '/a', { bufferMax: 1, signal: controller.signal });

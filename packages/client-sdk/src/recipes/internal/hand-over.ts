@@ -23,14 +23,25 @@ export function handOver<T>(
 /** Makes later handovers wait for a call that may take several steps, until this is disposed of. */
 export function recipeWrite(via: object): Disposable {
   // A recipe that only makes calls also works with a client of another release.
-  const activity = ifPermitted(() => internalsOf(via))?.caller?.clusterAccess.activity;
+  const caller = ifPermitted(() => internalsOf(via))?.caller;
+  caller?.handover.due.beforeCall();
+  const activity = caller?.clusterAccess.activity;
   const finishes = [activity?.recipeWrites.begin(), activity?.origins?.beginOwn()];
   return { [dispose]: () => finishes.forEach((finish) => finish?.()) };
 }
 
 /** Makes a call after the handovers of `path` that are still waiting, as the program ordered it. */
 export function afterHandovers<T>(via: object, path: string, call: () => Promise<T>): Promise<T> {
-  return internalsOf(via).caller?.handover.lastWaitFor(path)?.then(call) ?? call();
+  const inOrder = (): Promise<T> => {
+    sendDueHandovers(via);
+    return call();
+  };
+  return internalsOf(via).caller?.handover.lastWaitFor(path)?.then(inOrder) ?? inOrder();
+}
+
+/** For a call of the application that begins with an internal request: see `due-handovers.ts`. */
+export function sendDueHandovers(via: object): void {
+  internalsOf(via).caller?.handover.due.beforeCall();
 }
 
 /**

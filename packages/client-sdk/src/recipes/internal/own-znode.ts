@@ -4,7 +4,7 @@ import type { CallOptions } from '../../base/api/call-options.js';
 import type { Session } from '../../client/api/session.js';
 import { diagnosticsOf } from './internals-of.js';
 import { pause } from './lasting.js';
-import { INTERNAL_CALL } from '../../base/internal-call.js';
+import { INTERNAL_CALL, RECIPE_STEP } from '../../base/internal-call.js';
 
 /**
  * The longest possible deadline, for a recipe's own operations whose outcome must not stay unknown.
@@ -52,20 +52,24 @@ async function createContainer(calls: Pick<Calls, 'create'>, path: string, optio
   }
 }
 
-/** Makes a write that creates `path`. While its parent is missing, creates that and tries again. */
+/**
+ * Makes a write that creates `path`. While its parent is missing, creates that and tries again.
+ *
+ * @param write - Spreads `step` into its options, unless it is an internal call.
+ */
 export async function withFolder<T>(
   calls: Pick<Calls, 'create'>,
   path: string,
-  write: () => Promise<T>,
+  write: (step: object) => Promise<T>,
   options?: CallOptions,
 ): Promise<T> {
-  for (;;) {
+  for (let step = {}; ; step = RECIPE_STEP) {
     try {
-      return await write();
+      return await write(step);
     } catch (error) {
       const folder = isZklError(error, 'NO_NODE') ? foldersAbove(path).at(-1) : undefined;
       if (folder === undefined) throw error;
-      await ensureFolder(calls, folder, options);
+      await ensureFolder(calls, folder, options && { ...RECIPE_STEP, ...options });
     }
   }
 }

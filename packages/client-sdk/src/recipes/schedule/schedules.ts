@@ -1,6 +1,7 @@
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction, TransactionResult } from '../../base/api/transaction.js';
 import { isZklError, makeError, type ZklError } from '../../base/api/zkl-error.js';
+import { RECIPE_STEP } from '../../base/internal-call.js';
 import { checkArguments, checkCallOptions, checkClient, copyOptions } from '../../base/options/call-arguments.js';
 import { requirePath } from '../../base/options/path.js';
 import { badArguments, show } from '../../base/options/validate.js';
@@ -94,12 +95,12 @@ export class Schedules {
     const request = { name, scheduledAt: scheduledAt?.getTime(), nowMs: Date.now() };
     using _ = recipeWrite(this.#calls);
     for (;;) {
-      const znodes = await this.#read(name, call);
+      const znodes = await this.#read(name, asStep(call));
       const { mzxid, cversion } = znodes.stat;
       const stored = parseRecord(znodes.text, jobPath(this.path, name)) ?? newRecord({ cron: '', timeZone: '' });
       const record = reopen(stored, znodes, request);
       // The open run is in the record, and not in a child, so that instances of 0.6 run it too.
-      const { branch } = await this.#command(name, call, (steps, path) => {
+      const { branch } = await this.#command(name, asStep(call), (steps, path) => {
         steps.when(path, { mzxid }).when(path, { cversion });
         return record === stored ? steps : steps.set(path, JSON.stringify(record));
       });
@@ -112,7 +113,7 @@ export class Schedules {
     checkArguments('pause(name, options)', options, arguments[2]);
     using _ = recipeWrite(this.#calls);
     const data = JSON.stringify({ from: (await this.#readPause(name, options)).from });
-    await this.#command(name, options, (steps, path) => {
+    await this.#command(name, asStep(options), (steps, path) => {
       const [paused, request] = [`${path}/${PAUSED}`, `${path}/${RUN_NOW}`];
       // The `set` gives an existing pause a new id, so that no run ignores it any longer.
       const store = (): Transaction => steps.create(paused, data, { ifAbsent: true }).set(paused, data);
@@ -128,7 +129,7 @@ export class Schedules {
     using _ = recipeWrite(this.#calls);
     const { czxid, ...pause } = await this.#readPause(name, options);
     if (czxid === undefined) return;
-    await this.#command(name, options, (steps, path) =>
+    await this.#command(name, asStep(options), (steps, path) =>
       steps
         .when(`${path}/${PAUSED}`, { czxid })
         .delete(`${path}/${PAUSED}`)
@@ -144,6 +145,7 @@ export class Schedules {
    */
   async remove(name: string, options: CallOptions = {}): Promise<void> {
     checkArguments('remove(name, options)', options, arguments[2]);
+    checkCallOptions('remove', options, []);
     const path = jobPath(this.path, name);
     const refuse = (why: string, hint: string, cause?: unknown): ZklError => {
       const message = `The job ${show(name)} was not removed, because ${why}`;
@@ -151,14 +153,14 @@ export class Schedules {
     };
     using _ = recipeWrite(this.#calls);
     for (let racesLost = 0; ; racesLost += 1) {
-      const { inner, cversion } = await this.#findInner(path, options);
+      const { inner, cversion } = await this.#findInner(path, asStep(options));
       if (inner !== undefined) {
         // The search can overtake a removal of that job which was called before this one.
-        if (racesLost < RACES_MAX && !(await this.#calls.exists(`${path}/${inner}`, options))) continue;
+        if (racesLost < RACES_MAX && !(await this.#calls.exists(`${path}/${inner}`, asStep(options)))) continue;
         throw refuse(`the job ${show(`${name}/${inner}`)} is below it`, 'Remove that first');
       }
       try {
-        const { branch } = await this.#command(name, options, (steps) => {
+        const { branch } = await this.#command(name, asStep(options), (steps) => {
           // A child that was created since the search may be another job.
           if (cversion !== undefined && racesLost < RACES_MAX) steps.when(path, { cversion });
           return steps.delete(`${path}/${INSTANCES}`).delete(`${path}/${RUNNERS}`).deleteRecursive(path);
@@ -230,4 +232,8 @@ export class Schedules {
     const hint = 'Check its path and its name, which includes any subfolder, as in billing/invoices';
     return makeError({ code: 'NO_NODE', message, outcome: 'rejected', path, hint });
   }
+}
+
+function asStep(options: CallOptions): CallOptions {
+  return { ...RECIPE_STEP, ...copyOptions(options), timeoutMs: options.timeoutMs };
 }

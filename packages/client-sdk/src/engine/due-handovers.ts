@@ -1,0 +1,34 @@
+import { isApplicationCall } from '../base/internal-call.js';
+
+/**
+ * The handovers of one client or session that wait only for the further steps of a recipe's write.
+ * A program may rely on the order of its calls, so its next call sends them first.
+ */
+export class DueHandovers {
+  readonly #sends = new Set<() => Promise<unknown>>();
+  #isSending = false;
+
+  get isEmpty(): boolean {
+    return this.#sends.size === 0;
+  }
+
+  add(send: () => Promise<unknown>): void {
+    this.#sends.add(send);
+  }
+
+  /** Makes the write of `send`. If that is due, the handovers behind it stay behind it. */
+  write<T>(send: () => Promise<T>, write: () => Promise<T>): Promise<T> {
+    this.#isSending = this.#sends.delete(send);
+    try {
+      return write();
+    } finally {
+      this.#isSending = false;
+    }
+  }
+
+  beforeCall(options: object = {}): void {
+    if (this.isEmpty || this.#isSending || !isApplicationCall(options)) return;
+    // The caller of each handover gets its error when the wait has ended.
+    for (const send of this.#sends) send().catch(() => undefined);
+  }
+}

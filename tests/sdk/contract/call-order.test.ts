@@ -1,0 +1,132 @@
+/** A handover that waits for a recipe's write keeps its place among the calls of its session. */
+import { Barrier, claim, enqueue, Group, Lock, Queue, runOnce, schedule, Schedules } from '@zkl/client-sdk';
+import type { Client, Session } from '@zkl/client-sdk';
+import { describe, expect, it } from 'vitest';
+import { inVirtualTime, type Scene } from './virtual-time.js';
+
+const withSession = (use: (session: Session, client: Client, scene: Scene) => Promise<void>) => (): Promise<void> =>
+  inVirtualTime(async (scene) => {
+    const client = await scene.client();
+    await use(await client.session(), client, scene);
+  });
+
+async function takeItem(session: Session) {
+  await enqueue(session, '/in', '');
+  return await new Queue(session, '/in').take();
+}
+
+describe('a handover behind an unawaited enqueue is not overtaken by', () => {
+  it(
+    'a write',
+    withSession(async (session) => {
+      const held = await new Lock(session, '/lock').acquire();
+      await Promise.all([enqueue(session, '/out', ''), held.release(), session.delete('/lock')]);
+      expect(await session.exists('/lock')).toBeUndefined();
+    }),
+  );
+
+  it(
+    'a read',
+    withSession(async (session) => {
+      const item = await takeItem(session);
+      const calls = Promise.all([enqueue(session, '/out', ''), item.acknowledge()]);
+      expect(await session.exists('/in/items')).toMatchObject({ numChildren: 0 });
+      await calls;
+    }),
+  );
+
+  it(
+    'an item, if both wait for another stream',
+    withSession(async (session, client) => {
+      await enqueue(session, '/done', '');
+      const item = await takeItem(session);
+      const earlier = [client.put('/status', ''), enqueue(session, '/out', '')];
+      await Promise.all([...earlier, item.acknowledge(), enqueue(session, '/done', '')]);
+      expect((await session.exists('/in/items'))!.pzxid).toBeLessThan((await session.exists('/done/items'))!.pzxid);
+    }),
+  );
+
+  it(
+    'a mirror',
+    withSession(async (session) => {
+      const item = await takeItem(session);
+      const calls = Promise.all([enqueue(session, '/out', ''), item.acknowledge()]);
+      expect((await session.mirror('/in/items')).children('/in/items')).toEqual([]);
+      await calls;
+    }),
+  );
+
+  it(
+    'the wait of a recipe',
+    withSession(async (session) => {
+      const item = await takeItem(session);
+      await enqueue(session, '/in', 'second');
+      const calls = Promise.all([enqueue(session, '/a/b/c/d', ''), item.release()]);
+      expect((await new Queue(session, '/in').take()).text()).toBe(item.text());
+      await calls;
+    }),
+  );
+
+  it(
+    'the later calls of its barrier',
+    withSession(async (session) => {
+      const gate = new Barrier(session, '/gate');
+      await gate.raise();
+      await Promise.all([enqueue(session, '/out', ''), gate.lift(), gate.raise(), gate.lift(), session.exists('/')]);
+      expect(await session.exists('/gate')).toBeUndefined();
+    }),
+  );
+
+  it(
+    'another handover',
+    withSession(async (session) => {
+      await session.put('/gate', '');
+      const gate = new Barrier(session, '/gate');
+      expect(await Promise.all([enqueue(session, '/out', ''), gate.lift(), gate.lift()])).toEqual([
+        undefined,
+        true,
+        false,
+      ]);
+    }),
+  );
+});
+
+describe('a handover still waits for', () => {
+  const WRITES: Readonly<Record<string, (session: Session, client: Client) => Promise<unknown>>> = {
+    enqueue: (session) => enqueue(session, '/a/b', ''),
+    claim: (session) => claim(session, '/a/b/c'),
+    join: (session, client) => new Group(client, '/a/b').join(session, 'c'),
+    pause: (session) => new Schedules(session).pause('job'),
+    remove: (session) => new Schedules(session).remove('job'),
+  };
+  for (const [name, write] of Object.entries(WRITES))
+    it(
+      `all steps of ${name} in its own session`,
+      withSession(async (session, client) => {
+        {
+          await using job = schedule(client, 'job', { cron: '0 0 29 2 *' }, () => undefined);
+          await job.ready;
+        }
+        const held = await new Lock(session, '/lock').acquire();
+        const [lock] = await Promise.all([write(session, client).then(() => client.exists('/lock')), held.release()]);
+        expect(lock).toMatchObject({ numChildren: 1 });
+      }),
+    );
+
+  it(
+    'an enqueue, if it closes the session',
+    withSession(async (session, client) => {
+      await Promise.allSettled([enqueue(session, '/out', ''), session.close(), session.exists('/')]);
+      expect(await client.exists('/out/items')).toMatchObject({ numChildren: 1 });
+    }),
+  );
+
+  it(
+    "a function's claim, although the session makes other calls",
+    withSession(async (session, _, scene) => {
+      scene.repeat(() => session.exists('/unrelated'));
+      await runOnce(session, 'job', 1, () => void claim(session, '/a/b/c'));
+      expect(await session.exists('/a/b/c')).toBeDefined();
+    }),
+  );
+});
