@@ -78,6 +78,28 @@ describe('a handover behind an unawaited enqueue is not overtaken by', () => {
   );
 
   it(
+    'a write, if the enqueue has just settled',
+    withSession(async (session) => {
+      const [a, b, c] = await Promise.all(['/a', '/b', '/c'].map((path) => new Lock(session, path).acquire()));
+      const [enqueued, released] = [enqueue(session, '/out', ''), a!.release()];
+      await enqueued;
+      await Promise.all([released, b!.release(), c!.release(), session.delete('/c')]);
+      expect(await session.exists('/c')).toBeUndefined();
+    }),
+  );
+
+  it(
+    "another stream's release, if it lifts a barrier",
+    withSession(async (session, client, scene) => {
+      await client.put('/gates/a', '');
+      const held = await new Lock(session, '/lock').acquire();
+      scene.repeat(() => session.exists('/unrelated'));
+      await Promise.all([enqueue(client, '/a/b/c', ''), new Barrier(client, '/gates/a').lift(), held.release()]);
+      expect((await client.exists('/gates'))!.pzxid).toBeLessThan((await client.exists('/lock'))!.pzxid);
+    }),
+  );
+
+  it(
     'another handover',
     withSession(async (session) => {
       await session.put('/gate', '');

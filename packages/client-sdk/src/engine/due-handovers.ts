@@ -6,19 +6,23 @@ import { isApplicationCall } from '../base/internal-call.js';
  */
 export class DueHandovers {
   readonly #sends = new Set<() => Promise<unknown>>();
+  readonly #dueWrites: Set<DueHandovers>;
   #isSending = false;
 
-  get isEmpty(): boolean {
-    return this.#sends.size === 0;
+  /** @param dueWrites - Is shared with the client's other streams. */
+  constructor(dueWrites: Set<DueHandovers>) {
+    this.#dueWrites = dueWrites;
   }
 
-  add(send: () => Promise<unknown>): void {
+  add(send: () => Promise<unknown>, isOrdinary = false): void {
     this.#sends.add(send);
+    if (isOrdinary) this.#dueWrites.add(this);
   }
 
   /** Makes the write of `send`. If that is due, the handovers behind it stay behind it. */
   write<T>(send: () => Promise<T>, write: () => Promise<T>): Promise<T> {
     this.#isSending = this.#sends.delete(send);
+    if (this.#sends.size === 0) this.#dueWrites.delete(this);
     try {
       return write();
     } finally {
@@ -27,7 +31,7 @@ export class DueHandovers {
   }
 
   beforeCall(options: object = {}): void {
-    if (this.isEmpty || this.#isSending || !isApplicationCall(options)) return;
+    if (this.#sends.size === 0 || this.#isSending || !isApplicationCall(options)) return;
     // The caller of each handover gets its error when the wait has ended.
     for (const send of this.#sends) send().catch(() => undefined);
   }

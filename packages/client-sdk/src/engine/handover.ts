@@ -32,6 +32,8 @@ export interface HandoverOptions {
   readonly isItem?: boolean | undefined;
   /** The write only frees a lock, as an expiry would, and does not state that work is done. */
   readonly isRelease?: boolean | undefined;
+  /** The write is no internal call, so the handovers of other streams must follow it. */
+  readonly isOrdinary?: boolean | undefined;
 }
 
 interface UnsentWrite {
@@ -45,7 +47,7 @@ interface UnsentWrite {
  * the call behind it keeps its place among the caller's other calls. None rejects.
  */
 export class Handover {
-  readonly due: DueHandovers = new DueHandovers();
+  readonly due: DueHandovers;
   readonly #limitMs: number;
   readonly #caller: Caller;
   readonly #ends = new Set<() => void>();
@@ -60,6 +62,7 @@ export class Handover {
 
   constructor(caller: Caller, sessionTimeoutMs: number) {
     this.#caller = caller;
+    this.due = new DueHandovers(caller.clusterAccess.activity.dueWrites);
     this.#limitMs = sessionTimeoutMs / 4;
   }
 
@@ -76,7 +79,8 @@ export class Handover {
   /** Call before the write that hands work on. Writes that are made later are not waited for. */
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
-    const { compoundWrites, recipeWrites, origins } = this.#caller.clusterAccess.activity;
+    const { compoundWrites, recipeWrites, origins, dueWrites } = this.#caller.clusterAccess.activity;
+    for (const due of dueWrites) if (due !== this.due || options.bypassesStream) due.beforeCall();
     const writes = this.#writesOfOtherStreams(options);
     const { isItem, origin } = options;
     const recipes = isItem ? undefined : recipeWrites.finished;
@@ -107,7 +111,8 @@ export class Handover {
     const { compoundWrites, recipeWrites, writing } = this.#caller.clusterAccess.activity;
     // A program cannot order its calls behind the end of a function, a lease or a session.
     const hasPlace = options.origin === undefined && path !== undefined;
-    const mayBeDue = hasPlace && !options.isItem && (recipeWrites.finished !== undefined || !this.due.isEmpty);
+    const followsRecipes = recipeWrites.finished !== undefined || this.#lastWait !== this.#lastWaitForItems;
+    const mayBeDue = hasPlace && !options.isItem && followsRecipes;
     const untilDue = mayBeDue ? this.untilWritten(path, { ...options, isItem: true }) : undefined;
     const wait = this.untilWritten(path, options);
     if (wait === undefined) return undefined;
@@ -120,14 +125,20 @@ export class Handover {
     const followsWork =
       compoundWrites.finished !== undefined || [...writing].some((each) => each !== this.#caller.pipeline.progress);
     this.#unsent.set(send, { isRelease: options.isRelease, followsWork });
-    if (untilDue !== undefined) {
-      void untilDue.then(() => this.#unsent.has(send) && this.due.add(send));
-      this.#lastWaitByPath.set(path, untilDue);
-    } else if (mayBeDue) {
-      this.due.add(send);
-      this.#lastWaitByPath.delete(path);
-    }
+    if (mayBeDue) this.#makeDue(path, untilDue, () => this.#unsent.has(send) && this.due.add(send, options.isOrdinary));
     return wait.then(send);
+  }
+
+  /** Later items and calls for `path` wait only until the handover is due, and then send it. */
+  #makeDue(path: string, untilDue: Promise<void> | undefined, add: () => void): void {
+    this.#lastWaitForItems = untilDue;
+    if (untilDue === undefined) {
+      this.#lastWaitByPath.delete(path);
+      add();
+    } else {
+      this.#lastWaitByPath.set(path, untilDue);
+      void untilDue.then(add);
+    }
   }
 
   /**

@@ -58,7 +58,8 @@ export class Barrier {
   async lift(): Promise<boolean> {
     const own = this.#own;
     this.#own = undefined;
-    return handOver(this.#calls, this.path, () => (own === undefined ? this.#delete() : removeOwn(this.#calls, own)));
+    const remove = (): Promise<boolean> => (own === undefined ? this.#delete() : removeOwn(this.#calls, own));
+    return handOver(this.#calls, this.path, remove, { isOrdinary: true });
   }
 
   async #delete(): Promise<boolean> {

@@ -17,7 +17,7 @@ it.each([
     rooted: (path: string) => path,
     clusterAccess: { histories: { changes: 0 }, options: { drain: { enclosing: () => [] }, bounds: CLIENT_BOUNDS } },
     watchPipeline: { addWatch: () => (isOnStream = true), removeWatch: () => (isOnStream = false) },
-    handover: { due: new DueHandovers() },
+    handover: { due: new DueHandovers(new Set()) },
   } as unknown as Caller;
   const controller = new AbortController();
   const watch = new ZklWatch(caller, '/a', { bufferMax: 1, signal: controller.signal });

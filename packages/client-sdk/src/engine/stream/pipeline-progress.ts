@@ -1,3 +1,4 @@
+import type { DueHandovers } from '../due-handovers.js';
 import type { Operation } from '../shared/operation.js';
 import type { WriteOrigins } from './write-origins.js';
 import type { OperationQueue } from './operation-queue.js';
@@ -16,6 +17,8 @@ export class ClientActivity {
   readonly recipeWrites: PendingWrites = new PendingWrites();
   /** The writes that hand work on and had to wait, until they are answered. */
   readonly delayedWrites: PendingWrites = new PendingWrites();
+  /** The due handovers of each stream that has an ordinary write among them. */
+  readonly dueWrites: Set<DueHandovers> = new Set();
   /** Undefined without async context, as in browsers. Functions then wait as handles do. */
   origins: WriteOrigins | undefined;
 }

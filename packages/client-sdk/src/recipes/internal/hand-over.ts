@@ -41,7 +41,7 @@ export function afterHandovers<T>(via: object, path: string, call: () => Promise
 
 /** For a call of the application that begins with an internal request: see `due-handovers.ts`. */
 export function sendDueHandovers(via: object): void {
-  internalsOf(via).caller?.handover.due.beforeCall();
+  ifPermitted(() => internalsOf(via))?.caller?.handover.due.beforeCall();
 }
 
 /**
