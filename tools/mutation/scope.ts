@@ -2,7 +2,13 @@
 import { findFiles } from '../test-tiers.js';
 import type { Mutant } from './mutants.js';
 
-/** Code outside consensus where a bug loses data, gives a lock two holders or grants access. */
+/**
+ * Code outside the consensus core where a bug loses data or events, makes a read stale, gives a
+ * lock two holders, grants access, or reports a failed program as successful.
+ *
+ * `guarded-command.ts` must stay out: it selects the processes to kill, so one of its mutants would
+ * kill every process of the user.
+ */
 export const DEFAULT_PATHS = [
   'packages/client-sdk/src/recipes',
   'packages/client-sdk/src/engine/work',
@@ -19,6 +25,16 @@ export const DEFAULT_PATHS = [
   'packages/client-sdk/src/backup',
   'packages/server/src/backup',
   'packages/server/src/restore-server.ts',
+  'packages/server/src/coordination',
+  'packages/state-machine/src/snapshot',
+  'packages/state-machine/src/history',
+  'packages/consensus/src/node',
+  'packages/cli/src/child-process/user-command.ts',
+  'packages/cli/src/commands/locks/held-command.ts',
+  'packages/cli/src/commands/locks/lock-command.ts',
+  'packages/cli/src/commands/locks/elect-command.ts',
+  'packages/cli/src/commands/schedules/schedule-command.ts',
+  'packages/cli/src/commands/znodes/watch-runs.ts',
 ];
 
 const SOURCES = findFiles(/^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/);
