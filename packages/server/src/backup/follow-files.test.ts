@@ -13,6 +13,7 @@ import {
   WRONG_DIGEST,
 } from '../testing/test-backups.js';
 import { memberListOf } from '../testing/test-member-lists.js';
+import { followPath, listFollowFiles, prunable } from './follow-files.js';
 import { loadBackup, replayChanges, verifyBackup, type ChangeVisitor, type Until } from './index.js';
 
 const DAMAGED = { code: 'BACKUP_DAMAGED' };
@@ -150,6 +151,13 @@ describe('loading', () => {
     await log.saveFull(directory, 2, 3, { memberList: latest.latestList });
     expect(await loadBackup(directory, zxid(1))).toMatchObject(latest);
   });
+});
+
+it('retention keeps the whole log of the newest backup when the epoch gets a second digit', async () => {
+  const pathAt = (epoch: number, ending: 'zklb' | 'zklw') => followPath(directory, 1, { epoch, counter: 26 }, ending);
+  await writeFile(pathAt(9, 'zklb'), '');
+  for (const epoch of [9, 10, 11, 16]) await writeFile(pathAt(epoch, 'zklw'), '');
+  expect(prunable(await listFollowFiles(directory), 1)).toEqual([]);
 });
 
 describe('verifying', () => {

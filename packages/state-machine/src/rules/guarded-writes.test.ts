@@ -182,6 +182,20 @@ describe('the state with ACLs', () => {
     expect([machine.dataBytes, machine.aclCount]).toEqual([openBytes, 0]);
   });
 
+  it.each([
+    ['open', 2_000, OPEN_ACL],
+    ['restricted', 2_000, ONLY_ANN],
+    ['open', 1, OPEN_ACL],
+  ])('a snapshot in progress keeps the old %s ACL of a znode of %i bytes', async (_, bytes, acl) => {
+    const { machine, write } = setUp();
+    write({ ...create('/a', acl), data: new Uint8Array(bytes) });
+    const [digest, snapshot] = [machine.digest, machine.snapshot()];
+    expect(write(setAcl('/a', READ_ONLY))).toBe('set');
+    const copy = new ZnodeStateMachine();
+    await copy.restore(stream(snapshot));
+    expect(copy.digest).toBe(digest);
+  });
+
   it('the state machine has the digest and snapshot of native writes while all znodes are open', () => {
     const [guarded, native] = [setUp(), setUp()];
     guarded.write(create('/a', OPEN_ACL));
