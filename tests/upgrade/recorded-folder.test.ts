@@ -7,6 +7,7 @@ import { describe, expect, it } from 'vitest';
 import { dump } from '../../packages/state-machine/src/testing/dump.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
+import { recordingOf } from './record/recordings.js';
 
 const packages = fileURLToPath(new URL('../../packages/', import.meta.url));
 const releases = await readdir(join(packages, 'log-store/testdata/releases'));
@@ -17,7 +18,8 @@ const releases = await readdir(join(packages, 'log-store/testdata/releases'));
  */
 async function stateOf(release: string): Promise<ZnodeStateMachine> {
   const machine = new ZnodeStateMachine();
-  const snapshot = await readFile(join(packages, 'state-machine/testdata/releases', release, 'snapshot.bin'));
+  const recording = recordingOf(join(packages, 'state-machine/testdata/releases'), release);
+  const snapshot = await readFile(join(recording, 'snapshot.bin'));
   await machine.restore(
     (async function* () {
       yield snapshot;

@@ -11,6 +11,7 @@ const USAGE = `usage:
 
 Writes packages/*/testdata/releases/<name>: a data folder, a snapshot, commands, replies and frames,
 made by the code of that commit. Do it once, when a release is made: \`npx nx record-release tests -- v0.2.0 0.2\`
+A package's recording is not kept if it equals the one before it.
 `;
 
 const [commit, name] = process.argv.slice(2);

@@ -2,18 +2,25 @@
  * The recorder. It is built from a release's source, and writes the data that later releases must
  * read.
  */
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { recordLog } from './log.js';
 import { recordPeer } from './peer.js';
+import { recordingOf, removeIfUnchanged } from './recordings.js';
 import { recordState } from './state.js';
 import { buildStory } from './story.js';
 import { recordWire } from './wire.js';
 
 const [packages = '', name = ''] = process.argv.slice(2);
-const folderOf = (packageFolder: string): string => join(packages, packageFolder, 'testdata', 'releases', name);
+
+async function record(packageFolder: string, write: (directory: string) => void | Promise<void>): Promise<void> {
+  const releases = join(packages, packageFolder, 'testdata', 'releases');
+  await write(join(releases, name));
+  removeIfUnchanged(releases, name);
+  console.log(`${packageFolder}: the recording of ${name} is ${relative('.', recordingOf(releases, name))}`);
+}
 
 const story = buildStory();
-recordWire(folderOf('wire'));
-recordState(folderOf('state-machine'), story);
-await recordLog(folderOf('log-store'), story);
-await recordPeer(folderOf('server'));
+await record('wire', recordWire);
+await record('state-machine', (directory) => recordState(directory, story));
+await record('log-store', (directory) => recordLog(directory, story));
+await record('server', recordPeer);
