@@ -15,8 +15,9 @@ import type { Result } from '@zkl/state-machine';
 import type { Trace } from '../shared/trace.js';
 import { Violation } from '../shared/violation.js';
 import { DurableLog } from '../shared/durable-log.js';
+import { MisdirectedWrite } from './misdirected-write.js';
 import { ServerRun, type RunServer, type RunContext } from './server-run.js';
-import { SimulatedDisk } from '../shared/simulated-disk.js';
+import { SimulatedDisk, type WriteOffsets } from '../shared/simulated-disk.js';
 
 /** The parts of the simulation that a server uses, and the events that it reports. */
 export interface ServerContext extends RunContext {
@@ -59,6 +60,7 @@ export class NodeServer implements RunServer {
   #isPaused = false;
   #held: (() => void)[] = [];
   #runs = 0;
+  #misdirected: MisdirectedWrite | undefined;
 
   constructor(id: ServerId, voters: readonly ServerId[], context: ServerContext) {
     this.id = id;
@@ -74,7 +76,7 @@ export class NodeServer implements RunServer {
         plantedBugs: settings.plantedBugs,
         onOperation: (operation) => this.#onOperation(operation),
         whenAwake: (callback) => this.whenAwake(callback),
-        onMisdirected: (path) => this.#onMisdirected(path),
+        onMisdirected: (path, write) => this.#onMisdirected(path, write),
       },
       settings.disk,
     );
@@ -115,6 +117,7 @@ export class NodeServer implements RunServer {
     this.#isPaused = false;
     this.#held = [];
     this.#powerLossIn = 0;
+    this.#misdirected = undefined;
     this.disk.errorsGiven = this.disk.isFull ? 1 : 0;
     this.run = new ServerRun(this, ++this.#runs);
     this.run.begin();
@@ -134,6 +137,10 @@ export class NodeServer implements RunServer {
     this.log('loses power');
     this.#endRun();
     this.disk.device.crash(this.context.random.fraction);
+    const floor = this.#misdirected?.floorOn(this.disk.device);
+    if (floor === undefined) return;
+    this.context.count('misdirected write hidden');
+    this.durable.mayEndAt(floor);
   }
 
   /** Damages the disk. The server does not count towards quorums until it has recovered. */
@@ -221,6 +228,7 @@ export class NodeServer implements RunServer {
 
   onWritten(write: LogWrite): void {
     this.durable.end(write);
+    this.#misdirected?.onWritten();
     this.context.trace.add(2, this.id, write.blocks.length);
     if (this.context.trace.isPrinted) this.log(describeWrite(write));
   }
@@ -308,9 +316,12 @@ export class NodeServer implements RunServer {
     }
   }
 
-  #onMisdirected(path: string): void {
+  #onMisdirected(path: string, write: WriteOffsets | undefined): void {
     this.damagedInRun = this.runNumber;
     this.log(`a write to ${path} goes elsewhere, or a read comes from there`);
+    if (write === undefined) return;
+    const { floor, last } = this.durable;
+    this.#misdirected = new MisdirectedWrite(path, Math.min(write.intended, write.actual), floor ?? last);
   }
 
   /** A process may exit only because its disk failed or was corrupted. Anything else is a bug. */

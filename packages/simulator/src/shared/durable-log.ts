@@ -39,6 +39,11 @@ export class DurableLog {
     this.#base = zxid;
   }
 
+  /** Allows the next start to find the log only up to `zxid`. */
+  mayEndAt(zxid: Zxid): void {
+    this.floor = minZxid(zxid, this.floor ?? this.last);
+  }
+
   /** Adopts what a starting server has recovered as the new durable state. */
   found(last: Zxid, hardState: HardState): void {
     this.floor = undefined;

@@ -9,6 +9,11 @@ export interface DiskTimes {
   readonly stallRate: number;
 }
 
+export interface WriteOffsets {
+  readonly intended: number;
+  readonly actual: number;
+}
+
 export interface DiskHost {
   readonly queue: EventQueue;
   readonly random: Random;
@@ -20,7 +25,7 @@ export interface DiskHost {
    */
   whenAwake(callback: () => void): void;
   /** A write or a read went to a wrong offset of its file. */
-  onMisdirected(path: string): void;
+  onMisdirected(path: string, write?: WriteOffsets): void;
 }
 
 const LOG_NAME = /\/log-[0-9a-f]+\.zkl$/;
@@ -165,7 +170,7 @@ export class SimulatedDisk {
     this.misdirects--;
     const offset = SECTOR * random.between(1, 3);
     const elsewhere = position - offset >= 2 * SECTOR && random.chance(0.5) ? position - offset : position + offset;
-    this.#host.onMisdirected(path);
+    this.#host.onMisdirected(path, { intended: position, actual: elsewhere });
     return elsewhere;
   }
 

@@ -3,7 +3,8 @@ import type { NodeCheckerFactory } from '../checker.js';
 
 /**
  * After a restart, a store recovers all blocks and epochs that it had reported as durable. If its
- * disk was corrupted, it may report damage instead.
+ * disk was corrupted, it may report damage instead. `MisdirectedWrite` describes the one write that
+ * it may lose without noticing.
  */
 export const durableIsFound: NodeCheckerFactory = (world) => ({
   onOpened: (server, { lastZxid, hardState, damage }) => {

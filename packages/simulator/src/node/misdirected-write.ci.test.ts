@@ -1,0 +1,28 @@
+import { MemoryDisk } from '@zkl/log-store';
+import { expect, it } from 'vitest';
+import { FRAME_MAGIC } from '../../../log-store/src/base/format.js';
+import { runNodeSeed } from './level.js';
+import { MisdirectedWrite } from './misdirected-write.js';
+
+const BEFORE = { epoch: 1, counter: 7 };
+
+it.each([
+  { when: 'only earlier frames have a header', headersAt: [1_024], writes: 1, floor: BEFORE },
+  { when: 'its own header is left', headersAt: [1_024, 3_072], writes: 1, floor: undefined },
+  { when: 'the next frame has a header', headersAt: [1_024, 2_304], writes: 1, floor: undefined },
+  { when: 'a later write was acknowledged', headersAt: [1_024], writes: 2, floor: undefined },
+])('a misdirected write lets the log end at $floor if $when', ({ headersAt, writes, floor }) => {
+  const segment = Buffer.alloc(4_096);
+  for (const offset of headersAt) segment.writeUInt32LE(FRAME_MAGIC, offset);
+  const device = new MemoryDisk();
+  device.plant('data/log', segment);
+  const write = new MisdirectedWrite('data/log', 1_536, BEFORE);
+  for (let count = 0; count < writes; count++) write.onWritten();
+  expect(write.floorOn(device)).toEqual(floor);
+});
+
+it('a cluster keeps every property when a torn write hides a misdirected one', async () => {
+  const { failure, counts } = await runNodeSeed(655);
+  expect(failure).toBeUndefined();
+  expect(counts.get('misdirected write hidden'), 'the seed must reach this case').toBe(1);
+});
