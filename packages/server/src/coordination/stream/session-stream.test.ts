@@ -451,7 +451,7 @@ describe('the client learns', () => {
     expect(client.leaders.map(({ membersZxid }) => membersZxid)).toEqual([5n, 6n, 6n]);
   });
 
-  it.each([0])("a new cluster's UUID with its first reply, after %i elections", async (elections) => {
+  it.each([0, 1])("a new cluster's UUID with its first reply, after %i elections", async (elections) => {
     await start();
     const id = new Uint8Array(16).fill(1);
     server.replica.view.history = () => ({ id, parent: undefined });

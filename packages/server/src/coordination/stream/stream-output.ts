@@ -213,7 +213,8 @@ export class StreamOutput implements WatchSink {
    * the servers that an idle client knows may all be gone by then.
    */
   leader(leader: StepLeader, hasNewMembers: boolean): void {
-    this.#leader = leader;
+    // Only one update has the cluster UUID, which a later one must not remove from the queue.
+    this.#leader = { ...this.#leader, ...leader };
     if (hasNewMembers) this.#membersTimer ??= setTimeout(this.#flushNow, Math.random() * MEMBERS_SPREAD_MS).unref();
   }
 
