@@ -24,6 +24,22 @@ it('lists a parent before its child if both are recreated, the child with the sa
   expect(snapshot.entries.map(({ path }) => path)).toEqual(['/a', '/a/b']);
 });
 
+it.each([0, 1, 2])('lists parents first if three levels are recreated after %i steps', (steps) => {
+  const tree = new TestTree({ changesMax: 100, bytesMax: 65_536 });
+  const paths = ['/a', '/a/b', '/a/b/c'];
+  for (const path of paths) tree.create(path);
+  const fields = { types: ALL_TYPES, withData: false, withStat: true, withPrevious: false };
+  const begin = () => new ScopeSnapshot({ scope: 'subtree', path: '/a', ...fields }, tree.history, tree.state, 1 << 20);
+  const interrupted = begin();
+  for (let step = 0; step < steps; step++) interrupted.gather(Number.NEGATIVE_INFINITY);
+  for (const path of paths.toReversed()) tree.delete(path);
+  for (const path of paths) tree.create(path);
+  const later = begin();
+  for (const snapshot of [interrupted, later]) snapshot.gather(Number.POSITIVE_INFINITY);
+  expect(interrupted.entries.map(({ path }) => path)).toEqual(paths);
+  expect([interrupted.entries, interrupted.bytes]).toEqual([later.entries, later.bytes]);
+});
+
 // A watch is authorized for its scope, so an entry from outside would bypass the policy.
 it.each(['node', 'children', 'subtree'] as const)(
   'a snapshot of the scope %s that writes interrupt equals one that is taken after them',

@@ -1,4 +1,4 @@
-import { sameZxid, type Zxid } from '@zkl/consensus';
+import type { Zxid } from '@zkl/consensus';
 import { ChangeView, type Stat, type ZnodeStateMachine } from '@zkl/state-machine';
 import type { ChangeSource } from './change-source.js';
 import { inScope, parentOf, type WatchSpec } from './watch-spec.js';
@@ -121,22 +121,24 @@ export class ScopeSnapshot {
       // Creating or deleting a child also changes the parent's stat, so reread the parent too.
       const parent = type === 'set' ? undefined : parentOf(path);
       if (parent !== undefined && inScope(this.spec, parent)) this.#refresh(parent);
+      // Each creation moves its znode to the end of the map. A znode's last creation follows that
+      // of its parent, so parents stay first even if several levels are recreated.
+      if (type === 'created') this.#remove(path);
       if (inScope(this.spec, path)) this.#refresh(path);
     }
   }
 
-  /**
-   * Updates the entry for `path` from the current state. A recreated znode moves to the end of the
-   * map, so that it still comes after its parent if that was recreated too.
-   */
+  /** Updates the entry for `path` from the current state. */
   #refresh(path: string): void {
-    const before = this.#found.get(path);
     const now = this.#read(path);
-    if (before !== undefined && (now === undefined || !sameZxid(before.stat.czxid, now.stat.czxid))) {
-      this.#found.delete(path);
-      this.bytes -= weigh(before);
-    }
-    if (now !== undefined) this.#put(now);
+    if (now === undefined) this.#remove(path);
+    else this.#put(now);
+  }
+
+  #remove(path: string): void {
+    const before = this.#found.get(path);
+    if (before !== undefined) this.bytes -= weigh(before);
+    this.#found.delete(path);
   }
 
   #read(path: string): SnapshotEntry | undefined {
