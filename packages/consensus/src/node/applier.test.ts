@@ -1,11 +1,12 @@
-import { expect, it } from 'vitest';
+import { setImmediate as nextTurn } from 'node:timers/promises';
+import { expect, it, vi } from 'vitest';
 import { BlockMaker } from '../testing/log-samples.js';
 import { MemoryLogStore } from '../memory/index.js';
 import { endOf, type Block } from '../core/block.js';
-import { Applier } from './applier.js';
+import { Applier, type ApplierOptions } from './applier.js';
 
 /** Creates an applier with one committed block, and records the callbacks that it schedules. */
-function withOneBlock(apply: (block: Block) => void, inMemory = true) {
+function withOneBlock(apply: (block: Block) => void, inMemory = true, options: Partial<ApplierOptions<number>> = {}) {
   const block = new BlockMaker().next();
   const turns: (() => void)[] = [];
   const failures: Error[] = [];
@@ -31,6 +32,7 @@ function withOneBlock(apply: (block: Block) => void, inMemory = true) {
     beforeRestore: () => Promise.resolve(),
     onRestored: () => undefined,
     onFatal: (error) => failures.push(error),
+    ...options,
   });
   applier.commitTo(endOf(block));
   return { applier, block, turns, failures };
@@ -64,4 +66,55 @@ it('the applier fails, instead of retrying forever, when committed blocks are mi
   expect(failures.map(({ message }) => message)).toEqual([
     expect.stringContaining('the log lacks the committed blocks from'),
   ]);
+});
+
+it.each([{ prevEpoch: 1 }, { prevCounter: 1 }])('the applier refuses a block after a gap: %j', (gap) => {
+  const { applier, block } = withOneBlock(() => expect.unreachable());
+  Object.assign(block, gap);
+  expect(() => applier.run()).toThrow('does not directly follow');
+});
+
+it.each(['stopped', 'delayed'])('the applier applies nothing while it is %s', (state) => {
+  const { applier } = withOneBlock(vi.fn(), true, { mayApply: () => state !== 'delayed' });
+  if (state === 'stopped') applier.stop();
+  applier.run();
+  expect(applier.isBehind).toBe(true);
+});
+
+it.each([
+  ['after', 1, 1],
+  ['before', 0, 0],
+  ['during', 1, 0],
+])('the applier that stops %s a disk read reads %i times, and applies %i blocks', async (when, reads, blocks) => {
+  const [logStore, apply] = [new MemoryLogStore(), vi.fn()];
+  const { applier, block, turns, failures } = withOneBlock(apply, false, {
+    logStore,
+    fromMemory: () => ({ kind: 'gone' }),
+    memoryStart: () => ({ epoch: 1, counter: 1 }),
+  });
+  const read = vi.spyOn(logStore, 'read').mockResolvedValue({ kind: 'blocks', blocks: [block] });
+  applier.run();
+  applier.run();
+  if (when === 'before') applier.stop();
+  for (const turn of turns) turn();
+  if (when === 'during') applier.stop();
+  await nextTurn();
+  expect([read.mock.calls.length, apply.mock.calls.length, failures]).toEqual([reads, blocks, []]);
+});
+
+it('the applier restores only a snapshot that is newer than its state, and always closes it', async () => {
+  const [logStore, events] = [new MemoryLogStore(), [] as string[]];
+  const later = (event: string) => () => nextTurn().then(() => void events.push(event));
+  await logStore.saveSnapshot({ epoch: 1, counter: 5 }, [new Uint8Array(3)]);
+  const reader = { ...(await logStore.openSnapshot())!, close: later('closed') };
+  vi.spyOn(logStore, 'openSnapshot').mockResolvedValue(reader);
+  const { applier } = withOneBlock(vi.fn(), true, {
+    logStore,
+    beforeRestore: later('prepared'),
+    onRestored: (bytes) => events.push(`${bytes} bytes`),
+    onApplied: ({ counter }) => events.push(`applied ${counter}`),
+  });
+  await applier.restore();
+  await applier.restore();
+  expect(events).toEqual(['prepared', '3 bytes', 'closed', 'applied 5', 'closed']);
 });

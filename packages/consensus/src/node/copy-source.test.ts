@@ -19,3 +19,9 @@ it('the backup source returns no uncommitted block', async () => {
 it('the backup source returns no block from disk that is about to be truncated', async () => {
   expect(await sourceWith('gone').read(ZXID_ZERO, { epoch: 2, counter: 5 }, 1_000)).toEqual(blocks.slice(0, 1));
 });
+
+it('the backup source tells an empty range from one that the log does not cover', async () => {
+  const zxid = { epoch: 1, counter: 0 };
+  expect(await sourceWith('blocks').read(zxid, zxid, 1_000)).toEqual([]);
+  expect(await sourceWith('gone').read(ZXID_ZERO, zxid, 1_000)).toBeUndefined();
+});

@@ -1,7 +1,8 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { describe, expect, it, vi } from 'vitest';
 import type { Block } from '../core/block.js';
 import type { PersistBatch } from '../core/core-io.js';
-import { Persister } from './persister.js';
+import { Persister, releasedBy } from './persister.js';
 import type { LogStore, LogWrite } from './ports.js';
 
 const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 60_000, interval: 1 });
@@ -112,4 +113,29 @@ describe('Persister', () => {
     expect(store.writes.length).toBe(2);
     store.finish();
   });
+});
+
+it.each([
+  ['hold', undefined, 1],
+  ['drain', undefined, 2],
+  ['drain', new Error('broken'), 1],
+] as const)('%s() waits for the disk, with the error %s for %i writes', async (method, error, writes) => {
+  const { store, persister } = setUp();
+  for (const number of [1, 2]) persister.add(batch(number));
+  const onResolved = vi.fn();
+  const waiting = persister[method]().then(onResolved);
+  for (let n = 0; n < writes; n++) {
+    await nextTurn();
+    expect(onResolved).not.toHaveBeenCalled();
+    store.finish(error);
+  }
+  await waiting;
+  expect(store.writes).toHaveLength(writes);
+});
+
+it('a durable group releases the last ack to each leader, and all other messages', () => {
+  const release = ['ack 1', 'ackEpoch 1', 'ack 2', 'ack 1']
+    .map((text) => text.split(' '))
+    .map(([kind, to]) => ({ to: Number(to), message: { kind } }) as PersistBatch['release'][number]);
+  expect(releasedBy(release.map((one, number) => batch(number, { release: [one] })))).toEqual(release.slice(1));
 });

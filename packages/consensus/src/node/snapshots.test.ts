@@ -1,3 +1,4 @@
+import { buffer } from 'node:stream/consumers';
 import { describe, expect, it, vi } from 'vitest';
 import { ZXID_ZERO, type Zxid } from '../core/zxid.js';
 import { LoopbackNetwork } from '../memory/loopback-network.js';
@@ -5,7 +6,7 @@ import { MemoryLogStore } from '../memory/memory-log-store.js';
 import { Pacer } from './pacer.js';
 import type { PeerTransport, SnapshotReader } from './ports.js';
 import { SnapshotBacklog } from './snapshot-backlog.js';
-import { Snapshots } from './snapshots.js';
+import { Snapshots, type SnapshotsOptions } from './snapshots.js';
 import { TestClock } from '../testing/test-clock.js';
 
 const at = (counter: number): Zxid => ({ epoch: 1, counter });
@@ -15,7 +16,7 @@ const backlogOf = (clock: TestClock) =>
 /**
  * Creates `Snapshots` over a state of two chunks. The test controls how much of the log is durable.
  */
-function makeSnapshots(store: MemoryLogStore = new MemoryLogStore()) {
+function makeSnapshots(store: MemoryLogStore = new MemoryLogStore(), options: Partial<SnapshotsOptions> = {}) {
   const disk = { durable: at(3) };
   const failures: Error[] = [];
   const reported: boolean[] = [];
@@ -42,6 +43,7 @@ function makeSnapshots(store: MemoryLogStore = new MemoryLogStore()) {
     onSent: () => undefined,
     onRoom: () => reported.push(snapshots.isWithoutRoom),
     onFatal: (error) => failures.push(error),
+    ...options,
   });
   return { snapshots, disk, failures, store, clock, reported };
 }
@@ -336,5 +338,91 @@ describe('a snapshot whose values are overwritten', () => {
     grow(1_000);
     await clock.pass(10);
     expect(store.chunks).toBeGreaterThan(0);
+  });
+});
+
+describe('a snapshot on request', () => {
+  it('is cut after the one in progress, and is not saved twice for one zxid', async () => {
+    let applied = at(2);
+    const { snapshots, store } = makeSnapshots(undefined, { applied: () => applied });
+    const save = vi.spyOn(store, 'saveSnapshot');
+    const newestAtCuts: unknown[] = [];
+    snapshots.takeIfDue();
+    applied = at(3);
+    for (let n = 0; n < 2; n++) await snapshots.takeNow(() => newestAtCuts.push(snapshots.newest));
+    await snapshots.supersede(at(1));
+    expect([newestAtCuts, save.mock.calls.length, snapshots.newest]).toEqual([[at(2), at(3)], 2, at(3)]);
+  });
+
+  it('is not cut while the state is being replaced, but afterwards', async () => {
+    const { snapshots, disk } = makeSnapshots();
+    const onCut = vi.fn();
+    snapshots.takeIfDue();
+    await Promise.all([snapshots.abandon(), snapshots.takeNow(onCut)]);
+    expect(onCut).not.toHaveBeenCalled();
+    disk.durable = at(5);
+    await snapshots.takeNow(onCut);
+    expect(snapshots.newest).toEqual(at(5));
+  });
+
+  it.each([
+    [{ code: 'DISK_FULL' }, 1, 0],
+    [{ code: 'DISK_FAILED' }, 2, 2],
+    ['a text', 2, 2],
+    [null, 2, 2],
+  ])('that fails with %j twice is begun and ended %i times, with %i fatal errors', async (error, times, fatal) => {
+    const backlog = backlogOf(new TestClock());
+    const end = vi.spyOn(backlog, 'end');
+    const { snapshots, store, failures } = makeSnapshots(undefined, { backlog });
+    vi.spyOn(store, 'saveSnapshot').mockRejectedValue(error);
+    for (let n = 0; n < 2; n++) await snapshots.takeNow(vi.fn());
+    expect([end.mock.calls.length, failures.length]).toEqual([times, fatal]);
+  });
+});
+
+describe('a transfer', () => {
+  function withTransfer(sendSnapshot: PeerTransport['sendSnapshot'], applied: () => Zxid) {
+    const [store, events] = [new MemoryLogStore(), [] as string[]];
+    const open = store.openSnapshot.bind(store);
+    const close = () => turns().then(() => void events.push('closed'));
+    store.openSnapshot = () => open().then((reader) => reader && { ...reader, close });
+    const { snapshots } = makeSnapshots(store, {
+      applied,
+      everyBytes: 1_000,
+      transport: Object.assign(new LoopbackNetwork().transport(1), { sendSnapshot }),
+      onSent: (_to, _attempt, zxid) => events.push(`sent ${zxid?.counter}`),
+    });
+    return { snapshots, store, events };
+  }
+  const untilAborted: PeerTransport['sendSnapshot'] = (_to, _attempt, _reader, signal) =>
+    new Promise((_, reject) => signal.addEventListener('abort', reject));
+
+  it.each([
+    ['takes a snapshot if there is none', vi.fn(), at(3), ['closed', 'sent 3']],
+    ['fails if there is no state', vi.fn(), ZXID_ZERO, ['sent undefined']],
+    ['is aborted by a stop, which waits for its end', untilAborted, at(3), ['closed', 'sent undefined']],
+  ])('%s', async (_, send, applied, expected) => {
+    const { snapshots, events } = withTransfer(send, () => applied);
+    snapshots.send(2, 1);
+    await turns();
+    await snapshots.stop();
+    expect(events).toEqual(expected);
+  });
+
+  it('waits for a snapshot that is being published, which purges the log after the older one', async () => {
+    let applied = at(2);
+    const { snapshots, store, events } = withTransfer(vi.fn(), () => applied);
+    await snapshots.takeNow(vi.fn());
+    const save = store.saveSnapshot.bind(store);
+    store.saveSnapshot = async (zxid, chunks) => {
+      const bytes = await buffer(chunks as AsyncIterable<Uint8Array>);
+      snapshots.send(2, 1);
+      await turns();
+      await save(zxid, [bytes]);
+    };
+    applied = at(3);
+    await snapshots.takeNow(vi.fn());
+    await snapshots.stop();
+    expect(events).toEqual(['closed', 'sent 3']);
   });
 });
