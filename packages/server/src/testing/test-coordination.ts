@@ -18,6 +18,7 @@ export const SECRET: Uint8Array = new Uint8Array(32);
 
 export interface TestSettings {
   readonly limits?: Partial<RunContext['options']['limits']>;
+  readonly timing?: Partial<RunContext['options']['timing']>;
   readonly shared?: Partial<Amounts>;
   readonly bounds?: Partial<ServerBounds>;
 }
@@ -43,7 +44,7 @@ export class TestCoordination {
   epoch = 1;
   readonly #handlers = new Map<string, (...values: unknown[]) => void>();
 
-  constructor({ limits, shared, bounds }: TestSettings = {}) {
+  constructor({ limits, timing, shared, bounds }: TestSettings = {}) {
     const allLimits = {
       ...OPTIONS.limits,
       historyChangesMax: 50,
@@ -51,7 +52,8 @@ export class TestCoordination {
       dataBytesMax: 1e8,
       ...limits,
     };
-    const common = { options: { ...OPTIONS, limits: allLimits }, logger: silentLogger };
+    const options = { ...OPTIONS, limits: allLimits, timing: { ...OPTIONS.timing, ...timing } };
+    const common = { options, logger: silentLogger };
     const context: { [Name in keyof RunContext]?: unknown } = {
       ...common,
       logStore: new MemoryLogStore(),

@@ -1,13 +1,16 @@
 import { PassThrough } from 'node:stream';
 import { CommandReader, encodeCommand } from '@zkl/wire';
-import { describe, expect, it } from 'vitest';
+import { afterEach, describe, expect, it, vi } from 'vitest';
 import { clientMemory } from '../../options/memory.js';
+import { TestCoordination } from '../../testing/test-coordination.js';
 import { permitFor } from '../../testing/test-permit.js';
 import { TestTree } from '../../testing/test-tree.js';
 import { Holding } from './holding.js';
 import type { Owner } from './owners.js';
 import { ReplicatedLimits } from './replicated-limits.js';
 import { testOwners } from '../../testing/test-owners.js';
+
+afterEach(() => void vi.useRealTimers());
 
 function fill(owner: Owner): number {
   while (owner.fits('watches', 1)) owner.add('watches', 1);
@@ -154,4 +157,81 @@ describe('replicated limits', () => {
     limits.stop();
     expect(client.owner.held.sessions).toBe(0);
   });
+});
+
+describe('a client that authenticates', () => {
+  it.each([
+    ['below the limits', false, { connections: 9, memoryBytes: 99 }, undefined],
+    ['from the reserve, as a small caller', true, { connections: 0, memoryBytes: 0 }, undefined],
+    ['from the reserve, as a large caller', true, { connections: 1, memoryBytes: 0 }, 'TOO_MANY_CONNECTIONS'],
+    ['beyond the memory budget', false, { connections: 0, memoryBytes: 100 }, 'THROTTLED'],
+  ])('moves its connection to its caller if that fits: %s', (_, isInReserve, held, code) => {
+    const { table, ownerAt } = testOwners({ connections: 100, memoryBytes: 100, bufferedBytes: 1_000 });
+    const [address, caller, { permit }] = [ownerAt('a'), table.named('app', ''), permitFor('/')];
+    const holding = Object.assign(new Holding(address, vi.fn()), { isInReserve });
+    const limits = ['connections', 'memoryBytes', 'bufferedBytes'] as const;
+    for (const limit of limits) holding.add(limit, 1);
+    caller.add('connections', held.connections);
+    caller.add('memoryBytes', held.memoryBytes);
+    const total = { ...table.total };
+    expect([holding.identify(permit), holding.owner.name]).toEqual([undefined, 'address a']);
+    vi.spyOn(table, 'of').mockReturnValue(caller);
+    expect([holding.identify(permit)?.code, holding.owner.name]).toEqual([code, code ? 'address a' : 'caller app']);
+    expect([table.total, holding.take(200, permit)?.code]).toEqual([total, 'THROTTLED']);
+    holding.end();
+    holding.add('connections', 1);
+    expect([caller.held, limits.map((limit) => address.held[limit])]).toMatchObject([held, [0, 0, 0]]);
+  });
+
+  it.each([
+    [false, 25, undefined],
+    [true, 24, undefined],
+    [true, 25, 'TOO_MANY_SESSIONS'],
+  ])('with a session (in the reserve: %s), as a caller that has %i, gets %s', (isInReserve, held, code) => {
+    const limits = new ReplicatedLimits(new TestTree({ changesMax: 1, bytesMax: 1 }).state);
+    const { table, ownerAt } = testOwners({ sessions: 100 });
+    const [session, owner] = [{ epoch: 1, counter: 1 }, table.named('app', '')];
+    owner.add('sessions', held);
+    limits.onAttached(session, ownerAt('a'));
+    for (let n = 0; n < 2; n++)
+      expect(limits.identify(session, { owner, permit: undefined }, isInReserve)?.code).toBe(code);
+    expect(owner.held.sessions).toBe(code ? held : held + 1);
+  });
+});
+
+it('a flood is logged once in ten minutes', () => {
+  vi.useFakeTimers();
+  const { ownerAt, warnings } = testOwners({});
+  for (const reason of ['first', 'second', 'third']) {
+    ownerAt('a').reportFlood(reason);
+    vi.advanceTimersByTime(400_000);
+  }
+  expect(warnings).toMatchObject([{ reason: 'first' }, { reason: 'third' }]);
+});
+
+it('near the limit, a current server reports the owners of sessions once for each connection', () => {
+  const server = new TestCoordination({ limits: { sessionsMax: 6 } });
+  const { transport, membership } = server.replica;
+  Object.defineProperty(membership, 'peers', { value: [2] });
+  const reports = (): unknown[] => {
+    const sent: unknown[] = [];
+    transport.sendControl = (_to, { value }) => void sent.push(value);
+    server.fromPeer('ping');
+    return sent;
+  };
+  for (const [caller, address] of [
+    ['app', ''],
+    ['', '192.0.2.1'],
+    ['', '::1'],
+  ] as const)
+    server.coordination.streams.replicatedLimits.onAttached(server.openSession(), server.owners.named(caller, address));
+  const expected = [{ caller: 'app', sessionIds: [0x1_0000_0001n] }, { address: '192.0.2.1' }];
+  expect(reports()).toEqual([]);
+  server.become('following');
+  server.fromPeer('ownerCharges', { caller: 'other', address: '', sessionIds: [0x1_0000_0009n], clientIds: [] });
+  expect([reports(), reports()]).toMatchObject([expected, []]);
+  server.fromPeer('peerUp');
+  expect(reports()).toMatchObject([...expected, { caller: 'other' }]);
+  server.coordination.stop();
+  expect(server.charged).toEqual([]);
 });

@@ -1,9 +1,10 @@
-import { finishRead, type ReadSteps } from '@zkl/state-machine';
+import { finishRead, PAGE_BYTES_DEFAULT, type ReadSteps } from '@zkl/state-machine';
 import {
   LEVEL_MAX,
   QUERY_CHILDREN,
   QUERY_COUNT,
   QUERY_GET,
+  QUERY_MULTI,
   QUERY_QUOTA,
   WITH_DATA,
   WITH_STAT,
@@ -11,7 +12,7 @@ import {
 } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import { TestTree } from '../../testing/test-tree.js';
-import { answerCount, answerEach, answerOne, type SingleQuery } from './answer-query.js';
+import { answerCount, answerEach, answerOne, answerQuery, MULTI_READS_MAX, type SingleQuery } from './answer-query.js';
 
 const NO_DATA = new Uint8Array(0);
 // A space sorts before the slash in a path, but a subtree is visited before its siblings.
@@ -114,5 +115,52 @@ describe('a multi-read in steps', () => {
       });
     const inSteps = content(drive(read(), (step) => tree.apply(...change(step))));
     expect(inSteps === content(finishRead(read()))).toBe(true);
+  });
+});
+
+describe('on a small tree', () => {
+  const BOTH = WITH_STAT | WITH_DATA;
+  const LARGE = query(QUERY_GET, '/large');
+
+  function smallTree() {
+    const tree = new TestTree({ changesMax: 100, bytesMax: 65_536 });
+    tree.apply(...['/a', '/a/b', '/a/b/c', '/a/z'].map(create));
+    tree.create('/large', 'x'.repeat(PAGE_BYTES_DEFAULT / 4));
+    const one = (single: SingleQuery) => answerOne(tree.state, single, tree.zxid, 1, undefined);
+    const each = (queries: SingleQuery[]) =>
+      answerEach(tree.state, queries, 1, undefined, { part: (answer) => answer, join: (_, answers) => answers });
+    return { tree, one, each };
+  }
+
+  it.each([
+    [query(QUERY_GET, '/a'), '/a/new'],
+    [query(QUERY_CHILDREN, '/a'), '/a/new'],
+    [query(QUERY_CHILDREN, '/a', WITH_STAT), '/a/b/new'],
+    [query(QUERY_COUNT, '/a'), '/a/b/c/new'],
+  ])('a multi-read repeats %j if %s is created between its steps', (first, path) => {
+    const { tree, one, each } = smallTree();
+    expect(drive(each([first, LARGE, first]), () => tree.create(path))[0]).toEqual(one(first));
+  });
+
+  it('a multi-read refuses the reads beyond its size limit', () => {
+    const kinds = finishRead(smallTree().each(Array<SingleQuery>(17).fill(LARGE))).map(({ kind }) => kind);
+    expect(kinds.slice(15)).toEqual(['node', 'refused']);
+  });
+
+  it.each([0, 1])('a multi-read with %i reads too many is refused only then', (excess) => {
+    const reader = { ...query(QUERY_MULTI, ''), queriesLeft: MULTI_READS_MAX + excess, nextQuery: () => false };
+    expect('code' in answerQuery(smallTree().tree.state, reader, 1, undefined)).toBe(excess > 0);
+  });
+
+  it.each([0, BOTH])('a page with the flags %i has only the requested children and fields', (flags) => {
+    const fields = flags === BOTH ? { stat: { numChildren: 1 }, data: NO_DATA } : { stat: undefined, data: undefined };
+    const page = smallTree().one({ ...query(QUERY_CHILDREN, '/a', flags), pageSize: 1 });
+    expect(page).toMatchObject({ children: [{ name: 'b', ...fields }], more: true });
+  });
+
+  it('an error shortens only an invalid path', () => {
+    const paths = ['/', ''].map((start) => start.padEnd(300, 'a'));
+    const answers = paths.map((path) => smallTree().one(query(QUERY_GET, path)));
+    expect(answers).toMatchObject([{ path: paths[0] }, { path: `${'a'.repeat(256)}...` }]);
   });
 });

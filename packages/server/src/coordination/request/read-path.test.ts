@@ -14,8 +14,10 @@ async function run(script: string): Promise<string> {
   server.isManual = true;
   const { view, state } = server.replica;
   const dependencies = { ...server.coordination.streams, leaderGraceMs: GRACE_MS };
+  using nowMs = vi.spyOn(performance, 'now');
   const outcomes: string[] = [];
   const read = vi.fn(function* () {
+    if (script.includes('slow')) nowMs.mockReturnValueOnce(performance.now() + 10);
     yield;
     return state.znodeCount - 1;
   });
@@ -28,6 +30,7 @@ async function run(script: string): Promise<string> {
   const steps: Record<string, () => unknown> = {
     linearizable: start(true),
     local: start(false),
+    slow: start(false),
     'linearizable>=2': start(true, 2),
     'local>=2': start(false, 2),
     follow: () => server.become('following'),
@@ -79,6 +82,7 @@ it.each([
   ['reports that data and a leader are missing', `local ${GRACE_MS}`, 'NO_LEADER'],
   ['ends with a server that has no data', 'sync local stop', 'SHUTTING_DOWN'],
   ['waits for a time slice', 'follow busy local write 1', '1'],
+  ['that uses up its time slice continues in the next', 'follow slow write 1', '1'],
   ['times out behind other reads', 'follow busy local expire 1', 'THROTTLED'],
   ['waits while a snapshot is loaded', 'follow load local 50 write loaded 1', '1'],
   ['times out while a snapshot is loaded', 'follow load local 500', 'NOT_SYNCED'],

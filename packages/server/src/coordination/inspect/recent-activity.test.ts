@@ -1,0 +1,60 @@
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
+import { TestCoordination } from '../../testing/test-coordination.js';
+import { memberListOf } from '../../testing/test-member-lists.js';
+import { RecentActivity } from './recent-activity.js';
+
+beforeEach(() => void vi.useFakeTimers());
+afterEach(() => void vi.useRealTimers());
+
+it('counts the writes of each of the last 60 seconds, without those of a catch-up', () => {
+  const server = new TestCoordination();
+  const { activity } = server.coordination.inspection;
+  server.create('/a');
+  server.become('following');
+  for (let second = 0; second < 63; second++) {
+    server.create('/a');
+    server.epoch++;
+    server.create('/a');
+    const expected = { secondsAgo: Math.min(second, 60), writes: 2, epoch: Math.max(second - 60, 0) + 2 };
+    expect(activity.seconds[0]).toEqual(second === 0 ? undefined : expected);
+    vi.advanceTimersByTime(1_000);
+  }
+  expect(activity.seconds).toHaveLength(60);
+});
+
+it('dates the start of the change history by its oldest change that has a time', () => {
+  const server = new TestCoordination({ limits: { historyChangesMax: 1 } });
+  const { activity } = server.coordination.inspection;
+  server.create('/a');
+  expect(activity.changesSinceMs).toBe(0);
+  server.create('/b');
+  expect(activity.changesSinceMs).toBe(server.replica.state.timeMs);
+  const { zxid } = server.apply({ kind: 'delete', path: '/a', expectedVersion: -1 });
+  vi.advanceTimersByTime(5);
+  expect(activity.changesSinceMs).toBe(Date.now());
+  server.replica.history.reset(zxid);
+  activity.afterRestore();
+  vi.advanceTimersByTime(5);
+  expect(activity.changesSinceMs).toBe(Date.now() - 5);
+});
+
+it('keeps the last 32 role changes, and the member changes that it saw while it served', () => {
+  const { replica } = new TestCoordination();
+  const onChange = vi.spyOn(replica.membership, 'onChange');
+  const list = vi.spyOn(replica.membership, 'committedList', 'get');
+  const activity = new RecentActivity(replica);
+  const setVoters = (...ids: number[]): void => {
+    list.mockReturnValue(memberListOf([ids]));
+    onChange.mock.calls[0]![0]();
+  };
+  setVoters(1, 2);
+  for (let epoch = 0; epoch < 80; epoch++)
+    activity.onStatus({ ...replica.node.status, epoch, caughtUp: epoch % 4 > 1 });
+  setVoters(1, 3);
+  expect(activity.roleChanges.map(({ epoch }) => epoch)).toEqual(Array.from({ length: 32 }, (_, n) => 16 + 2 * n));
+  expect(activity.removedIds).toEqual([2]);
+  expect(activity.memberChanges).toMatchObject([
+    { serverId: 2, votes: undefined, added: false },
+    { serverId: 3, votes: true, added: true },
+  ]);
+});
