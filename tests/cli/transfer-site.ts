@@ -18,6 +18,9 @@ export interface Hooks {
   /** Called while a command's transaction is in flight, to inject a change or an interruption. */
   readonly duringCommit?: (count: number, interrupt: () => void) => unknown;
   readonly beforeList?: (count: number) => unknown;
+  readonly onOutput?: (text: string) => unknown;
+  /** Aborting it interrupts the command, as Ctrl-C does. */
+  readonly abort?: AbortController;
   readonly tokenFile?: string;
 }
 
@@ -27,13 +30,19 @@ export interface Hooks {
 export async function runInProcess(endpoints: string, words: readonly string[], hooks: Hooks = {}) {
   const texts = { stdout: '', stderr: '' };
   const stream = (name: keyof typeof texts): Writable =>
-    new Writable({ write: (chunk: Buffer, _, done) => done(void (texts[name] += chunk.toString())) });
+    new Writable({
+      write: (chunk: Buffer, _, done) => {
+        texts[name] += chunk.toString();
+        hooks.onOutput?.(chunk.toString());
+        done();
+      },
+    });
   const parsed = parseInvocation(commandTable, words, { where: 'oneShot', version: '', colors: false }) as Invocation;
   const streams = { out: stream('stdout'), error: stream('stderr') };
   const output = new Output({ json: parsed.globals.json === true, colors: false, streams });
   const flags = { endpoints, timeout: PATIENCE_MS, tokenFile: hooks.tokenFile };
   await using connection = new Connection(toSettings(flags, {}));
-  const abort = new AbortController();
+  const abort = hooks.abort ?? new AbortController();
   addHooks(await connection.client(), hooks, () => abort.abort());
   const code = await runCommand(
     parsed.spec!,
