@@ -72,6 +72,11 @@ describe.skipIf(postgresBin === undefined)('with PostgreSQL', () => {
     expect(lines.join('\n')).toMatch(/(\w) is killed\n(.*\n){0,2}.* rolls back the transaction of \1/);
   });
 
+  test('targeted seeds hit each statement of a transaction', async () => {
+    const { sitesNeverHit } = await simulate(transfers('FOR UPDATE'), { ...options, seeds: 1, targetedSeeds: 20 });
+    expect(sitesNeverHit).toEqual([]);
+  });
+
   test('transactions interleave, so a read without a lock loses updates', async () => {
     await expect(simulate(transfers(''), options)).rejects.toThrow(/^Seed 1 .* the sum has changed/);
   });

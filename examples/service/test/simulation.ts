@@ -84,5 +84,6 @@ async function checkOutage(
 }
 
 await test('no entry is lost or made twice, whatever fails', async () => {
-  await simulate(scenario, { seeds: Number(process.env.SEEDS ?? 10) });
+  const seeds = Number(process.env.SEEDS ?? 10);
+  await simulate(scenario, { seeds, targetedSeeds: 20 });
 });

@@ -22,6 +22,11 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   readonly seeds?: number | undefined;
   /** Instead of `seeds`: runs seeds until this many milliseconds of real time have passed. */
   readonly budgetMs?: number | undefined;
+  /**
+   * Adds this many runs whose faults are chosen by call site, so that they also hit rare calls.
+   * Their seeds start at 9,000,000,001. Use a multiple of 20, up to 1,000,000. Default: 0.
+   */
+  readonly targetedSeeds?: number | undefined;
   /** Runs only this seed, and prints its whole trace if it fails. Default: `ZKL_SEED`. */
   readonly seed?: number | undefined;
   /** After a failure, leaves out every fault that it does not need. Default: true. */
@@ -32,12 +37,17 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   readonly onTrace?: ((lines: readonly string[], seed: number) => void) | undefined;
 }
 
-/** How many seeds have passed, and how many faults they had in all. */
+/** How many seeds have passed, ordinary and targeted, and how many faults they had in all. */
 export interface SimulateResult {
   readonly seeds: number;
   readonly faults: number;
   /** The paths of the jobs of `schedule` whose function no seed has called. Absent if none. */
   readonly jobsNeverRun?: readonly string[];
+  /**
+   * The call sites that some run has reached, but at which no fault has started, such as
+   * `query UPDATE accounts`. Present only with `targetedSeeds`.
+   */
+  readonly sitesNeverHit?: readonly string[];
 }
 
 /** What a scenario uses to start processes, inject faults and pass time. No fault hits it. */

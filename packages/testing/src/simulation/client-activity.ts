@@ -95,7 +95,7 @@ export class ClientActivity implements ClientObserver {
 
   #onCall(type: CallType, kind: string, steps: readonly Step[]): ObservedOperation | undefined {
     if (!this.#process.isAlive) return undefined;
-    this.#injector.onCall(this.#app, type, kind);
+    const call = this.#injector.onCall(this.#app, type, kind, steps[0]?.path);
     if (type === 'lock') return undefined;
     let last: Reply | undefined;
     return {
@@ -111,7 +111,7 @@ export class ClientActivity implements ClientObserver {
           `${request} -> ${result}`,
           isUnknown,
         );
-        this.#injector.onServed(this.#app, type);
+        this.#injector.onServed(this.#app, type, call);
       },
     };
   }

@@ -2,10 +2,21 @@ import type { Directions, Party } from '../memory-network.js';
 import type { TestCluster } from '../test-cluster.js';
 import { Random } from '../virtual-time/random.js';
 import { CALL_FAULTS, type FaultKind } from './api.js';
+import { responseTypeOf, type PointType } from './call-profile.js';
+import { describeCall, type CallDescription, type SiteCoverage } from './call-sites.js';
 import type { ScheduledProcess, Scheduler } from './scheduler.js';
+import type { Targeting } from './targeting.js';
 
 /** The faults of a run by number, each with the call that triggered it, such as `write#2`. */
 export type Injected = ReadonlyMap<number, string>;
+
+export interface FaultOptions {
+  /** The faults to inject. Default: all. */
+  readonly only: Injected | undefined;
+  /** Chooses the faults of a targeted seed. */
+  readonly targeting: Targeting | undefined;
+  readonly coverage: SiteCoverage | undefined;
+}
 
 /** The instance of an application that a fault hits. */
 export interface Target {
@@ -24,6 +35,9 @@ export interface CallFault {
   heldUntil?: Promise<void>;
   isUnsent?: boolean;
   loses?: 'request' | 'response';
+  /** Absent for the calls of a lock, and if the run has no use for call sites. */
+  site?: CallDescription;
+  siteKey?: string | undefined;
 }
 
 /** A remote call, a read or write of the application in zkl, or one that a lock makes. */
@@ -57,7 +71,7 @@ function drawFault(plan: Random, number: number, kind: FaultKind) {
     seen: [] as string[],
   };
 }
-type Fault = ReturnType<typeof drawFault>;
+type Fault = ReturnType<typeof drawFault> & { readonly endsAtSiteKey?: string | undefined };
 
 /** Plans the faults of one run, and starts each at its time or at a call after that time. */
 export class FaultInjector {
@@ -65,14 +79,19 @@ export class FaultInjector {
   calls = 0;
   /** If this stays 0, the faults hit idle processes. */
   callsSinceFault = 0;
+  readonly targeting: Targeting | undefined;
+  readonly #coverage: SiteCoverage | undefined;
+  readonly #seed: number;
   readonly #scheduler: Scheduler;
   readonly #plan: Random;
   readonly #only: Injected | undefined;
   readonly #armed = new Set<Fault>();
   readonly #ends: Promise<void>[] = [];
-  readonly #onServed = new Set<(app: Target) => void>();
+  readonly #onServed = new Set<(app: Target, type: CallType, call: CallFault) => void>();
+  readonly #lastSiteKeys = new Map<Target, string | undefined>();
   #cluster!: TestCluster;
   #planned = 0;
+  #inProgress = 0;
   #hasOwnCalls = false;
   #hasHolders = false;
   #remoteCallMs = -Infinity;
@@ -81,13 +100,20 @@ export class FaultInjector {
   /** Faults must be able to outlast every session. */
   #lengthMaxMs = 30_000;
 
-  constructor(seed: number, scheduler: Scheduler, only: Injected | undefined) {
+  constructor(seed: number, scheduler: Scheduler, { only, targeting, coverage }: FaultOptions) {
+    [this.#seed, this.targeting, this.#coverage] = [seed, targeting, coverage];
     [this.#scheduler, this.#plan, this.#only] = [scheduler, new Random(seed, 1), only];
   }
 
   async inject(ms: number, kinds: readonly FaultKind[], cluster: TestCluster, apps: Target[]): Promise<void> {
     const [plan, scheduler] = [this.#plan, this.#scheduler];
     this.#cluster = cluster;
+    this.targeting?.allow(kinds, scheduler.nowMs, ms);
+    if (this.targeting?.hasTimedFaults === false) {
+      await scheduler.world.sleep(ms);
+      await Promise.all(this.#ends);
+      return;
+    }
     const draw = (from: readonly FaultKind[]): Fault => drawFault(plan, this.#planned++, plan.pick(from));
     // Each seed uses a few kinds, because some hide the effects of others.
     const chosen = plan.shuffled(kinds).slice(0, plan.between(2, 5));
@@ -147,9 +173,43 @@ export class FaultInjector {
     this.#lengthMaxMs = Math.max(this.#lengthMaxMs, 3 * timeoutMs);
   }
 
-  /** While other faults are left out, a fault waits for the call that it hit in the full run. */
-  onCall(app: Target, type: CallType, method: string): CallFault {
+  onCall(app: Target, type: CallType, method: string, firstArgument: unknown): CallFault {
     const call: CallFault = {};
+    if (type !== 'lock' && (this.targeting ?? this.#coverage) !== undefined) {
+      call.site = describeCall(type === 'remote' ? method : `zkl ${method}`, firstArgument);
+      call.siteKey = this.targeting?.profile.siteKeyOf(app.name, call.site);
+      this.#coverage?.record(call.site, false);
+    }
+    const timed = this.#dueTimedFault(app, type, method);
+    const isTargeted = type !== 'lock' && this.#startTargeted(app, type === 'remote' ? 'request' : type, call);
+    if (timed !== undefined && !isTargeted) this.#start(timed, app, triggerOf(timed, method), call, type === 'remote');
+    this.onActivity();
+    return call;
+  }
+
+  /** A remote call has taken effect, and its caller has not received the result yet. */
+  onResponse(app: Target, call: CallFault, result: unknown): void {
+    if (this.targeting !== undefined && call.loses === undefined)
+      this.#startTargeted(app, responseTypeOf(result), call);
+  }
+
+  /** Returns whether a fault was due. */
+  #startTargeted(app: Target, type: PointType, call: CallFault): boolean {
+    const [{ targeting }, { site, siteKey }] = [this, call];
+    if (targeting === undefined || site === undefined || siteKey === undefined || app.process.isPaused) return false;
+    const point = targeting.profile.pointOf(type, siteKey, site.method);
+    const due = targeting.reach(point, this.#scheduler.nowMs, this.#inProgress > 0);
+    if (due === undefined) return false;
+    const { number, settings, trigger } = due;
+    const drawn = drawFault(new Random(this.#seed, number), number, settings.kind);
+    const siteKeys = { same: siteKey, previous: this.#lastSiteKeys.get(app) };
+    const fault = { ...drawn, ...settings, endsAtSiteKey: settings.endsAtSite && siteKeys[settings.endsAtSite] };
+    this.#start(fault, app, trigger, call, type !== 'read' && type !== 'write');
+    return true;
+  }
+
+  /** While other faults are left out, a fault waits for the call that it hit in the full run. */
+  #dueTimedFault(app: Target, type: CallType, method: string): Fault | undefined {
     this.#hasOwnCalls ||= type !== 'lock';
     this.#hasHolders ||= app.locks.length > 0;
     const isOwn = type !== 'lock' || !this.#hasOwnCalls;
@@ -171,9 +231,7 @@ export class FaultInjector {
       fault.seen.push(method);
       return this.#only ? this.#only.get(fault.number) === triggerOf(fault, method) : fault.seen.length > fault.skips;
     });
-    if (due[0] !== undefined) this.#start(due[0], app, triggerOf(due[0], method), type === 'remote' ? call : undefined);
-    this.onActivity();
-    return call;
+    return due[0];
   }
 
   onActivity(): void {
@@ -186,19 +244,27 @@ export class FaultInjector {
     return this.#hasHolders || type === 'remote' || this.#remoteCallMs < 0;
   }
 
-  onServed(app: Target, type: CallType): void {
-    if (this.#mayBeHolder(type)) for (const listener of this.#onServed) listener(app);
+  onServed(app: Target, type: CallType, call: CallFault): void {
+    this.#lastSiteKeys.set(app, call.siteKey);
+    for (const listener of this.#onServed) listener(app, type, call);
   }
 
-  #start(fault: Fault, app: Target, trigger: string, call?: CallFault): void {
+  #start(fault: Fault, app: Target, trigger: string, call: CallFault = {}, isRemote = false): void {
     const scheduler = this.#scheduler;
     const log = (text: string): void => {
       this.injected.set(fault.number, trigger);
+      if (call.site !== undefined) this.#coverage?.record(call.site, true);
       scheduler.record(() => text, { mark: '!', key: text });
     };
     this.#armed.delete(fault);
-    const end = scheduler.world.enter(() => this.#perform(fault, app, call, log));
-    this.#ends.push(end.catch((error: unknown) => scheduler.fail(error)));
+    const end = scheduler.world.enter(() => this.#perform(fault, app, isRemote ? call : undefined, log));
+    this.#inProgress += 1;
+    this.#ends.push(
+      end.then(
+        () => void (this.#inProgress -= 1),
+        (error: unknown) => scheduler.fail(error),
+      ),
+    );
   }
 
   async #perform(
@@ -274,13 +340,16 @@ export class FaultInjector {
     }
   }
 
-  #endOf({ endsAfterCalls }: Fault, held: Target, ms: number): Promise<void> {
+  #endOf({ endsAfterCalls, endsAtSiteKey }: Fault, held: Target, ms: number): Promise<void> {
     return new Promise((resolve) => {
       let left = endsAfterCalls;
       const locks = [...held.locks];
       const isSuccessor = (app: Target) => locks.length === 0 || locks.some((path) => app.locks.includes(path));
       const end = (): void => (this.#onServed.delete(listener), resolve());
-      const listener = (app: Target): void => void (app !== held && isSuccessor(app) && (left -= 1) === 0 && end());
+      const listener = (app: Target, type: CallType, { siteKey }: CallFault): void => {
+        const counts = endsAtSiteKey === undefined ? this.#mayBeHolder(type) : siteKey === endsAtSiteKey;
+        if (counts && app !== held && isSuccessor(app) && (left -= 1) === 0) end();
+      };
       this.#onServed.add(listener);
       void this.#scheduler.world.sleep(ms).then(end);
     });

@@ -1,6 +1,6 @@
 import { types } from 'node:util';
 import type { Remote } from './api.js';
-import type { FaultInjector, Target } from './faults.js';
+import type { CallFault, FaultInjector, Target } from './faults.js';
 import { isAssertion } from './is-assertion.js';
 import type { ScheduledProcess } from './scheduler.js';
 import { show, siteOf } from './trace.js';
@@ -43,7 +43,7 @@ export function sender(injector: FaultInjector, app: Target, process: ScheduledP
         call: { by: app.name, method },
         key: `${app.name} ${method} ${kind}`,
       });
-    const fault = process.isAlive ? injector.onCall(app, 'remote', method) : { isUnsent: true };
+    const fault: CallFault = process.isAlive ? injector.onCall(app, 'remote', method, sent[0]) : { isUnsent: true };
     if (fault.isUnsent === true) return new Promise(() => undefined);
     await Promise.all([fault.heldUntil, scheduler.world.sleep(latencyMs())]);
     if (fault.loses === 'request') {
@@ -65,7 +65,8 @@ export function sender(injector: FaultInjector, app: Target, process: ScheduledP
     );
     // The application might catch a failed assertion of a fake, and hide it.
     if (result.status === 'rejected' && isAssertion(result.reason)) scheduler.fail(result.reason);
-    injector.onServed(app, 'remote');
+    injector.onServed(app, 'remote', fault);
+    if (process.isAlive) injector.onResponse(app, fault, shown);
     await process.sleep(latencyMs());
     if (fault.loses === 'response') throw connectionReset();
     if (result.status === 'rejected') throw result.reason;

@@ -4,7 +4,7 @@ import { startTestCluster, type TestCluster } from '../test-cluster.js';
 import { FAULT_KINDS, type Scenario, type SimulatedProcess, type SimulateOptions, type Simulation } from './api.js';
 import { Application } from './application.js';
 import { check } from './check.js';
-import { FaultInjector, type Injected } from './faults.js';
+import { FaultInjector, type FaultOptions } from './faults.js';
 import { rejectFakeTimers } from './node-globals.js';
 import { startJobs, type JobPlan } from './scheduled-jobs.js';
 import { running, Scheduler } from './scheduler.js';
@@ -26,19 +26,18 @@ export interface Run {
   isScenarioFailure: boolean;
 }
 
-/** @param only - The faults to inject. Default: all. */
 export async function perform(
   scenario: Scenario,
   options: SimulateOptions,
   seed: number,
-  plan?: JobPlan,
-  only?: Injected,
+  plan: JobPlan | undefined,
+  faults: FaultOptions,
 ): Promise<Run> {
   rejectFakeTimers();
   const { servers = 1, ioTimeoutMs = 30_000 } = options;
   const server = { metrics: false, ...options.server, timing: { ...TIMING, ...options.server?.timing } };
   const scheduler = new Scheduler(seed, plan?.wallStartMs);
-  const run = { seed, scheduler, injector: new FaultInjector(seed, scheduler, only), isScenarioFailure: false };
+  const run = { seed, scheduler, injector: new FaultInjector(seed, scheduler, faults), isScenarioFailure: false };
   const applications: Application[] = [];
   // A failure of the scenario itself is often a lack of progress, which no single event explains.
   const fail = (error: unknown): void => {

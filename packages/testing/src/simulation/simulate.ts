@@ -1,19 +1,27 @@
 import { TestClusterError } from '../errors.js';
 import type { Scenario, SimulateOptions, SimulateResult } from './api.js';
+import { SiteCoverage } from './call-sites.js';
 import { check } from './check.js';
-import type { Injected } from './faults.js';
-import { ioHook } from './guards.js';
 import { realValuesOf } from './real-values.js';
-import { perform as performRun, type Run } from './run.js';
-import { planJobs } from './scheduled-jobs.js';
+import type { Run } from './run.js';
 import { running } from './scheduler.js';
+import { SeedRunner, type Replay } from './seed-runner.js';
 import { withSourcePositions } from './source-maps.js';
+import { TARGETED_BASE, TARGETED_SEEDS_MAX } from './targeted-plan.js';
 import { difference, excerpt, format } from './trace.js';
 import { checkSetupArguments } from '../setup-arguments.js';
 
-type Perform = (seed: number, only?: Injected) => Promise<Run>;
-
-const OPTIONS = ['seeds', 'budgetMs', 'seed', 'minimise', 'ioTimeoutMs', 'onTrace', 'servers', 'server'];
+const OPTIONS = [
+  'seeds',
+  'budgetMs',
+  'targetedSeeds',
+  'seed',
+  'minimise',
+  'ioTimeoutMs',
+  'onTrace',
+  'servers',
+  'server',
+];
 
 /**
  * Runs a scenario once for each seed: the application's processes and a cluster, in virtual time.
@@ -26,34 +34,32 @@ const OPTIONS = ['seeds', 'budgetMs', 'seed', 'minimise', 'ioTimeoutMs', 'onTrac
 export async function simulate(scenario: Scenario, options: SimulateOptions = {}): Promise<SimulateResult> {
   checkSetupArguments('simulate(scenario, options)', options, arguments[2]);
   check(typeof scenario === 'function', 'scenario', scenario, 'a function');
-  const { seed: only = seedOfEnvironment(), budgetMs, seeds = 20 } = validate(options);
+  const { seed: only = seedOfEnvironment(), budgetMs, targetedSeeds = 0 } = validate(options);
   check(budgetMs === undefined || options.seeds === undefined, 'budgetMs', budgetMs, 'left out if seeds is given');
   if (running() !== undefined) throw new TestClusterError('WRONG_STATE', 'simulations cannot be nested');
-  ioHook.enable();
-  const [result, startMs] = [{ seeds: 0, faults: 0 }, performance.now()];
+  const coverage = targetedSeeds > 0 ? new SiteCoverage() : undefined;
+  const runner = new SeedRunner(scenario, options, coverage);
+  const counts = { seeds: 0, faults: 0 };
   let callsSinceFault = 0;
   const hasJobRun = new Map<string, boolean>();
-  do {
-    const first = await performRun(scenario, options, only ?? result.seeds + 1);
-    // A scenario may fail only because it expects the work of a job that it has not reached.
-    const isComplete = first.scheduler.failure === undefined || first.isScenarioFailure;
-    const plan = isComplete ? planJobs(first.seed, first.scheduler.jobs, first.scheduler.nowMs) : undefined;
-    const perform: Perform = (seed, faults) => performRun(scenario, options, seed, plan, faults);
-    const run = plan === undefined ? first : await perform(first.seed);
+  for (const seed of only === undefined ? seedsOf(options) : [only]) {
+    const { run, replay } = await runner.run(seed);
     const { failure, trace } = run.scheduler;
     options.onTrace?.(trace.map(format), run.seed);
     if (failure instanceof TestClusterError) throw report(run, only !== undefined);
-    if (failure === undefined) rejectIdle(run);
-    if (failure !== undefined || result.seeds === 0) rejectDifference(run, await perform(run.seed));
+    // A targeted run may miss the calls that its faults wait for, which is no flaw of the scenario.
+    if (failure === undefined && (seed === only || run.injector.targeting === undefined)) rejectIdle(run);
+    if (failure !== undefined || counts.seeds === 0) rejectDifference(run, await replay());
     if (failure !== undefined)
-      throw report(options.minimise === false ? run : await minimise(run, perform), only !== undefined);
-    result.seeds += 1;
-    result.faults += run.injector.injected.size;
+      throw report(options.minimise === false ? run : await minimise(run, replay), only !== undefined);
+    counts.seeds += 1;
+    counts.faults += run.injector.injected.size;
     callsSinceFault += run.injector.callsSinceFault;
     for (const [path, { hasRun }] of run.scheduler.jobs) hasJobRun.set(path, hasRun || hasJobRun.get(path) === true);
-  } while (only === undefined && (budgetMs ? performance.now() - startMs < budgetMs : result.seeds < seeds));
+  }
   if (callsSinceFault === 0)
     throw provesNothing('the processes had finished before the first fault. Keep them working');
+  const result = { ...counts, ...(coverage && { sitesNeverHit: coverage.neverHit() }) };
   const jobsNeverRun = [...hasJobRun.keys()].filter((path) => !hasJobRun.get(path)).sort();
   if (jobsNeverRun.length === 0) return result;
   process.emitWarning(`The simulation proves nothing about jobs that ran in no seed: ${jobsNeverRun.join(', ')}`, {
@@ -62,9 +68,20 @@ export async function simulate(scenario: Scenario, options: SimulateOptions = {}
   return { ...result, jobsNeverRun };
 }
 
+function* seedsOf({ seeds = 20, budgetMs, targetedSeeds = 0 }: SimulateOptions): Generator<number> {
+  const startMs = performance.now();
+  let seed = 0;
+  do yield ++seed;
+  while (budgetMs ? performance.now() - startMs < budgetMs : seed < seeds);
+  for (let count = 1; count <= targetedSeeds; count++) yield TARGETED_BASE + count;
+}
+
 function validate(options: SimulateOptions): SimulateOptions {
   check(Object(options) === options, 'options', options, 'an object');
-  for (const [name, value] of Object.entries(options) as [string, unknown][]) {
+  const { targetedSeeds = 0, ...others } = options;
+  const isCount = Number.isInteger(targetedSeeds) && targetedSeeds >= 0 && targetedSeeds <= TARGETED_SEEDS_MAX;
+  check(isCount, 'targetedSeeds', targetedSeeds, `an integer from 0 to ${TARGETED_SEEDS_MAX}`);
+  for (const [name, value] of Object.entries(others) as [string, unknown][]) {
     check(OPTIONS.includes(name), 'an option', name, `one of ${OPTIONS.join(', ')}`);
     const type = { minimise: 'boolean', onTrace: 'function', server: 'object' }[name];
     const isValid = type === undefined ? Number.isSafeInteger(value) && Number(value) > 0 : typeof value === type;
@@ -102,13 +119,13 @@ function rejectDifference(run: Run, replay: Run): void {
 }
 
 /** Leaves out each fault without which the run fails with the same message, except for ids. */
-async function minimise(full: Run, perform: Perform): Promise<Run> {
+async function minimise(full: Run, replay: Replay): Promise<Run> {
   const kindOf = ({ scheduler }: Run) =>
     scheduler.failure?.message.split('\n')[0]!.replace(/^\S+ crashed|[\w-]{20,}|\w*\d\w*/g, '');
   let run = full;
   for (const number of [...full.injector.injected.keys()].reverse()) {
     const others = new Map(run.injector.injected);
-    const milder = others.delete(number) ? await perform(run.seed, others) : run;
+    const milder = others.delete(number) ? await replay(others) : run;
     if (kindOf(milder) === kindOf(full)) run = milder;
   }
   return run;

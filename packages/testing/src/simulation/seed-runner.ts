@@ -1,0 +1,54 @@
+import type { Scenario, SimulateOptions } from './api.js';
+import type { SiteCoverage } from './call-sites.js';
+import type { Injected } from './faults.js';
+import { ioHook } from './guards.js';
+import { perform, type Run } from './run.js';
+import { planJobs, type JobPlan } from './scheduled-jobs.js';
+import { firstSeedOfBlock, isTargeted, TargetedPlan } from './targeted-plan.js';
+import { Targeting } from './targeting.js';
+
+/** Repeats a run, with some of its faults. Default: all. */
+export type Replay = (only?: Injected) => Promise<Run>;
+
+/** The run that counts for a seed. */
+export interface SeedRun {
+  readonly run: Run;
+  readonly replay: Replay;
+}
+
+/** Runs the seeds of a scenario, each after the runs that are needed to plan it. */
+export class SeedRunner {
+  readonly #scenario: Scenario;
+  readonly #options: SimulateOptions;
+  readonly #coverage: SiteCoverage | undefined;
+  /** The run without faults of the current block of targeted seeds. */
+  #profiled: SeedRun | undefined;
+
+  constructor(scenario: Scenario, options: SimulateOptions, coverage?: SiteCoverage) {
+    [this.#scenario, this.#options, this.#coverage] = [scenario, options, coverage];
+    ioHook.enable();
+  }
+
+  async run(seed: number): Promise<SeedRun> {
+    if (!isTargeted(seed)) return this.#runWithJobs(seed);
+    const blockSeed = firstSeedOfBlock(seed);
+    if (this.#profiled?.run.seed !== blockSeed)
+      this.#profiled = await this.#runWithJobs(blockSeed, () => new Targeting());
+    const { scheduler, injector } = this.#profiled.run;
+    if (scheduler.failure !== undefined) return this.#profiled;
+    const plan = new TargetedPlan(seed, injector.targeting!.profile);
+    return this.#runWithJobs(seed, (only) => new Targeting(plan, only));
+  }
+
+  async #runWithJobs(seed: number, targetingOf?: (only?: Injected) => Targeting): Promise<SeedRun> {
+    const coverage = this.#coverage;
+    const performWith = (jobs?: JobPlan, only?: Injected): Promise<Run> =>
+      perform(this.#scenario, this.#options, seed, jobs, { only, coverage, targeting: targetingOf?.(only) });
+    const first = await performWith();
+    // A scenario may fail only because it expects the work of a job that it has not reached.
+    const isComplete = first.scheduler.failure === undefined || first.isScenarioFailure;
+    const jobs = isComplete ? planJobs(seed, first.scheduler.jobs, first.scheduler.nowMs) : undefined;
+    const replay: Replay = (only) => performWith(jobs, only);
+    return { run: jobs === undefined ? first : await replay(), replay };
+  }
+}
