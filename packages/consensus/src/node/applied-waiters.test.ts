@@ -36,3 +36,12 @@ describe('AppliedWaiters', () => {
     expect(called).toEqual(['first']);
   });
 });
+
+it('a cancellation removes its own waiter at once, and never another', () => {
+  const waiters = new AppliedWaiters();
+  const cancels: (() => void)[] = [1, 2, 2, 3].map((counter) => waiters.add(at(counter), () => cancels[2]!()));
+  cancels[0]!();
+  expect(waiters.size).toBe(3);
+  waiters.onApplied(at(2));
+  expect(waiters.size).toBe(1);
+});

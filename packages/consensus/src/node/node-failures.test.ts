@@ -118,6 +118,24 @@ describe('a stop', () => {
   });
 });
 
+it('answers each read once, although it fails and is then stopped', async () => {
+  const { leader, follower } = await start([1, 2]);
+  leader.read();
+  expect(await leader.after(10)).toBe('read passed');
+  follower.transport.send = vi.fn();
+  leader.read();
+  await pass(5);
+  Object.defineProperty(leader.logStore, 'failure', {
+    get: () => {
+      leader.read();
+      return diskError('DISK_FAILED');
+    },
+  });
+  expect(await leader.after(50)).toBe('read leaving, read leaving, DISK_FAILED');
+  await leader.node.stop();
+  expect(await leader.after(0)).toBe('');
+});
+
 it('a follower whose disk is stalled passes a barrier, without waiting for a tick', async () => {
   const { leader, follower } = await start([1, 2, 3]);
   stall(follower);
@@ -193,4 +211,5 @@ it.each([
   expect(await learner.after(50)).toBe('');
   fail(error);
   expect([await learner.after(3_000), learner.stateMachine.items.length]).toEqual([events, items]);
+  expect(learner.node.status.snapshotZxid).toEqual(items > 0 ? leader.node.status.snapshotZxid : undefined);
 });

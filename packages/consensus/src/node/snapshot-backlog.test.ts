@@ -46,3 +46,22 @@ it('blocks that were committed together share one delay, so a stalled snapshot e
   time.nowMs = 200;
   expect(backlog.mayApply(at(89), at(99))).toBe(true);
 });
+
+it('each time that blocks wait is reported once, and the last batch is complete', () => {
+  const events: string[] = [];
+  const backlog = new SnapshotBacklog({
+    clock: { monotonicMs: () => 0 },
+    bytesMax: 8,
+    delayMs: 100,
+    onFull: () => events.push('full'),
+    onDrained: () => events.push('drained'),
+  });
+  const chunks = Object.assign([Uint8Array.of(1), Uint8Array.of(2)].values(), { extraBytes: 9, return: vi.fn() });
+  backlog.begin(chunks);
+  for (const counter of [2, 3]) backlog.mayApply(at(1), at(counter));
+  expect([backlog.next().value, events]).toEqual([Uint8Array.of(1, 2), ['full']]);
+  chunks.extraBytes = 8;
+  expect([backlog.next().done, events]).toEqual([true, ['full', 'drained']]);
+  backlog.end();
+  expect([chunks.return.mock.calls.length, events.length]).toEqual([1, 2]);
+});

@@ -20,6 +20,7 @@ function readerOf(bytes: readonly number[], chunkBytes: number) {
         yield await Promise.resolve(buffer.subarray(0, part.length));
       }
     } finally {
+      await new Promise(setImmediate);
       stream.isEnded = true;
     }
   }
@@ -56,10 +57,27 @@ describe.each([1, 7, 20, PREFIX.length, 1_000])('a snapshot in chunks of %i byte
 it.each([
   [/truncated/, PREFIX.slice(0, 18)],
   [/truncated/, PREFIX.slice(0, -1)],
+  [/truncated/, PREFIX.with(16, PREFIX[16]! + 1)],
   [/too long/, [...PREFIX.with(19, 1), ...STATE]],
   [/newer than its snapshot/, [...encodeSnapshotPrefix({ ...logged, zxid: { epoch: 2, counter: 10 } }), ...STATE]],
 ])('splitSnapshot rejects a member list prefix that is %s, and ends the stream', async (message, bytes) => {
   const reader = readerOf(bytes, 10);
   await expect(splitSnapshot(reader)).rejects.toThrow(message);
   expect(reader.stream.isEnded).toBe(true);
+});
+
+it('a snapshot may end with the block of its member list, and be left unfinished', async () => {
+  const reader = { ...readerOf([...PREFIX, ...STATE], 10), zxid: logged.zxid };
+  const { memberList, chunks } = await splitSnapshot(reader);
+  for await (const _ of chunks) break;
+  expect([memberList, reader.stream.isEnded]).toEqual([logged, true]);
+});
+
+it('observePrefix ends the stream if the member list is refused', async () => {
+  const { chunks, stream } = readerOf([...PREFIX, ...STATE], 10);
+  const refuse = (): never => {
+    throw new Error('unsupported');
+  };
+  await expect(bytesOf(observePrefix(zxid, chunks, refuse))).rejects.toThrow('unsupported');
+  expect(stream.isEnded).toBe(true);
 });

@@ -328,6 +328,17 @@ describe('a snapshot whose values are overwritten', () => {
     expect(store.saved).toBe(1);
   });
 
+  it('waits for a later replay too', async () => {
+    const { store, applier, grow } = makePaced();
+    applier.extraBytes = 500;
+    for (const replayEnd of [0, 9]) {
+      applier.replayEnd = replayEnd;
+      grow(1_000 * KIB);
+      await turns();
+      expect(store.saved).toBe(1);
+    }
+  });
+
   it('starts after the replay that was under way when it became due', async () => {
     const { clock, store, applier, grow } = makePaced();
     applier.replayEnd = 3;

@@ -1,5 +1,6 @@
 // Tests each kind of record, in snapshots whose checksums are valid.
 import {
+  ACL_BYTES_MAX,
   CALLER_BYTES_MAX,
   KIND_AS,
   PATH_BYTES_MAX,
@@ -10,7 +11,7 @@ import {
   OPEN_ACL,
   type Acl,
 } from '@zkl/wire';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
 import { SESSION_WORDS } from '../store/session-table.js';
@@ -60,6 +61,7 @@ function withAllRecords() {
       Uint8Array.of(KIND_AS, CALLER_BYTES_MAX, ...bytesOf('n'.repeat(CALLER_BYTES_MAX)), ...named),
     ]),
     feeder.apply({ kind: 'setQuota', path: '/a', quota: { countHard: 50, bytesSoft: 9_000 } }),
+    feeder.apply({ kind: 'setQuota', path: '/a/0', quota: {} }),
     feeder.send({ kind: 'sessionAttach' }, { session }),
     feeder.apply({ kind: 'sessionsCheckpoint', checkpoints: [{ session, idleMs: 500 }] }),
     feeder.send({ kind: 'sessionClose' }, { session: closed }),
@@ -71,7 +73,13 @@ function withAllRecords() {
 
 describe('a snapshot with every kind of record', () => {
   const contentOf = (machine: ZnodeStateMachine) =>
-    JSON.stringify([machine.digest, machine.rules, machine.timeMs, machine.quota('/a'), [...dump(machine)]]);
+    JSON.stringify([
+      machine.digest,
+      machine.rules,
+      machine.timeMs,
+      ['/a', '/a/0', '/a/ttl'].map((path) => machine.quota(path)),
+      [...dump(machine)],
+    ]);
 
   it.each([1, 7])('is restored from chunks of %i bytes', async (chunkBytes) => {
     const { machine } = withAllRecords();
@@ -89,6 +97,42 @@ describe('a snapshot with every kind of record', () => {
     for (const chunk of snapshot) chunks.push(chunk.slice());
     expect(contentOf(await restored(chunks))).toBe(content);
   });
+});
+
+it('a snapshot is complete wherever its end record lies in relation to a full chunk', async () => {
+  const feeder = new Feeder();
+  const freeBytes = s.CHUNK_BYTES_MAX - s.FRAME_BYTES - bodyOf(feeder.machine).length;
+  for (const excess of [-1, 0, 1]) {
+    feeder.apply({ kind: 'set', path: '/', data: new Uint8Array(freeBytes + excess), expectedVersion: -1 });
+    expect((await restored(feeder.machine.snapshot())).digest).toBe(feeder.machine.digest);
+  }
+});
+
+it('a snapshot of a client that has the most stored replies can be restored', async () => {
+  const options = { limits: { repliesPerClientMax: 2 } };
+  const [feeder, copy] = [new Feeder(options), new ZnodeStateMachine(options)];
+  for (const requestId of [1, 2, 3]) feeder.create('/a', '', writeId('c', requestId));
+  await copy.restore(stream(feeder.machine.snapshot()));
+  expect(copy.digest).toBe(feeder.machine.digest);
+});
+
+it('closing a finished snapshot does not disturb the next one', async () => {
+  const { feeder, machine } = withAllRecords();
+  const finished = machine.snapshot();
+  const { digest } = await restored(finished);
+  const next = machine.snapshot();
+  finished.return?.();
+  feeder.set('/a', 'new');
+  expect((await restored(next)).digest).toBe(digest);
+});
+
+it('an abandoned snapshot keeps no old values', () => {
+  const { feeder, machine } = withAllRecords();
+  machine.snapshot().return?.();
+  using write = vi.spyOn(ChunkWriter.prototype, 'write');
+  feeder.set('/a', 'new', -1, writeId('c', 3));
+  feeder.apply({ kind: 'sessionsExpire', sessions: Array.from(machine.sessions(), ({ id }) => id) });
+  expect(write).not.toHaveBeenCalled();
 });
 
 describe('a restore refuses', () => {
@@ -159,6 +203,7 @@ describe('a restore refuses', () => {
     ['a repeated reply', [...client('c', 2), ...reply(1), ...reply(1)], 'out of order'],
     ['a malformed reply', [...client('c', 1), ...words(1, 0, 1), 255], 'malformed'],
     ['an ACL of 1 GiB', [s.RECORD_ACL, ...words(2 ** 30)], 'maximum size'],
+    ['a cut ACL of the largest size', [s.RECORD_ACL, ...words(ACL_BYTES_MAX)], 'truncated'],
     ['a malformed ACL', [s.RECORD_ACL, ...words(1), 255], 'invalid ACL'],
     ['a stored open ACL', acl(OPEN_ACL), 'invalid ACL'],
     ['an ACL at level 3', acl(aclOf('a:1')), 'invalid ACL', 3],
@@ -184,6 +229,10 @@ describe('a restore refuses', () => {
     ['flag', s.HEADER_BYTES + 4, 16, 'level plan'],
   ])('a header with a wrong %s', async (_, at, value, message) => {
     await expect(restored(chunksOf(emptyBody().toSpliced(at, 4, ...words(value))))).rejects.toThrow(message);
+  });
+
+  it('a chunk that is too long', async () => {
+    await expect(restored([Uint8Array.from(words(s.CHUNK_BYTES_MAX, 0))])).rejects.toThrow('maximum length');
   });
 
   it.each([

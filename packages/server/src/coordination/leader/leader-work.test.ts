@@ -1,6 +1,14 @@
 // Tests what a server does only while it leads, through the whole coordination layer.
+import { Readable } from 'node:stream';
 import type { Zxid } from '@zkl/consensus';
-import { decodeCommand, encodeCommand, type Command, type CommandTags, type CreateMode } from '@zkl/wire';
+import {
+  decodeCommand,
+  encodeCommand,
+  LEVEL_OF_CHECKPOINTS,
+  type Command,
+  type CommandTags,
+  type CreateMode,
+} from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TestCoordination, type TestSettings } from '../../testing/test-coordination.js';
 import { MARK_PERIOD_MS } from '../session/time-marks.js';
@@ -105,6 +113,43 @@ it.each([
   server.apply({ ...create('/t', mode), ...(mode === 'ttl' && { ttlMs: 2 * MARK_PERIOD_MS }) });
   vi.advanceTimersByTime(MARK_PERIOD_MS);
   expect(proposed()).toBe(marks);
+});
+
+it("the replica's tasks run from a leader's barrier until the end of its term", () => {
+  lead();
+  const events: string[] = [];
+  Object.assign(server.replica, {
+    leaderTasks: [{ begin: () => events.push('begin'), end: () => events.push('end') }],
+  });
+  server.become('looking').become('leading');
+  expect(events).toEqual(['end']);
+  server.commit();
+  server.become('following');
+  expect(events).toEqual(['end', 'begin', 'end']);
+});
+
+it('a leader deletes a TTL znode that it has from a snapshot, although no write follows', async () => {
+  const other = new TestCoordination();
+  other.apply(create('/t', 'ttl'));
+  server = new TestCoordination();
+  await server.replica.digested.restore(Readable.from(other.replica.state.snapshot()));
+  server.become('leading');
+  await pass(1_000);
+  expect(server.replica.state).toMatchObject({ ttlCount: 0, appliedZxid: { counter: 2 } });
+  expect(server.coordination.inspection.activity.seconds).toMatchObject([{ writes: 1 }]);
+});
+
+it('a leader logs the idle time of a session that opens in its term, and forgets it after the expiry', async () => {
+  lead({ limits: { valueBytesMax: 1_024 } });
+  const { state } = server.replica;
+  const history = { id: new Uint8Array(16).fill(1) };
+  server.apply({ kind: 'raiseLevel', level: LEVEL_OF_CHECKPOINTS, limits: state.rules.limits, history });
+  server.isManual = false;
+  const session = server.openSession(1_000);
+  await pass(700);
+  expect(state.sessionIdleMs(session)).toBeGreaterThanOrEqual(500);
+  await pass(400);
+  expect(server.coordination.expiresInMs(session)).toBeUndefined();
 });
 
 describe('a session with many ephemeral znodes', () => {

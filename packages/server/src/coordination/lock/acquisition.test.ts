@@ -195,3 +195,21 @@ describe('a repeated request', () => {
     expect(isRepeat(request, { name: `${entryPrefixOf('/l', owner)}0000000000`, data: null })).toBe(matches);
   });
 });
+
+it('joins without a condition after it has lost three races', async () => {
+  const terms = { keepPlace: true };
+  const overtake = (): void =>
+    locks.before('join', async () => {
+      await locks.acquire(`rival-${locks.entries.length}`, terms);
+      overtake();
+    });
+  overtake();
+  expect(await acquire('a', terms)).toMatchObject({ acquired: false });
+  expect(locks.entries).toHaveLength(5);
+});
+
+it('opens another session if its first expires before the join', async () => {
+  locks.before('join', () => locks.tree.apply({ kind: 'sessionsExpire', sessions: [locks.tree.zxid] }));
+  expect(await acquire('a')).toMatchObject({ acquired: true });
+  expect(locks.steps).toEqual(['sessionOpen', 'join', 'sessionOpen', 'join']);
+});

@@ -235,3 +235,27 @@ it('near the limit, a current server reports the owners of sessions once for eac
   server.coordination.stop();
   expect(server.charged).toEqual([]);
 });
+
+it('charges a new client id before it is applied, and for ten seconds if it never is', () => {
+  vi.useFakeTimers();
+  const tree = new TestTree({ changesMax: 1, bytesMax: 1 });
+  const [limits, reader] = [new ReplicatedLimits(tree.state, 1), new CommandReader()];
+  const client = { owner: testOwners({}).ownerAt('a'), permit: undefined };
+  const writeOf = (clientId: string) =>
+    encodeCommand(
+      { kind: 'reap', nodes: [] },
+      clientId === '' ? {} : { writeId: { clientId, requestId: 1, answeredThrough: 0 } },
+    );
+  const isAdmitted = (clientId: string): boolean => {
+    const bytes = writeOf(clientId);
+    reader.read(bytes, 0, bytes.length);
+    return limits.clientIdFailure(reader, client) === undefined;
+  };
+  tree.applyBytes(1, writeOf('known'));
+  expect(['a', 'a', 'b', '', 'known'].filter(isAdmitted)).toEqual(['a', 'a', '', 'known']);
+  vi.advanceTimersByTime(10_000);
+  expect(isAdmitted('b')).toBe(true);
+  tree.applyBytes(1, writeOf('b'));
+  vi.advanceTimersByTime(10_000);
+  expect(isAdmitted('c')).toBe(false);
+});

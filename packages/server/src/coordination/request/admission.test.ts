@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { testOwners } from '../../testing/test-owners.js';
 import { Admission } from './admission.js';
 
@@ -38,4 +38,19 @@ it('does not evict requests that have continued', () => {
   for (const owner of owners) admission.setStalled(owner, undefined);
   // The first request gets the reserve.
   expect([tryEnter(1, 'app'), tryEnter(1, 'app'), evicted]).toEqual([true, false, []]);
+});
+
+it.each([
+  [true, 12],
+  [false, 50],
+])('a shutdown waits for a request (it ends: %s) for %i ms', async (ends, ms) => {
+  vi.useFakeTimers();
+  onTestFinished(() => void vi.useRealTimers());
+  const { table, ownerAt } = testOwners({});
+  const admission = new Admission(table);
+  admission.enter(1, ownerAt('a'), true);
+  if (ends) setTimeout(() => admission.leave(1, ownerAt('a')), 11);
+  const emptyAtMs = admission.whenEmpty(50).then(() => performance.now());
+  await vi.advanceTimersByTimeAsync(100);
+  expect(await emptyAtMs).toBe(ms);
 });

@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { TestCoordination } from '../../testing/test-coordination.js';
 import type { GiveUp } from './deadline.js';
+import { noLeader } from './leader-wait.js';
 import { awaitRead } from './read-path.js';
 
 beforeEach(() => void vi.useFakeTimers());
@@ -33,6 +34,8 @@ async function run(script: string): Promise<string> {
     slow: start(false),
     'linearizable>=2': start(true, 2),
     'local>=2': start(false, 2),
+    lead: () => server.become('leading'),
+    commit: () => server.commit(),
     follow: () => server.become('following'),
     sync: () => server.become('following', false),
     look: () => server.become('looking'),
@@ -77,6 +80,7 @@ it.each([
   ['waits for its zxid after its barrier', 'follow linearizable>=2 write pass write', '2'],
   ['times out before its zxid', 'follow local>=2 500 idle', 'NOT_SYNCED'],
   ['does not wait for a lost zxid', 'follow write elect write local>=2', '2'],
+  ['for a lost zxid makes an idle leader write', 'follow write elect lead local>=2 commit', '1'],
   ['waits for the first data', 'sync local write 50 write follow 50', '2'],
   ['reports that data are missing', `sync local ${GRACE_MS}`, 'NOT_SYNCED'],
   ['reports that data and a leader are missing', `local ${GRACE_MS}`, 'NO_LEADER'],
@@ -91,4 +95,10 @@ it.each([
   ['can be cancelled before its time slice', 'follow write write busy local>=2 cancel 600', ''],
 ])('a read %s', async (_, script, outcome) => {
   expect(await run(script)).toBe(outcome);
+});
+
+it('a missing leader is reported with its cause', () => {
+  const { replica } = new TestCoordination();
+  replica.view.withhold('conflict', 'two clusters are mixed');
+  expect(noLeader(replica).message).toBe('Two clusters are mixed.');
 });

@@ -232,3 +232,8 @@ describe('submitWrite', () => {
     expect(called).toBe(false);
   });
 });
+
+it('a write that needs a higher feature level was not applied by an unanswered attempt either', async () => {
+  const { dependencies } = play({ proposals: [{ kind: 'unknown' }, { kind: 'refused', reason: 'levelTooLow' }] });
+  expect(await submit(dependencies)).toMatchObject({ failure: { code: 'UNIMPLEMENTED', outcome: 'rejected' } });
+});

@@ -39,7 +39,7 @@ function server() {
     detector.whenChecked({ lastSeen, history }, (isLost) => verdicts.push(isLost));
     return verdicts;
   };
-  return { detector, apply, serve, check, barriers, writes, warn };
+  return { state, detector, apply, serve, check, barriers, writes, warn };
 }
 
 it('finds exactly the zxids between two epochs, and logs one of them', () => {
@@ -109,4 +109,28 @@ it('always rejects a stream that handles rollbacks, and any other for three seco
   expect(failures()).toMatchObject([failure, failure]);
   vi.advanceTimersByTime(3_000);
   expect(failures()).toMatchObject([failure, undefined]);
+});
+
+it('requests a write only for a zxid of an earlier epoch, also one that came before the election', () => {
+  const { detector, apply, serve, writes } = server();
+  apply(at(1, 7));
+  detector.isLost(at(2, 5));
+  serve(2);
+  detector.isLost(at(1, 7));
+  expect(writes).toHaveLength(0);
+  detector.isLost(at(1, 8));
+  expect(writes).toHaveLength(1);
+  serve(3);
+  expect(writes).toHaveLength(2);
+});
+
+it.each([
+  ['of this cluster', at(1, 8), UUID, true],
+  ['of another cluster', at(1, 8), new Uint8Array(16), undefined],
+  ['that is ahead', at(2, 2), undefined, false],
+])('without sessions, delays no stream: a lost zxid %s', (_, lastSeen, history, rolledBack) => {
+  const { state, detector, apply } = server();
+  state.sessionCount = 0;
+  apply(at(2, 1));
+  expect(detector.streamFailure({ lastSeen, history, handlesRollback: true })?.rolledBack).toBe(rolledBack);
 });

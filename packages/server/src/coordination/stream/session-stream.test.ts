@@ -1,13 +1,16 @@
 // Tests the order, the failures and the limits of a stream's operations.
 import {
+  asCaller,
   CLASS_SYNC,
   encodeCommand,
+  LEVEL_OF_CALLERS,
   ResultEncoder,
   type CommandTags,
   type StreamOperation,
   type WatchOptions,
 } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { rejected } from '../../base/failure.js';
 import { TestCoordination, type TestSettings } from '../../testing/test-coordination.js';
 import { permitFor } from '../../testing/test-permit.js';
 import { TestStream } from '../../testing/test-stream.js';
@@ -86,6 +89,15 @@ describe('a read', () => {
     client.send(local('/'));
     await expectAfter(0, '');
     server.create('/b');
+    await expectAfter(0, 'node');
+  });
+
+  it('for a lost zxid makes an idle leader write, and sees the later state', async () => {
+    await start();
+    server.create('/a');
+    server.epoch++;
+    server.become('leading');
+    client.send(local('/a', 5));
     await expectAfter(0, 'node');
   });
 
@@ -173,6 +185,16 @@ describe('a write', () => {
     expect(server.proposals).toEqual([]);
   });
 
+  it('that waits for the window is not sent once its stream has closed', async () => {
+    await start({ bounds: { window: { queueBytes: 1, freeBytes: 0, rounds: 1 } } });
+    server.isManual = true;
+    client.send(create('/a'), create('/b'));
+    client.stream.end();
+    server.commit();
+    await expectAfter(5, 'goodbye');
+    expect([server.proposals, server.replica.state.znodeCount]).toEqual([[], 2]);
+  });
+
   it('is not repeated once its stream has closed, and may have been applied', async () => {
     await start();
     server.isManual = true;
@@ -182,6 +204,15 @@ describe('a write', () => {
     client.hello();
     await expectAfter(500, 'goodbye BAD_ARGUMENTS (unknown)');
     expect(server.proposals).toEqual([]);
+  });
+
+  it('of a higher feature level is certainly rejected, also after an unanswered attempt', async () => {
+    await start();
+    server.isManual = true;
+    client.send(create('/a', { writeId }));
+    server.proposals.shift()![1]({ kind: 'unknown' });
+    server.proposals.shift()![1]({ kind: 'refused', reason: 'levelTooLow' });
+    await expectAfter(0, 'UNIMPLEMENTED');
   });
 
   it('is answered by a follower only once that has applied it', async () => {
@@ -199,11 +230,85 @@ describe('a write', () => {
     ['a reserved client id', create('/a', { writeId: { ...writeId, clientId: '\u0001x' } }), 'BAD_ARGUMENTS'],
     ["a leader's command", encodeCommand({ kind: 'reap', nodes: [] }), 'BAD_ARGUMENTS'],
     ['a guard', create('/a', { session: at(1), guard: { attachment: 0, authIds: [] } }), 'BAD_ARGUMENTS'],
+    ['a caller name', asCaller(Buffer.from('admin'), create('/a', { writeId })), 'BAD_ARGUMENTS'],
     ['no bytes', new Uint8Array(0), 'MARSHALLING_ERROR'],
   ])('with %s is refused in its place in the order', async (_, write, code) => {
     await start();
     client.send(create('/b'), write, local('/a'));
     await expectAfter(0, `created, ${code}, NO_NODE`);
+  });
+});
+
+describe('a read that takes several time slices', () => {
+  it.each([true, false])('shows the state of its last one (the client keeps reading: %s)', async (writable) => {
+    await start();
+    server.apply({ kind: 'set', path: '/', data: new Uint8Array(200_000), expectedVersion: -1 });
+    let nowMs = performance.now();
+    using _clock = vi.spyOn(performance, 'now').mockImplementation(() => (nowMs += 10));
+    const reads = ['/a', '/', '/b'].map((path) => get(path).query);
+    client.send({ kind: 'read', linearizable: false, query: { kind: 'multi', reads } }, local('/b'));
+    await Promise.resolve();
+    server.create('/a');
+    client.writable = writable;
+    await vi.advanceTimersByTimeAsync(1);
+    client.resume();
+    await expectAfter(5, '[node node NO_NODE], NO_NODE');
+  });
+});
+
+describe('under a policy', () => {
+  const tags = { writeId: { ...writeId, clientId: 'c'.repeat(22) } };
+
+  async function startWithPolicy() {
+    server = new TestCoordination({ limits: { valueBytesMax: 1_024 } }).become('leading');
+    const { state } = server.replica;
+    Object.defineProperty(state, 'rules', { value: { ...state.rules, level: LEVEL_OF_CALLERS } });
+    const test = permitFor('/a');
+    client = new TestStream(server, test.permit).hello();
+    await expectAfter(0, 'welcome');
+    server.isManual = true;
+    return test;
+  }
+
+  it.each([
+    [0, 'CLIENT_FORGOTTEN'],
+    [1, 'goodbye CONNECTION_LOSS (unknown)'],
+  ])("a write whose id is another caller's, after %i unanswered attempts, gets %s", async (attempts, received) => {
+    await startWithPolicy();
+    client.send(create('/a', tags));
+    if (attempts > 0) server.proposals.shift()![1]({ kind: 'unknown' });
+    const result = { kind: 'error', code: 'CLIENT_FORGOTTEN', zxid: server.create('/b'), path: undefined } as const;
+    server.proposals.shift()![1]({ kind: 'applied', result });
+    await expectAfter(0, received);
+  });
+
+  it('a stream closes if its caller changes, and every write is audited once', async () => {
+    const { permit, grantOnly } = await startWithPolicy();
+    const audit = vi.spyOn(permit, 'auditWrite');
+    client.send(create('/a'), create('/a'), create('/a', tags));
+    server.proposals.pop();
+    server.proposals.pop()![1]({ kind: 'refused', reason: 'diskFull' });
+    server.commit();
+    await expectAfter(0, 'created, DISK_FULL');
+    const { identity } = permit;
+    vi.spyOn(permit, 'identity', 'get').mockReturnValue({ ...identity, caller: { ...identity.caller, name: 'other' } });
+    grantOnly('/');
+    await expectAfter(0, 'goodbye CONNECTION_LOSS (unknown)');
+    expect(audit.mock.calls.map(([, outcome]) => outcome)).toMatchObject([
+      { kind: 'created' },
+      'DISK_FULL',
+      'OUTCOME_UNKNOWN',
+    ]);
+  });
+
+  it('a client whose token is refused gets no operation, and then loses its stream', async () => {
+    const { permit, grantOnly } = await startWithPolicy();
+    vi.spyOn(permit, 'check').mockReturnValue(rejected('CREDENTIALS_REFUSED'));
+    client.send({ kind: 'sync' });
+    await expectAfter(0, 'CREDENTIALS_REFUSED');
+    grantOnly('/');
+    await expectAfter(0, 'goodbye CREDENTIALS_REFUSED');
+    await expectAfter(0, 'goodbye CREDENTIALS_REFUSED', new TestStream(server, permit).hello());
   });
 });
 
@@ -224,6 +329,8 @@ describe('a watch', () => {
     [{ from: at(1), scope: 'node' }, '1: progress, watching, node'],
     [{ withSnapshot: true, path: '/a' }, 'watching, node, 1: snapshot /a /a/b'],
     [{ progressIntervalMs: 100 }, 'watching, node, 1: progress'],
+    [{ progressIntervalMs: 3_600_000 }, 'watching, node'],
+    [{ progressIntervalMs: 3_600_001 }, 'BAD_ARGUMENTS, node'],
     [{ progressIntervalMs: 99 }, 'BAD_ARGUMENTS, node'],
     [{ path: '/a/' }, 'BAD_ARGUMENTS, node'],
   ])('with %j, followed by a read, gives %s', async (options, received) => {
@@ -357,8 +464,13 @@ describe('flow control', () => {
     expect(server.owners.total.requestBytes).toBeGreaterThan(500_000);
     server.create('/a');
     await expectAfter(0, 'node, NO_NODE');
+    const setStalled = vi.spyOn(server.coordination.admission, 'setStalled');
+    client.send(local('/', 2));
     client.stream.onInputEnd();
-    await expectAfter(0, 'goodbye');
+    await expectAfter(0, '');
+    expect(setStalled.mock.lastCall?.[1]).toMatchObject({ requests: 1, bytes: server.owners.total.requestBytes });
+    server.create('/b');
+    await expectAfter(0, 'node, goodbye');
   });
 
   it.each([false, true])('holds a message until the server has space (input ended: %s)', async (isLast) => {

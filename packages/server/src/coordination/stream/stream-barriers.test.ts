@@ -10,6 +10,7 @@ it.each([
   ['does not cover a read that arrived after it was requested', 'pass 1', [1], 2, 'passed'],
   ['covers all earlier reads, in any order of responses', 'pass 2, pass 1', [1, 2], 2, 'passed passed'],
   ['that is refused covers nothing, and is retried once', 'refuse 2, wait, retry', [], 3, 'refused'],
+  ['that is refused is retried after a delay', 'refuse 2, wait', [], 3, 'refused'],
   ['covers the reads of one that was refused', 'refuse 2, retry, pass 3', [1, 2], 3, 'refused passed'],
   ['is not retried while a later one is in flight', 'refuse 1, retry, wait', [], 2, ''],
   ['is not retried once a later one has passed', 'refuse 2, request, pass 3, wait', [1, 2], 3, 'refused passed'],

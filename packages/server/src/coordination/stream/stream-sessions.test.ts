@@ -2,6 +2,7 @@
 import type { Zxid } from '@zkl/consensus';
 import { encodeCommand, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { rejected } from '../../base/failure.js';
 import { TestCoordination } from '../../testing/test-coordination.js';
 import { permitFor } from '../../testing/test-permit.js';
 import { TestStream } from '../../testing/test-stream.js';
@@ -18,7 +19,7 @@ async function expectAfter(ms: number, received: string, by = client): Promise<v
 
 beforeEach(async () => {
   vi.useFakeTimers();
-  server = new TestCoordination({ limits: { watchesPerStreamMax: 2 } }).become('leading');
+  server = new TestCoordination({ limits: { watchesPerStreamMax: 2, sessionsMax: 2 } }).become('leading');
   session = server.openSession();
   client = new TestStream(server);
   await vi.advanceTimersByTimeAsync(0);
@@ -165,6 +166,52 @@ describe('a stream', () => {
     expect([client, other].map(({ welcomed }) => welcomed?.endsWithConnectionMs)).toEqual([0, 0]);
   });
 });
+
+it('a stream opens sessions up to the limit, and explains a refusal', async () => {
+  const open = encodeCommand({ kind: 'sessionOpen', timeoutMs: 0, secretHash: new Uint8Array(32) });
+  client.hello().send(open, open);
+  await expectAfter(0, 'welcome, hint: TOO_MANY_SESSIONS, sessionOpened, TOO_MANY_SESSIONS');
+  expect(server.coordination.expiresInMs(NEXT)).toBe(10_000);
+  expect(server.coordination.streams.attachments.clients.get(NEXT)).toMatchObject({
+    address: '127.0.0.1',
+    protocol: 'zkl',
+  });
+});
+
+it('a client that may no longer write cannot keep its session alive', async () => {
+  const { permit } = permitFor('/');
+  client = new TestStream(server, permit);
+  await expectAfter(1, 'welcome', client.hello(session));
+  vi.spyOn(permit, 'checkHeartbeat').mockReturnValue(rejected('NO_AUTH'));
+  client.stream.onPing(1);
+  await expectAfter(100, 'goodbye NO_AUTH');
+  await expectAfter(1, 'goodbye NO_AUTH', new TestStream(server, permit).hello(session));
+});
+
+it("a follower reports the end of a session's connection, and the leader expires the session", async () => {
+  const follower = new TestCoordination().become('following');
+  const { transport } = follower.replica;
+  transport.touch = (_to, touches, done) => server.fromPeer('touch', touches, done);
+  transport.sendControl = (_to, { value }) => server.fromPeer('connectionEnded', value);
+  client = new TestStream(follower).hello(follower.openSession(), { endsWithConnection: true });
+  await expectAfter(1, 'welcome');
+  client.stream.onClientGone();
+  await expectAfter(1, 'goodbye');
+  expect(server.replica.state.sessionCount).toBe(0);
+});
+
+it.each(['leading', 'following'] as const)(
+  'an idle server that is %s requests one write to reveal a rollback',
+  async (role) => {
+    server.epoch++;
+    server.replica.transport.forward = (_to, write, done) => server.fromPeer('forward', write, done);
+    const forward = vi.spyOn(server.replica.transport, 'forward');
+    server.become(role);
+    await expectAfter(1, 'goodbye SESSION_EXPIRED', client.hello(session, { lastSeen: NEXT }));
+    expect(server.replica.state.appliedZxid).toEqual({ epoch: 2, counter: 1 });
+    expect(forward).toHaveBeenCalledTimes(role === 'leading' ? 0 : 1);
+  },
+);
 
 describe('a lock waiter', () => {
   const TURN = { kind: 'awaitTurn', id: 1 } as const;

@@ -122,3 +122,27 @@ it('does not reset a watch that starts at the zxid of a restored snapshot', asyn
   await turns();
   expect(log).toEqual(['1 set /z', '1 set /z']);
 });
+
+it('takes the memory of a snapshot that is not being read at once, and repeats that one later', async () => {
+  plant({ snapshotsBytesMax: 1, pieceBytes: 1 });
+  const slow = open('/a/b');
+  slow.sink.room = 1;
+  await turns();
+  const other = open('/z');
+  await turns();
+  expect(other.log).toEqual(['reset requested 4: /z']);
+  await slow.resume();
+  expect(slow.log.slice(1)).toEqual(['reset requested 4: /a/b', 'more requested 4: /a/b/c']);
+});
+
+it('gives each watch its own events of a transaction, once, however often it is resumed', async () => {
+  plant();
+  const from = tree.zxid;
+  const then = ['/a', '/a/b', '/z'].map((path) => ({ kind: 'set', path, data: null, expectedVersion: -1 }) as const);
+  tree.apply({ kind: 'transaction', compares: [], then, else: [] });
+  const start = { withSnapshot: false, from };
+  const watches = [open('/a', 'node', start), open('/a', 'subtree', start), open('/', 'children', start)];
+  await turns(1);
+  for (const { resume } of watches) await resume();
+  expect(watches.map(({ log }) => log)).toEqual([['5 set /a'], ['5 set /a + 5 set /a/b'], ['5 set /a + 5 set /z']]);
+});
