@@ -16,7 +16,7 @@ async function record(packageFolder: string, write: (directory: string) => void 
   const releases = join(packages, packageFolder, 'testdata', 'releases');
   await write(join(releases, name));
   removeIfUnchanged(releases, name);
-  console.log(`${packageFolder}: the recording of ${name} is ${relative('.', recordingOf(releases, name))}`);
+  process.stdout.write(`${packageFolder}: the recording of ${name} is ${relative('.', recordingOf(releases, name))}\n`);
 }
 
 const story = buildStory();

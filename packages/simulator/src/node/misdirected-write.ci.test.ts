@@ -1,6 +1,5 @@
 import { MemoryDisk } from '@zkl/log-store';
 import { expect, it } from 'vitest';
-import { FRAME_MAGIC } from '../../../log-store/src/base/format.js';
 import { runNodeSeed } from './level.js';
 import { MisdirectedWrite } from './misdirected-write.js';
 
@@ -13,7 +12,7 @@ it.each([
   { when: 'a later write was acknowledged', headersAt: [1_024], writes: 2, floor: undefined },
 ])('a misdirected write lets the log end at $floor if $when', ({ headersAt, writes, floor }) => {
   const segment = Buffer.alloc(4_096);
-  for (const offset of headersAt) segment.writeUInt32LE(FRAME_MAGIC, offset);
+  for (const offset of headersAt) segment.write('ZKLF', offset);
   const device = new MemoryDisk();
   device.plant('data/log', segment);
   const write = new MisdirectedWrite('data/log', 1_536, BEFORE);
