@@ -46,7 +46,7 @@ const project = (build: Build): TestProjectInlineConfiguration => ({
     env: { SHIPPED_BUILD: build, RESTARTS: process.env['RESTARTS'] ?? '10' },
     // Node.js must load the built files itself, without Vite's transforms.
     server: { deps: { external: [/\/dist\//] } },
-    execArgv: ['--disable-warning=ZKL_STILL_WAITING'],
+    execArgv: ['--disable-warning=ZklWarning'],
     setupFiles: ['tools/test-clock.ts'],
     tags: PLATFORM_TAGS.filter(({ skip }) => skip),
     strictTags: false,
