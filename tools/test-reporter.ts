@@ -4,6 +4,7 @@ import { DefaultReporter, type Reporter, type TestCase, type TestModule } from '
 import { CI_TAGS, PLATFORM_TAGS } from './test-tiers.js';
 
 const SLOWEST_FILES = 10;
+const PROGRESS_EVERY_MS = 15_000;
 
 /**
  * Vitest's default reporter without its lines for the files that pass. It prints a file's error
@@ -46,6 +47,32 @@ export class ShortRunReporter extends QuietReporter {
 
   override onTestCaseResult(test: TestCase): void {
     if (!hasCiTag(test)) super.onTestCaseResult(test);
+  }
+}
+
+/** Prints a line at regular intervals, so that a run does not seem to hang in a pipe or a log. */
+export class ProgressReporter implements Reporter {
+  #timer: NodeJS.Timeout | undefined;
+  #files = { done: 0, failed: 0 };
+
+  onTestRunStart(specifications: readonly unknown[]): void {
+    this.#files = { done: 0, failed: 0 };
+    const startedMs = performance.now();
+    this.#timer = setInterval(() => {
+      const seconds = Math.round((performance.now() - startedMs) / 1_000);
+      const { done, failed } = this.#files;
+      const failures = failed > 0 ? `, ${failed} failed` : '';
+      console.log(`${seconds} s: ${done} of ${specifications.length} test files done${failures}`);
+    }, PROGRESS_EVERY_MS).unref();
+  }
+
+  onTestModuleEnd(module: Pick<TestModule, 'state'>): void {
+    this.#files.done++;
+    if (module.state() === 'failed') this.#files.failed++;
+  }
+
+  onTestRunEnd(): void {
+    clearInterval(this.#timer);
   }
 }
 
