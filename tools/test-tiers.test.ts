@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { projectOf, tierOf } from './test-tiers.js';
+import { hasCiModuleTag, projectOf, tierOf } from './test-tiers.js';
 
 it.each([
   ['packages/new/src/new.test.ts', 'quick'],
@@ -12,6 +12,14 @@ it.each([
   ['tests/cli/examples.nightly.test.ts', 'nightly'],
 ])('%s runs in the tier %s', (path, tier) => {
   expect(tierOf(path)).toBe(tier);
+});
+
+it.each([
+  ['tests/sdk/contract/busy-client.test.ts', true],
+  ['tests/sdk/contract/contract.test.ts', false],
+  ['packages/client-sdk/src/client/client.test.ts', false],
+])('npm test leaves out all of %s: %s', (path, isLeftOut) => {
+  expect(hasCiModuleTag(path)).toBe(isLeftOut);
 });
 
 it.each([

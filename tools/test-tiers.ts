@@ -24,8 +24,9 @@ export const PROJECTS = [
 export type Project = (typeof PROJECTS)[number];
 
 /**
- * Tags that move single tests of a quick file to the ci tier. A `variant` repeats another test with
- * other settings, and a `slow` one takes too long for `npm test`.
+ * Tags that move tests of a quick file to the ci tier. A `variant` repeats another test with other
+ * settings, and a `slow` one takes too long for `npm test`. Unlike the files of the ci tier, these
+ * tests also run on Windows and macOS.
  */
 export const CI_TAGS = ['variant', 'slow'];
 
@@ -49,6 +50,12 @@ export const PLATFORM_TAGS = [
 export function tierOf(path: string): Tier {
   const named = TIERS.find((tier) => path.endsWith(`.${tier}.test.ts`));
   return named ?? (/^tests\/(?!(?:auth|sdk|server)\/)/.test(path) ? 'ci' : 'quick');
+}
+
+/** Whether a whole file has one of the `CI_TAGS`, so that `npm test` need not load it. */
+export function hasCiModuleTag(path: string): boolean {
+  const tags = readFileSync(join(ROOT, path), 'utf8').matchAll(/^\/\/ @module-tag (\S+)/gm);
+  return [...tags].some(([, tag = '']) => CI_TAGS.includes(tag));
 }
 
 /** Whether the nightly tier repeats a file of another tier, with its full sample. */

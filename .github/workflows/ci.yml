@@ -72,6 +72,8 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+        env:
+          ALL_VARIANTS: '1'
 
   action:
     runs-on: ubuntu-latest

@@ -117,7 +117,7 @@ it('the table of required grants lists exactly the methods of the protocol', () 
 });
 
 describe.each(WAYS)('authorization over %s', (way) => {
-  const tags = way === 'frames' || way === 'gRPC' ? [] : ['variant'];
+  const tags = way === 'gRPC' ? [] : ['variant'];
   it('each method serves the callers that have its grant, and refuses all others', { tags }, async () => {
     const callers = ALL.split(' ').map((name) => ({ name, transport: guarded.as(name, way) }));
     for (const method of METHODS.filter((one) => carries(way, one))) {

@@ -1,5 +1,6 @@
 // Tests the authorization of every command, query and watch on a stream, over every protocol.
 import { createClient } from '@connectrpc/connect';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { Relation, ZnodeService } from '@zkl/protocol';
 import type { Command, Compare, Query, Reply, TransactionCommand, TransactionOperation } from '@zkl/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -100,7 +101,7 @@ let guarded: Guarded;
 beforeAll(async () => void (guarded = await startGuarded(cleanup)));
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-it.each(STREAM_WAYS)('each operation on a stream is authorized separately, over %s', async (way) => {
+it.each(firstInQuickTier(STREAM_WAYS))('each operation on a stream is authorized separately, over %s', async (way) => {
   for (const name of CALLERS) {
     const stream = await StreamClient.open(guarded.as(name, way));
     for (const [one] of CASES) {
@@ -112,7 +113,7 @@ it.each(STREAM_WAYS)('each operation on a stream is authorized separately, over 
   }
 });
 
-describe.each(WAYS)('authorization over %s', (way) => {
+describe.each(firstInQuickTier(WAYS))('authorization over %s', (way) => {
   it('each operation of an Exchange call is authorized separately', async () => {
     for (const name of CALLERS)
       expectVerdicts(

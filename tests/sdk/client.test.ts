@@ -94,12 +94,16 @@ describe('a client of three real servers', () => {
     expect([page.children[0]?.name, page.children.length, page.more]).toEqual(['child-00005', 10, true]);
   });
 
-  it('a value over the size limit fails with VALUE_TOO_LARGE, and the largest one is accepted', async () => {
-    const error = await failure(client.create('/large', new Uint8Array(1_048_577)));
-    expect(error).toMatchObject({ code: 'VALUE_TOO_LARGE', outcome: 'rejected', retryable: false });
-    expect((await client.create('/largest', new Uint8Array(1_048_576))).stat.dataLength).toBe(1_048_576);
-    expect((await client.get('/largest')).data?.byteLength).toBe(1_048_576);
-  });
+  it(
+    'a value over the size limit fails with VALUE_TOO_LARGE, and the largest one is accepted',
+    { tags: 'slow' },
+    async () => {
+      const error = await failure(client.create('/large', new Uint8Array(1_048_577)));
+      expect(error).toMatchObject({ code: 'VALUE_TOO_LARGE', outcome: 'rejected', retryable: false });
+      expect((await client.create('/largest', new Uint8Array(1_048_576))).stat.dataLength).toBe(1_048_576);
+      expect((await client.get('/largest')).data?.byteLength).toBe(1_048_576);
+    },
+  );
 
   it('calls can be aborted, and can time out', async () => {
     await client.create('/abort', '0');

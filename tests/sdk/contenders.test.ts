@@ -50,7 +50,7 @@ describe('other children of a lock', () => {
     expect(await new Lock(session, '/stamped').tryAcquire()).toBeDefined();
   });
 
-  it("never hide a waiter's predecessor", async () => {
+  it("never hide a waiter's predecessor", { tags: 'slow' }, async () => {
     const runs = fc.array(fc.tuple(fc.constantFrom('lock-', '', '7f__lock__', 'read-'), fc.nat(100), fc.boolean()), {
       maxLength: 3,
     });

@@ -24,7 +24,7 @@ it('a write whose responses are lost is applied once', async () => {
 
 it(
   "1,000 pipelined writes survive the leader's death, and none is lost or duplicated",
-  { timeout: 120_000 },
+  { tags: 'slow', timeout: 120_000 },
   async () => {
     await using cluster = await Cluster.start(3);
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 110_000 });

@@ -1,4 +1,5 @@
 import { createClient as createRpcClient } from '@connectrpc/connect';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { SessionService } from '@zkl/protocol';
 import { CREATE_MODES } from '@zkl/wire';
 import { createClient, type Client, type Session, type WatchStep } from '@zkl/client-sdk';
@@ -232,7 +233,7 @@ describe('a write whose response is lost', () => {
     return { answer: await writing, zxid };
   }
 
-  it.each(CREATE_MODES)(
+  it.each(firstInQuickTier(CREATE_MODES))(
     'a create whose response is lost is applied once and returns its original result: %s',
     async (mode) => {
       const ttlMs = mode.startsWith('ttl') ? 1_000_000 : undefined;

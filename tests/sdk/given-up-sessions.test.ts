@@ -190,7 +190,7 @@ it('the close is retried through an outage, although the client makes no further
   await until(async () => !(await isLocked('/retried')));
 });
 
-it('a pending close lets the process exit', async () => {
+it('a pending close lets the process exit', { tags: 'slow' }, async () => {
   await using proxy = await TcpProxy.start(address);
   await using holder = await startProgram('lost-lock.ts', [proxy.address]);
   await holder.line('held');

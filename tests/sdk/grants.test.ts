@@ -15,10 +15,11 @@ import { runOnce } from '@zkl/client-sdk/recipes/run-once';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { ServiceDirectory } from '@zkl/client-sdk/recipes/service-discovery';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { zklCoordinator } from '@zkl/node-cron';
 import { Redlock } from '@zkl/redlock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { afterAll, afterEach, beforeAll, describe, expect, inject, it, vi } from 'vitest';
+import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest';
 import { WriteIdentity } from '../../packages/client-sdk/src/engine/stream/write-identity.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
@@ -50,8 +51,9 @@ const endOf = (call: Promise<unknown>): Promise<string> =>
   );
 
 describe('writes that the policy forbids', () => {
-  it.each(CHANNELS.filter((channel) => !inject('isShortRun') || channel !== 'frames by requests'))(
+  it.each(CHANNELS)(
     '1,000 forbidden writes do not disturb the session or the order of the allowed writes between them, over %s',
+    { tags: 'slow' },
     async (channel) => {
       await using client = cluster.client(channel);
       // Let the client discover the members first: a later move to the leader would suspend the
@@ -99,7 +101,7 @@ describe('writes that the policy forbids', () => {
   });
 });
 
-it.each(CHANNELS)(
+it.each(firstInQuickTier(CHANNELS))(
   'the audit log records changes and refusals over %s, without data, tokens or client ids',
   async (channel) => {
     const [ids, name] = [sentIds(), `audited-${CHANNELS.indexOf(channel)}`];
@@ -166,7 +168,7 @@ const RECIPES: Record<string, (path: string, session: Session, client: Client) =
   },
 };
 
-it.each(Object.entries(RECIPES))(
+it.each(firstInQuickTier(Object.entries(RECIPES)))(
   'the %s recipe needs only read and write permission at its own path',
   async (name, use) => {
     const path = name === 'redlock' ? '/redlock' : `/team/${name}`;

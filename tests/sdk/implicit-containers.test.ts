@@ -1,3 +1,4 @@
+// @module-tag variant
 import { acquireLease, enqueue, withLock, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
 import { TestCluster } from '@zkl/testing';

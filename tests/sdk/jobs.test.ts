@@ -106,7 +106,7 @@ describe('a live value', () => {
     expect(live.isCurrent).toBe(false);
   });
 
-  it('a live value can start during an outage with defaultAfterMs, and then catches up', async () => {
+  it('a live value can start during an outage with defaultAfterMs, and then catches up', { tags: 'slow' }, async () => {
     await using own = await Cluster.start(1);
     await using other = createClient({ endpoints: own.endpoints, logger: false });
     await other.put('/limit', '5');
@@ -124,15 +124,19 @@ describe('a live value', () => {
 });
 
 describe('the client of an embedded server', () => {
-  it("an embedded server's client connects on a free port with generated certificates, and closes with the server", async () => {
-    await using cleanup = new Cleanup();
-    const { server } = await startServer(cleanup, { logger: false, tls: { mode: 'auto' } });
-    const own = await server.client({ timeoutMs: PATIENCE_MS });
-    expect(await withLock(own, '/lock', () => 'ran')).toBe('ran');
-    await server.stop();
-    expect(own.state).toBe('closed');
-    await expect(server.client()).rejects.toThrow('the server was stopped');
-  });
+  it(
+    "an embedded server's client connects on a free port with generated certificates, and closes with the server",
+    { tags: 'slow' },
+    async () => {
+      await using cleanup = new Cleanup();
+      const { server } = await startServer(cleanup, { logger: false, tls: { mode: 'auto' } });
+      const own = await server.client({ timeoutMs: PATIENCE_MS });
+      expect(await withLock(own, '/lock', () => 'ran')).toBe('ran');
+      await server.stop();
+      expect(own.state).toBe('closed');
+      await expect(server.client()).rejects.toThrow('the server was stopped');
+    },
+  );
 
   it("an embedded server's client releases its locks when the server stops", async () => {
     await using three = await Cluster.start(3);

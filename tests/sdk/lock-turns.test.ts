@@ -5,6 +5,7 @@
 import { createClient, type Client, type Session } from '@zkl/client-sdk';
 import { LeaderElection } from '@zkl/client-sdk/recipes/leader-election';
 import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { Cluster, startServer } from '../support/cluster.js';
@@ -116,7 +117,7 @@ it("a lock waiter joins the queue again if its entry is deleted together with th
   expect((await second.held).token).toBeGreaterThan(zxid);
 });
 
-it.each(['_c_1234-lock-', 'lock-1-', 'write-'])(
+it.each(firstInQuickTier(['_c_1234-lock-', 'lock-1-', 'write-']))(
   'a lock waiter waits for an earlier entry with the prefix %s',
   async (prefix) => {
     const path = `/foreign${prefix}`;
@@ -185,7 +186,7 @@ it('requests for turns do not count against the limits on reads', async () => {
   await Promise.all([roundTrip(session), ...locks]);
 });
 
-it('a lock waiter counts against limits.watchesMax while it waits', async () => {
+it('a lock waiter counts against limits.watchesMax while it waits', { tags: 'slow' }, async () => {
   await using cleanup = new Cleanup();
   const { baseUrl } = await startServer(cleanup, { limits: { watchesMax: 1 } });
   await using own = createClient({ endpoints: [baseUrl] });

@@ -9,6 +9,7 @@ import { runOnce } from '@zkl/client-sdk/recipes/run-once';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { getEventListeners } from 'node:events';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { until } from '../support/until.js';
@@ -70,21 +71,24 @@ const takers: readonly (readonly [
 ];
 
 describe("manual deletion of a recipe's znodes", () => {
-  it.each(takers)('releasing %s after its znodes were deleted does not affect the next holder', async (what, take) => {
-    const path = `/removed/${what.replaceAll(' ', '-')}`;
-    const first = await take(a, path, {});
-    const place = await heldAt(path, first);
-    expect(place).toBeDefined();
-    await client.deleteRecursive(path);
-    const second = await take(b, path, {});
-    expect(await heldAt(path, second)).toBe(place);
-    await first.release();
-    await expect(take(c, path, { timeoutMs: 500 })).rejects.toMatchObject({ name: 'TimeoutError' });
-    expect(second.signal.aborted).toBe(false);
-    await until(() => first.signal.aborted);
-    await second.release();
-    await (await take(c, path, {})).release();
-  });
+  it.each(firstInQuickTier(takers))(
+    'releasing %s after its znodes were deleted does not affect the next holder',
+    async (what, take) => {
+      const path = `/removed/${what.replaceAll(' ', '-')}`;
+      const first = await take(a, path, {});
+      const place = await heldAt(path, first);
+      expect(place).toBeDefined();
+      await client.deleteRecursive(path);
+      const second = await take(b, path, {});
+      expect(await heldAt(path, second)).toBe(place);
+      await first.release();
+      await expect(take(c, path, { timeoutMs: 500 })).rejects.toMatchObject({ name: 'TimeoutError' });
+      expect(second.signal.aborted).toBe(false);
+      await until(() => first.signal.aborted);
+      await second.release();
+      await (await take(c, path, {})).release();
+    },
+  );
 
   it("a late acknowledgement of a deleted queue item does not remove the next consumer's item", async () => {
     await enqueue(client, '/acknowledged', 'x');
@@ -264,24 +268,30 @@ it('a long queue of mixed lock types has one holder at a time while leaders are 
   expect(tokens).toEqual([...tokens].sort((x, y) => Number(x - y)));
 });
 
-it('many locks that share a signal and a session leak no listeners and cause no warning', async () => {
-  const warnings: Error[] = [];
-  const onWarning = (warning: Error): void => void warnings.push(warning);
-  process.on('warning', onWarning);
-  try {
-    const { signal } = new AbortController();
-    const held = await Promise.all(Array.from({ length: 40 }, (_, i) => new Lock(a, `/many/${i}`).acquire({ signal })));
-    const waiting = held.map((_, i) => new Lock(a, `/many/${i}`).acquire({ signal, timeoutMs: 60_000 }));
-    for (const one of held) await one.release();
-    await Promise.all((await Promise.all(waiting)).map((one) => one.release()));
-    expect(getEventListeners(signal, 'abort')).toEqual([]);
-    expect(getEventListeners(a.signal, 'abort').length).toBeLessThanOrEqual(1);
-    await new Promise((resolve) => setImmediate(resolve));
-    expect(warnings).toEqual([]);
-  } finally {
-    process.off('warning', onWarning);
-  }
-});
+it(
+  'many locks that share a signal and a session leak no listeners and cause no warning',
+  { tags: 'slow' },
+  async () => {
+    const warnings: Error[] = [];
+    const onWarning = (warning: Error): void => void warnings.push(warning);
+    process.on('warning', onWarning);
+    try {
+      const { signal } = new AbortController();
+      const held = await Promise.all(
+        Array.from({ length: 40 }, (_, i) => new Lock(a, `/many/${i}`).acquire({ signal })),
+      );
+      const waiting = held.map((_, i) => new Lock(a, `/many/${i}`).acquire({ signal, timeoutMs: 60_000 }));
+      for (const one of held) await one.release();
+      await Promise.all((await Promise.all(waiting)).map((one) => one.release()));
+      expect(getEventListeners(signal, 'abort')).toEqual([]);
+      expect(getEventListeners(a.signal, 'abort').length).toBeLessThanOrEqual(1);
+      await new Promise((resolve) => setImmediate(resolve));
+      expect(warnings).toEqual([]);
+    } finally {
+      process.off('warning', onWarning);
+    }
+  },
+);
 
 describe('withLock', () => {
   it('withLock holds the lock while the function runs, and uses one session for all calls of a client', async () => {

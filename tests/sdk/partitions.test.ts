@@ -49,7 +49,7 @@ describe('rebalancing', () => {
     expect(group.calls).toHaveLength(2);
   });
 
-  it('withPartitions spreads many groups of one partition over the clients', async () => {
+  it('withPartitions spreads many groups of one partition over the clients', { tags: 'slow' }, async () => {
     const groups = Array.from({ length: 9 }, (_, at) => new TestWorkers(`/spread/${at}`));
     await using cleanup = new Cleanup();
     for (const group of groups) cleanup.use(group);
@@ -63,20 +63,24 @@ describe('rebalancing', () => {
     await until(() => Math.max(...counts()) <= 5);
   });
 
-  it('withPartitions moves the partitions of a failing worker to healthy ones, and back when it recovers', async () => {
-    await using group = new TestWorkers('/failing');
-    let isBroken = true;
-    const handler = (own: Owned) => (isBroken ? Promise.reject(new Error('no database')) : untilRevoked(own));
-    group.start(client, 6, { handler, onError: () => undefined, retryDelayMs: 20 });
-    await until('a worker that is alone to keep trying', () => group.calls.length > 6 * 4);
-    group.start(client, 6);
-    group.start(client, 6);
-    await group.untilCounts(0, 3, 3);
-    isBroken = false;
-    await group.untilCounts(2, 2, 2);
-  });
+  it(
+    'withPartitions moves the partitions of a failing worker to healthy ones, and back when it recovers',
+    { tags: 'slow' },
+    async () => {
+      await using group = new TestWorkers('/failing');
+      let isBroken = true;
+      const handler = (own: Owned) => (isBroken ? Promise.reject(new Error('no database')) : untilRevoked(own));
+      group.start(client, 6, { handler, onError: () => undefined, retryDelayMs: 20 });
+      await until('a worker that is alone to keep trying', () => group.calls.length > 6 * 4);
+      group.start(client, 6);
+      group.start(client, 6);
+      await group.untilCounts(0, 3, 3);
+      isBroken = false;
+      await group.untilCounts(2, 2, 2);
+    },
+  );
 
-  it('during a rolling deploy every listed partition runs on a worker that lists it', async () => {
+  it('during a rolling deploy every listed partition runs on a worker that lists it', { tags: 'slow' }, async () => {
     await using group = new TestWorkers('/deploy');
     const old = group.start(client, ['a', 'b', 'removed']);
     await group.untilCounts(3);
@@ -90,29 +94,33 @@ describe('rebalancing', () => {
 });
 
 describe('a partition handler', () => {
-  it('a slow partition handler delays only its own handover, and appears in the list of locks', async () => {
-    await using group = new TestWorkers('/slow');
-    const finish = withResolvers<void>();
-    const handler = (owned: Owned) => (owned.partition === 0 ? finish.promise : untilRevoked(owned));
-    const old = group.start(client, 2, { handler, data: 'old' });
-    await group.untilCounts(2);
-    let hasStopped = false;
-    void old.stop().then(() => (hasStopped = true));
-    const next = group.start(client, 2, { data: 'next' });
-    await until(async () => next.owned.has(1) && (await childrenOf('/slow/partitions/0')) === 2);
-    const { locks } = await new Inspector(client).listLocks('/slow');
-    const shown = locks.map(({ path, holders, waiters }) => [
-      path,
-      ...[...holders, ...waiters].map(({ data }) => new TextDecoder().decode(data)),
-    ]);
-    expect([hasStopped, next.owned.has(0)]).toEqual([false, false]);
-    finish.resolve();
-    expect(shown).toEqual([
-      ['/slow/partitions/0', 'old', 'next'],
-      ['/slow/partitions/1', 'next'],
-    ]);
-    await until(() => hasStopped && next.owned.has(0));
-  });
+  it(
+    'a slow partition handler delays only its own handover, and appears in the list of locks',
+    { tags: 'slow' },
+    async () => {
+      await using group = new TestWorkers('/slow');
+      const finish = withResolvers<void>();
+      const handler = (owned: Owned) => (owned.partition === 0 ? finish.promise : untilRevoked(owned));
+      const old = group.start(client, 2, { handler, data: 'old' });
+      await group.untilCounts(2);
+      let hasStopped = false;
+      void old.stop().then(() => (hasStopped = true));
+      const next = group.start(client, 2, { data: 'next' });
+      await until(async () => next.owned.has(1) && (await childrenOf('/slow/partitions/0')) === 2);
+      const { locks } = await new Inspector(client).listLocks('/slow');
+      const shown = locks.map(({ path, holders, waiters }) => [
+        path,
+        ...[...holders, ...waiters].map(({ data }) => new TextDecoder().decode(data)),
+      ]);
+      expect([hasStopped, next.owned.has(0)]).toEqual([false, false]);
+      finish.resolve();
+      expect(shown).toEqual([
+        ['/slow/partitions/0', 'old', 'next'],
+        ['/slow/partitions/1', 'next'],
+      ]);
+      await until(() => hasStopped && next.owned.has(0));
+    },
+  );
 
   it('a partition handler that returns early keeps its partition, and is not called again', async () => {
     await using group = new TestWorkers('/early');
@@ -154,21 +162,25 @@ describe('a partition handler', () => {
     expect(errors).toEqual(failures.map((failure) => [failure, 0]));
   });
 
-  it('a partition handler that throws after an abort does not stop its worker, unless onError throws', async () => {
-    using _warning = expectWarning('ZKL_CALLBACK_FAILED');
-    await using group = new TestWorkers('/late');
-    const failure = new Error('flush failed');
-    const handler = (owned: Owned) => untilRevoked(owned).then(() => Promise.reject(failure));
-    const onError = (error: unknown): never => {
-      throw error;
-    };
-    group.start(client, 2, { handler });
-    await group.untilCounts(2);
-    const strict = group.start(client, 2, { handler, onError });
-    await group.untilCounts(1, 1);
-    await expect(strict.stop()).rejects.toBe(failure);
-    await group.untilCounts(2, 0);
-  });
+  it(
+    'a partition handler that throws after an abort does not stop its worker, unless onError throws',
+    { tags: 'slow' },
+    async () => {
+      using _warning = expectWarning('ZKL_CALLBACK_FAILED');
+      await using group = new TestWorkers('/late');
+      const failure = new Error('flush failed');
+      const handler = (owned: Owned) => untilRevoked(owned).then(() => Promise.reject(failure));
+      const onError = (error: unknown): never => {
+        throw error;
+      };
+      group.start(client, 2, { handler });
+      await group.untilCounts(2);
+      const strict = group.start(client, 2, { handler, onError });
+      await group.untilCounts(1, 1);
+      await expect(strict.stop()).rejects.toBe(failure);
+      await group.untilCounts(2, 0);
+    },
+  );
 
   it.each(['works', 'stops'])(
     'a partition worker stops if an async onError rejects while the worker %s',
@@ -224,7 +236,7 @@ describe('a partition worker', () => {
     await group.untilCounts(0, 2);
   });
 
-  it('a partition worker recovers when another client overwrites or deletes its znodes', async () => {
+  it('a partition worker recovers when another client overwrites or deletes its znodes', { tags: 'slow' }, async () => {
     using _warning = expectWarning('ZKL_INVALID_DATA');
     await using group = new TestWorkers('/damaged');
     const worker = group.start(client, 2);
@@ -238,7 +250,7 @@ describe('a partition worker', () => {
     await until(() => group.calls.length >= 5 && worker.owned.size === 2);
   });
 
-  it('no partition moves when another client overwrites the assignment with garbage', async () => {
+  it('no partition moves when another client overwrites the assignment with garbage', { tags: 'slow' }, async () => {
     using _warning = expectWarning('ZKL_INVALID_DATA');
     await using group = new TestWorkers('/garbage');
     group.start(client, 6);
@@ -252,7 +264,7 @@ describe('a partition worker', () => {
     expect(await assignment()).toBe(before);
   });
 
-  it('a worker rejoins when another client overwrites its list of partitions', async () => {
+  it('a worker rejoins when another client overwrites its list of partitions', { tags: 'slow' }, async () => {
     await using group = new TestWorkers('/overwritten');
     const worker = group.start(client, 2);
     await group.untilCounts(2);
@@ -268,19 +280,27 @@ describe('a partition worker', () => {
     await group.untilCounts(2);
   });
 
-  it('withPartitions keeps its partitions if only the watches of their locks are refused', async () => {
-    await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax: 5 } });
-    await using group = new TestWorkers('/watches');
-    group.start(limited.client(), 2);
-    await group.untilCounts(2);
-  });
+  it(
+    'withPartitions keeps its partitions if only the watches of their locks are refused',
+    { tags: 'slow' },
+    async () => {
+      await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax: 5 } });
+      await using group = new TestWorkers('/watches');
+      group.start(limited.client(), 2);
+      await group.untilCounts(2);
+    },
+  );
 
   // The limits are reached by the worker's watch and by the coordinator's watch.
-  it.each([1, 3])('withPartitions rejects if the server allows only %i watches', async (watchesPerStreamMax) => {
-    await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax } });
-    await using group = new TestWorkers('/watches');
-    await expect(group.start(limited.client(), 2).finished).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });
-  });
+  it.each([1, 3])(
+    'withPartitions rejects if the server allows only %i watches',
+    { tags: 'slow' },
+    async (watchesPerStreamMax) => {
+      await using limited = await Cluster.start(1, { limits: { watchesPerStreamMax } });
+      await using group = new TestWorkers('/watches');
+      await expect(group.start(limited.client(), 2).finished).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });
+    },
+  );
 
   it('a partition worker rejects and leaves the group on an error that a retry cannot resolve', async () => {
     await using group = new TestWorkers('/quota');
@@ -290,7 +310,7 @@ describe('a partition worker', () => {
     expect(await childrenOf('/quota/workers')).toBe(0);
   });
 
-  it('a partition worker is not interrupted when the leader fails', async () => {
+  it('a partition worker is not interrupted when the leader fails', { tags: 'slow' }, async () => {
     await using group = new TestWorkers('/failover');
     group.start(client, 4);
     await group.untilCounts(4);

@@ -80,23 +80,27 @@ it.each(['client', 'job'] as const)('makes up a run that closing the %s interrup
 it.each([
   ['during a shutdown', true, 'succeeded'],
   ['otherwise', false, 'failed'],
-])('an instance that is lost %s (closing: %s) leaves a single attempt %s', async (_, isClosing, outcome) => {
-  const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
-  const { client } = await start('old', () => (started.resolve(), finished.promise), { attempts: 1 });
-  await jobs.runNow('job');
-  await started.promise;
-  await start('new', vi.fn(), { attempts: 1 });
-  if (isClosing) {
+])(
+  'an instance that is lost %s (closing: %s) leaves a single attempt %s',
+  { tags: 'slow' },
+  async (_, isClosing, outcome) => {
+    const [started, finished] = [withResolvers<void>(), withResolvers<void>()];
+    const { client } = await start('old', () => (started.resolve(), finished.promise), { attempts: 1 });
+    await jobs.runNow('job');
+    await started.promise;
+    await start('new', vi.fn(), { attempts: 1 });
+    if (isClosing) {
+      await client.close();
+      await until(async () => (await client.get('/schedules/job')).text().includes('isStopping'));
+    }
+    await client.delete('/schedules/job/runners/lock-0000000000');
+    const { runs } = await untilOutcome(outcome);
+    finished.resolve();
     await client.close();
-    await until(async () => (await client.get('/schedules/job')).text().includes('isStopping'));
-  }
-  await client.delete('/schedules/job/runners/lock-0000000000');
-  const { runs } = await untilOutcome(outcome);
-  finished.resolve();
-  await client.close();
-  await until(async () => (await jobs.get('job')).instances.length === 1);
-  expect((await jobs.get('job')).runs, 'the old instance is fenced').toEqual(runs);
-});
+    await until(async () => (await jobs.get('job')).instances.length === 1);
+    expect((await jobs.get('job')).runs, 'the old instance is fenced').toEqual(runs);
+  },
+);
 
 it('repeats the time that failed, also during a pause', async () => {
   const times: Date[] = [];
@@ -170,7 +174,7 @@ it('rejoins the queue before it passes its turn on, so that no instance can over
   }
 });
 
-it('runs a job although the chosen instance never joins its queue', async () => {
+it('runs a job although the chosen instance never joins its queue', { tags: 'slow' }, async () => {
   const { client } = await start('a', vi.fn());
   const session = await client.session();
   const data = JSON.stringify({ name: 'absent', cron: RARELY, timeZone: 'UTC' });
@@ -217,7 +221,7 @@ it("takes both ends of a pause from the cluster's clock, and not from the operat
   expect(times).toEqual(times.toSorted((a, b) => a - b));
 });
 
-it('follows the expression of a deploy, and of its rollback', async () => {
+it('follows the expression of a deploy, and of its rollback', { tags: 'slow' }, async () => {
   await start('old', vi.fn());
   const { client } = await start('new', vi.fn(), { cron: '* * * * * *' });
   await untilOutcome('succeeded');
@@ -225,7 +229,7 @@ it('follows the expression of a deploy, and of its rollback', async () => {
   await until(async () => (await jobs.get('job')).cron === RARELY);
 });
 
-it('lists and controls the jobs in subfolders, also below another job', async () => {
+it('lists and controls the jobs in subfolders, also below another job', { tags: 'slow' }, async () => {
   for (const path of ['/schedules/b/eu', '/schedules/job', '/schedules/a', '/schedules'])
     await start('a', vi.fn(), { path });
   const names = (await jobs.list()).map(({ name }) => name);

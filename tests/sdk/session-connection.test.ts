@@ -108,15 +108,19 @@ it("replies on the data connection do not hide the loss of the sessions' connect
   expect(session.state).toBe('connected');
 });
 
-it.for(['data', 'sessions'])('at the connection limit, all calls share the connection for %s', async (first) => {
-  const full = await startServer(cleanup, { limits: { connectionsMax: 1 } });
-  const { client, sockets } = observedClient({ endpoints: [full.baseUrl] });
-  await (first === 'data' ? client.exists('/') : client.session());
-  await client.cluster.whoami();
-  await withLock(client, '/lock', () => client.create('/done'));
-  expect(sockets).toHaveLength(2);
-  await until(() => sockets[1]!.destroyed);
-});
+it.for(['data', 'sessions'])(
+  'at the connection limit, all calls share the connection for %s',
+  { tags: 'slow' },
+  async (first) => {
+    const full = await startServer(cleanup, { limits: { connectionsMax: 1 } });
+    const { client, sockets } = observedClient({ endpoints: [full.baseUrl] });
+    await (first === 'data' ? client.exists('/') : client.session());
+    await client.cluster.whoami();
+    await withLock(client, '/lock', () => client.create('/done'));
+    expect(sockets).toHaveLength(2);
+    await until(() => sockets[1]!.destroyed);
+  },
+);
 
 /**
  * Counts the round trips to a new client's first lock, by delivering all responses in rounds. A

@@ -127,27 +127,31 @@ describe('malformed HTTP requests', () => {
     ['comparisons', { path: '/', exists: true }],
     ['then', { exists: { path: '/' } }],
     ['otherwise', { exists: { path: '/' } }],
-  ])('the error for too many items in %s names the exact limit', async (list, item) => {
+  ])('the error for too many items in %s names the exact limit', { tags: 'variant' }, async (list, item) => {
     const transact = (length: number) =>
       post('/zkl.v1.ZnodeService/Transact', JSON.stringify({ [list]: Array.from({ length }, () => item) }));
     expect((await transact(1_024)).status).toBe(200);
     expect((await transact(1_025)).error?.message).toContain(`"${list}" has 1025 items, and the limit is 1024`);
   });
 
-  it('a message over the size limit is rejected, even if it is small before decompression', async () => {
-    const large = JSON.stringify({ path: '/x', data: 'A'.repeat(8_000_000) });
-    expect(detailOf((await post('/zkl.v1.ZnodeService/Set', large)).error)).toMatchObject({
-      code: 'MESSAGE_TOO_LARGE',
-    });
-    const bomb = gzipSync(large);
-    expect(bomb.byteLength).toBeLessThan(20_000);
-    expect(
-      detailOf((await post('/zkl.v1.ZnodeService/Set', bomb, { 'content-encoding': 'gzip' })).error),
-    ).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
-    expect(
-      detailOf((await post('/zkl.v1.ZnodeService/Set', deflateSync(large), { 'content-encoding': 'deflate' })).error),
-    ).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
-  });
+  it(
+    'a message over the size limit is rejected, even if it is small before decompression',
+    { tags: 'slow' },
+    async () => {
+      const large = JSON.stringify({ path: '/x', data: 'A'.repeat(8_000_000) });
+      expect(detailOf((await post('/zkl.v1.ZnodeService/Set', large)).error)).toMatchObject({
+        code: 'MESSAGE_TOO_LARGE',
+      });
+      const bomb = gzipSync(large);
+      expect(bomb.byteLength).toBeLessThan(20_000);
+      expect(
+        detailOf((await post('/zkl.v1.ZnodeService/Set', bomb, { 'content-encoding': 'gzip' })).error),
+      ).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
+      expect(
+        detailOf((await post('/zkl.v1.ZnodeService/Set', deflateSync(large), { 'content-encoding': 'deflate' })).error),
+      ).toMatchObject({ code: 'MESSAGE_TOO_LARGE' });
+    },
+  );
 
   it('gzip and deflate requests are accepted, and an unknown compression is rejected', async () => {
     const message = gzipSync(JSON.stringify({ path: '/' }));

@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { Code, createClient } from '@connectrpc/connect';
 import { acquireLease, releaseLease, renewLease, withLock, type Client } from '@zkl/client-sdk';
 import { Inspector } from '@zkl/client-sdk/inspect';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { LockService } from '@zkl/protocol';
 import { afterAll, assert, beforeAll, describe, expect, it } from 'vitest';
 import { formatLease, parseLease } from '../../packages/server/src/coordination/lock/lease.js';
@@ -26,7 +27,7 @@ const queued = async (path: string) => (await client.exists(path))?.numChildren;
 const untilQueued = (path: string, count: number) => until(async () => (await queued(path)) === count);
 
 describe('LockService', () => {
-  it.each(WAYS)('each call can be repeated on any server, over %s', async (way) => {
+  it.each(firstInQuickTier(WAYS))('each call can be repeated on any server, over %s', async (way) => {
     const request = terms(`/missing/${way}/lock`);
     const { lease, token, validMs } = await on(1, way).acquire(request);
     expect(validMs).toBeGreaterThanOrEqual(95_000);
@@ -69,7 +70,7 @@ describe('LockService', () => {
     expect(await ask('app')).toMatchObject({ acquired: true, lease });
   });
 
-  it('holders renew and release beyond the limit on requests, with one call each', async () => {
+  it('holders renew and release beyond the limit on requests, with one call each', { tags: 'slow' }, async () => {
     await using own = new Cleanup();
     const small = await startCluster(own, 1, { limits: { requestsInFlightMax: 1 } });
     const locks = createClient(LockService, transportOf(own, small.server(1).address.port, 'gRPC'));
@@ -149,7 +150,7 @@ describe('LockService', () => {
     expect(await queued('/stale')).toBe(1);
   });
 
-  it('only contenders block, under any name and on any page of the listing', async () => {
+  it('only contenders block, under any name and on any page of the listing', { tags: 'slow' }, async () => {
     await client.create('/mixed');
     await Promise.all(
       Array.from({ length: 300 }, () => client.create('/mixed/lock-', '', { mode: 'persistentSequential' })),

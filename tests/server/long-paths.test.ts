@@ -1,3 +1,4 @@
+// @module-tag slow
 import { ConnectError, createClient } from '@connectrpc/connect';
 import { ErrorDetailSchema, ZnodeService } from '@zkl/protocol';
 import { PATH_BYTES_MAX } from '@zkl/wire';

@@ -213,7 +213,7 @@ describe.each(tested)('%s', (name, connect) => {
     });
   });
 
-  it('a value over the size limit is rejected without affecting other requests', async () => {
+  it('a value over the size limit is rejected without affecting other requests', { tags: 'variant' }, async () => {
     const { znodes } = clients();
     const path = `${root}-large`;
     await znodes.create({ path, data: new Uint8Array(1_048_576) });

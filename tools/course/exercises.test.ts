@@ -1,3 +1,4 @@
+// @module-tag slow
 /** Fails when a change to zkl's sources breaks a cut, an adapter or a scene. */
 import { beforeAll, expect, it } from 'vitest';
 import { referenceOf } from './answers.js';

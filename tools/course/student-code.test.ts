@@ -1,3 +1,4 @@
+// @module-tag slow
 import { runInNewContext } from 'node:vm';
 import { expect, it } from 'vitest';
 import { EXERCISES } from './exercises.js';

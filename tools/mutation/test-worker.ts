@@ -6,7 +6,7 @@ import { createInterface, type Interface } from 'node:readline';
 import type { Plugin } from 'vitest/config';
 import { createVitest, type Vitest } from 'vitest/node';
 import { BUNDLED_FILES } from '../test-bundle.js';
-import { CI_TAGS, PLATFORM_TAGS } from '../test-tiers.js';
+import { PLATFORM_TAGS } from '../test-tiers.js';
 import type { Job, Report, Request } from './messages.js';
 import { processClock } from './process-clock.js';
 
@@ -52,7 +52,7 @@ export class TestWorker {
     const listener = createServer({ noDelay: true }).listen(0, '127.0.0.1');
     await once(listener, 'listening');
     const resolve = { conditions: ['@zkl/source'] };
-    const skipped = [...CI_TAGS, 'planted-bug', ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name)];
+    const skipped = ['planted-bug', ...PLATFORM_TAGS.filter(({ skip }) => skip).map(({ name }) => name)];
     const test = {
       runner: RUNNER,
       env: { MUTATION_PORT: String((listener.address() as AddressInfo).port) },
@@ -62,7 +62,7 @@ export class TestWorker {
       setupFiles: ['tools/test-clock.ts'],
       strictTags: false,
       tags: skipped.map((name) => ({ name, skip: true })),
-      provide: { isShortRun: true, isFullSample: false },
+      provide: { isShortRun: false, isFullSample: false },
       unstubEnvs: true,
       testTimeout: 0,
       hookTimeout: 0,

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { afterEach, expect, test, vi } from 'vitest';
 import { runLockLoad, type LockFigures } from './lock-load.js';
 

@@ -68,19 +68,23 @@ describe('a crash', () => {
     }
   });
 
-  it('that tears all writes in flight together leaves the state before or after the step', async () => {
-    const points = (await trace(scenario())).filter(({ inFlight }) => inFlight.length > 1);
-    expect(points.length).toBeGreaterThan(0);
-    for (const point of points) {
-      const shortestBytes = Math.min(...point.inFlight.map(({ bytes = 0 }) => bytes));
-      for (const share of [0.1, 0.5, 0.9]) {
-        const under = { kind: 'bytes', count: Math.floor(shortestBytes * share) } as const;
-        const device = point.device.fork({});
-        device.crashAt(point.operation.path, { keepsUnsynced: true, under, tearsAll: true });
-        await check(device, point, `${point.inFlight.length} writes torn after ${under.count} bytes`);
+  it(
+    'that tears all writes in flight together leaves the state before or after the step',
+    { tags: 'variant' },
+    async () => {
+      const points = (await trace(scenario())).filter(({ inFlight }) => inFlight.length > 1);
+      expect(points.length).toBeGreaterThan(0);
+      for (const point of points) {
+        const shortestBytes = Math.min(...point.inFlight.map(({ bytes = 0 }) => bytes));
+        for (const share of [0.1, 0.5, 0.9]) {
+          const under = { kind: 'bytes', count: Math.floor(shortestBytes * share) } as const;
+          const device = point.device.fork({});
+          device.crashAt(point.operation.path, { keepsUnsynced: true, under, tearsAll: true });
+          await check(device, point, `${point.inFlight.length} writes torn after ${under.count} bytes`);
+        }
       }
-    }
-  });
+    },
+  );
 
   it('of the process, at any operation, leaves the state before or after the step', { tags: 'variant' }, async () => {
     for (const [at, point] of (await trace(scenario())).entries()) {
@@ -90,10 +94,10 @@ describe('a crash', () => {
     }
   });
 
-  it('during recovery from an earlier crash still leaves a valid state', async () => {
+  it('during recovery from an earlier crash still leaves a valid state', { tags: 'variant' }, async () => {
     const points = await trace(scenario());
     for (const [at, point] of points.entries()) {
-      if (at % (inject('isShortRun') ? 37 : 7) !== 0) continue;
+      if (at % 7 !== 0) continue;
       const first = point.device.fork({});
       first.crash(seeded(at));
       for (const second of await recoveryPoints(first)) {

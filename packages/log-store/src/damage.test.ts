@@ -1,13 +1,15 @@
 import { compareZxid } from '@zkl/consensus';
 import { BlockMaker, type ComparableBlock } from '@zkl/consensus/testing';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, expect, inject, it } from 'vitest';
 import { HARD_STATE_FILE, sequenceOf, SEGMENT_HEADER_BYTES, snapshotZxidOf } from './base/format.js';
 import { MemoryDisk } from './disk/memory-disk.js';
 import { Tally } from './testing/test-tally.js';
 import { type Contents, fillDirectory, DIRECTORY, openAndRead } from './testing/test-store.js';
 
-/** The sample is every ninth position: an odd stride still flips each of the eight bits. */
-const STRIDE = inject('isFullSample') || process.env['ZKL_CRASH'] === 'all' ? 1 : 9;
+/** An odd stride still flips each of the eight bits. */
+const SAMPLE_STRIDE = inject('isShortRun') ? 45 : 9;
+const STRIDE = inject('isFullSample') || process.env['ZKL_CRASH'] === 'all' ? 1 : SAMPLE_STRIDE;
 
 describe('one flipped bit', () => {
   it('in any file is harmless or reported as damage, and never yields wrong data', async () => {
@@ -87,7 +89,7 @@ async function recoverAndCheck(device: MemoryDisk, before: Contents, where: stri
 
 describe('a log that ends early', () => {
   /** Cuts off the last non-empty segment at every byte, by shortening the file or by zeroing it. */
-  it.each(['cut', 'zeroed'] as const)(
+  it.each(firstInQuickTier(['cut', 'zeroed'] as const))(
     'is recovered when it is %s at any byte, and loses only the torn tail',
     async (how) => {
       const device = new MemoryDisk();

@@ -65,7 +65,7 @@ describe('openDataFolder', () => {
     expect(await refusal(directory, self)).toBe('opened');
   });
 
-  it('rejects a directory that another process has open, until that process is killed', async () => {
+  it('rejects a directory that another process has open, until that process is killed', { tags: 'slow' }, async () => {
     const script = join(root, 'holder.mjs');
     await writeFile(
       script,
@@ -125,7 +125,7 @@ describe('openDataFolder', () => {
     }
   });
 
-  it('rejects an unknown format version, and a meta file with any bit flipped', async () => {
+  it('rejects an unknown format version, and a meta file with any bit flipped', { tags: 'slow' }, async () => {
     expect(await refusal(directory, self)).toBe('opened');
     const meta = join(directory, 'meta');
     const bytes = await readFile(meta);

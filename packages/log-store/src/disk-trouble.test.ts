@@ -318,7 +318,7 @@ it('one segment is preallocated as the log grows, so a rollover needs no free sp
   await store.close();
 });
 
-it('a block of many megabytes replaces the preallocated segment with a larger one', async () => {
+it('a block of many megabytes replaces the preallocated segment with a larger one', { tags: 'slow' }, async () => {
   const device = new MemoryDisk();
   const { store } = await openAndRead(device);
   await store.append([pattern(10, 1)]);

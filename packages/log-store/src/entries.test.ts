@@ -1,6 +1,7 @@
 import { Readable } from 'node:stream';
 import { COUNTER_MAX, joinOperations, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from './disk/memory-disk.js';
 import type { FileLogStore } from './file-log-store.js';
@@ -17,41 +18,44 @@ async function textsOf(store: FileLogStore, after?: Zxid): Promise<string[]> {
   return texts;
 }
 
-test.each([1, 2, 3, 4])('entries survive reused buffers, refusals, snapshots and restarts, seed %i', async (seed) => {
-  let state = seed;
-  const random = (below: number): number => (state = (state * 48_271) % 0x7fff_ffff) % below;
-  const device = new MemoryDisk();
-  const options = { cacheBytes: 3000, segmentBytes: 4096 + random(999) };
-  let { store } = await openAndRead(device, options);
-  const all: string[] = [];
-  let compacted = 0;
-  const append = async (): Promise<void> => {
-    const texts = Array.from({ length: 1 + random(3) }, () => `${random(999)}`.repeat(random(200)));
-    const counter = all.push(...texts);
-    const entries = bytesOf(...texts);
-    const appended = store.append(entries);
-    for (const entry of entries) entry.fill(0);
-    expect(await appended).toEqual({ epoch: 1, counter });
-  };
-  for (let step = 0; step < 60; step += 1) {
-    const calls = Array.from({ length: 1 + random(3) }, append);
-    const invalid = ['text', [Buffer.from('a'), 'b'], Buffer.from('a'), undefined][random(4)];
-    await expect(store.append(invalid as never)).rejects.toThrow('entries');
-    if (random(4) === 0) {
-      await store.close();
-      ({ store } = await openAndRead(device, options));
+test.each(firstInQuickTier([1, 2, 3, 4]))(
+  'entries survive reused buffers, refusals, snapshots and restarts, seed %i',
+  async (seed) => {
+    let state = seed;
+    const random = (below: number): number => (state = (state * 48_271) % 0x7fff_ffff) % below;
+    const device = new MemoryDisk();
+    const options = { cacheBytes: 3000, segmentBytes: 4096 + random(999) };
+    let { store } = await openAndRead(device, options);
+    const all: string[] = [];
+    let compacted = 0;
+    const append = async (): Promise<void> => {
+      const texts = Array.from({ length: 1 + random(3) }, () => `${random(999)}`.repeat(random(200)));
+      const counter = all.push(...texts);
+      const entries = bytesOf(...texts);
+      const appended = store.append(entries);
+      for (const entry of entries) entry.fill(0);
+      expect(await appended).toEqual({ epoch: 1, counter });
+    };
+    for (let step = 0; step < 60; step += 1) {
+      const calls = Array.from({ length: 1 + random(3) }, append);
+      const invalid = ['text', [Buffer.from('a'), 'b'], Buffer.from('a'), undefined][random(4)];
+      await expect(store.append(invalid as never)).rejects.toThrow('entries');
+      if (random(4) === 0) {
+        await store.close();
+        ({ store } = await openAndRead(device, options));
+      }
+      await Promise.all(calls);
+      if (random(4) === 0) {
+        compacted += random(all.length - compacted + 1);
+        await store.saveSnapshot({ epoch: 1, counter: compacted }, []);
+      }
+      expect(await textsOf(store)).toEqual(all.slice(compacted));
     }
-    await Promise.all(calls);
-    if (random(4) === 0) {
-      compacted += random(all.length - compacted + 1);
-      await store.saveSnapshot({ epoch: 1, counter: compacted }, []);
-    }
-    expect(await textsOf(store)).toEqual(all.slice(compacted));
-  }
-  await expect(textsOf(store, ZXID_ZERO)).rejects.toThrow('purged');
-});
+    await expect(textsOf(store, ZXID_ZERO)).rejects.toThrow('purged');
+  },
+);
 
-test('overlapping appends share disk writes, up to a limit', async () => {
+test('overlapping appends share disk writes, up to a limit', { tags: 'slow' }, async () => {
   let writes = 0;
   const { store } = await openAndRead(new MemoryDisk(), { onSynced: () => (writes += 1), segmentBytes: 1 << 23 });
   const entries = bytesOf('a');

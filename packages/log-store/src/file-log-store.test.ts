@@ -8,8 +8,9 @@ import { MemoryDisk } from './disk/memory-disk.js';
 
 const tiny = { segmentBytes: 8192, cacheBytes: 4000, logRetainedBytes: 10_000, indexEveryBytes: 1000 };
 
-const testStore: typeof logStoreSuite = (name, makeData) =>
-  logStoreSuite(name, makeData, inject('isFullSample') ? 20 : 4, { strict: true });
+const SEEDS = inject('isFullSample') ? 20 : inject('isShortRun') ? 1 : 4;
+
+const testStore: typeof logStoreSuite = (name, makeData) => logStoreSuite(name, makeData, SEEDS, { strict: true });
 
 testStore('FileLogStore on real files', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'zkl-log-store-'));

@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { encodeSnapshotPrefix, endOf, formatZxid, type Block, type LoggedMemberList } from '@zkl/consensus';
 import { BlockMaker, pattern, sampleMemberList } from '@zkl/consensus/testing';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { openDataFolder } from './data-directory.js';
 import { snapshotName } from './base/format.js';
@@ -48,7 +49,7 @@ function flipBitIn(device: MemoryDisk, block: Block): void {
 }
 
 describe('the recovered member lists', () => {
-  it.each(['block', 'snapshot'])(
+  it.each(firstInQuickTier(['block', 'snapshot']))(
     'match the log after a crash at any step, if the first list is in a %s',
     async (first) => {
       const crashes: MemoryDisk[] = [];

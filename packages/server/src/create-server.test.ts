@@ -6,6 +6,7 @@ import { join } from 'node:path';
 import { createClient } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import { jsonCodec, liveValue } from '@zkl/client-sdk';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { LogStoreError, openDataFolder } from '@zkl/log-store';
 import { RegisterService } from '@zkl/protocol';
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
@@ -82,7 +83,7 @@ describe('createServer', () => {
     expect((await registerOf(await start()).read({})).value).toEqual(bytes('kept'));
   });
 
-  it('disposes of itself, and may be stopped again', async () => {
+  it('disposes of itself, and may be stopped again', { tags: 'slow' }, async () => {
     let address;
     {
       await using server = await createServer({ port: 0, logger: false, dataFolder: join(folder, 'data') });
@@ -93,7 +94,7 @@ describe('createServer', () => {
     await again.stop();
   });
 
-  it('runs several in one process, with nothing shared', async () => {
+  it('runs several in one process, with nothing shared', { tags: 'slow' }, async () => {
     const [a, b] = await Promise.all(
       ['a', 'b'].map((name) => start({ dataFolder: join(folder, name), clusterId: name })),
     );
@@ -118,7 +119,7 @@ describe('createServer', () => {
     expect(JSON.stringify(lines)).not.toContain('horse');
   });
 
-  it('rejects ready when it is stopped before it serves', async () => {
+  it('rejects ready when it is stopped before it serves', { tags: 'slow' }, async () => {
     // The second member is never there. Another process may take the port between its choice and
     // its use.
     let server: ZklServer | undefined;
@@ -139,7 +140,7 @@ describe('createServer', () => {
 });
 
 describe('a server that cannot start', () => {
-  it('names the port that is in use, and leaves the data folder free', async () => {
+  it('names the port that is in use, and leaves the data folder free', { tags: 'slow' }, async () => {
     const first = await start({ dataFolder: join(folder, 'a') });
     const failed = await codeOf(start({ port: first.address.port, dataFolder: join(folder, 'b') }));
     expect(failed).toMatchObject({ code: 'PORT_IN_USE', exitCode: 2 });
@@ -147,26 +148,30 @@ describe('a server that cannot start', () => {
     await start({ dataFolder: join(folder, 'b') });
   });
 
-  it('reports a disk that fails during the start, and not the log store that was closed for it', async () => {
-    const members = { 1: `127.0.0.1:${await freePort()}`, 2: `127.0.0.1:${await freePort()}` };
-    const optionsOf = (serverId: number, name: string) => ({ serverId, members, dataFolder: join(folder, name) });
-    const raised = deferred<void>();
-    const info = ({ event }: LogFields): void => (event === 'level_raised' ? raised.resolve() : undefined);
-    const logger: Logger = { ...silentLogger, info, child: () => logger };
-    servers.push(await createServerIn({}, { ...optionsOf(1, 'a'), logger }));
-    servers.push(await createServerIn({}, optionsOf(2, 'b')));
-    await raised.promise;
-    await servers[1]!.stop();
+  it(
+    'reports a disk that fails during the start, and not the log store that was closed for it',
+    { tags: 'slow' },
+    async () => {
+      const members = { 1: `127.0.0.1:${await freePort()}`, 2: `127.0.0.1:${await freePort()}` };
+      const optionsOf = (serverId: number, name: string) => ({ serverId, members, dataFolder: join(folder, name) });
+      const raised = deferred<void>();
+      const info = ({ event }: LogFields): void => (event === 'level_raised' ? raised.resolve() : undefined);
+      const logger: Logger = { ...silentLogger, info, child: () => logger };
+      servers.push(await createServerIn({}, { ...optionsOf(1, 'a'), logger }));
+      servers.push(await createServerIn({}, optionsOf(2, 'b')));
+      await raised.promise;
+      await servers[1]!.stop();
 
-    // The first handshake makes the empty server prepare its directory for the cluster's level.
-    const store = await openDataFolder(join(folder, 'c'), { clusterId: 'zkl', serverId: 2 });
-    const [note, close, closed] = [store.note.bind(store), store.close.bind(store), deferred<void>()];
-    store.raiseFormat = () => Promise.reject(new LogStoreError('DISK_FAILED', 'The disk failed (EIO).'));
-    store.close = () => close().then(() => closed.resolve());
-    store.note = (notes) => ('life' in notes ? closed.promise.then(() => note(notes)) : note(notes));
-    const failed = await codeOf(createServerIn({ openStore: async () => store }, optionsOf(2, 'c')));
-    expect(failed).toMatchObject({ code: 'DISK', message: expect.stringContaining('EIO') as string });
-  });
+      // The first handshake makes the empty server prepare its directory for the cluster's level.
+      const store = await openDataFolder(join(folder, 'c'), { clusterId: 'zkl', serverId: 2 });
+      const [note, close, closed] = [store.note.bind(store), store.close.bind(store), deferred<void>()];
+      store.raiseFormat = () => Promise.reject(new LogStoreError('DISK_FAILED', 'The disk failed (EIO).'));
+      store.close = () => close().then(() => closed.resolve());
+      store.note = (notes) => ('life' in notes ? closed.promise.then(() => note(notes)) : note(notes));
+      const failed = await codeOf(createServerIn({ openStore: async () => store }, optionsOf(2, 'c')));
+      expect(failed).toMatchObject({ code: 'DISK', message: expect.stringContaining('EIO') as string });
+    },
+  );
 
   it('names an address that is not of this machine', async () => {
     expect(await codeOf(start({ host: '203.0.113.7', port: 7001 }))).toMatchObject({
@@ -183,10 +188,12 @@ describe('a server that cannot start', () => {
     await registerOf(first).write({ value: bytes('undisturbed') });
   });
 
-  it.each([
-    ['another server', { serverId: 2 }],
-    ['another cluster', { clusterId: 'other' }],
-  ])('leaves a data folder alone that belongs to %s', async (_name, other) => {
+  it.each(
+    firstInQuickTier([
+      ['another server', { serverId: 2 }],
+      ['another cluster', { clusterId: 'other' }],
+    ]),
+  )('leaves a data folder alone that belongs to %s', async (_name, other) => {
     await (await start()).stop();
     expect(await codeOf(start(other))).toMatchObject({ code: 'DATA_FOLDER_FOREIGN', exitCode: 2 });
     await start();
@@ -212,7 +219,7 @@ describe('a server that cannot start', () => {
     });
   });
 
-  it('says that data of release 0.1 were written under other limits, and with which', async () => {
+  it('says that data of release 0.1 were written under other limits, and with which', { tags: 'slow' }, async () => {
     const recorded = join(import.meta.dirname, '../../log-store/testdata/releases/0.1/data');
     await cp(recorded, join(folder, 'data'), { recursive: true });
     const failed = await codeOf(start({ clusterId: 'recorded', limits: { valueBytesMax: 2_000_000 } }));
@@ -228,30 +235,38 @@ describe('a server that cannot start', () => {
   });
 });
 
-it.each(['its logger', 'a process warning'])("reports a failure in a server's client through %s", async (target) => {
-  const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
-  onTestFinished(() => warning.mockRestore());
-  const logger = target === 'its logger' && { info: vi.fn(), warn: vi.fn() };
-  const client = await (await start({ logger })).client();
-  const live = await liveValue(client, '/value', { schema: jsonCodec(), default: 0 });
-  live.onChange(() => {
-    throw new Error('odd value');
-  });
-  await client.put('/value', '1');
-  const { calls } = (logger ? logger.warn : warning).mock;
-  await expect
-    .poll((): unknown => calls.flat(), { timeout: 10_000 })
-    .toContainEqual(expect.stringContaining('odd value'));
-});
+it.each(['its logger', 'a process warning'])(
+  "reports a failure in a server's client through %s",
+  { tags: 'slow' },
+  async (target) => {
+    const warning = vi.spyOn(process, 'emitWarning').mockImplementation(() => undefined);
+    onTestFinished(() => warning.mockRestore());
+    const logger = target === 'its logger' && { info: vi.fn(), warn: vi.fn() };
+    const client = await (await start({ logger })).client();
+    const live = await liveValue(client, '/value', { schema: jsonCodec(), default: 0 });
+    live.onChange(() => {
+      throw new Error('odd value');
+    });
+    await client.put('/value', '1');
+    const { calls } = (logger ? logger.warn : warning).mock;
+    await expect
+      .poll((): unknown => calls.flat(), { timeout: 10_000 })
+      .toContainEqual(expect.stringContaining('odd value'));
+  },
+);
 
 it.each([
   { limitMib: 128, warnings: 1 },
   { limitMib: 256, warnings: 0 },
-])('logs $warnings warnings about a memory limit of $limitMib MiB', async ({ limitMib, warnings }) => {
-  const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(limitMib * 1024 * 1024);
-  onTestFinished(() => limit.mockRestore());
-  const logger = { info: vi.fn(), warn: vi.fn() };
-  await start({ logger });
-  const lines = logger.warn.mock.calls.map((call) => JSON.stringify(call));
-  expect(lines.filter((line) => line.includes(`only ${limitMib} MiB of memory`))).toHaveLength(warnings);
-});
+])(
+  'logs $warnings warnings about a memory limit of $limitMib MiB',
+  { tags: 'slow' },
+  async ({ limitMib, warnings }) => {
+    const limit = vi.spyOn(process, 'constrainedMemory').mockReturnValue(limitMib * 1024 * 1024);
+    onTestFinished(() => limit.mockRestore());
+    const logger = { info: vi.fn(), warn: vi.fn() };
+    await start({ logger });
+    const lines = logger.warn.mock.calls.map((call) => JSON.stringify(call));
+    expect(lines.filter((line) => line.includes(`only ${limitMib} MiB of memory`))).toHaveLength(warnings);
+  },
+);

@@ -581,7 +581,7 @@ describe('the state machine compared with a reference model', () => {
         expect(restored.digest).toBe(machine.digest);
         expectSame(restored, model);
       }),
-      { numRuns: inject('isShortRun') ? 25 : 100 },
+      { numRuns: inject('isShortRun') ? 10 : 100 },
     );
   });
 
@@ -682,7 +682,7 @@ describe('a snapshot', () => {
           expect(copy.digest).toBe(feeder.machine.digest);
         },
       ),
-      { numRuns: inject('isShortRun') ? 25 : 100 },
+      { numRuns: inject('isShortRun') ? 10 : 100 },
     );
   });
 });

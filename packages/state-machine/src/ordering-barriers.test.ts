@@ -54,7 +54,7 @@ it('an ordering barrier matches a write with a caller, and does not run once it 
   expect([kept.mock.calls.length, removed.mock.calls.length]).toEqual([1, 0]);
 });
 
-it('ordering barriers change neither results nor the digest, even in a malformed block', () => {
+it('ordering barriers change neither results nor the digest, even in a malformed block', { tags: 'slow' }, () => {
   const id = fc.tuple(fc.constantFrom('a', 'b'), fc.integer({ min: 1, max: 3 }));
   const anyWrite = fc.oneof(
     { weight: 5, arbitrary: id.map((one) => write(...one)) },

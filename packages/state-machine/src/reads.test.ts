@@ -123,7 +123,7 @@ describe('children', () => {
     expect(machine.children('/none')).toEqual({ kind: 'error', code: 'NO_NODE', path: '/none' });
   });
 
-  it('a page of a znode with 20,000 children reads few rows, even between creates', () => {
+  it('a page of a znode with 20,000 children reads few rows, even between creates', { tags: 'slow' }, () => {
     const feeder = family(20_000);
     for (let i = 0; i < 50; i++) {
       feeder.create(`/f/${i}-new`);

@@ -1,3 +1,4 @@
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import { ByteWriter } from './byte-writer.js';
@@ -10,7 +11,7 @@ function encode(text: string): Uint8Array {
 }
 
 describe('UTF-8', () => {
-  it('is written as TextEncoder writes it, lone surrogates included', () => {
+  it('is written as TextEncoder writes it, lone surrogates included', { tags: 'slow' }, () => {
     const units = fc.array(fc.integer({ min: 0, max: 0xffff })).map((codes) => String.fromCharCode(...codes));
     fc.assert(
       fc.property(fc.oneof(units, fc.string({ unit: 'binary' })), (text) => {
@@ -19,16 +20,19 @@ describe('UTF-8', () => {
     );
   });
 
-  it.each(['a', 'é', '€', '😀', '\ud800'])('has its length before it, for any number of %j', (unit) => {
-    for (let count = 0; count < 140; count += 1) {
-      const [written, expected] = [new ByteWriter(1), new ByteWriter(1)];
-      written.text(unit.repeat(count));
-      const bytes = new TextEncoder().encode(unit.repeat(count));
-      expected.varint(bytes.length);
-      expected.raw(bytes);
-      expect(written.bytes.subarray(0, written.length)).toEqual(expected.bytes.subarray(0, expected.length));
-    }
-  });
+  it.each(firstInQuickTier(['a', 'é', '€', '😀', '\ud800']))(
+    'has its length before it, for any number of %j',
+    (unit) => {
+      for (let count = 0; count < 140; count += 1) {
+        const [written, expected] = [new ByteWriter(1), new ByteWriter(1)];
+        written.text(unit.repeat(count));
+        const bytes = new TextEncoder().encode(unit.repeat(count));
+        expected.varint(bytes.length);
+        expected.raw(bytes);
+        expect(written.bytes.subarray(0, written.length)).toEqual(expected.bytes.subarray(0, expected.length));
+      }
+    },
+  );
 
   it('is read back as it was written', () => {
     fc.assert(

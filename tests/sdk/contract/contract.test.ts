@@ -39,19 +39,22 @@ afterEach(async () => {
 
 /** These rows call the recipe of another row. */
 const ADAPTERS = /^(?:nestjs|schedule each)/;
-/** The recipes keep these rules mostly in code that they share. */
-const SHARED_RULES = ['innerWork', 'callbacks', 'sessionTimeout', 'idle', 'loggedArgument'];
+/** Each recipe has its own code for these rules. */
+const OWN_RULES = ['shutdown', 'recreatedZnode'];
 
-/** `npm test` leaves out the cells that reach only code which other cells reach too. */
-function isVariant(name: string, rule: string): boolean {
-  if (SHARED_RULES.includes(rule)) return !['with-lock', 'leader-election terms', 'lock'].includes(name);
-  return ADAPTERS.test(name) && rule !== 'shutdown' && rule !== 'failures';
+const NAMES = Object.keys(TABLE) as (keyof typeof TABLE)[];
+const ALL_RULES = [...RULES, ...DATA_RULES, ...SIGNAL_RULES];
+const rowOf = (name: keyof typeof TABLE) => ({ ...TABLE[name], ...DATA_TABLE[name], ...WORK_TABLE[name] });
+
+/** `npm test` checks most rules only with the first recipe to which they apply. */
+function isVariant(name: string, rule: (typeof ALL_RULES)[number]): boolean {
+  if (OWN_RULES.includes(rule)) return ADAPTERS.test(name);
+  return name !== NAMES.find((first) => typeof rowOf(first)[rule] === 'function');
 }
 
-describe.each(Object.keys(TABLE) as (keyof typeof TABLE)[])('%s', (name) => {
-  const row = { ...TABLE[name], ...DATA_TABLE[name], ...WORK_TABLE[name] };
-  for (const rule of [...RULES, ...DATA_RULES, ...SIGNAL_RULES]) {
-    const cell = row[rule];
+describe.each(NAMES)('%s', (name) => {
+  for (const rule of ALL_RULES) {
+    const cell = rowOf(name)[rule];
     if (typeof cell === 'function') it(rule, { tags: isVariant(name, rule) ? ['variant'] : [] }, () => cell(fixture));
   }
 });
@@ -59,7 +62,7 @@ describe.each(Object.keys(TABLE) as (keyof typeof TABLE)[])('%s', (name) => {
 describe('a closing client', () => {
   const lockedWithoutSignal: Run = (client, fn) => withLock(client, '/a', () => fn());
 
-  it('records a job that finishes, also when its embedded server stops', async () => {
+  it('records a job that finishes, also when its embedded server stops', { tags: 'slow' }, async () => {
     const options = { dataDir: await temporaryDirectory(fixture), port: 0, logger: false } as const;
     const server = fixture.use(await createServer(options));
     const client = await server.client({ drainTimeoutMs: NEVER_MS });
@@ -76,7 +79,7 @@ describe('a closing client', () => {
     expect(await once(await restarted.client(), nothing)).toEqual({ ran: false });
   });
 
-  it('records a job that stops its embedded server', async () => {
+  it('records a job that stops its embedded server', { tags: 'slow' }, async () => {
     const options = { dataDir: await temporaryDirectory(fixture), port: 0, logger: false } as const;
     const server = fixture.use(await createServer(options));
     const client = await server.client({ drainTimeoutMs: NEVER_MS });
@@ -169,7 +172,7 @@ describe('a closing client', () => {
     ['a redlock', (client) => new Redlock(client).acquire(['a'], NEVER_MS)],
     ['the turn of onlyOne', (client) => onlyOne(client, 'a', { quietMs: NEVER_MS }, () => true)()],
     ['a firing of node-cron', async (client) => zklCoordinator(client).shouldRun('a', 1)],
-  ])('gives back %s that was requested just before', async (_, acquire) => {
+  ])('gives back %s that was requested just before', { tags: 'variant' }, async (_, acquire) => {
     const client = fixture.client();
     await client.exists('/');
     const { finish } = await startBlocked(fixture, once, client);
@@ -299,6 +302,7 @@ describe('an object with only the methods of the declared type', () => {
   describe.each(Object.entries(WRAPPERS))('that %s', (_, wrap) => {
     it.each(Object.entries({ locked, once, leading, partitioned }))(
       'in a job, %s follows the shutdown',
+      { tags: 'variant' },
       async (name, run) => {
         const client = fixture.client({ drainTimeoutMs: 1 });
         await startBlocked(fixture, run, fixture.client());

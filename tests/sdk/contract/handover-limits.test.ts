@@ -1,3 +1,4 @@
+// @module-tag slow
 import { Lock, withLock } from '@zkl/client-sdk';
 import { afterAll, afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../../support/cluster.js';

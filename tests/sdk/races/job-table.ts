@@ -64,6 +64,7 @@ export const JOB_RACES: readonly Race[] = [
   },
   {
     name: 'Schedules.retry while an instance plans the job',
+    isSlow: true,
     outcomes: ['ok | ok | 1,succeeded'],
     async start(setup) {
       const { a, b } = await failedJob(setup);
@@ -87,6 +88,7 @@ export const JOB_RACES: readonly Race[] = [
   })),
   {
     name: 'the result of a run whose lock is deleted',
+    isSlow: true,
     outcomes: ['ok | succeeded | succeeded', 'ok | waiting | waiting'],
     async start(setup) {
       const { a, b } = await failedJob(setup);

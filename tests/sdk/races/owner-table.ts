@@ -109,6 +109,7 @@ const QUEUE_RACES: readonly Race[] = [
   },
   {
     name: 'Queue.take and enqueue, queue missing',
+    isSlow: true,
     outcomes: ['item | ok'],
     start: ({ b, sessions, path }) => ({ a: () => take(sessions.a, path), b: () => enqueue(b, path, 'item') }),
   },
@@ -231,6 +232,7 @@ const BARRIER_RACES: readonly Race[] = [
   },
   ...[['enter'] as const, ['leave', 'enter'] as const].map((calls): Race => ({
     name: `DoubleBarrier: both participants ${calls.join(' and ')}`,
+    isSlow: calls.length > 1,
     outcomes: ['ok | ok'],
     async start({ sessions, path }) {
       const [own, other] = [new DoubleBarrier(sessions.a, path, 2), new DoubleBarrier(sessions.b, path, 2)];

@@ -6,7 +6,7 @@ import { stopClock, withClock } from './stopped-clock.js';
 import { VALUE_RACES } from './value-table.js';
 
 const SEED = Number(process.env['RACE_SEED'] ?? 1);
-const SAMPLE_SIZE = Number(process.env['RACE_ORDERS'] ?? (inject('isShortRun') ? 2 : 20));
+const SAMPLE_SIZE = Number(process.env['RACE_ORDERS'] ?? (inject('isShortRun') ? 0 : 20));
 
 let harness: Harness;
 beforeAll(async () => {

@@ -74,18 +74,22 @@ async function fill(admin: Client, ...folders: string[]): Promise<void> {
   }
 }
 
-it('take finds an item behind a page of claims, and one that is released meanwhile', async ({ admin }) => {
-  await fill(admin, 'items', 'claims');
-  const session = await admin.session();
-  const queue = new Queue(session, '/queue');
-  await queue.put('free');
-  // A claim outlives a deleted item, so the pages of the two listings end at different names.
-  await admin.delete('/queue/items/item-0000000000');
-  expect((await queue.take()).text()).toBe('free');
-  const release = () => admin.delete('/queue/claims/item-0000000007');
-  vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(release));
-  expect((await queue.take()).text()).toBe('7');
-});
+it(
+  'take finds an item behind a page of claims, and one that is released meanwhile',
+  { tags: 'slow' },
+  async ({ admin }) => {
+    await fill(admin, 'items', 'claims');
+    const session = await admin.session();
+    const queue = new Queue(session, '/queue');
+    await queue.put('free');
+    // A claim outlives a deleted item, so the pages of the two listings end at different names.
+    await admin.delete('/queue/items/item-0000000000');
+    expect((await queue.take()).text()).toBe('free');
+    const release = () => admin.delete('/queue/claims/item-0000000007');
+    vi.spyOn(session, 'multiRead').mockImplementationOnce((reads) => admin.multiRead(reads).finally(release));
+    expect((await queue.take()).text()).toBe('7');
+  },
+);
 
 it('take paces a claim that a quota refuses, warns once, and gets the oldest item', async ({ admin, logged }) => {
   const session = await admin.session();

@@ -50,7 +50,7 @@ it('an edit applies before the session is open, after a refusal, and after a del
   expect(logged('recipe_failed')).toBe(0);
 });
 
-it('close waits for the run of a dropped job, and ends all work of the list', async (clients) => {
+it('close waits for the run of a dropped job, and ends all work of the list', { tags: 'slow' }, async (clients) => {
   const { admin, childrenOf, logged, sessions } = clients;
   const { jobs, work, set } = await start(admin);
   work.mockImplementation(() => sleep(200));
@@ -85,7 +85,7 @@ it('a dropped job is removed when its last instance has gone', async ({ admin, c
   expect(reads).not.toHaveBeenCalled();
 });
 
-it('an unknown job is removed after two session timeouts without an instance', async (clients) => {
+it('an unknown job is removed after two session timeouts without an instance', { tags: 'slow' }, async (clients) => {
   const { admin, client, childrenOf } = clients;
   const fixed = schedule(admin, 'fixed', { cron: RARELY, path: FOLDER }, vi.fn());
   const visit = async () => (await start(admin)).jobs.close();
@@ -154,39 +154,51 @@ it('an invalid definition gets one runner, also after a failed read', async ({ a
   expect(await instanceCount()).toBe(1);
 });
 
-it('the times at which a job was off during a long run are skipped, also after an edit', async ({ admin }) => {
-  await passTime();
-  const { work, set } = await start(admin, [OFTEN]);
-  work.mockImplementationOnce(() => sleep(25_000));
-  await runNow(admin);
-  for (let count = 0; count < 2; count++) {
-    await set();
+it(
+  'the times at which a job was off during a long run are skipped, also after an edit',
+  { tags: 'slow' },
+  async ({ admin }) => {
     await passTime();
-    await set(OFTEN);
-  }
-  await set({ ...OFTEN, timeZone: 'Etc/UTC' });
-  await sleep(6_000);
-  expect((await statusOf(admin)).runs).toMatchObject([{ reason: 'paused' }, { reason: 'paused' }, { isManual: true }]);
-});
+    const { work, set } = await start(admin, [OFTEN]);
+    work.mockImplementationOnce(() => sleep(25_000));
+    await runNow(admin);
+    for (let count = 0; count < 2; count++) {
+      await set();
+      await passTime();
+      await set(OFTEN);
+    }
+    await set({ ...OFTEN, timeZone: 'Etc/UTC' });
+    await sleep(6_000);
+    expect((await statusOf(admin)).runs).toMatchObject([
+      { reason: 'paused' },
+      { reason: 'paused' },
+      { isManual: true },
+    ]);
+  },
+);
 
 for (const [otherReturns, outcome] of [
   [true, 'succeeded'],
   [false, 'skipped'],
 ] as const) {
-  it(`after an outage, a time is ${outcome} if an instance that kept the job returns: ${otherReturns}`, async (clients) => {
-    const { admin, client, cluster, sessions } = clients;
-    await passTime();
-    const [one, other] = [client(), client()];
-    const { set } = await start(one, [OFTEN]);
-    await start(other, [OFTEN]);
-    delayNextSession(one, 11_000);
-    delayNextSession(other, otherReturns ? 13_000 : 18_000);
-    await Promise.all(sessions.map((session) => cluster.expireSession(session)));
-    await settle();
-    await set();
-    await passTime();
-    await set(OFTEN);
-    await sleep(5_000);
-    expect((await statusOf(admin)).runs).toMatchObject([{ outcome }]);
-  });
+  it(
+    `after an outage, a time is ${outcome} if an instance that kept the job returns: ${otherReturns}`,
+    { tags: 'slow' },
+    async (clients) => {
+      const { admin, client, cluster, sessions } = clients;
+      await passTime();
+      const [one, other] = [client(), client()];
+      const { set } = await start(one, [OFTEN]);
+      await start(other, [OFTEN]);
+      delayNextSession(one, 11_000);
+      delayNextSession(other, otherReturns ? 13_000 : 18_000);
+      await Promise.all(sessions.map((session) => cluster.expireSession(session)));
+      await settle();
+      await set();
+      await passTime();
+      await set(OFTEN);
+      await sleep(5_000);
+      expect((await statusOf(admin)).runs).toMatchObject([{ outcome }]);
+    },
+  );
 }

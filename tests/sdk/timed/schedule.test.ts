@@ -49,24 +49,28 @@ describe('an instance of a job', () => {
     expect((await statusOf(admin)).instances).toEqual([expect.stringMatching(/./)]);
   });
 
-  it('notices within a minute that its machine has slept', async ({ admin }) => {
+  it('notices within a minute that its machine has slept', { tags: 'slow' }, async ({ admin }) => {
     const { work } = await start(admin, { cron: dueIn(HOUR_MS) });
     vi.setSystemTime(Date.now() + HOUR_MS);
     await sleep(60_000);
     expect(work).toHaveBeenCalledOnce();
   });
 
-  it("reports a leader's wrong clock once, and notices its correction", async ({ admin, cluster, logged }) => {
-    onTestFinished(() => void (cluster.server(1).clockOffsetMs = 0));
-    const { work } = await start(admin, { cron: dueIn(30_000) });
-    cluster.server(1).clockOffsetMs = -HOUR_MS;
-    await sleep(95_000);
-    expect([work.mock.calls.length, logged('clock_skew')]).toEqual([0, 1]);
-    expect(await admin.exists(`${PATH}/runners/lock-0000000000`), 'it passes its turn on').toBeUndefined();
-    cluster.server(1).clockOffsetMs = 0;
-    await sleep(60_000);
-    expect(work).toHaveBeenCalledOnce();
-  });
+  it(
+    "reports a leader's wrong clock once, and notices its correction",
+    { tags: 'slow' },
+    async ({ admin, cluster, logged }) => {
+      onTestFinished(() => void (cluster.server(1).clockOffsetMs = 0));
+      const { work } = await start(admin, { cron: dueIn(30_000) });
+      cluster.server(1).clockOffsetMs = -HOUR_MS;
+      await sleep(95_000);
+      expect([work.mock.calls.length, logged('clock_skew')]).toEqual([0, 1]);
+      expect(await admin.exists(`${PATH}/runners/lock-0000000000`), 'it passes its turn on').toBeUndefined();
+      cluster.server(1).clockOffsetMs = 0;
+      await sleep(60_000);
+      expect(work).toHaveBeenCalledOnce();
+    },
+  );
 
   it('keeps a request while its plan seems to be from the future', async ({ admin }) => {
     const { work } = await start(admin);

@@ -40,7 +40,7 @@ it('the list has only jobs, also at the root', async ({ admin }) => {
   await expect(new Schedules(admin).get('b')).rejects.toMatchObject({ code: 'NO_NODE' });
 });
 
-it('the pause of a job is seen behind a page of other children', async ({ admin }) => {
+it('the pause of a job is seen behind a page of other children', { tags: 'slow' }, async ({ admin }) => {
   await storeJob(admin, '/job');
   const jobs = new Schedules(admin, '/');
   await jobs.pause('job');

@@ -4,7 +4,7 @@
  */
 import type { Client, ClientLogFields, NodeClientOptions, Session, ZklError } from '@zkl/client-sdk';
 import { startTestCluster, type TestCluster, type TestClusterOptions } from '@zkl/testing';
-import { afterAll, beforeAll, it, vi } from 'vitest';
+import { afterAll, beforeAll, it, vi, type TestOptions } from 'vitest';
 import { makeError } from '../../../packages/client-sdk/src/base/api/zkl-error.js';
 import { onSession } from '../../../packages/testing/src/test-client.js';
 import { hashSynchronously, sleep, stopClock, untilIdle } from '../races/stopped-clock.js';
@@ -56,10 +56,12 @@ export class Clients {
   }
 }
 
+type TimedTest = (clients: Clients) => Promise<void>;
+
 /** Starts a server for the current file or suite. The result defines a test that uses it. */
 export function timedTests(
   server: TestClusterOptions['server'] = {},
-): (name: string, test: (clients: Clients) => Promise<void>) => void {
+): (name: string, ...rest: [TimedTest] | [TestOptions, TimedTest]) => void {
   let cluster: TestCluster;
   let root: Client;
   beforeAll(async () => {
@@ -68,13 +70,15 @@ export function timedTests(
     root = cluster.client({ logger: false });
   });
   afterAll(() => withTimers(cluster.close()));
-  return (name, test) =>
-    it(name, async () => {
+  return (name, ...rest) => {
+    const [options, test] = rest.length === 1 ? [{}, ...rest] : rest;
+    it(name, options, async () => {
       hashSynchronously();
       const { path } = await withTimers(root.create('/test-', null, { sequential: true }));
       const clients = new Clients(cluster, path);
       await withTimers(test(clients)).finally(() => withTimers(clients.close()));
     });
+  };
 }
 
 /** Awaits a promise, and runs the next timer whenever nothing else can settle it. */

@@ -1,11 +1,12 @@
+// @module-tag slow
 import { schedule, scheduleEach, Schedules } from '@zkl/client-sdk';
 import { simulate } from '@zkl/testing/simulation';
-import { expect, inject, test } from 'vitest';
+import { expect, test } from 'vitest';
 import { keepsGuarantee } from './guarantee.js';
 import { EPISODES, keepsTenantsJobs } from './tenants.js';
 
 test('a schedule keeps its guarantee under faults', async () => {
-  await simulate(keepsGuarantee(), { seeds: inject('isShortRun') ? 1 : 2, ioTimeoutMs: 240_000 });
+  await simulate(keepsGuarantee(), { seeds: 2, ioTimeoutMs: 240_000 });
 });
 
 test("tenants' jobs survive every kind of episode", { tags: 'slow' }, async () => {

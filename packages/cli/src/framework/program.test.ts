@@ -137,7 +137,7 @@ describe('a line of the shell', () => {
   });
 });
 
-test('every command is explained: a summary, and an example that parses to it', () => {
+test('every command is explained: a summary, and an example that parses to it', { tags: 'slow' }, () => {
   for (const { name, summary, examples = [] } of commandTable) {
     expect(summary.length, name).toBeGreaterThan(5);
     for (const example of examples) {

@@ -9,7 +9,7 @@ test('a znode sorts directly before its descendants', () => {
   expect(['/a-b', '/a/b', '/a', '', '/a b/c'].sort(comparePaths)).toEqual(['', '/a', '/a/b', '/a b/c', '/a-b']);
 });
 
-test('a spool sorts stably whatever the size of its buffer, and can be read twice', () => {
+test('a spool sorts stably whatever the size of its buffer, and can be read twice', { tags: 'slow' }, () => {
   const items = fc.array(fc.record({ path, data: fc.option(fc.uint8Array()) }), { maxLength: 60, size: 'max' });
   fc.assert(
     fc.property(items, fc.integer({ min: 1, max: 5_000 }), (list, bufferBytes) => {

@@ -207,7 +207,7 @@ describe('routing', () => {
     expect((await client.get('/a')).stat.version).toBe(1);
   });
 
-  it('does not ping-pong between two servers that each call the other the leader', async () => {
+  it('does not ping-pong between two servers that each call the other the leader', { tags: 'slow' }, async () => {
     for (const id of [1, 2, 3]) {
       cluster.server(id).faults.before = (method) => {
         if (method === 'set') throw refusal('NOT_LEADER', { retryable: true, leaderId: (id % 3) + 1 });
@@ -412,7 +412,7 @@ describe('writes exactly once', () => {
 });
 
 describe('deadlines and interruptions', () => {
-  it('rejects with the refusal that stood in the way until the deadline', async () => {
+  it('rejects with the refusal that stood in the way until the deadline', { tags: 'slow' }, async () => {
     for (const server of cluster.servers) {
       server.faults.before = () => {
         throw refusal('NO_QUORUM', { retryable: true });

@@ -34,7 +34,7 @@ it('does not count waiting for a job, but finds a cycle of locks among the same 
   expect(groupsOf(...jobs, lock('a', [1], [2]), lock('b', [2], [1]))).toEqual(['b a']);
 });
 
-it('handles a cycle that is longer than the call stack', () => {
+it('handles a cycle that is longer than the call stack', { tags: 'slow' }, () => {
   const locks = Array.from({ length: 20_000 }, (_, at) => lock(String(at), [at], [(at + 1) % 20_000]));
   expect(findDeadlocks(locks).map(({ length }) => length)).toEqual([20_000]);
 });

@@ -77,7 +77,7 @@ describe.each([
   it.each([
     ['leader', 3, [1, 2]],
     ['follower', 1, [2, 3]],
-  ])('withdraws as %s, stays out, and returns to an idle cluster', (_role, id, others) => {
+  ])('withdraws as %s, stays out, and returns to an idle cluster', { tags: 'slow' }, (_role, id, others) => {
     const disks = new Disks(3);
     disks.set([id], writeTicks);
     disks.play('propose 3', 1.5);

@@ -1,3 +1,4 @@
+// @module-tag variant
 import { inject } from 'vitest';
 import { logStoreSuite } from '../testing/log-store-suite.js';
 import { MemoryLogStore } from './memory-log-store.js';

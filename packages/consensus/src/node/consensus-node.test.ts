@@ -385,19 +385,23 @@ describe('a cluster of three servers', () => {
 });
 
 describe('a leader whose disk is full', () => {
-  it('commits on the other disks until its unwritten log reaches the limit, and steps down', async () => {
-    cluster = new Cluster(3);
-    cluster.pendingBytesMax = 2_500;
-    await cluster.startAll();
-    const { id, member } = await cluster.leader();
-    await write(member, 'first');
-    await allEqual(cluster.members.values(), 1);
-    cluster.stores.get(id)!.isFull = true;
-    for (let i = 0; i < 3; i++) expect(await write(member, 'x'.repeat(1_000))).toMatchObject({ kind: 'applied' });
-    expect(await write(member, 'x')).toEqual({ kind: 'refused', reason: 'overloaded' });
-    await cluster.leader(id);
-    expect(member.node.status.withdrawn).toBe('diskFailed');
-  });
+  it(
+    'commits on the other disks until its unwritten log reaches the limit, and steps down',
+    { tags: 'slow' },
+    async () => {
+      cluster = new Cluster(3);
+      cluster.pendingBytesMax = 2_500;
+      await cluster.startAll();
+      const { id, member } = await cluster.leader();
+      await write(member, 'first');
+      await allEqual(cluster.members.values(), 1);
+      cluster.stores.get(id)!.isFull = true;
+      for (let i = 0; i < 3; i++) expect(await write(member, 'x'.repeat(1_000))).toMatchObject({ kind: 'applied' });
+      expect(await write(member, 'x')).toEqual({ kind: 'refused', reason: 'overloaded' });
+      await cluster.leader(id);
+      expect(member.node.status.withdrawn).toBe('diskFailed');
+    },
+  );
 
   it('refuses writes and serves reads if the other disks are full too', async () => {
     cluster = new Cluster(3);

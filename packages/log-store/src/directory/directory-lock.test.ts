@@ -73,7 +73,7 @@ describe('the lock socket in a data directory', { tags: 'posix' }, () => {
     await acquired[0]?.release();
   });
 
-  it('of a process stopped with SIGSTOP still holds the lock', { tags: 'signals' }, async () => {
+  it('of a process stopped with SIGSTOP still holds the lock', { tags: ['signals', 'slow'] }, async () => {
     const child = await holder('acquireLockSocket');
     child.kill('SIGSTOP');
     expect(await acquireLockSocket(directory)).toBeUndefined();

@@ -1,5 +1,6 @@
 import { sameZxid, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
 import { LogMap } from '../log/log-map.js';
@@ -102,25 +103,28 @@ describe('setting data aside', () => {
     await later.store.close();
   });
 
-  it.each(['the machine', 'the process'] as const)('is atomic when %s crashes at any operation', async (what) => {
-    const { points, before } = await pointsOfSettingAside();
-    expect(points.length).toBeGreaterThan(40);
-    for (const [at, { device, isNoted }] of points.entries()) {
-      for (let seed = 0; seed < (what === 'the machine' ? 4 : 1); seed += 1) {
-        const copy = device.fork({});
-        if (what === 'the machine') copy.crash(seeded(at * 31 + seed));
-        else copy.kill();
-        const found = await openAndRead(copy);
-        const where = `${what} at ${at}, seed ${seed}`;
-        if (isNoted || sameZxid(found.recovered.lastZxid, ZXID_ZERO)) expectEmpty(found, where);
-        else expect(found.recovered, where).toEqual(before.recovered);
-        await found.store.close();
-        if (!isNoted) continue;
-        const { newest } = await readHardState(copy.attach(), `${DIRECTORY}/set-aside-1`);
-        expect(newest, where).toMatchObject(before.recovered.hardState);
+  it.each(firstInQuickTier(['the machine', 'the process'] as const))(
+    'is atomic when %s crashes at any operation',
+    async (what) => {
+      const { points, before } = await pointsOfSettingAside();
+      expect(points.length).toBeGreaterThan(40);
+      for (const [at, { device, isNoted }] of points.entries()) {
+        for (let seed = 0; seed < (what === 'the machine' ? 4 : 1); seed += 1) {
+          const copy = device.fork({});
+          if (what === 'the machine') copy.crash(seeded(at * 31 + seed));
+          else copy.kill();
+          const found = await openAndRead(copy);
+          const where = `${what} at ${at}, seed ${seed}`;
+          if (isNoted || sameZxid(found.recovered.lastZxid, ZXID_ZERO)) expectEmpty(found, where);
+          else expect(found.recovered, where).toEqual(before.recovered);
+          await found.store.close();
+          if (!isNoted) continue;
+          const { newest } = await readHardState(copy.attach(), `${DIRECTORY}/set-aside-1`);
+          expect(newest, where).toMatchObject(before.recovered.hardState);
+        }
       }
-    }
-  });
+    },
+  );
 
   it.each(['lost', 'without a promise'])('resets a hard state that was %s', async (how) => {
     const device = new MemoryDisk();

@@ -1,3 +1,4 @@
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { expect, it } from 'vitest';
 import type { Disk } from '../disk/disk.js';
 import { segmentName, snapshotName } from '../base/format.js';
@@ -37,7 +38,7 @@ async function* crashesOf(device: MemoryDisk, work: (disk: Disk, directory: stri
   }
 }
 
-it.each([{ old: OLD }, { old: [] }])(
+it.each(firstInQuickTier([{ old: OLD }, { old: [] }]))(
   'replacing $old.length files in a restore is atomic under power failures, even during rollback',
   async ({ old }) => {
     const device = new MemoryDisk();

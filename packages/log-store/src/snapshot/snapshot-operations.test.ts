@@ -1,3 +1,4 @@
+// @module-tag slow
 import { expect, test } from 'vitest';
 import { FileLogStore } from '../file-log-store.js';
 import type { DiskOperation } from '../disk/disk-operation.js';

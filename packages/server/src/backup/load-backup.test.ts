@@ -111,7 +111,7 @@ it('restores a time from its own chain, although a later chain has lower zxids',
   await expect(loadBackup(folder, { timeMs: 20 })).rejects.toThrow('has no log between');
 });
 
-it('dates a backup by its saving if its state has only a time from the future', async () => {
+it('dates a backup by its saving if its state has only a time from the future', { tags: 'slow' }, async () => {
   const state = new ZnodeStateMachine();
   state.apply({ ...blockAt(1), timeMs: Date.now() + 86_400_000 });
   state.apply({ ...blockAt(2), timeMs: 0 });
@@ -130,31 +130,35 @@ async function expectUpgradeAdvice(): Promise<void> {
   await expect(replayChanges(folder, undefined, visitor)).rejects.toMatchObject(UPGRADE);
 }
 
-it('asks for an upgrade at a newer feature level, but restores up to it and keeps copying', async () => {
-  await save(stateAt(1));
-  await append(2);
-  const { limits } = stateAt(1).rules;
-  const history = { id: new Uint8Array(16).fill(1) };
-  const raise = encodeCommand({ kind: 'raiseLevel', level: LEVEL_MAX + 1, limits, history });
-  await log.append(joinRecords([{ ...blockAt(3), payload: joinOperations([raise], raise.byteLength) }]), WRONG);
-  await expectUpgradeAdvice();
-  expect((await loadBackup(folder, { zxid: zxidAt(2) })).state.digest).toBe(stateAt(2).digest);
+it(
+  'asks for an upgrade at a newer feature level, but restores up to it and keeps copying',
+  { tags: 'slow' },
+  async () => {
+    await save(stateAt(1));
+    await append(2);
+    const { limits } = stateAt(1).rules;
+    const history = { id: new Uint8Array(16).fill(1) };
+    const raise = encodeCommand({ kind: 'raiseLevel', level: LEVEL_MAX + 1, limits, history });
+    await log.append(joinRecords([{ ...blockAt(3), payload: joinOperations([raise], raise.byteLength) }]), WRONG);
+    await expectUpgradeAdvice();
+    expect((await loadBackup(folder, { zxid: zxidAt(2) })).state.digest).toBe(stateAt(2).digest);
 
-  onTestFinished(() => void vi.restoreAllMocks());
-  vi.spyOn(console, 'log').mockReturnValue();
-  const warn = vi.spyOn(console, 'error').mockReturnValue();
-  await inspectFollowFolder(folder, {});
-  expect(warn.mock.calls).toEqual([[UPGRADE.message]]);
+    onTestFinished(() => void vi.restoreAllMocks());
+    vi.spyOn(console, 'log').mockReturnValue();
+    const warn = vi.spyOn(console, 'error').mockReturnValue();
+    await inspectFollowFolder(folder, {});
+    expect(warn.mock.calls).toEqual([[UPGRADE.message]]);
 
-  await using followed = await FollowFolder.open(folder);
-  await followed.resume();
-  expect(followed.log?.last).toEqual(zxidAt(3));
-});
+    await using followed = await FollowFolder.open(folder);
+    await followed.resume();
+    expect(followed.log?.last).toEqual(zxidAt(3));
+  },
+);
 
 it.each([
   ['frame', 99],
   ['record', FRAME.blocks],
-])('asks for an upgrade at an intact %s of an unknown kind', async (_, frameKind) => {
+])('asks for an upgrade at an intact %s of an unknown kind', { tags: 'slow' }, async (_, frameKind) => {
   await save(stateAt(1));
   const record = Buffer.from(joinRecords([blockAt(2)]));
   record.writeUInt32LE(99, 44);

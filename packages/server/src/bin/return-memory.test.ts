@@ -1,3 +1,4 @@
+// @module-tag slow
 import vm from 'node:vm';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { silentLogger } from '../base/logger.js';

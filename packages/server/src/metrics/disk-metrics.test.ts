@@ -1,3 +1,4 @@
+// @module-tag slow
 import { Registry } from 'prom-client';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { deferred } from '../base/deferred.js';

@@ -1,3 +1,4 @@
+// @module-tag slow
 import type * as PerfHooks from 'node:perf_hooks';
 import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { expect, it, onTestFinished, vi } from 'vitest';

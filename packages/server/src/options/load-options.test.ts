@@ -71,7 +71,7 @@ describe('loadOptions', () => {
     );
   });
 
-  it('reads every option from a flag and from the environment alike', () => {
+  it('reads every option from a flag and from the environment alike', { tags: 'slow' }, () => {
     const samples: Record<string, string> = {
       members: '1=127.0.0.1:7001',
       peerSecret: '0123456789abcdef',

@@ -1,3 +1,4 @@
+// @module-tag slow
 import type * as crypto from 'node:crypto';
 import { readdirSync, readFileSync } from 'node:fs';
 import { describe, expect, it, vi } from 'vitest';

@@ -75,7 +75,7 @@ describe('a server that begins anew', () => {
     expect(await readdir(join(folder, 'set-aside-1'))).toContain('log-00000000000001.zkl');
   });
 
-  it('can be stopped meanwhile, which leaves the data folder free', async () => {
+  it('can be stopped meanwhile, which leaves the data folder free', { tags: 'slow' }, async () => {
     for (const graceful of [true, false]) {
       const server = await start();
       const done = server.resync({ reason: 'a test', setAside: false });
@@ -87,7 +87,7 @@ describe('a server that begins anew', () => {
     await (await start()).stop();
   });
 
-  it('has failed when it cannot start again', async () => {
+  it('has failed when it cannot start again', { tags: 'slow' }, async () => {
     let opened = 0;
     const server = await start({
       openStore: () => ((opened += 1) === 1 ? openStore() : Promise.reject(new Error('no such disk'))),

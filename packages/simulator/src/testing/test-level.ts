@@ -8,7 +8,7 @@ import { runSeed } from '../shared/run-seed.js';
 export interface LevelTest {
   /** Seeds that are run twice, to check that they are deterministic. */
   readonly twice: readonly number[];
-  /** How many random seeds `.ci/run` simulates at least. `npm test` takes a third. */
+  /** How many random seeds `.ci/run` simulates at least. `npm test` takes a fifth. */
   readonly seedsMin: number;
   /** The kinds of events that must occur, so that the simulations are known to have tested them. */
   readonly reached: readonly string[];
@@ -22,7 +22,7 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
   { twice, seedsMin: seeds, reached, committedMin, operationsMin }: LevelTest,
 ): void {
   const isShortRun = inject('isShortRun');
-  const seedsMin = isShortRun ? Math.ceil(seeds / 3) : seeds;
+  const seedsMin = isShortRun ? Math.ceil(seeds / 5) : seeds;
   describe(`the simulation at the ${level.name} level`, () => {
     it(
       'the simulator gives the same trace for the same seed, and a different trace for another seed',

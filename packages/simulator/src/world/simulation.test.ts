@@ -1,4 +1,5 @@
-import { expect, inject, it } from 'vitest';
+// @module-tag slow
+import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
 import { testLevel } from '../testing/test-level.js';
 import { seedsOf } from './focus.js';
@@ -27,7 +28,7 @@ it(
   "a holder's deadline is never later than the leader's, if messages are late, lost or repeated",
   { tags: 'slow' },
   async () => {
-    const reached = await pass(seedsOf('deadlines', inject('isShortRun') ? 3 : 6));
+    const reached = await pass(seedsOf('deadlines', 6));
     for (const kind of ['stream', 'unary', 'lease', 'zookeeper'])
       expect(reached).toContain(`deadline compared: ${kind}`);
     expect(reached).toEqual(expect.arrayContaining(['held', 'zookeeper ping', 'zookeeper session resumed']));

@@ -66,7 +66,7 @@ it('the owner of a client id changes the digest, unless the caller is anonymous'
   expect(new Set(digests).size).toBe(3);
 });
 
-it('a snapshot has the owners of client ids as of the moment it started', async () => {
+it('a snapshot has the owners of client ids as of the moment it started', { tags: 'slow' }, async () => {
   const feeder = atLevel(2);
   // Use enough clients that some of their records span two snapshot chunks.
   for (let id = 0; id < 5_000; id++) write(feeder, 'n'.repeat(id % 65), 1, 0, String(id));

@@ -1,3 +1,4 @@
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { expect, it } from 'vitest';
 import { CommandReader, encodeCommand, type Result, type WriteId } from '@zkl/wire';
 import { CLIENTS_DROPPED_PER_WRITE_MAX, DEFAULT_LIMITS } from '../limits.js';
@@ -38,7 +39,7 @@ function writeAndCheck(feeder: Feeder, model: Model, writeId: WriteId): void {
   client.results.set(requestId, result);
 }
 
-it.each([1, 2, 3])(
+it.each(firstInQuickTier([1, 2, 3]))(
   'clients that retry, acknowledge and expire match a model across snapshots: seed %i',
   async (seed) => {
     const random = makeRandom(seed);

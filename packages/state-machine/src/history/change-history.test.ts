@@ -148,11 +148,11 @@ describe('the change history', () => {
           }
         },
       ),
-      { numRuns: inject('isShortRun') ? 50 : 300 },
+      { numRuns: inject('isShortRun') ? 10 : 300 },
     );
   });
 
-  it('the change history keeps its changes intact while its ring wraps around and grows', () => {
+  it('the change history keeps its changes intact while its ring wraps around and grows', { tags: 'slow' }, () => {
     for (let seed = 1; seed <= 40; seed += 3) {
       const random = makeRandom(seed);
       const all = new ChangeHistory({ changesMax: 2_000, bytesMax: 1 << 20 });

@@ -1,5 +1,5 @@
 import fc from 'fast-check';
-import { describe, expect, inject, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { ChangeHistory, type ChangeHistoryOptions } from './change-history.js';
@@ -181,7 +181,7 @@ describe('changes of persistent znodes that the history has evicted', () => {
     expect(tree.versions('/a').versions).toMatchObject([{ caller: 'ann' }]);
   });
 
-  it('have no gap and no wrong value, although paths change their kind and transactions fail', () => {
+  it('have no gap and no wrong value, although paths change their kind and transactions fail', { tags: 'slow' }, () => {
     const step = fc.record({
       path: fc.constantFrom('/a', '/b'),
       kind: fc.constantFrom('set', 'create', 'container', 'remove', 'churn', 'fail'),
@@ -206,7 +206,7 @@ describe('changes of persistent znodes that the history has evicted', () => {
           expect(some).toEqual(all!.slice(0, some!.length));
         });
       }),
-      { numRuns: inject('isShortRun') ? 5 : 25 },
+      { numRuns: 25 },
     );
   });
 });

@@ -1,3 +1,4 @@
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { describe, expect, it } from 'vitest';
 import { ChangeHistory } from '../history/change-history.js';
 import { Feeder } from '../testing/blocks.js';
@@ -100,8 +101,9 @@ it('the lock index orders a queue by sequence number, and filters and pages by p
   expect(list({ path: '/a', cursor: '/a/c/' })).toMatchObject({ locks: [{ path: '/a/c' }], next: '' });
 });
 
-it.each([100_000, 50])(
+it.each(firstInQuickTier([100_000, 50]))(
   'the lock index is exact after writes during its scan, with a history of %i changes',
+  { tags: 'slow' },
   (changesMax) => {
     const { add, list, feeder, index, history } = setUp(changesMax);
     const expected = new Set<string>();
@@ -159,14 +161,18 @@ describe('a lock index with paths of 4,000 characters', () => {
 describe('a lock index that is too large', () => {
   const pathOf = (number: number): string => numbered('/l/lock-', number);
 
-  it('the lock index reports tooLarge without scanning again, until enough entries are deleted', () => {
-    const { add, catchUp, list, feeder, index, history } = setUp(100_000, 700);
-    for (let number = 0; number < 1_000; number++) add(pathOf(number));
-    expect(catchUp()).toBe('tooLarge');
-    expect(index.advance(history.end)).toBe('tooLarge');
-    for (let number = 0; number < 400; number++) feeder.delete(pathOf(number));
-    expect(list().locks).toMatchObject([{ holders: [{ sequence: 400 }], waiterCount: 599 }]);
-  });
+  it(
+    'the lock index reports tooLarge without scanning again, until enough entries are deleted',
+    { tags: 'slow' },
+    () => {
+      const { add, catchUp, list, feeder, index, history } = setUp(100_000, 700);
+      for (let number = 0; number < 1_000; number++) add(pathOf(number));
+      expect(catchUp()).toBe('tooLarge');
+      expect(index.advance(history.end)).toBe('tooLarge');
+      for (let number = 0; number < 400; number++) feeder.delete(pathOf(number));
+      expect(list().locks).toMatchObject([{ holders: [{ sequence: 400 }], waiterCount: 599 }]);
+    },
+  );
 
   it('the lock index stops growing when more entries are created', () => {
     const { add, catchUp, list } = setUp(100_000, 700);

@@ -88,30 +88,34 @@ describe('Create', () => {
     expect(isThere(feeder, '/t')).toBe(false);
   });
 
-  it('expiredTtl finds exactly the expired ones among thousands of updated and deleted TTL znodes', () => {
-    const feeder = new Feeder();
-    const dueMs = new Map<string, number>();
-    for (let i = 0; i < 3000; i++) {
-      const ttlMs = 1 + ((i * 7919) % 5000);
-      feeder.make(`/t${i}`, 'ttl', undefined, { ttlMs });
-      dueMs.set(`/t${i}`, feeder.timeMs + ttlMs);
-      if (i % 5 === 0) {
-        feeder.set(`/t${i >> 1}`, 'later');
-        const ttl = 1 + (((i >> 1) * 7919) % 5000);
-        if (dueMs.has(`/t${i >> 1}`)) dueMs.set(`/t${i >> 1}`, feeder.timeMs + ttl);
+  it(
+    'expiredTtl finds exactly the expired ones among thousands of updated and deleted TTL znodes',
+    { tags: 'slow' },
+    () => {
+      const feeder = new Feeder();
+      const dueMs = new Map<string, number>();
+      for (let i = 0; i < 3000; i++) {
+        const ttlMs = 1 + ((i * 7919) % 5000);
+        feeder.make(`/t${i}`, 'ttl', undefined, { ttlMs });
+        dueMs.set(`/t${i}`, feeder.timeMs + ttlMs);
+        if (i % 5 === 0) {
+          feeder.set(`/t${i >> 1}`, 'later');
+          const ttl = 1 + (((i >> 1) * 7919) % 5000);
+          if (dueMs.has(`/t${i >> 1}`)) dueMs.set(`/t${i >> 1}`, feeder.timeMs + ttl);
+        }
+        if (i % 7 === 0) {
+          feeder.delete(`/t${i >> 2}`);
+          dueMs.delete(`/t${i >> 2}`);
+        }
       }
-      if (i % 7 === 0) {
-        feeder.delete(`/t${i >> 2}`);
-        dueMs.delete(`/t${i >> 2}`);
+      for (const nowMs of [feeder.timeMs - 2000, feeder.timeMs, feeder.timeMs + 3000]) {
+        const expected = [...dueMs].filter(([, due]) => due <= nowMs).map(([path]) => path);
+        const found = feeder.machine.expiredTtl(clockAt(nowMs), 10_000).map(({ path }) => path);
+        expect(new Set(found)).toEqual(new Set(expected));
+        expect(feeder.machine.expiredTtl(clockAt(nowMs), 3).length).toBe(Math.min(3, expected.length));
       }
-    }
-    for (const nowMs of [feeder.timeMs - 2000, feeder.timeMs, feeder.timeMs + 3000]) {
-      const expected = [...dueMs].filter(([, due]) => due <= nowMs).map(([path]) => path);
-      const found = feeder.machine.expiredTtl(clockAt(nowMs), 10_000).map(({ path }) => path);
-      expect(new Set(found)).toEqual(new Set(expected));
-      expect(feeder.machine.expiredTtl(clockAt(nowMs), 3).length).toBe(Math.min(3, expected.length));
-    }
-  });
+    },
+  );
 
   it('ifAbsent returns the existing znode, and is rejected for sequential znodes', () => {
     const feeder = new Feeder();

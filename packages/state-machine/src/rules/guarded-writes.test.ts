@@ -155,15 +155,19 @@ describe('a guarded transaction', () => {
     expect(machine.znodeCount).toBe(GUARDED_OPERATIONS_MAX + 1);
   });
 
-  it("a ZooKeeper client's transaction evaluates each distinct ACL once, and at most 262,144 entries", () => {
-    const { write } = setUp();
-    const padding = Array.from({ length: ACL_ENTRIES_MAX - 2 }, () => ({ permissions: 0, scheme: '', id: '' }));
-    const paths = Array.from({ length: 1_025 }, (_, i) => `/${i}`);
-    write(multi(paths.map((id) => create(id, [...ONLY_ANN, { permissions: 0, scheme: '', id }, ...padding]))));
-    const checks = paths.map(check);
-    expect(write(multi([...checks.slice(1), ...checks.slice(1)]))).toBe('transaction');
-    expect(write(multi(checks))).toBe('TOO_MANY_NODES');
-  });
+  it(
+    "a ZooKeeper client's transaction evaluates each distinct ACL once, and at most 262,144 entries",
+    { tags: 'slow' },
+    () => {
+      const { write } = setUp();
+      const padding = Array.from({ length: ACL_ENTRIES_MAX - 2 }, () => ({ permissions: 0, scheme: '', id: '' }));
+      const paths = Array.from({ length: 1_025 }, (_, i) => `/${i}`);
+      write(multi(paths.map((id) => create(id, [...ONLY_ANN, { permissions: 0, scheme: '', id }, ...padding]))));
+      const checks = paths.map(check);
+      expect(write(multi([...checks.slice(1), ...checks.slice(1)]))).toBe('transaction');
+      expect(write(multi(checks))).toBe('TOO_MANY_NODES');
+    },
+  );
 });
 
 describe('the state with ACLs', () => {
@@ -243,7 +247,7 @@ describe('the change history', () => {
     expect(acls().flat()).toEqual(new Array(6).fill(OPEN_ACL));
   });
 
-  it('the change history drops changes before their distinct ACLs exceed its size limit', () => {
+  it('the change history drops changes before their distinct ACLs exceed its size limit', { tags: 'slow' }, () => {
     const bytesMax = 1 << 20;
     const history = new ChangeHistory({ changesMax: 1_000, bytesMax });
     const { feeder, write } = setUp({ history });

@@ -215,7 +215,7 @@ describe('restoring a damaged snapshot', () => {
     await expect(restored(chunks, { limits: { clientsMax: 7 } })).rejects.toThrow('different limits');
   });
 
-  it('restoring a snapshot always fails with SnapshotDamagedError for random bytes', async () => {
+  it('restoring a snapshot always fails with SnapshotDamagedError for random bytes', { tags: 'slow' }, async () => {
     await fc.assert(
       fc.asyncProperty(fc.uint8Array({ maxLength: 300 }), async (bytes) => {
         await expect(restored([bytes])).rejects.toThrow(SnapshotDamagedError);

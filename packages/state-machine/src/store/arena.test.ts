@@ -87,26 +87,30 @@ describe('the arena allocator', () => {
     expect(most * 258).toBeLessThan(50_000);
   });
 
-  it.each([124, 512, 1_792, 3_328, 8_448])('needs little more than its records of %i bytes, as they grow', (length) => {
-    const slabBytes = 8_192;
-    const liveBytesMax = 600 * slabBytes;
-    const owners = new Owners(slabBytes);
-    const { arena } = owners;
-    const random = makeRandom(length);
-    let next = 0;
-    let capacityMax = 0;
-    for (const size of [length, 2 * length]) {
-      for (const owner of owners.refs.keys()) if (random(2) === 0) owners.drop(owner);
-      while (arena.liveBytes < liveBytesMax) {
-        owners.put(next++, size - 8);
-        capacityMax = Math.max(capacityMax, arena.capacityBytes);
+  it.each([124, 512, 1_792, 3_328, 8_448])(
+    'needs little more than its records of %i bytes, as they grow',
+    { tags: 'slow' },
+    (length) => {
+      const slabBytes = 8_192;
+      const liveBytesMax = 600 * slabBytes;
+      const owners = new Owners(slabBytes);
+      const { arena } = owners;
+      const random = makeRandom(length);
+      let next = 0;
+      let capacityMax = 0;
+      for (const size of [length, 2 * length]) {
+        for (const owner of owners.refs.keys()) if (random(2) === 0) owners.drop(owner);
+        while (arena.liveBytes < liveBytesMax) {
+          owners.put(next++, size - 8);
+          capacityMax = Math.max(capacityMax, arena.capacityBytes);
+        }
       }
-    }
-    expect(capacityMax).toBeLessThan(1.25 * liveBytesMax);
-    expect([...owners.refs.keys()].filter((owner) => !owners.check(owner))).toEqual([]);
-    for (const owner of owners.refs.keys()) owners.drop(owner);
-    expect(arena.capacityBytes).toBeLessThanOrEqual(slabBytes);
-  });
+      expect(capacityMax).toBeLessThan(1.25 * liveBytesMax);
+      expect([...owners.refs.keys()].filter((owner) => !owners.check(owner))).toEqual([]);
+      for (const owner of owners.refs.keys()) owners.drop(owner);
+      expect(arena.capacityBytes).toBeLessThanOrEqual(slabBytes);
+    },
+  );
 
   it.each([1, 2, 3])('preserves records of mixed sizes while wide slabs come and go, seed %i', (seed) => {
     const owners = new Owners(512);

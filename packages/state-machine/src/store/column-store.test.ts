@@ -13,41 +13,45 @@ function nameOf(text: string): Name {
 }
 
 describe('the column store', () => {
-  it('the znode store preserves names and values through random writes that move records and reuse slots', () => {
-    const store = ColumnStore.withRoot();
-    const random = makeRandom(3);
-    const model = new Map<number, { slot: number; fill: number; length: number }>();
-    const moment = { epoch: 1, counter: 1, timeLow: 0, timeHigh: 0 };
-    for (let i = 0; i < 30_000; i++) {
-      const key = random(4_000);
-      const known = model.get(key);
-      const [fill, length] = [random(256), random(10) === 0 ? -1 : random(2_000)];
-      const value = new Uint8Array(Math.max(0, length)).fill(fill);
-      if (known === undefined) {
-        const slot = store.insert(store.root, nameOf(`node-${key}`), value, 0, length, moment);
-        model.set(key, { slot, fill, length });
-      } else if (random(4) === 0) {
-        store.remove(known.slot, moment);
-        model.delete(key);
-      } else {
-        store.setData(known.slot, value, 0, length, moment);
-        model.set(key, { slot: known.slot, fill, length });
+  it(
+    'the znode store preserves names and values through random writes that move records and reuse slots',
+    { tags: 'slow' },
+    () => {
+      const store = ColumnStore.withRoot();
+      const random = makeRandom(3);
+      const model = new Map<number, { slot: number; fill: number; length: number }>();
+      const moment = { epoch: 1, counter: 1, timeLow: 0, timeHigh: 0 };
+      for (let i = 0; i < 30_000; i++) {
+        const key = random(4_000);
+        const known = model.get(key);
+        const [fill, length] = [random(256), random(10) === 0 ? -1 : random(2_000)];
+        const value = new Uint8Array(Math.max(0, length)).fill(fill);
+        if (known === undefined) {
+          const slot = store.insert(store.root, nameOf(`node-${key}`), value, 0, length, moment);
+          model.set(key, { slot, fill, length });
+        } else if (random(4) === 0) {
+          store.remove(known.slot, moment);
+          model.delete(key);
+        } else {
+          store.setData(known.slot, value, 0, length, moment);
+          model.set(key, { slot: known.slot, fill, length });
+        }
       }
-    }
-    for (const [key, { slot, fill, length }] of model) {
-      const data = store.data(slot);
-      const isRight =
-        length < 0 ? data === null : data !== null && data.length === length && data.every((byte) => byte === fill);
-      if (!isRight || store.name(slot) !== `node-${key}`) expect.fail(`node-${key} is not what was written`);
-      if (store.child(store.root, nameOf(`node-${key}`)) !== slot) expect.fail(`node-${key} is not found`);
-    }
-    expect(store.child(store.root, nameOf('node-4001'))).toBe(NO_SLOT);
-    expect(store.count).toBe(model.size + 1);
-    const { arena } = store.table;
-    expect(arena.capacityBytes).toBeLessThan(arena.liveBytes * 1.4 + 4_000_000);
-  });
+      for (const [key, { slot, fill, length }] of model) {
+        const data = store.data(slot);
+        const isRight =
+          length < 0 ? data === null : data !== null && data.length === length && data.every((byte) => byte === fill);
+        if (!isRight || store.name(slot) !== `node-${key}`) expect.fail(`node-${key} is not what was written`);
+        if (store.child(store.root, nameOf(`node-${key}`)) !== slot) expect.fail(`node-${key} is not found`);
+      }
+      expect(store.child(store.root, nameOf('node-4001'))).toBe(NO_SLOT);
+      expect(store.count).toBe(model.size + 1);
+      const { arena } = store.table;
+      expect(arena.capacityBytes).toBeLessThan(arena.liveBytes * 1.4 + 4_000_000);
+    },
+  );
 
-  it('the znode store yields a consistent snapshot while compaction moves records', async () => {
+  it('the znode store yields a consistent snapshot while compaction moves records', { tags: 'slow' }, async () => {
     const feeder = new Feeder({ snapshotSlotsPerStep: 500 });
     const random = makeRandom(5);
     const write = (i: number) =>

@@ -78,7 +78,7 @@ describe('a connect request', () => {
 });
 
 describe('frames', () => {
-  it('may be split anywhere, and may follow the connect request at once', async () => {
+  it('may be split anywhere, and may follow the connect request at once', { tags: 'slow' }, async () => {
     const host = new MemoryHost();
     await fc.assert(
       fc.asyncProperty(
@@ -231,7 +231,7 @@ describe('a request that the server cannot serve', () => {
     ]);
   });
 
-  it('is logged with the option to raise if it is too long, unless it restores watches', async () => {
+  it('is logged with the option to raise if it is too long, unless it restores watches', { tags: 'slow' }, async () => {
     const host = new MemoryHost();
     const { client } = await host.connect();
     const exists = Array.from({ length: 12_000 }, (_, index) => `/${String(index).padStart(120, 'w')}`);

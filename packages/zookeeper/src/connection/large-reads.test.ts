@@ -1,3 +1,4 @@
+// @module-tag slow
 // Tests of requests that take several turns of the event loop, while other clients write.
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { PERMISSION_ALL, ZXID_ZERO, type Command } from '@zkl/wire';

@@ -86,7 +86,7 @@ describe('an ACL', () => {
     expect((await other.client.send(r.create('/b'))).error).toBe(0);
   });
 
-  it('with the scheme auth cannot inflate a multi beyond the size of a frame', async () => {
+  it('with the scheme auth cannot inflate a multi beyond the size of a frame', { tags: 'slow' }, async () => {
     const { client, link } = await new MemoryHost().connect();
     for (let index = 0; index < 16; index++) await client.call(r.auth('digest', `${'u'.repeat(250)}:${index}`));
     const parts = Array.from({ length: 300 }, (_, index) => r.create(`/n${index}`, '', { acl: only('auth', '') }));

@@ -104,7 +104,7 @@ describe('a multi', () => {
     expect(link.submitted).toBe(0);
   });
 
-  it('may have more operations than a native transaction', async () => {
+  it('may have more operations than a native transaction', { tags: 'slow' }, async () => {
     const { client } = await start();
     await client.call(r.multi(...Array.from({ length: 2_500 }, (_, index) => r.create(`/n${index}`))));
     expect(new Set(await client.call(r.getChildren('/'))).size).toBe(2_501);

@@ -75,7 +75,7 @@ describe('the steady clock', () => {
     expect(clock.nowMs() - before).toBeCloseTo(60_100, 3);
   });
 
-  it('neither jumps nor drifts while the machine is awake', () => {
+  it('neither jumps nor drifts while the machine is awake', { tags: 'slow' }, () => {
     const at = machine(10);
     const clock = new SteadyClock();
     const ahead = clock.nowMs() - at.awakeMs;

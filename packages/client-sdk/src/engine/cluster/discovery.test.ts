@@ -78,18 +78,22 @@ describe('a client of a cluster whose members change', () => {
     await untilKnown(client, 1, 2);
   });
 
-  it.each(['frozen', 'stopped'])('learns of new members while it is idle and its server is %s', async (fault) => {
-    cluster.list = listOf(1n, 1, 2);
-    const client = open();
-    await client.register.read();
-    await untilKnown(client, 1, 2);
-    if (fault === 'stopped') await cluster.server(1).stop();
-    else cluster.server(1).faults.before = () => new Promise(() => undefined);
-    cluster.list = listOf(5n, 1, 2, 3);
-    // Skip only to shortly before the poll, whose requests would time out during a jump.
-    await vi.advanceTimersByTimeAsync(7_000);
-    await untilKnown(client, 1, 2, 3);
-  });
+  it.each(['frozen', 'stopped'])(
+    'learns of new members while it is idle and its server is %s',
+    { tags: 'slow' },
+    async (fault) => {
+      cluster.list = listOf(1n, 1, 2);
+      const client = open();
+      await client.register.read();
+      await untilKnown(client, 1, 2);
+      if (fault === 'stopped') await cluster.server(1).stop();
+      else cluster.server(1).faults.before = () => new Promise(() => undefined);
+      cluster.list = listOf(5n, 1, 2, 3);
+      // Skip only to shortly before the poll, whose requests would time out during a jump.
+      await vi.advanceTimersByTimeAsync(7_000);
+      await untilKnown(client, 1, 2, 3);
+    },
+  );
 
   it('does not switch to a new cluster UUID while it is idle', async () => {
     cluster.history = new Uint8Array(16).fill(1);
@@ -105,7 +109,7 @@ describe('a client of a cluster whose members change', () => {
     expect(onHistory).not.toHaveBeenCalled();
   });
 
-  it('repeats a request for the members that failed', async () => {
+  it('repeats a request for the members that failed', { tags: 'slow' }, async () => {
     const client = open();
     await client.cluster.statusAll();
     let failures = 2;

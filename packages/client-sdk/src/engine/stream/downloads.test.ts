@@ -93,7 +93,7 @@ it('does not let events keep a stream that a read at a future zxid blocks', asyn
   expect(server.closedStreams).toBe(1);
 });
 
-it('is connected but not current during a long transfer', async () => {
+it('is connected but not current during a long transfer', { tags: 'slow' }, async () => {
   const { client, watch } = await start('events');
   const onState = vi.fn<(state: string) => void>();
   client.onState(onState);

@@ -1,3 +1,4 @@
+// @module-tag slow
 // @module-tag stepped-clock
 import { expect, it, vi } from 'vitest';
 import { createClientOver } from '../../client/create-client-over.js';

@@ -27,24 +27,28 @@ async function lookBehind(queue: MemoryQueue, prefix: string) {
   return { ...ahead, blocker: ahead.inTheWay && `${QUEUE_PATH}/${ahead.inTheWay.name}` };
 }
 
-it.each(['lock-', 'read-'])('an entry "%s" finds the first and the nearest blocker, on whichever page', async (own) => {
-  for (const runs of RUNS.flatMap((a) => RUNS.flatMap((b) => RUNS.map((c) => [a, b, c])))) {
-    const queue = new MemoryQueue();
-    for (const [prefix, count] of runs) for (let at = 0; at < count; at += 1) queue.add(prefix);
-    for (const path of queue.paths) if (path.includes('gone-')) queue.delete(path);
-    const earlier = queue.paths;
+it.each(['lock-', 'read-'])(
+  'an entry "%s" finds the first and the nearest blocker, on whichever page',
+  { tags: 'slow' },
+  async (own) => {
+    for (const runs of RUNS.flatMap((a) => RUNS.flatMap((b) => RUNS.map((c) => [a, b, c])))) {
+      const queue = new MemoryQueue();
+      for (const [prefix, count] of runs) for (let at = 0; at < count; at += 1) queue.add(prefix);
+      for (const path of queue.paths) if (path.includes('gone-')) queue.delete(path);
+      const earlier = queue.paths;
 
-    const { first } = await readFront(queue.session, QUEUE_PATH, {});
-    const { blocker, isNext, isSecond } = await lookBehind(queue, own);
+      const { first } = await readFront(queue.session, QUEUE_PATH, {});
+      const { blocker, isNext, isSecond } = await lookBehind(queue, own);
 
-    const scene = runs.join(' ');
-    expect(first && `${QUEUE_PATH}/${first.name}`, scene).toBe(earlier[0]);
-    const nearest = earlier.findLast((path) => own === 'lock-' || !path.includes('read-'));
-    expect(blocker, scene).toBe(nearest);
-    if (isNext) expect(blocker, scene).toBe(earlier.at(-1));
-    if (isSecond) expect([blocker], scene).toEqual(earlier);
-  }
-});
+      const scene = runs.join(' ');
+      expect(first && `${QUEUE_PATH}/${first.name}`, scene).toBe(earlier[0]);
+      const nearest = earlier.findLast((path) => own === 'lock-' || !path.includes('read-'));
+      expect(blocker, scene).toBe(nearest);
+      if (isNext) expect(blocker, scene).toBe(earlier.at(-1));
+      if (isSecond) expect([blocker], scene).toEqual(earlier);
+    }
+  },
+);
 
 it('other children among the entries do not hide the predecessor in a long queue', async () => {
   const queue = new MemoryQueue();

@@ -52,7 +52,7 @@ describe('workers that accept the same partitions', () => {
     fc.assert(property, SEEDED);
   });
 
-  it('meet the lower bound on revocations through any joins, leaves and changes of the count', () => {
+  it('meet the lower bound on revocations through any joins, leaves and changes of the count', { tags: 'slow' }, () => {
     const step = fc.tuple(fc.subarray(range(20), { minLength: 1 }), fc.integer({ min: 1, max: 200 }));
     const property = fc.property(fc.array(step, { minLength: 2, maxLength: 6 }), (steps) => {
       let before: Assignment = new Map();

@@ -45,7 +45,7 @@ it.each([
   expect(() => checkJson(TransactRequestSchema, Buffer.from(text))).toThrow(reason);
 });
 
-it('accepts the largest transaction, and does not count inside values', () => {
+it('accepts the largest transaction, and does not count inside values', { tags: 'slow' }, () => {
   const value = { path: '/a', data: Buffer.from('x'), mode: CreateMode.EPHEMERAL, sequential: true, ifAbsent: true };
   const steps = Array.from({ length: 1_024 }, () => ({ kind: { case: 'create' as const, value } }));
   const large = { path: '",[{'.repeat(ELEMENTS_MAX), data: UNKNOWN_FIELDS };

@@ -58,7 +58,7 @@ describe.each(['application/json', 'application/grpc', 'application/grpc+json'])
     }
   }
 
-  it('has a large page, which takes several steps', () => {
+  it('has a large page, which takes several steps', { tags: 'slow' }, () => {
     const expected = childrenMessage(page, header) as ListChildrenResponse;
     const steps = check(ListChildrenResponseSchema, expected, (context) => encodePage(context, page, header));
     expect(steps).toBe(type.endsWith('+json') ? 0 : 8);

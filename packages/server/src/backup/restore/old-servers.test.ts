@@ -61,15 +61,19 @@ it.each([
   await expect(servers.check()).rejects.toThrow(message);
 });
 
-it('probes with TLS, and accepts a connection that closes during it only if it does not wait', async () => {
-  const folder = await directoryOfTest(onTestFinished);
-  const authority = await writeAuthority({ folder });
-  const own = await writeCertificate({ folder, authority, use: 'server', names: ['127.0.0.1'], fileName: 'own' });
-  const tls = { ...own, caFile: authority.certFile, mode: 'required', peers: 'required' } as const;
-  const { servers, options, abort } = await setUp(STOPPED, true, { tls });
-  await expect(servers.check()).rejects.toThrow('TLS');
-  await expect(new OldServers(options, false, abort.signal).check()).resolves.toBeUndefined();
-});
+it(
+  'probes with TLS, and accepts a connection that closes during it only if it does not wait',
+  { tags: 'slow' },
+  async () => {
+    const folder = await directoryOfTest(onTestFinished);
+    const authority = await writeAuthority({ folder });
+    const own = await writeCertificate({ folder, authority, use: 'server', names: ['127.0.0.1'], fileName: 'own' });
+    const tls = { ...own, caFile: authority.certFile, mode: 'required', peers: 'required' } as const;
+    const { servers, options, abort } = await setUp(STOPPED, true, { tls });
+    await expect(servers.check()).rejects.toThrow('TLS');
+    await expect(new OldServers(options, false, abort.signal).check()).resolves.toBeUndefined();
+  },
+);
 
 it('refuses any server at an address in `join`', async () => {
   const { address } = await startOldServer({});

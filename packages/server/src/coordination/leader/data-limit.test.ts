@@ -82,7 +82,7 @@ describe('the bound of all data', () => {
     expect(refuses({ ...step, mode: 'persistent' })).toBe(false);
   });
 
-  it('counts the memory of ACLs, which can be many times their encoded size', () => {
+  it('counts the memory of ACLs, which can be many times their encoded size', { tags: 'slow' }, () => {
     const { dataLimit, room } = setUp();
     const tags = { session: { epoch: 1, counter: 1 }, guard: { attachment: 0, authIds: [] } };
     const refuses = (command: Command): boolean => dataLimit.refuses(encodeCommand(command, tags));

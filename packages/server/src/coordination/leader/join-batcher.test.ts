@@ -1,3 +1,4 @@
+// @module-tag slow
 import { encodeCommand, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { TestTree } from '../../testing/test-tree.js';

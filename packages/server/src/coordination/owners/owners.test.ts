@@ -124,26 +124,30 @@ describe('replicated limits', () => {
     expect([...limits.takeUnreported(1), table.total.sessions]).toEqual([0]);
   });
 
-  it.each([290, 300, 314])('keep half of the reserve when 50 owners of %i sessions open at once', (count) => {
-    const tree = new TestTree();
-    const history = { id: new Uint8Array(16).fill(1) };
-    tree.apply({ kind: 'raiseLevel', level: 5, limits: { valueBytesMax: 100, sessionsMax: 300 }, history });
-    const limits = new ReplicatedLimits(tree.state);
-    const { ownerAt } = testOwners({});
-    const openAtOnce = (...owners: Owner[]): void => {
-      const admitted = owners.map((owner) => ({ owner, timeoutMs: limits.opening(owner, 60_000) }));
-      // The worst order: the opens that may use the reserve come last.
-      for (const { owner, timeoutMs } of admitted.toReversed()) {
-        const [result] = tree.apply({ kind: 'sessionOpen', timeoutMs, secretHash: new Uint8Array(32) });
-        limits.onOpenResult({ owner, permit: undefined }, result!);
-      }
-    };
-    for (let at = 0; at < count; at++) openAtOnce(ownerAt(`${at % 50}`));
-    openAtOnce(...Array.from({ length: 50 }, (_, at) => ownerAt(`${at}`)));
-    expect(tree.state.sessionCount).toBe(315);
-    openAtOnce(ownerAt('new'));
-    expect(tree.state.sessionCount).toBe(316);
-  });
+  it.each([290, 300, 314])(
+    'keep half of the reserve when 50 owners of %i sessions open at once',
+    { tags: 'slow' },
+    (count) => {
+      const tree = new TestTree();
+      const history = { id: new Uint8Array(16).fill(1) };
+      tree.apply({ kind: 'raiseLevel', level: 5, limits: { valueBytesMax: 100, sessionsMax: 300 }, history });
+      const limits = new ReplicatedLimits(tree.state);
+      const { ownerAt } = testOwners({});
+      const openAtOnce = (...owners: Owner[]): void => {
+        const admitted = owners.map((owner) => ({ owner, timeoutMs: limits.opening(owner, 60_000) }));
+        // The worst order: the opens that may use the reserve come last.
+        for (const { owner, timeoutMs } of admitted.toReversed()) {
+          const [result] = tree.apply({ kind: 'sessionOpen', timeoutMs, secretHash: new Uint8Array(32) });
+          limits.onOpenResult({ owner, permit: undefined }, result!);
+        }
+      };
+      for (let at = 0; at < count; at++) openAtOnce(ownerAt(`${at % 50}`));
+      openAtOnce(...Array.from({ length: 50 }, (_, at) => ownerAt(`${at}`)));
+      expect(tree.state.sessionCount).toBe(315);
+      openAtOnce(ownerAt('new'));
+      expect(tree.state.sessionCount).toBe(316);
+    },
+  );
 
   it('charge a session once, and until it ends', () => {
     const tree = new TestTree();

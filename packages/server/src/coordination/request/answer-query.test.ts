@@ -1,3 +1,4 @@
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { finishRead, PAGE_BYTES_DEFAULT, type ReadSteps } from '@zkl/state-machine';
 import {
   LEVEL_MAX,
@@ -62,7 +63,7 @@ describe('a count in steps', () => {
       'its znode is deleted',
       (tree, step) => step === 1 && tree.apply({ kind: 'deleteRecursive', path: '/top', expectedVersion: -1 }),
     ],
-  ])('equals a count of the last state if %s', (_name, change) => {
+  ])('equals a count of the last state if %s', { tags: 'slow' }, (_name, change) => {
     const tree = largeTree(30_000);
     const counted = drive(answerCount(tree.state, '/top', 1, undefined), (step) => change(tree, step));
     expect(counted).toEqual(answerOne(tree.state, query(QUERY_COUNT, '/top'), tree.zxid, 1, undefined));
@@ -86,24 +87,29 @@ describe('a multi-read in steps', () => {
   const content = ({ zxid, answers }: { zxid: unknown; answers: readonly object[] }): string =>
     JSON.stringify([zxid, answers.map((answer) => ({ ...answer, zxid: 0 }))]);
 
-  it.each<[string, (step: number) => Command[]]>([
-    ['znodes come and go everywhere', churn],
-    ['a value changes', () => [{ kind: 'set', path: '/top/a/7', data: Uint8Array.of(1), expectedVersion: -1 }]],
-    ['a missing znode is created', () => [create('/new')]],
-    ['a quota is set', () => [{ kind: 'setQuota', path: '/top', quota: { countSoft: 1 } }]],
-    [
-      'a sequence advances',
-      (step) => [
-        {
-          kind: 'transaction',
-          compares: [],
-          then: [{ kind: 'advanceSequence', path: '/top2', next: 10 + step }],
-          else: [],
-        },
+  it.each<[string, (step: number) => Command[]]>(
+    firstInQuickTier(
+      [
+        ['znodes come and go everywhere', churn],
+        ['a value changes', () => [{ kind: 'set', path: '/top/a/7', data: Uint8Array.of(1), expectedVersion: -1 }]],
+        ['a missing znode is created', () => [create('/new')]],
+        ['a quota is set', () => [{ kind: 'setQuota', path: '/top', quota: { countSoft: 1 } }]],
+        [
+          'a sequence advances',
+          (step) => [
+            {
+              kind: 'transaction',
+              compares: [],
+              then: [{ kind: 'advanceSequence', path: '/top2', next: 10 + step }],
+              else: [],
+            },
+          ],
+        ],
+        ['the history loses a change', (step) => Array.from({ length: 1_100 }, (_, n) => create(`/top2/${step}-${n}`))],
       ],
-    ],
-    ['the history loses a change', (step) => Array.from({ length: 1_100 }, (_, n) => create(`/top2/${step}-${n}`))],
-  ])('shows only the last state if %s', (_name, change) => {
+      2,
+    ),
+  )('shows only the last state if %s', (_name, change) => {
     const tree = largeTree();
     const history = { id: new Uint8Array(16).fill(1), parent: undefined };
     const limits = { valueBytesMax: 1_024, sessionsMax: 1 };

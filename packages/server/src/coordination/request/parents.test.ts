@@ -99,7 +99,7 @@ describe.each([2, 3])('at feature level %i', (level) => {
   });
 });
 
-it('gives the same results and the same state below feature level 3 as at it', () => {
+it('gives the same results and the same state below feature level 3 as at it', { tags: 'slow' }, () => {
   const path = fc
     .array(fc.constantFrom('a', 'a', 'a', 'b', 'b', 'é'), { minLength: 1, maxLength: 4 })
     .map((names) => `/${names.join('/')}`);

@@ -31,18 +31,22 @@ function clusterWith(initialDelayMs: number) {
   return { writer, stall, setDelay, flood: () => Array.from({ length: 32 }, () => writer(MB, 4)) };
 }
 
-it.each([1, 40, 100])('keeps the queue short and the cluster busy, with a delay of %i ms', async (delayMs) => {
-  const { writer, flood } = clusterWith(delayMs);
-  const lock = writer(SMALL, 1);
-  await vi.advanceTimersByTimeAsync(2 * delayMs);
-  const bulk = flood();
-  await vi.advanceTimersByTimeAsync(30_000);
-  expect(lock.toSorted((a, b) => a - b)[lock.length >> 1]).toBeLessThan(2 * delayMs + 35);
-  // After a probe, the whole window is sent at once.
-  expect(Math.max(...lock)).toBeLessThan(3 * delayMs + 35);
-  expect(bulk.flat().length).toBeGreaterThan(2_700);
-  expect(Math.min(...bulk.map(({ length }) => length))).toBeGreaterThan(80);
-});
+it.each([1, 40, 100])(
+  'keeps the queue short and the cluster busy, with a delay of %i ms',
+  { tags: 'slow' },
+  async (delayMs) => {
+    const { writer, flood } = clusterWith(delayMs);
+    const lock = writer(SMALL, 1);
+    await vi.advanceTimersByTimeAsync(2 * delayMs);
+    const bulk = flood();
+    await vi.advanceTimersByTimeAsync(30_000);
+    expect(lock.toSorted((a, b) => a - b)[lock.length >> 1]).toBeLessThan(2 * delayMs + 35);
+    // After a probe, the whole window is sent at once.
+    expect(Math.max(...lock)).toBeLessThan(3 * delayMs + 35);
+    expect(bulk.flat().length).toBeGreaterThan(2_700);
+    expect(Math.min(...bulk.map(({ length }) => length))).toBeGreaterThan(80);
+  },
+);
 
 it('retries one large write at a time after a leader was lost, until one is committed', async () => {
   const sent: { operation: Uint8Array }[] = [];
@@ -90,7 +94,7 @@ it('shrinks after a slow period, although no later flood fills it', async () => 
   expect(lock.at(-1)).toBeLessThan(35);
 });
 
-it('does not let many small writes starve a large one', async () => {
+it('does not let many small writes starve a large one', { tags: 'slow' }, async () => {
   const { writer } = clusterWith(20);
   for (let count = 0; count < 300; count++) writer(MB.subarray(0, 7_000), 1);
   const large = writer(MB, 1);

@@ -1,4 +1,5 @@
 import type { Zxid } from '@zkl/consensus';
+import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { ChangeView } from '@zkl/state-machine';
 import { encodeCommand, type Command, type Result } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
@@ -185,16 +186,19 @@ describe('the end of a session', () => {
     expect(leaders.names()).toEqual([]);
   });
 
-  it.each(['leaving', 'noQuorum', 'diskFull'] as const)('keeps its order if any proposal gets %s', async (refusal) => {
-    // The proposals are the marker, three deletions and the close.
-    for (let refusesAfter = 0; refusesAfter < 5; refusesAfter++) {
-      const leaders = Object.assign(new Leaders(), { refusal, refusesAfter, refuses: 1 });
-      leaders.endings.begin();
-      expect(await leaders.send({ kind: 'sessionClose' }, leaders.open(6))).toMatchObject({ kind: 'applied' });
-      expect(leaders.deletions()).toEqual([['/e/5'], ['/e/4'], ['/e/3'], ['/e/0', '/e/1', '/e/2']]);
-      expect([leaders.refuses, leaders.endings.size]).toEqual([0, 0]);
-    }
-  });
+  it.each(firstInQuickTier(['leaving', 'noQuorum', 'diskFull'] as const))(
+    'keeps its order if any proposal gets %s',
+    async (refusal) => {
+      // The proposals are the marker, three deletions and the close.
+      for (let refusesAfter = 0; refusesAfter < 5; refusesAfter++) {
+        const leaders = Object.assign(new Leaders(), { refusal, refusesAfter, refuses: 1 });
+        leaders.endings.begin();
+        expect(await leaders.send({ kind: 'sessionClose' }, leaders.open(6))).toMatchObject({ kind: 'applied' });
+        expect(leaders.deletions()).toEqual([['/e/5'], ['/e/4'], ['/e/3'], ['/e/0', '/e/1', '/e/2']]);
+        expect([leaders.refuses, leaders.endings.size]).toEqual([0, 0]);
+      }
+    },
+  );
 
   it('is brought to its end by the next leader, wherever this one was lost', { tags: 'slow' }, async () => {
     for (let room = 0; room < 12; room++) {

@@ -215,7 +215,7 @@ describe('the tracker of sessions', () => {
     expect(pass(1_000)).toEqual([]);
   });
 
-  it('keeps ten thousand sessions for the price of their touches', () => {
+  it('keeps ten thousand sessions for the price of their touches', { tags: 'slow' }, () => {
     const { tracker, pass } = running();
     for (let counter = 1; counter <= 10_000; counter += 1) tracker.add(id(counter), 10_000);
     for (let round = 0; round < 30; round += 1) {

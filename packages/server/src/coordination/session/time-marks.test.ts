@@ -84,7 +84,7 @@ describe('the marks of time', () => {
     expect(Math.max(...kept)).toBeLessThanOrEqual(732);
   });
 
-  it('are not forgotten while others write, though the coarse ones are hours apart', async () => {
+  it('are not forgotten while others write, though the coarse ones are hours apart', { tags: 'slow' }, async () => {
     const servers = new Servers();
     const age = servers.create('/a');
     for (let round = 0; round < 135; round++) {

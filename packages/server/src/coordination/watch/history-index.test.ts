@@ -1,6 +1,6 @@
 import type { Zxid } from '@zkl/consensus';
 import fc from 'fast-check';
-import { afterEach, describe, expect, inject, it, onTestFinished, vi } from 'vitest';
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
 import { ALL_TYPES } from './watch-spec.js';
 import type { Watcher } from './watcher.js';
@@ -47,9 +47,8 @@ describe('lagging watches that are opened one after another', () => {
     { name: 'no event', events: 0, change: () => undefined },
     { name: 'an event each', events: 1, change: (tree: TestTree) => runs.forEach((path) => tree.set(path, '')) },
     { name: 'events of one transaction', events: 1, change: (tree: TestTree) => setTogether(tree, runs) },
-  ])('with $name', ({ name, events, change }) => {
-    const tags = name === 'an event each' ? [] : ['variant'];
-    it.each(SCOPES)('read the history once, beside their own events: %s', { tags }, async (scope) => {
+  ])('with $name', ({ events, change }) => {
+    it.each(SCOPES)('read the history once, beside their own events: %s', { tags: 'slow' }, async (scope) => {
       useClock(0);
       const { tree, from, passes } = setUp(change);
       for (const path of scope === 'node' ? runs : paths) {
@@ -116,7 +115,7 @@ describe('a watch that skips changes', () => {
     rounds: fc.array(fc.record({ writes: fc.array(anyWrite), watches: fc.array(anyWatch) }), { minLength: 6 }),
   });
 
-  it('receives the same batches as a watch that was open all along', async () => {
+  it('receives the same batches as a watch that was open all along', { tags: 'slow' }, async () => {
     const property = fc.asyncProperty(anyRun, async ({ indexSegmentChanges, changesMax, clockStepMs, rounds }) => {
       useClock(clockStepMs);
       const tree = new TestTree({ changesMax, bytesMax: 1 << 20 }, { indexSegmentChanges });
@@ -153,6 +152,6 @@ describe('a watch that skips changes', () => {
       }
       tree.hub.failAll('SHUTTING_DOWN');
     });
-    await fc.assert(property, { seed: 1, numRuns: inject('isShortRun') ? 12 : 60, endOnFailure: true });
+    await fc.assert(property, { seed: 1, numRuns: 60, endOnFailure: true });
   });
 });

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { describe, expect, it, vi } from 'vitest';
 import { RecordingSink, TestTree, turns } from '../../testing/test-tree.js';
 import { ALL_TYPES } from './watch-spec.js';

@@ -367,7 +367,7 @@ describe('the watch hub', () => {
     ]);
   });
 
-  it('reads each change once for all who are behind, and not once for each', async () => {
+  it('reads each change once for all who are behind, and not once for each', { tags: 'slow' }, async () => {
     const tree = new TestTree();
     for (let i = 0; i < 5_000; i += 1) tree.create(`/n${i}`);
     let reads = 0;
@@ -394,14 +394,18 @@ describe('the watch hub', () => {
     expect(tree.hub.snapshotBytes).toBe(0);
   });
 
-  it('is not starved: a watch that has much to read keeps neither the others nor the loop waiting', async () => {
-    const tree = new TestTree();
-    for (let i = 0; i < 20_000; i += 1) tree.create(`/n${i}`);
-    const far = start(tree, 'node', '/n19999', { from: zxid(0) });
-    const near = start(tree, 'subtree', '/', { from: zxid(19_990) });
-    await turns(3);
-    expect(near.sink.log).toHaveLength(10);
-    await until(() => far.watcher.state === 'synced');
-    expect(far.sink.log).toHaveLength(1);
-  });
+  it(
+    'is not starved: a watch that has much to read keeps neither the others nor the loop waiting',
+    { tags: 'slow' },
+    async () => {
+      const tree = new TestTree();
+      for (let i = 0; i < 20_000; i += 1) tree.create(`/n${i}`);
+      const far = start(tree, 'node', '/n19999', { from: zxid(0) });
+      const near = start(tree, 'subtree', '/', { from: zxid(19_990) });
+      await turns(3);
+      expect(near.sink.log).toHaveLength(10);
+      await until(() => far.watcher.state === 'synced');
+      expect(far.sink.log).toHaveLength(1);
+    },
+  );
 });

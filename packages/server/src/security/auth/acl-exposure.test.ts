@@ -1,3 +1,4 @@
+// @module-tag slow
 import { Readable } from 'node:stream';
 import { encodeCommand, LEVEL_OF_ZOOKEEPER, PERMISSION_ALL } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';

@@ -30,7 +30,7 @@ it('audits both branches of a transaction whose outcome is unknown', () => {
   expect(entries).toMatchObject([{ path: '/a', code: 'OUTCOME_UNKNOWN' }, { path: '/else' }]);
 });
 
-it('audits every path of the largest transaction, and none of a larger one', () => {
+it('audits every path of the largest transaction, and none of a larger one', { tags: 'slow' }, () => {
   const steps = Array.from({ length: DEFAULT_LIMITS.transactionOperationsMax }, (_, at) => create(`/${at}`));
   expect(entriesOf(transaction(...steps))).toHaveLength(steps.length);
   const tooLarge = encodeCommand(transaction(...steps, create('/a')));

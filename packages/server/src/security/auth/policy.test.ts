@@ -81,7 +81,7 @@ cluster: [{ to: a, allow: observe }]`);
     expect([...policy.content.owners.subject.keys()]).toEqual(['A']);
   });
 
-  it('is read the same in turns, with other work in between', async () => {
+  it('is read the same in turns, with other work in between', { tags: 'slow' }, async () => {
     const text = `grants:\n${'  - { to: anyone, path: /a, allow: read }\n'.repeat(300)}`;
     let turns = 0;
     let next = setImmediate(function count() {
@@ -112,7 +112,7 @@ grants: [{ to: outer, path: /a, allow: read }, { to: all, path: /all, allow: wri
 });
 
 describe('grants', () => {
-  it('cover their path and all below it, and show that their ancestors exist', () => {
+  it('cover their path and all below it, and show that their ancestors exist', { tags: 'slow' }, () => {
     const paths = fc.array(fc.constantFrom('a', 'ab', 'é'), { maxLength: 4 }).map((names) => `/${names.join('/')}`);
     const covers = (top: string, path: string) => top === '/' || `${path}/`.startsWith(`${top}/`);
     const given = fc.array(fc.record({ path: paths, right: fc.constantFrom(...PATH_RIGHT_NAMES) }), { maxLength: 4 });
