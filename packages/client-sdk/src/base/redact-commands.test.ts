@@ -13,6 +13,7 @@ describe.skipIf(process.platform === 'win32')('a real command', () => {
     ['execFile', () => promisify(execFile)('sh', ['-c', SCRIPT]), 'sh …\nrefused'],
     ['execSync', () => execSync(SCRIPT, { stdio: 'pipe' }), 'echo …\nrefused'],
     ['execFileSync without output', () => execFileSync('sh', ['-c', SCRIPT], { stdio: 'ignore' }), 'sh …'],
+    ['exec without options', () => promisify(exec)('false KEY'), 'false …'],
     ['a missing program', () => promisify(execFile)('no-such', ['KEY']), 'spawn no-such ENOENT'],
     ['a command line as program', () => execFileSync('A=KEY dump\n-pKEY'), 'spawnSync dump … ENOENT'],
     ['a null byte', () => execFileSync('false', ['KEY\0']), 'null bytes'],
@@ -30,6 +31,14 @@ describe.skipIf(process.platform === 'win32')('a real command', () => {
     expect(stackOf(withCause)).toContain(expected);
     expect(stackOf(new Error(message))).toContain('redact-commands.test.ts');
     expect(inspect(error)).toContain('KEY');
+  });
+
+  it('shows no argument if only its error tells it from a sentence', async () => {
+    const error = (await Promise.resolve()
+      .then(() => execSync('false KEY'))
+      .catch((thrown: unknown) => thrown)) as Error;
+    expect(error.message).toBe('Command failed: false KEY');
+    for (const each of [error, new Error(error.message, { cause: error })]) expect(shown(each)).not.toContain('KEY');
   });
 });
 
@@ -69,6 +78,11 @@ it.each([
   'Command failed: fatal: not a git repository',
 ])('another message stays: %s', (text) => expect(redactText(text)).toBe(text));
 
+it.each(['order 17 is already shipped', 'no such user "ann" - try again'])('its own phrase stays: %s', (text) => {
+  const error = new Error(`Command failed: ${text}`);
+  expect([errorText(error), stackOf(error)]).toEqual([error.message, error.stack]);
+});
+
 it.each(['Command failed: Error: ', 'escaped\\n', '\x1b[31m'])('a command is found after %j', (before) => {
-  expect(redactText(`${before}Command failed: dump KEY`)).toBe(`${before}Command failed: dump …`);
+  expect(redactText(`${before}Command failed: dump -pKEY`)).toBe(`${before}Command failed: dump …`);
 });

@@ -30,6 +30,8 @@ const REPEATED_LINE = /(?<=: -c: line \d{1,6}: )`.*/g;
 const PROGRAM = /^(?:\w+=(?:[^\s'"\\`(){}<>]|'[^']*'|"[^"\\`({]*")*\s+)*((?:[A-Z]:)?[\p{L}\w./\\@~+-]+)(?:\s|$)/u;
 const ALREADY_REDACTED = /^(?:\S+ )?…(?=\n|$)/;
 const FRAMES = /\n {4}at .*(?::\d+:\d+\)?|\((?:<anonymous>|index \d+)\))$/gm;
+/** A line break, an assignment, a pipe, or an option in the style of POSIX or Windows. */
+const COMMAND_SYNTAX = /[\n=|]|\\n|[\s'"](?:--?\w|\/\w+:\S)/;
 /** Causes can form a cycle. */
 const CAUSES_MAX = 8;
 
@@ -49,12 +51,21 @@ export function redactCommands(text: string, error?: unknown): string {
     if (index < position) continue;
     const start = index + prefix.length;
     const rest = text.slice(start);
+    // One plain line, such as `Command failed: the order is closed`, is the application's own text.
+    const isPlain = prefix === NODE_PREFIX && !COMMAND_SYNTAX.test(rest.replace(FRAMES, ''));
+    if (isPlain && rest.search(PREFIX) < 0 && !isFromProcess(error)) break;
     const command = commandAtStart(rest, error) ?? ALREADY_REDACTED.exec(rest)?.[0];
     result += text.slice(position, start) + programOf(command ?? rest);
     if (command === undefined) result += rest.match(FRAMES)?.join('') ?? '';
     position = start + (command ?? rest).length;
   }
   return (result + text.slice(position)).replace(NOT_SPAWNED, programOf).replace(REPEATED_LINE, '…');
+}
+
+function isFromProcess(error: unknown, depth = 0): boolean {
+  if (Object(error) !== error || depth > CAUSES_MAX) return false;
+  const fields = error as Readonly<Record<string, unknown>>;
+  return ifPermitted(() => 'cmd' in fields || 'stderr' in fields || isFromProcess(fields['cause'], depth + 1)) ?? true;
 }
 
 /** Searches the causes too, because an error often repeats the message of its cause. */
