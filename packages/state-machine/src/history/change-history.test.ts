@@ -6,6 +6,7 @@ import { ChangeView } from './change-view.js';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
 import { makeRandom } from '../testing/random.js';
+import { create, get, set } from '../testing/shorthands.js';
 
 interface ChangeSummary {
   readonly type: string;
@@ -242,4 +243,21 @@ describe('the change history', () => {
     expect(() => new ChangeHistory({ changesMax: 0 })).toThrow('must hold at least one change');
     expect(() => new ChangeHistory({ bytesMax: 2 ** 31 })).toThrow('must be from 1 to 2^30 bytes');
   });
+});
+
+it.each([false, true])('one block may wrap the ring several times (a transaction fails: %s)', (fails) => {
+  for (const valueBytes of [300, 650, 1_000]) {
+    const [all, few] = [1 << 16, 4_096].map((bytesMax) => new ChangeHistory({ changesMax: 100, bytesMax }));
+    const paths = Array.from({ length: 12 }, (_, n) => `/${n}`);
+    // The replaced values are too old to refer to, so each of these small writes copies one.
+    const then = [...paths.map((path) => set(path)), ...(fails ? [get('/none')] : [])];
+    const commands: Command[] = [create('/first'), { kind: 'transaction', compares: [], then, else: [] }, set('/0')];
+    for (const history of [all, few]) {
+      const feeder = new Feeder({ history });
+      for (const path of paths) feeder.create(path, path.padEnd(valueBytes, path));
+      feeder.applyAll(commands.map((command) => ({ command })));
+    }
+    const kept = changesFrom(few!, few!.first);
+    expect(kept).toEqual(changesFrom(all!, all!.end - Math.max(1, kept.length)));
+  }
 });

@@ -225,6 +225,17 @@ describe('the state with ACLs', () => {
 });
 
 describe('the change history', () => {
+  it('the change history keeps a change whose ACL alone is too large, and no ACL after a reset', () => {
+    const history = new ChangeHistory({ changesMax: 1, bytesMax: 4_096 });
+    const { machine, write } = setUp({ history });
+    const view = new ChangeView();
+    write(create('/a', large(1)));
+    expect([history.read(history.first, view), view.acl]).toEqual([true, large(1)]);
+    history.reset(machine.appliedZxid);
+    write(create('/b'));
+    expect([history.read(history.first, view), view.acl]).toEqual([true, OPEN_ACL]);
+  });
+
   it('the change history has the ACLs of a znode and its parent at the time of each change, also in reused rows', () => {
     const history = new ChangeHistory({ changesMax: 3 });
     const { write } = setUp({ history });

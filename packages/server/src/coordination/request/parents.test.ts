@@ -68,6 +68,11 @@ describe.each([2, 3])('at feature level %i', (level) => {
     expect(replica.state.get('/apps/a/x')).toMatchObject({ data: null, stat: { version: 0, numChildren: 1 } });
   });
 
+  it('creates the parents of a sequential znode whose name is only its number', () => {
+    const command = { kind: 'createWithParents', path: '/a/b/', data: null, mode: 'persistentSequential' } as const;
+    expect(new Replica(level).write(command)).toMatchObject({ path: '/a/b/0000000000' });
+  });
+
   it('keeps a required depth that the client has set higher', () => {
     const replica = new Replica(level);
     replica.write(put('/apps'));
@@ -147,6 +152,7 @@ it('asks for feature level 3 if the transaction would be too large', () => {
 it('creates parents only for a path of at most 64 components', () => {
   const replica = new Replica(3);
   expect(replica.write(put('/a'.repeat(65)))).toMatchObject({ code: 'TOO_MANY_NODES' });
+  expect(new Replica(2).write(put('/a'.repeat(65)))).toMatchObject({ code: 'UNIMPLEMENTED' });
   expect(replica.has('/a')).toBe(false);
   for (const depth of [64, 65]) expect(replica.write(put('/a'.repeat(depth)))).toMatchObject({ kind: 'created' });
 });

@@ -47,3 +47,25 @@ it.each([1, 190, 1_000, 1_435])('deletes a znode at most 75 ms after its TTL of 
 it('repeats a rejected deletion only once a second', () => {
   expect(proposalTimesMs(1, false)).toEqual([50, 1_050, 2_050]);
 });
+
+it.each([
+  [1_000, true, 2],
+  [999, true, 1],
+  [1_000, false, 1],
+])('after a batch of %i containers (applied: %s), has proposed %i within the second', (length, isApplied, batches) => {
+  const nodes = Array.from({ length }, () => ({ path: '/c', czxid: { epoch: 1, counter: 1 } }));
+  const pending: ((isApplied: boolean) => void)[] = [];
+  const reaper = new Reaper({
+    emptyContainers: () => nodes,
+    reapsAtOnce: false,
+    reap: (_nodes, done) => void pending.push(done),
+    hasTtl: () => false,
+    expiredTtl: () => [],
+    expire: vi.fn(),
+  });
+  reaper.begin();
+  vi.advanceTimersByTime(1_000);
+  pending[0]!(isApplied);
+  vi.advanceTimersByTime(999);
+  expect(pending).toHaveLength(batches);
+});

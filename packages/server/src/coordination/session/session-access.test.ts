@@ -62,6 +62,13 @@ it('does not grant a session after it has refused the call at its deadline', () 
   expect(verdicts).toMatchObject([[refusal('NOT_SYNCED')]]);
 });
 
+it('gives a cancelled call no verdict', () => {
+  const { verdicts, catchUp, giveUp } = startCheck();
+  giveUp('cancelled');
+  catchUp(false);
+  expect(verdicts).toEqual([]);
+});
+
 it("waits for the write that opened the session, unless its id may be ZooKeeper's", () => {
   expect(awaitedBy(OWN)).toEqual(OWN.session);
   expect(awaitedBy({ ...OWN, isZooKeeper: true })).toEqual(OWN.lastSeen);

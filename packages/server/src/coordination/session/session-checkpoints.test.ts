@@ -171,3 +171,17 @@ it('writes nothing for a session that has been closed', () => {
   vi.advanceTimersByTime(2 * TIMEOUT_MS);
   expect(log.writes).toEqual([]);
 });
+
+it('continues an inherited silence count at once, also after a long term', () => {
+  const { log, elect, touch } = setUp();
+  elect();
+  for (let beat = 0; beat < 4; beat++) {
+    touch();
+    vi.advanceTimersByTime(TIMEOUT_MS / 3);
+  }
+  log.idleMs = 5;
+  elect();
+  vi.advanceTimersByTime(1_000);
+  const counts = log.writes.flat().map(({ idleMs }) => idleMs);
+  expect([counts[0], counts]).toEqual([6, [...new Set(counts)]]);
+});

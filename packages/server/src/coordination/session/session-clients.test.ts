@@ -1,4 +1,6 @@
 import { expect, it } from 'vitest';
+import { CLIENT as OPENER } from '../../testing/test-admit.js';
+import { permitFor } from '../../testing/test-permit.js';
 import { SessionClients } from './session-clients.js';
 
 const CLIENT = { name: '', caller: '', address: '', protocol: 'zkl', attachment: 1 };
@@ -19,4 +21,13 @@ it('forgets ended sessions as new ones attach, and keeps the open ones', () => {
   );
   expect(kept.slice(0, 10)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   expect(kept.length).toBeLessThan(50);
+});
+
+it('records who opened a session, unless a stream has attached it already', () => {
+  const clients = new SessionClients(() => true);
+  const { permit } = permitFor('/');
+  Object.assign(permit.origin, { isZooKeeper: true });
+  clients.set(session(1), CLIENT);
+  for (const counter of [1, 2]) clients.onOpened(session(counter), { ...OPENER, permit });
+  expect([1, 2].map((counter) => clients.get(session(counter)))).toMatchObject([CLIENT, { protocol: 'zookeeper' }]);
 });
