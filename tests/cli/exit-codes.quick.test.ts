@@ -2,7 +2,10 @@
 // Tests how the commands that run a program report its end. They run in this process, which is much
 // cheaper than starting `zkl`, and lets mutation testing reach them.
 import { existsSync, readFileSync } from 'node:fs';
+import { PassThrough } from 'node:stream';
+import { text } from 'node:stream/consumers';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
+import { type Environment, main } from '../../packages/cli/src/main.js';
 import { Cleanup } from '../support/cleanup.js';
 import { type Site, startSite } from './transfer-site.js';
 
@@ -33,25 +36,28 @@ function start(words: string[], script?: string) {
 }
 
 describe.each([['lock'], ['elect'], ['watch', '--count', '1']])('`%s`', (name, ...flags) => {
-  test.each([
-    ['exit 0', 0],
-    ['exit 7', 7],
-    ['kill -TERM $$', 143],
-  ])('with a program that ends by `%s` exits with %i', async (script, code) => {
+  async function expectExit(script: string, code: number): Promise<void> {
     const path = await site.tree({});
     const command = start([name, path, ...flags], `echo >>"$0"; ${script}`);
     await command.hasWritten('\n');
     await site.client.set(path, 'changed');
     expect(await command.ended).toMatchObject({ code, stdout: '' });
     expect(await entriesOf(path)).toEqual([]);
-  });
+  }
 
-  test('exits with 1 if the program cannot be started', async () => {
+  test('exits with the code of its program', () => expectExit('exit 7', 7));
+
+  test.each([
+    ['exit 0', 0],
+    ['kill -TERM $$', 143],
+  ])('with a program that ends by `%s` exits with %i', { tags: 'variant' }, expectExit);
+
+  test('exits with 1 if the program cannot be started', { tags: 'slow' }, async () => {
     const { code, stderr } = await site.run([name, await site.tree({}), '--', `${site.directory}/missing`]);
     expect([code, stderr]).toEqual([1, expect.stringContaining('COMMAND_NOT_STARTED')]);
   });
 
-  test('passes an interruption on to the program', async () => {
+  test('passes an interruption on to the program', { tags: 'slow' }, async () => {
     const command = start([name, await site.tree({})], 'echo >"$0"; exec sleep 60');
     await command.hasWritten('\n');
     // This is the code if a closed standard output makes `zkl` exit now.
@@ -60,7 +66,7 @@ describe.each([['lock'], ['elect'], ['watch', '--count', '1']])('`%s`', (name, .
   });
 });
 
-describe('`lock`', () => {
+describe('`lock`', { tags: 'slow' }, () => {
   test.each([
     [['--wait', '0'], 1, /LOCK_TAKEN.* is taken/],
     [['--wait', '20ms', '-E', '9'], 9, /LOCK_TAKEN.* timed out/],
@@ -91,7 +97,7 @@ describe('`lock`', () => {
 
 test.each([
   ['lock', undefined, 1, /HOLD_LOST.* was lost \(/],
-  ['lock', 'exec sleep 60', 1, /HOLD_LOST.* the command was killed/],
+  ['lock', 'exec sleep 60', 1, /^holding.*\nHOLD_LOST.* the command was killed/],
   ['elect', '[ -e "$0" ] && exit 7; echo >"$0"; exec sleep 60', 7, /^elected[^]*rejoining the election/],
 ])('`%s` with the program `%s` exits with %i after it loses its entry', async (name, script, code, printed) => {
   const path = site.newPath();
@@ -101,7 +107,7 @@ test.each([
   expect(await command.ended).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
 });
 
-describe('`watch`', () => {
+describe('`watch`', { tags: 'slow' }, () => {
   test.each([
     ['text', 'a', '1 0 1'],
     ['a zero byte', '\0', '0 0 1'],
@@ -127,7 +133,7 @@ describe('`watch`', () => {
   });
 });
 
-describe('`schedule`', () => {
+describe('`schedule`', { tags: 'slow' }, () => {
   const job = (path = site.newPath()) => ['schedule', 'job', '--path', path, '--cron', '0 0 29 2 *'];
 
   test.each([
@@ -153,5 +159,21 @@ describe('`schedule`', () => {
     ['a file that is not executable', async () => [...job(), '--', `${await site.files({ a: '' })}/a`], 1],
   ])('exits at once with %s', async (_, words, code) => {
     expect((await site.run(await words())).code).toBe(code);
+  });
+});
+
+describe('in a shell, whose session stays open,', { tags: 'slow' }, () => {
+  async function runScript(...lines: string[]): Promise<string> {
+    const stdout = new PassThrough();
+    const environment = { stdin: new PassThrough().end(lines.join('\n')), stdout, stderr: stdout, variables: {} };
+    const code = await main(['--endpoints', site.endpoint], environment as unknown as Environment);
+    return `${await text(stdout.end())}exit ${code}`;
+  }
+
+  test('a lock is released when its program or its job ends', async () => {
+    const lock = `lock ${site.newPath()} --wait 0`;
+    // `cat` would wait for ever if it inherited the standard input.
+    const printed = await runScript(`${lock} -- cat`, lock, 'stop 1', `${lock} -- true`);
+    expect(printed).toMatch(/job 1 holds the lock[^]*exit 0$/);
   });
 });

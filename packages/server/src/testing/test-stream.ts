@@ -14,7 +14,7 @@ import type { StepLeader, StreamPort, StreamStep, StreamWelcome } from '../coord
 import type { Permit } from '../security/auth/permit.js';
 import { SECRET, type TestCoordination } from './test-coordination.js';
 
-/** The client of a `SessionStream`. It records what it receives as text, such as `welcome, node`. */
+/** The client of a `SessionStream`. It records its input as text, such as `welcome, node`. */
 export class TestStream implements StreamPort {
   readonly stream: SessionStream;
   readonly remoteAddress: string;

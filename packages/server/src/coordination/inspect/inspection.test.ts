@@ -25,7 +25,7 @@ it.each([
   const leader = { ...self, id: 2, connected, levelMax };
   Object.defineProperties(levels, { members: { value: [leader] }, allMembers: { value: [self, leader] } });
   transport.sendControl = (_to, { value }) =>
-    response && server.fromPeer('queryResponse', { ...value, clients: undefined, ...response });
+    response && server.fromPeer('queryResponse', { ...(value as object), clients: undefined, ...response });
   const { inspection } = server.coordination;
   const calls = [
     inspection.queryAll({}),

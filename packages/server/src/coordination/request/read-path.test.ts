@@ -9,7 +9,7 @@ afterEach(() => void vi.useRealTimers());
 
 const GRACE_MS = 100;
 
-/** Runs a script, in which a number is a wait in ms. A read returns the number of applied writes. */
+/** Runs a script, in which a number is a wait in ms. A read returns the number of writes. */
 async function run(script: string): Promise<string> {
   const server = new TestCoordination();
   server.isManual = true;

@@ -291,7 +291,7 @@ describe('under a policy', () => {
     server.commit();
     await expectAfter(0, 'created, DISK_FULL');
     const { identity } = permit;
-    vi.spyOn(permit, 'identity', 'get').mockReturnValue({ ...identity, caller: { ...identity.caller, name: 'other' } });
+    Object.defineProperty(permit, 'identity', { value: { ...identity, caller: { name: 'other' } } });
     grantOnly('/');
     await expectAfter(0, 'goodbye CONNECTION_LOSS (unknown)');
     expect(audit.mock.calls.map(([, outcome]) => outcome)).toMatchObject([
