@@ -59,6 +59,7 @@ it.each([{ pendingBytesMax: 2_000 }, { pendingWritesMax: 2 }])('refuses the writ
   expect([state(), await leader.after(5), state()]).toEqual(['due 1000', '', 'underWay 1000']);
   leader.write('a'.repeat(1_000));
   leader.write();
+  expect(state()).toBe('due 2000');
   resume();
   expect([await leader.after(5), state()]).toEqual(['overloaded, applied, applied', 'none 0']);
 });
@@ -105,6 +106,18 @@ describe('a stop', () => {
     expect([await leader.after(20), onStopped.mock.calls.length]).toEqual([outcome, 1]);
   });
 
+  it('closes the store only after a snapshot has ended', async () => {
+    const { leader } = await start([1]);
+    leader.write();
+    await pass(5);
+    leader.logStore.saveSnapshot = () => new Promise((resolve) => setTimeout(resolve, 20));
+    const close = vi.spyOn(leader.logStore, 'close');
+    const ended = [leader.node.copySource.takeSnapshot(vi.fn()), leader.node.stop({ graceful: false })];
+    await pass(10);
+    expect(close).not.toHaveBeenCalled();
+    await Promise.all([...ended, pass(10)]);
+  });
+
   it('of a follower sends no ack for a write that becomes durable afterwards', async () => {
     const { leader, follower } = await start([1, 2]);
     const resume = stall(follower);
@@ -143,6 +156,17 @@ it('a follower whose disk is stalled passes a barrier, without waiting for a tic
   expect(await leader.after(8)).toBe('applied');
   follower.read();
   expect([await follower.after(8), follower.stateMachine.items]).toEqual(['read passed', ['a']]);
+});
+
+it('calls a waiter when its zxid is applied, and not before', async () => {
+  const { leader } = await start([1]);
+  const seen: string[][] = [];
+  leader.node.whenApplied({ epoch: 1, counter: 2 }, () => seen.push([...leader.stateMachine.items]));
+  for (const item of ['a', 'b', 'c']) {
+    leader.write(item);
+    await pass(5);
+  }
+  expect(seen).toEqual([['a', 'b']]);
 });
 
 it('announces a full disk, and completes the write when there is space again', async () => {

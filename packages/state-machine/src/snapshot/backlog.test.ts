@@ -72,3 +72,12 @@ it('a value is not copied when its znode gets a child', async () => {
   expect(snapshot.extraBytes).toBe(0);
   expect(await digestOf(snapshot)).toBe(digest);
 });
+
+it('a snapshot reads no further into the tree than its next chunk needs', () => {
+  const feeder = filled();
+  const snapshot = feeder.machine.snapshot() as SnapshotWriter;
+  snapshot.next();
+  // This write would move the chunks that were produced too early into the backlog.
+  feeder.apply(set(COUNT - 1, VALUE_BYTES));
+  expect(snapshot.extraBytes).toBe(0);
+});

@@ -163,6 +163,7 @@ it('counts only the missing parents towards the data size limit', () => {
   const create = (path: string): Command => ({ kind: 'create', path, data: null, mode: 'persistent' });
   replica.write(put('/a/bb', 10));
   expect(growth(put('/a/bb', 4))).toBe(-6);
+  expect(growth({ kind: 'set', path: '/a/bb', data: new Uint8Array(15), expectedVersion: -1 })).toBe(5);
   const fallback = admitWrite(rulesOf(2, 10_000), encodeCommand(put('/a/bb', 4)), CLIENT) as Uint8Array;
   expect(growth(decodeCommand(fallback)!.command)).toBe(0);
   expect(growth(put('/a/c', 0))).toBe(growth(create('/a/c')));

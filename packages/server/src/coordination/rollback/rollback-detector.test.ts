@@ -134,3 +134,16 @@ it.each([
   apply(at(2, 1));
   expect(detector.streamFailure({ lastSeen, history, handlesRollback: true })?.rolledBack).toBe(rolledBack);
 });
+
+it('delays the streams of several lost zxids at the same time', () => {
+  vi.useFakeTimers();
+  const { detector, apply } = server();
+  apply(at(2, 1));
+  const codes = () =>
+    [8, 9].map(
+      (counter) => detector.streamFailure({ lastSeen: at(1, counter), history: UUID, handlesRollback: false })?.code,
+    );
+  expect(codes()).toEqual(['NOT_SYNCED', 'NOT_SYNCED']);
+  vi.advanceTimersByTime(3_000);
+  expect(codes()).toEqual([undefined, undefined]);
+});

@@ -215,6 +215,33 @@ describe('a write', () => {
     await expectAfter(0, 'UNIMPLEMENTED');
   });
 
+  it('without an id becomes uncertain when the leader changes, and not with other news', async () => {
+    await start();
+    server.isManual = true;
+    client.send(create('/a'));
+    server.replica.view.onReplayed();
+    await expectAfter(0, '');
+    server.become('following');
+    await expectAfter(0, 'OUTCOME_UNKNOWN (unknown)');
+  });
+
+  it('that is complete is not repeated with an earlier one', async () => {
+    await start();
+    server.isManual = true;
+    client.send(create('/a', { writeId }), create('/b'));
+    server.proposals.shift()![1]({ kind: 'unknown' });
+    server.commit();
+    server.commit();
+    await expectAfter(0, 'created, created');
+  });
+
+  it('that a follower has rewritten for a low feature level gets its own kind of result', async () => {
+    await start({}, 'following');
+    server.replica.transport.forward = (_to, write, done) => server.fromPeer('forward', write, done);
+    client.send(encodeCommand({ kind: 'put', path: '/a/b', data: null }));
+    await expectAfter(0, 'created');
+  });
+
   it('is answered by a follower only once that has applied it', async () => {
     await start({}, 'following');
     const result = new ResultEncoder().encode(new TestCoordination().apply(create('/a')));
@@ -355,6 +382,14 @@ describe('a watch', () => {
     client.resume();
     await expectAfter(10, received);
     expect(server.coordination.counts).toMatchObject(others > 0 ? { watchResets: 1 } : { watchEvents: 2 });
+  });
+
+  it('reports progress once in each interval, until it is cancelled', async () => {
+    await start();
+    client.send(watch(1, { progressIntervalMs: 100 }), watch(2));
+    await expectAfter(299, 'watching, watching, 1: progress, 1: progress');
+    client.send({ kind: 'cancelWatch', id: 1 });
+    await expectAfter(300, 'done');
   });
 
   it('sends the progress that a slow client has missed', async () => {
