@@ -68,9 +68,8 @@ export async function inVirtualTime(use: (scene: Scene) => Promise<void>): Promi
     sim.cluster.delay(1, 0, ROUND_TRIP_MS / 2);
     return use(new Scene(sim));
   };
-  const faults = { only: undefined, targeting: undefined, coverage: undefined };
   // `simulate` refuses a scenario without faults.
-  const { failure } = (await perform(scenario, {}, 1, undefined, faults)).scheduler;
+  const { failure } = (await perform(scenario, {}, 1)).scheduler;
   if (failure !== undefined) throw failure;
 }
 

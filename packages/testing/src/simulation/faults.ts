@@ -12,10 +12,10 @@ export type Injected = ReadonlyMap<number, string>;
 
 export interface FaultOptions {
   /** The faults to inject. Default: all. */
-  readonly only: Injected | undefined;
+  readonly only?: Injected | undefined;
   /** Chooses the faults of a targeted seed. */
-  readonly targeting: Targeting | undefined;
-  readonly coverage: SiteCoverage | undefined;
+  readonly targeting?: Targeting | undefined;
+  readonly coverage?: SiteCoverage | undefined;
 }
 
 /** The instance of an application that a fault hits. */

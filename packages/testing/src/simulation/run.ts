@@ -30,8 +30,8 @@ export async function perform(
   scenario: Scenario,
   options: SimulateOptions,
   seed: number,
-  plan: JobPlan | undefined,
-  faults: FaultOptions,
+  plan?: JobPlan,
+  faults: FaultOptions = {},
 ): Promise<Run> {
   rejectFakeTimers();
   const { servers = 1, ioTimeoutMs = 30_000 } = options;
