@@ -13,13 +13,14 @@ import {
   RELEASE_0_6,
   RELEASE_0_7,
   RELEASE_0_8,
+  RELEASE_0_9,
 } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
 
 describe
   .skipIf(!isInHistory(RELEASE_0_1.commit))
-  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8])(
+  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9])(
   'clients of release $name and of this release',
   (release) => {
     let last: BuiltRelease;

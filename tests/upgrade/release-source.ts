@@ -22,13 +22,14 @@ export const RELEASE_0_5: Release = { name: '0.5', commit: 'eb124dd5' };
 export const RELEASE_0_6: Release = { name: '0.6', commit: '85bf3789' };
 export const RELEASE_0_7: Release = { name: '0.7', commit: '3f0b3fee' };
 export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
+export const RELEASE_0_9: Release = { name: '0.9', commit: 'cc16e62d' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
  *
  * @alias
  */
-export const PREVIOUS_RELEASE = RELEASE_0_8;
+export const PREVIOUS_RELEASE = RELEASE_0_9;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {

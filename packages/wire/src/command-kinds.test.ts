@@ -4,7 +4,7 @@ import { CommandReader } from './command-reader.js';
 import { LEVEL_MAX } from './levels.js';
 
 /** The highest feature level that a released server supports. */
-const RELEASED_LEVEL_MAX = 6;
+const RELEASED_LEVEL_MAX = 7;
 
 /** The kinds that released servers know, with their levels. Extend it only at a release. */
 const RELEASED: Partial<Record<KindName, number>> = {
