@@ -18,9 +18,12 @@ it.each(['nestjs', 'node-cron', 'redlock'])('%s brings no SDK of its own', (name
 it('the SDK accepts an adapter of another patch, but not of another release', () => {
   const name = '@zkl/redlock';
   expect(() => checkAdapter({ name, version: version.replace(/^(\d+\.\d+).*/, '$1.99') })).not.toThrow();
-  expect(() => checkAdapter({ name, version: '0.99.0' })).toThrow(
-    `${name} 0.99.0 does not work with @zkl/client-sdk ${version}`,
-  );
+  // 0.1 is a prefix of 0.10, and equal to it as a number.
+  for (const other of ['0.1.0', '0.99.0']) {
+    expect(() => checkAdapter({ name, version: other })).toThrow(
+      `${name} ${other} does not work with @zkl/client-sdk ${version}`,
+    );
+  }
 });
 
 describe.each<[string, (client: Client) => unknown]>([

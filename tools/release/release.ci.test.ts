@@ -63,6 +63,12 @@ it('takes a prerelease of the version that the packages have before it is releas
   expect(git('tag', '--points-at', 'HEAD')).toBe('v0.2.0-rc.1\n');
 });
 
+it('orders versions by their numbers, not as text', () => {
+  release(root, '0.9.0', today);
+  release(root, '0.10.0', today);
+  expect(() => release(root, '0.9.1', today)).toThrow('is older than 0.10.0');
+});
+
 it('changes nothing if the version or the work tree is not right', () => {
   release(root, '0.3.0', today);
   const before = git('rev-parse', 'HEAD');
