@@ -19,7 +19,8 @@ permissions:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    # A release runs the ci and nightly tiers in one job.
+    timeout-minutes: 120
     container:
       image: buildpack-deps:bookworm
       # Tests create namespaces, and need a process 1 that reaps orphans.
