@@ -40,6 +40,11 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     reason: 'The advice for `TOO_MANY_CONNECTIONS` also covers a lack of memory for TLS.',
   },
   {
+    file: 'tests/docs/reference-pages.test.ts',
+    test: 'keeps the reference of options as the schema has it',
+    reason: 'The text of `initialClusterState` advises `existing` once the cluster has started.',
+  },
+  {
     file: 'tests/members/upgrade.nightly.test.ts',
     test: 'a cluster of release 0.2 > a cluster of release 0.2 is upgraded, rolled back, upgraded and grown under load without a failed call',
     reason: NEW_LEVEL,
