@@ -5,7 +5,6 @@
 import { loadCorpus, type Program } from '../../tests/simulation/corpus/load-corpus.js';
 import { isAssertion } from '../../packages/testing/src/simulation/is-assertion.js';
 import { SeedRunner } from '../../packages/testing/src/simulation/seed-runner.js';
-import { TARGETED_BASE } from '../../packages/testing/src/simulation/targeted-plan.js';
 
 export interface SimulationSettings {
   readonly blocks: number;
@@ -20,7 +19,7 @@ const ORDINARY_EVERY = 5;
 
 const range = (first: number, length: number): number[] => Array.from({ length }, (_, at) => first + at);
 const targetedSeedsOf = (block: number): number[] =>
-  range(TARGETED_BASE + (block - 1) * TARGETED_RUNS + 1, TARGETED_RUNS);
+  range((block - 1) * TARGETED_RUNS + 1, TARGETED_RUNS).map((count) => -count);
 const ordinarySeedsOf = (block: number): number[] => range((block - 1) * ORDINARY_RUNS + 1, ORDINARY_RUNS);
 
 /** How many runs it takes to find the bug, or Infinity. */
@@ -52,7 +51,7 @@ async function search(
   return new Map(Object.entries(rows).filter(([, runs]) => runs.length > 0));
 }
 
-/** The CPU time of targeted runs includes the run without faults that each block needs. */
+/** The CPU time of targeted runs includes the runs without faults that each block needs. */
 async function checkTwin({ scenario, options = {} }: Program, seeds: readonly number[]): Promise<string> {
   const runner = new SeedRunner(scenario(true), options);
   const alarms: number[] = [];
@@ -65,7 +64,7 @@ async function checkTwin({ scenario, options = {} }: Program, seeds: readonly nu
   let [targetedMs, ordinaryMs] = [0, 0];
   for (const seed of seeds) {
     targetedMs += await cpuMsOf(seed);
-    if (seed % ORDINARY_EVERY === 1) ordinaryMs += ORDINARY_EVERY * (await cpuMsOf(seed - TARGETED_BASE));
+    if (-seed % ORDINARY_EVERY === 1) ordinaryMs += ORDINARY_EVERY * (await cpuMsOf(-seed));
   }
   const cpu = `${(targetedMs / seeds.length).toFixed(0)} ms of CPU each, ${(targetedMs / ordinaryMs).toFixed(2)} x ordinary`;
   return `${seeds.length} targeted runs, ${cpu}; false alarms: ${alarms.join(', ') || 'none'}`;

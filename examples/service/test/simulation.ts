@@ -85,5 +85,5 @@ async function checkOutage(
 
 await test('no entry is lost or made twice, whatever fails', async () => {
   const seeds = Number(process.env.SEEDS ?? 10);
-  await simulate(scenario, { seeds, targetedSeeds: 20 });
+  console.log(await simulate(scenario, { seeds, targetedSeeds: 20 }));
 });

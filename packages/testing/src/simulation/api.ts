@@ -24,7 +24,7 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   readonly budgetMs?: number | undefined;
   /**
    * Adds this many runs whose faults are chosen by call site, so that they also hit rare calls.
-   * Their seeds start at 9,000,000,001. Use a multiple of 20, up to 1,000,000. Default: 0.
+   * Their seeds are -1, -2 and so on. Use a multiple of 20. Default: 0.
    */
   readonly targetedSeeds?: number | undefined;
   /** Runs only this seed, and prints its whole trace if it fails. Default: `ZKL_SEED`. */
@@ -52,6 +52,7 @@ export interface SimulateResult {
 
 /** What a scenario uses to start processes, inject faults and pass time. No fault hits it. */
 export interface Simulation {
+  /** Without the sign of a targeted seed, so that it can serve as an index. */
   readonly seed: number;
   /** The virtual time since the start of the run, in milliseconds. */
   readonly nowMs: number;

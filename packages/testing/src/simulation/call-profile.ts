@@ -1,5 +1,5 @@
 import type { FaultKind } from './api.js';
-import { SiteNames, type CallDescription } from './call-sites.js';
+import { fieldOf, SiteNames, type CallDescription } from './call-sites.js';
 
 /** The request or response of a remote call, or a read or write in zkl. */
 export type PointType = 'request' | 'response' | 'emptyResponse' | 'read' | 'write';
@@ -25,13 +25,20 @@ export class CallProfile {
   readonly points: Map<string, FaultPoint> = new Map();
   /** The total duration of `sim.faults()`. */
   periodMs = 0;
+  /** The tables, segments and details of its calls, without those that were taken for ids. */
+  readonly words: Set<string> = new Set();
+  readonly #knownWords: ReadonlySet<string> | undefined;
   readonly #names: SiteNames;
   readonly #ids: Map<string, number>;
   readonly #pointsByMethod: Map<string, number>;
   readonly #lastStatements = new Map<string, string>();
 
-  /** @param known - Its points keep their keys and ids. */
-  constructor(known?: CallProfile) {
+  /**
+   * @param words - Any other is taken for an id, which may differ in a replay. Default: all.
+   * @param known - Its points keep their keys and ids.
+   */
+  constructor(words?: ReadonlySet<string>, known?: CallProfile) {
+    this.#knownWords = words;
     this.#names = new SiteNames(known && known.#names);
     this.#ids = new Map(known && known.#ids);
     this.#pointsByMethod = new Map(known && known.#pointsByMethod);
@@ -40,7 +47,7 @@ export class CallProfile {
   /** Each kind of transaction has its own COMMIT, which only the statement before it reveals. */
   siteKeyOf(caller: string, call: CallDescription): string {
     if (call.method.endsWith(' COMMIT')) return `${call.method}\n${this.#lastStatements.get(caller)}`;
-    const key = this.#names.keyOf(call);
+    const key = this.#names.keyOf(this.#withoutIds(call));
     if (/ (INSERT|UPDATE|DELETE|MERGE|CREATE|ALTER)$/.test(call.method)) this.#lastStatements.set(caller, key);
     return key;
   }
@@ -57,6 +64,19 @@ export class CallProfile {
     return point;
   }
 
+  #withoutIds({ method, subject, details }: CallDescription): CallDescription {
+    const keep = (word: string, otherwise: string): string => {
+      if (this.#knownWords?.has(word) === false) return otherwise;
+      this.words.add(word);
+      return word;
+    };
+    return {
+      method,
+      subject: subject.map((part) => (part.includes('*') ? '/*' : keep(part, '/*'))),
+      details: details.map((detail) => keep(detail, '')),
+    };
+  }
+
   #nextId(method: string): number {
     const count = (this.#pointsByMethod.get(method) ?? 0) + 1;
     this.#pointsByMethod.set(method, count);
@@ -66,7 +86,6 @@ export class CallProfile {
 
 /** A poll mostly finds nothing. Its few other responses matter more, so they are counted apart. */
 export function responseTypeOf(result: unknown): PointType {
-  const fieldOf = (key: string): unknown => Object.getOwnPropertyDescriptor(Object(result), key)?.value;
-  const content = fieldOf('rowCount') ?? fieldOf('rows') ?? result;
+  const content = fieldOf(result, 'rowCount') ?? fieldOf(result, 'rows') ?? result;
   return !content || (Array.isArray(content) && content.length === 0) ? 'emptyResponse' : 'response';
 }

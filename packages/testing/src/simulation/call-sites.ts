@@ -2,16 +2,16 @@
 
 /** What a call has in common with the others from the same place in the code. */
 export interface CallDescription {
-  /** The method, and the verb if it sends SQL. Unlike the other fields, it holds no id. */
+  /** The method, and the verb of SQL or HTTP. Unlike the other fields, it holds no id. */
   readonly method: string;
   /** A table, or the first segments of a path with their slashes. */
   readonly subject: readonly string[];
-  /** Separates the statements or keys of one site. It may hold data, so it is never shown. */
-  readonly variant: string;
+  /** Separate the functions, hosts, statements and keys of a site. They are never shown. */
+  readonly details: readonly string[];
 }
 
 const TEXT_LENGTH_MAX = 2_000;
-const SEGMENTS_MAX = 3;
+const SEGMENTS_MAX = 6;
 /** How many tables or first segments a method can have, and how many segments can follow one. */
 const [SUBJECTS_MAX, CHILDREN_MAX] = [64, 12];
 
@@ -20,21 +20,30 @@ const SQL_VERB =
 const SQL_TABLE = /\b(?:from|into|update|table(?: if(?: not)? exists)?)\s+([\w."`]+)/i;
 /** Strings and comments, including one that the limit on the length has cut off. */
 const SQL_DATA = /'(?:\\.|[^'])*'?|(\$[a-z_]*\$)[^]*?(?:\1|$)|--.*|\/\*[^]*?(?:\*\/|$)/gi;
-const PATH = /^(?:https?:\/\/[^/?#]*)?(\/[^?#]*)/;
+const HTTP_VERB = /^(GET|HEAD|POST|PUT|PATCH|DELETE)$/i;
+const KEY_PREFIX = /^[a-z][a-z_-]{2,23}(?=$|[:/. ])/;
+const PATH = /^(https?:\/\/[^/?#]*)?(\/[^?#]*)/;
 /** Any other segment is taken for an id. Only the first may end with a number. */
-const FIRST_SEGMENT = /^\/[a-z][a-z_-]{0,23}\d{0,2}$/;
-const LATER_SEGMENT = /^\/([a-z][a-z_-]{2,23}|v\d)$/;
+const FIRST_SEGMENT = /^\/[a-z][a-z_-]{0,23}([A-Z][a-z]{2,12}){0,3}\d{0,2}$/;
+const LATER_SEGMENT = /^\/([a-z][a-z_-]{2,23}([A-Z][a-z]{2,12}){0,3}|v\d)$/;
 
 /** Reads no getter, because that would run code of the application. */
+export const fieldOf = (value: unknown, key: string): unknown =>
+  Object.getOwnPropertyDescriptor(Object(value), key)?.value;
+
 function textOf(argument: unknown): string {
-  if (argument instanceof URL) return argument.pathname;
-  const fieldOf = (key: string): unknown => Object.getOwnPropertyDescriptor(Object(argument), key)?.value;
-  const text = typeof argument === 'string' ? argument : (fieldOf('text') ?? fieldOf('sql') ?? fieldOf('url'));
+  if (argument instanceof URL) return argument.href;
+  const text =
+    typeof argument === 'string'
+      ? argument
+      : (fieldOf(argument, 'text') ?? fieldOf(argument, 'sql') ?? fieldOf(argument, 'url'));
   return typeof text === 'string' ? text.slice(0, TEXT_LENGTH_MAX) : '';
 }
 
-export function describeCall(method: string, firstArgument: unknown): CallDescription {
-  const text = textOf(firstArgument);
+/** @param callee - The remote function. Its source separates methods that have the same name. */
+export function describeCall(method: string, [first, second]: readonly unknown[], callee?: unknown): CallDescription {
+  const text = textOf(first);
+  const source = typeof callee === 'function' ? Function.prototype.toString.call(callee) : '';
   const statement = text.replace(SQL_DATA, ' ');
   const verb = SQL_VERB.exec(statement)?.[1];
   // A capitalised verb begins a sentence, such as the subject of a mail.
@@ -43,14 +52,20 @@ export function describeCall(method: string, firstArgument: unknown): CallDescri
     return {
       method: `${method} ${verb.toUpperCase()}`,
       subject: table === undefined ? [] : [table.replace(/[^_.]*\d[^_.]{2,}/g, '*')],
-      variant: statement.replace(/\w*\d\w*|\W/g, ''),
+      details: [source, statement.replace(/\b\d+\b|\W/g, '')],
     };
   }
-  const segments = PATH.exec(text)?.[1]?.match(/\/[^/]*/g) ?? [];
+  const [, origin, path] = PATH.exec(text) ?? [];
+  const segments = path?.match(/\/[^/]*/g) ?? [];
   const subject = segments
     .slice(0, SEGMENTS_MAX)
     .map((segment, depth) => ((depth === 0 ? FIRST_SEGMENT : LATER_SEGMENT).test(segment) ? segment : '/*'));
-  return { method, subject, variant: /^[a-z][a-z_-]{2,23}(?=$|[:/. ])/.exec(text)?.[0] ?? '' };
+  const httpVerb = fieldOf(second, 'method') ?? fieldOf(first, 'method');
+  return {
+    method: typeof httpVerb === 'string' && HTTP_VERB.test(httpVerb) ? `${method} ${httpVerb.toUpperCase()}` : method,
+    subject,
+    details: [source, origin ?? KEY_PREFIX.exec(text)?.[0] ?? ''],
+  };
 }
 
 /** Names call sites, and limits their number: an id can look like a word, as a user's name does. */
@@ -73,10 +88,11 @@ export class SiteNames {
     return name.trimEnd();
   }
 
-  /** Like the name, but different for each variant. */
+  /** Like the name, but different for calls whose details differ. */
   keyOf(call: CallDescription): string {
     const prefix = `${this.nameOf(call)}\n`;
-    return this.#admits(prefix, call.variant, CHILDREN_MAX) ? prefix + call.variant : prefix;
+    const details = call.details.join(' ');
+    return this.#admits(prefix, details, CHILDREN_MAX) ? prefix + details : prefix;
   }
 
   #admits(parent: string, child: string, countMax: number): boolean {
@@ -90,14 +106,16 @@ export class SiteNames {
 /** Which call sites the faults of all runs have hit. It has no effect on any run. */
 export class SiteCoverage {
   readonly #names = new SiteNames();
-  readonly #isHit = new Map<string, boolean>();
+  readonly #byKey = new Map<string, { readonly name: string; readonly isHit: boolean }>();
 
   record(call: CallDescription, isHit: boolean): void {
-    const name = this.#names.nameOf(call);
-    this.#isHit.set(name, isHit || this.#isHit.get(name) === true);
+    // The tables beyond the limit share a name, but a fault at one says nothing about the others.
+    const key = `${this.#names.keyOf(call)} ${call.subject[0]}`;
+    if (isHit || !this.#byKey.has(key)) this.#byKey.set(key, { name: this.#names.nameOf(call), isHit });
   }
 
+  /** A site is listed until each of its statements or keys has been hit. */
   neverHit(): string[] {
-    return [...this.#isHit].flatMap(([name, isHit]) => (isHit ? [] : name)).sort();
+    return [...new Set([...this.#byKey.values()].flatMap(({ name, isHit }) => (isHit ? [] : name)))].sort();
   }
 }

@@ -95,7 +95,7 @@ export class ClientActivity implements ClientObserver {
 
   #onCall(type: CallType, kind: string, steps: readonly Step[]): ObservedOperation | undefined {
     if (!this.#process.isAlive) return undefined;
-    const call = this.#injector.onCall(this.#app, type, kind, steps[0]?.path);
+    const call = this.#injector.onCall(this.#app, type, kind, [steps[0]?.path]);
     if (type === 'lock') return undefined;
     let last: Reply | undefined;
     return {

@@ -173,10 +173,10 @@ export class FaultInjector {
     this.#lengthMaxMs = Math.max(this.#lengthMaxMs, 3 * timeoutMs);
   }
 
-  onCall(app: Target, type: CallType, method: string, firstArgument: unknown): CallFault {
+  onCall(app: Target, type: CallType, method: string, values: readonly unknown[], callee?: unknown): CallFault {
     const call: CallFault = {};
     if (type !== 'lock' && (this.targeting ?? this.#coverage) !== undefined) {
-      call.site = describeCall(type === 'remote' ? method : `zkl ${method}`, firstArgument);
+      call.site = describeCall(type === 'remote' ? method : `zkl ${method}`, values, callee);
       call.siteKey = this.targeting?.profile.siteKeyOf(app.name, call.site);
       this.#coverage?.record(call.site, false);
     }

@@ -11,7 +11,7 @@ export const LATENCY_MS_MAX = 5;
 export type Perform = (call: () => unknown) => Promise<unknown>;
 type Serve = (values: unknown[], perform: Perform) => Promise<unknown>;
 /** Sends a call through the simulated network. `serve` runs when it arrives. */
-export type Send = (method: string, values: unknown[], serve: Serve) => Promise<unknown>;
+export type Send = (method: string, values: unknown[], serve: Serve, callee?: unknown) => Promise<unknown>;
 
 const headline = (error: unknown) => String((error as Error | undefined)?.message ?? error).split('\n')[0];
 export const connectionReset = (): Error => Object.assign(new Error('read ECONNRESET'), { code: 'ECONNRESET' });
@@ -35,7 +35,7 @@ export function sender(injector: FaultInjector, app: Target, process: ScheduledP
   const { scheduler } = process;
   const latencyMs = (): number => scheduler.machine.random.fraction() * LATENCY_MS_MAX;
 
-  async function send(method: string, given: unknown[], serve: Serve): Promise<unknown> {
+  async function send(method: string, given: unknown[], serve: Serve, callee: unknown): Promise<unknown> {
     const [site, sent, values] = [siteOf(send, 8), copy(given), copy(given)];
     const record = (kind: string, outcome: () => string): void =>
       scheduler.record(() => `${app.name}: ${method}(${sent.map(show).join(', ')}) ${outcome()}`, {
@@ -43,7 +43,9 @@ export function sender(injector: FaultInjector, app: Target, process: ScheduledP
         call: { by: app.name, method },
         key: `${app.name} ${method} ${kind}`,
       });
-    const fault: CallFault = process.isAlive ? injector.onCall(app, 'remote', method, sent[0]) : { isUnsent: true };
+    const fault: CallFault = process.isAlive
+      ? injector.onCall(app, 'remote', method, sent, callee)
+      : { isUnsent: true };
     if (fault.isUnsent === true) return new Promise(() => undefined);
     await Promise.all([fault.heldUntil, scheduler.world.sleep(latencyMs())]);
     if (fault.loses === 'request') {
@@ -73,7 +75,7 @@ export function sender(injector: FaultInjector, app: Target, process: ScheduledP
     return result.value;
   }
 
-  return (method, values, serve) => process.keepAlive(send(method, values, serve));
+  return (method, values, serve, callee) => process.keepAlive(send(method, values, serve, callee));
 }
 
 /** Implements `SimulatedProcess.remote`. */
@@ -85,7 +87,7 @@ export function remote<T extends object>(send: Send, root: T): Remote<T> {
     return new Proxy(typeof target === 'function' ? () => undefined : {}, {
       get: (_, key) => (typeof key === 'symbol' ? undefined : wrap(Reflect.get(target as object, key), key, target)),
       set: () => false,
-      apply: (_, _self, values: unknown[]) => send(name, values, serve),
+      apply: (_, _self, values: unknown[]) => send(name, values, serve, target),
     });
   }
 

@@ -88,7 +88,7 @@ function simulationOf(
   const checkMs = (ms: number, min: number): void =>
     check(Number.isFinite(ms) && ms >= min && ms < RUN_MS_MAX, 'ms', ms, `at least ${min}, and less than an hour`);
   const sim: Simulation = {
-    seed,
+    seed: Math.abs(seed),
     cluster,
     get nowMs() {
       return scheduler.nowMs;

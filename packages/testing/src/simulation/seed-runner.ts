@@ -1,4 +1,5 @@
 import type { Scenario, SimulateOptions } from './api.js';
+import { CallProfile } from './call-profile.js';
 import type { SiteCoverage } from './call-sites.js';
 import type { Injected } from './faults.js';
 import { ioHook } from './guards.js';
@@ -22,7 +23,7 @@ export class SeedRunner {
   readonly #options: SimulateOptions;
   readonly #coverage: SiteCoverage | undefined;
   /** The run without faults of the current block of targeted seeds. */
-  #profiled: SeedRun | undefined;
+  #profiled: (SeedRun & { readonly blockSeed: number }) | undefined;
 
   constructor(scenario: Scenario, options: SimulateOptions, coverage?: SiteCoverage) {
     [this.#scenario, this.#options, this.#coverage] = [scenario, options, coverage];
@@ -32,12 +33,20 @@ export class SeedRunner {
   async run(seed: number): Promise<SeedRun> {
     if (!isTargeted(seed)) return this.#runWithJobs(seed);
     const blockSeed = firstSeedOfBlock(seed);
-    if (this.#profiled?.run.seed !== blockSeed)
-      this.#profiled = await this.#runWithJobs(blockSeed, () => new Targeting());
+    if (this.#profiled?.blockSeed !== blockSeed) this.#profiled = { ...(await this.#profile(blockSeed)), blockSeed };
     const { scheduler, injector } = this.#profiled.run;
     if (scheduler.failure !== undefined) return this.#profiled;
-    const plan = new TargetedPlan(seed, injector.targeting!.profile);
-    return this.#runWithJobs(seed, (only) => new Targeting(plan, only));
+    const { profile } = injector.targeting!;
+    const plan = new TargetedPlan(seed, profile);
+    return this.#runWithJobs(seed, (only) => new Targeting(new CallProfile(profile.words, profile), plan, only));
+  }
+
+  /** Takes the runs of two seeds, because an id can look like a name, but does not recur. */
+  async #profile(blockSeed: number): Promise<SeedRun> {
+    const first = await this.#runWithJobs(blockSeed, () => new Targeting(new CallProfile()));
+    if (first.run.scheduler.failure !== undefined) return first;
+    const { words } = first.run.injector.targeting!.profile;
+    return this.#runWithJobs(blockSeed - 1, () => new Targeting(new CallProfile(words)));
   }
 
   async #runWithJobs(seed: number, targetingOf?: (only?: Injected) => Targeting): Promise<SeedRun> {
@@ -47,7 +56,7 @@ export class SeedRunner {
     const first = await performWith();
     // A scenario may fail only because it expects the work of a job that it has not reached.
     const isComplete = first.scheduler.failure === undefined || first.isScenarioFailure;
-    const jobs = isComplete ? planJobs(seed, first.scheduler.jobs, first.scheduler.nowMs) : undefined;
+    const jobs = isComplete ? planJobs(Math.abs(seed), first.scheduler.jobs, first.scheduler.nowMs) : undefined;
     const replay: Replay = (only) => performWith(jobs, only);
     return { run: jobs === undefined ? first : await replay(), replay };
   }

@@ -7,10 +7,11 @@ import type { Run } from './run.js';
 import { running } from './scheduler.js';
 import { SeedRunner, type Replay } from './seed-runner.js';
 import { withSourcePositions } from './source-maps.js';
-import { TARGETED_BASE, TARGETED_SEEDS_MAX } from './targeted-plan.js';
+import { isTargeted } from './targeted-plan.js';
 import { difference, excerpt, format } from './trace.js';
 import { checkSetupArguments } from '../setup-arguments.js';
 
+const SEED_RULE = 'a positive integer, or a negative one for a targeted seed';
 const OPTIONS = [
   'seeds',
   'budgetMs',
@@ -48,7 +49,7 @@ export async function simulate(scenario: Scenario, options: SimulateOptions = {}
     options.onTrace?.(trace.map(format), run.seed);
     if (failure instanceof TestClusterError) throw report(run, only !== undefined);
     // A targeted run may miss the calls that its faults wait for, which is no flaw of the scenario.
-    if (failure === undefined && (seed === only || run.injector.targeting === undefined)) rejectIdle(run);
+    if (failure === undefined && (seed === only || !isTargeted(seed))) rejectIdle(run);
     if (failure !== undefined || counts.seeds === 0) rejectDifference(run, await replay());
     if (failure !== undefined)
       throw report(options.minimise === false ? run : await minimise(run, replay), only !== undefined);
@@ -73,14 +74,14 @@ function* seedsOf({ seeds = 20, budgetMs, targetedSeeds = 0 }: SimulateOptions):
   let seed = 0;
   do yield ++seed;
   while (budgetMs ? performance.now() - startMs < budgetMs : seed < seeds);
-  for (let count = 1; count <= targetedSeeds; count++) yield TARGETED_BASE + count;
+  for (let count = 1; count <= targetedSeeds; count++) yield -count;
 }
 
 function validate(options: SimulateOptions): SimulateOptions {
   check(Object(options) === options, 'options', options, 'an object');
-  const { targetedSeeds = 0, ...others } = options;
-  const isCount = Number.isInteger(targetedSeeds) && targetedSeeds >= 0 && targetedSeeds <= TARGETED_SEEDS_MAX;
-  check(isCount, 'targetedSeeds', targetedSeeds, `an integer from 0 to ${TARGETED_SEEDS_MAX}`);
+  const { targetedSeeds = 0, seed = 1, ...others } = options;
+  check(Number.isSafeInteger(targetedSeeds) && targetedSeeds >= 0, 'targetedSeeds', targetedSeeds, 'an integer from 0');
+  check(Number.isSafeInteger(seed) && seed !== 0, 'seed', seed, SEED_RULE);
   for (const [name, value] of Object.entries(others) as [string, unknown][]) {
     check(OPTIONS.includes(name), 'an option', name, `one of ${OPTIONS.join(', ')}`);
     const type = { minimise: 'boolean', onTrace: 'function', server: 'object' }[name];
@@ -92,7 +93,7 @@ function validate(options: SimulateOptions): SimulateOptions {
 
 function seedOfEnvironment(): number | undefined {
   const text = process.env['ZKL_SEED'] ?? '';
-  check(/^([1-9]\d{0,14})?$/.test(text), 'ZKL_SEED', text, 'a positive integer');
+  check(/^(-?[1-9]\d{0,14})?$/.test(text), 'ZKL_SEED', text, SEED_RULE);
   return text === '' ? undefined : Number(text);
 }
 
@@ -100,8 +101,10 @@ const provesNothing = (why: string): Error =>
   new TestClusterError('WRONG_STATE', `the simulation proves nothing: ${why}`);
 
 function rejectIdle({ seed, injector }: Run): void {
-  if (injector.injected.size === 0)
-    throw provesNothing(`no fault took effect with seed ${seed}. Call sim.process(), and await sim.faults()`);
+  const advice = injector.targeting?.profile.periodMs
+    ? 'It did not reach the calls that it targets, so run all seeds'
+    : 'Call sim.process(), and await sim.faults()';
+  if (injector.injected.size === 0) throw provesNothing(`no fault took effect with seed ${seed}. ${advice}`);
   if (injector.calls === 0) throw provesNothing('no process made a call to zkl or through p.remote()');
 }
 
@@ -139,5 +142,7 @@ function report({ seed, injector, scheduler: { failure, trace } }: Run, isWhole:
   const lines = isWhole
     ? trace.map(format)
     : [...excerpt(trace), `Replay it, with the whole trace, with ZKL_SEED=${seed}.`];
+  if (count === 0 && isTargeted(seed))
+    lines.unshift('Targeted seeds are planned from runs without faults, so the scenario must not require a fault.');
   return new Error([head, ...lines].join('\n'), { cause: failure });
 }

@@ -6,13 +6,11 @@ import { Random } from '../virtual-time/random.js';
 import type { CallProfile, FaultPoint } from './call-profile.js';
 import { choicesOf, isInstant, type Choice, type FaultSettings } from './fault-choices.js';
 
-/** Targeted seeds follow this number, which is above 32-bit hashes and below `Date.now()`. */
-export const TARGETED_BASE = 9_000_000_000;
-export const TARGETED_SEEDS_MAX = 1_000_000;
 const BLOCK_RUNS = 20;
 
-export const isTargeted = (seed: number): boolean => seed > TARGETED_BASE && seed <= TARGETED_BASE + TARGETED_SEEDS_MAX;
-export const firstSeedOfBlock = (seed: number): number => seed - ((seed - TARGETED_BASE - 1) % BLOCK_RUNS);
+/** Targeted seeds count down from -1, because any positive one may be pinned in a test. */
+export const isTargeted = (seed: number): boolean => seed < 0;
+export const firstSeedOfBlock = (seed: number): number => seed + ((-seed - 1) % BLOCK_RUNS);
 
 /** Starts at the call with this index. If faults have slowed the service, the time is enough. */
 export interface PlannedFault {
@@ -143,7 +141,7 @@ export class TargetedPlan {
     const byRun = distribute(candidates, new Random(blockSeed, ~sequence[0]!.id));
     const byKey = new Map(sequence.map(({ key }): [string, PlannedFault[]] => [key, []]));
     let first: number | undefined;
-    for (const { point, choice, callIndex } of byRun[this.#seed - blockSeed]!) {
+    for (const { point, choice, callIndex } of byRun[blockSeed - this.#seed]!) {
       const faults = byKey.get(point.key)!;
       for (let call = 0; call < (choice.calls ?? 1); call++) {
         const number = -(point.id * NUMBERS_PER_POINT + faults.length + 1);

@@ -36,8 +36,8 @@ async function tracesOf(scenario: Scenario, options: SimulateOptions): Promise<M
 test('finds a bug at the last step, with the one fault that it needs, and replays it', async () => {
   const scenario = steps(['lostRequest'], (done) => assert.notEqual(done, 7, 'half done'));
   const { message } = (await simulate(scenario, OPTIONS).catch((error: unknown) => error)) as Error;
-  expect(message).toMatch(/^Seed 90000000\d\d fails with 1 fault: half done[^]*step8'\) does not arrive/);
-  vi.stubEnv('ZKL_SEED', /ZKL_SEED=(\d+)/.exec(message)![1]);
+  expect(message).toMatch(/^Seed -\d+ fails with 1 fault: half done[^]*step8'\) does not arrive/);
+  vi.stubEnv('ZKL_SEED', /ZKL_SEED=(-\d+)/.exec(message)![1]);
   await expect(simulate(scenario)).rejects.toThrow(message.split('\n')[0]);
 });
 
@@ -51,8 +51,27 @@ test('keeps to the kinds and the period, and no seed depends on another', async 
   const faults = [...traces.values()].flat().filter((line) => line.includes(' ! '));
   expect(faults.length).toBeGreaterThan(8);
   for (const line of faults) expect(line).toMatch(/^ +(0\.[5-9]|1\.|2\.0).* the request of its call is lost$/);
-  for (const seed of [1, 9_000_000_007])
+  for (const seed of [1, -7])
     expect((await tracesOf(scenario, { seed, targetedSeeds: 0 })).get(seed)).toEqual(traces.get(seed));
+});
+
+test('ids that differ in a replay do not move the faults, although some look like words', async () => {
+  let count = 0;
+  const nextId = (): string => `id${++count}`.replace(/[0-7]/g, (digit) => 'abcdefgh'.charAt(Number(digit)));
+  const scenario: Scenario = async (sim) => {
+    sim.process('a', (p) =>
+      setInterval(
+        () =>
+          void p
+            .remote((id: string) => id)(nextId())
+            .catch(ignore),
+        100,
+      ),
+    );
+    await sim.faults(1_500, ['lostRequest']);
+    await sim.sleep(200);
+  };
+  expect((await simulate(scenario, { seed: -2 })).faults).toBeGreaterThan(0);
 });
 
 test('a process without call sites gets faults by time', async () => {
@@ -61,19 +80,21 @@ test('a process without call sites gets faults by time', async () => {
     await sim.faults(1_000, ['deploy']);
   };
   const traces = await tracesOf(scenario, { targetedSeeds: 1 });
-  expect(traces.get(9_000_000_001)?.join()).toContain('a is asked to shut down');
+  expect(traces.get(-1)?.join()).toContain('a is asked to shut down');
 });
 
 test('reports a failure of the run without faults', async () => {
   const scenario = steps(['lostRequest'], (done) => assert.notEqual(done, 8, 'all done'));
-  await expect(simulate(scenario, { seed: 9_000_000_003 })).rejects.toThrow('fails with no faults: all done');
+  await expect(simulate(scenario, { seed: -3 })).rejects.toThrow(
+    /with no faults: all done[^]*must not require a fault/,
+  );
 });
 
-test.each([OPTIONS, { seed: 9_000_000_001 }])('a scenario without faults proves nothing: %o', async (options) => {
+test.each([OPTIONS, { seed: -1 }])('a scenario without faults proves nothing: %o', async (options) => {
   await expect(simulate(async () => undefined, options)).rejects.toThrow('proves nothing');
 });
 
-test.each([-1, 1.5, NaN, '20', null, 1_000_001])('rejects targetedSeeds: %o', async (targetedSeeds) => {
+test.each([-1, 1.5, NaN, '20', null])('rejects targetedSeeds: %o', async (targetedSeeds) => {
   const rejected = simulate(steps(['kill']), { targetedSeeds } as SimulateOptions);
   await expect(rejected).rejects.toThrow(/targetedSeeds = .*: must be an integer from 0/);
 });

@@ -1,5 +1,5 @@
 import type { FaultKind } from './api.js';
-import { CallProfile, type FaultPoint } from './call-profile.js';
+import type { CallProfile, FaultPoint } from './call-profile.js';
 import { isInstant } from './fault-choices.js';
 import { isFrequent, type PlannedFault, type TargetedPlan } from './targeted-plan.js';
 
@@ -17,9 +17,9 @@ export class Targeting {
   readonly #periods: { readonly endMs: number; readonly kinds: readonly FaultKind[] }[] = [];
 
   /** @param only - The faults to inject, with their triggers. Default: all. */
-  constructor(plan?: TargetedPlan, only?: ReadonlyMap<number, string>) {
+  constructor(profile: CallProfile, plan?: TargetedPlan, only?: ReadonlyMap<number, string>) {
     [this.#plan, this.#only] = [plan, only];
-    this.profile = new CallProfile(plan?.profile);
+    this.profile = profile;
     this.hasTimedFaults = plan?.isEmpty ?? false;
   }
 

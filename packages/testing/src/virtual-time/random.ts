@@ -9,7 +9,7 @@ export class Random {
   #c: number;
   #counter = 1;
 
-  /** `seed` is an integer from 0 to 2^53 - 1. Different streams of one seed are independent. */
+  /** `seed` is a safe integer. Different streams of one seed are independent. */
   constructor(seed: number, stream = 0) {
     let state = (seed ^ Math.imul(stream, 0x9e37_79b9)) | 0;
     const mix = (): number => {
