@@ -6,7 +6,7 @@ import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
 import { TextList } from '../testing/text-list.js';
 import { ConsensusNode } from './consensus-node.js';
 import { isSameAnnouncement } from './node-status.js';
-import type { NodeOptions } from './options.js';
+import { DEFAULT_TIMING, type NodeOptions } from './options.js';
 import { systemClock } from './system-clock.js';
 
 let network: LoopbackNetwork;
@@ -156,6 +156,25 @@ it('a follower whose disk is stalled passes a barrier, without waiting for a tic
   expect(await leader.after(8)).toBe('applied');
   follower.read();
   expect([await follower.after(8), follower.stateMachine.items]).toEqual(['read passed', ['a']]);
+});
+
+it('a follower names its role as the reason for a refusal, however much it has yet to write', async () => {
+  const { leader, follower } = await start([1, 2, 3], { limits: { pendingBytesMax: 1_000 } });
+  stall(follower);
+  for (let n = 0; n < 3; n++) {
+    leader.write('a'.repeat(500));
+    expect(await leader.after(10)).toBe('applied');
+  }
+  follower.write();
+  expect(await follower.after(5)).toBe('notLeader');
+});
+
+it('an idle node runs no turn between its ticks', async () => {
+  const nextTurn = vi.fn((turn: () => void) => void setTimeout(turn, 1));
+  await start([1], { clock: { ...systemClock, nextTurn } });
+  nextTurn.mockClear();
+  await pass(100);
+  expect(nextTurn).toHaveBeenCalledTimes(100 / DEFAULT_TIMING.tickMs);
 });
 
 it('calls a waiter when its zxid is applied, and not before', async () => {

@@ -234,6 +234,14 @@ describe("a client's write", () => {
     expect(writes).toEqual([['created'], ['memoryFull'], ['notLeader']]);
   });
 
+  it("that fits the data limit does not count against its session's share of the reserve", () => {
+    lead({ limits: { dataBytesMax: 1_000 } });
+    const session = server.openSession();
+    server.apply(create('/a', 'ephemeral'), { session });
+    propose(create('/b', 'ephemeral'), { session });
+    expect(proposed()).toBe('create');
+  });
+
   it("is limited by another voter's memory", () => {
     lead();
     vi.spyOn(server.replica.membership, 'voters', 'get').mockReturnValue([1, 2]);

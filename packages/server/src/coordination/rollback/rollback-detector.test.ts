@@ -147,3 +147,18 @@ it('delays the streams of several lost zxids at the same time', () => {
   vi.advanceTimersByTime(3_000);
   expect(codes()).toEqual([undefined, undefined]);
 });
+
+it('logs a lost zxid although another client has waited for one of the current epoch', () => {
+  const { detector, apply, serve, warn } = server();
+  apply(at(1, 7));
+  serve(2);
+  for (const zxid of [at(1, 8), at(2, 1)]) detector.isLost(zxid);
+  apply(at(2, 1));
+  expect(warn).toHaveBeenCalledOnce();
+});
+
+it('remembers the gaps of the last 1,024 elections', () => {
+  const { detector, apply } = server();
+  for (let epoch = 1; epoch <= 1_026; epoch++) apply(at(epoch, 1));
+  expect([at(1, 2), at(2, 2)].map((zxid) => detector.isLost(zxid))).toEqual([false, true]);
+});

@@ -242,6 +242,14 @@ describe('a write', () => {
     await expectAfter(0, 'created');
   });
 
+  it('beyond the limit on client ids is refused with a hint', async () => {
+    await start();
+    const refusal = client.stream.owner.refuse('clientIds', undefined);
+    vi.spyOn(server.coordination.streams.replicatedLimits, 'clientIdFailure').mockReturnValue(refusal);
+    client.send(create('/a', { writeId }));
+    await expectAfter(0, 'hint: TOO_MANY_CLIENTS, TOO_MANY_CLIENTS');
+  });
+
   it('is answered by a follower only once that has applied it', async () => {
     await start({}, 'following');
     const result = new ResultEncoder().encode(new TestCoordination().apply(create('/a')));

@@ -146,3 +146,14 @@ it('gives each watch its own events of a transaction, once, however often it is 
   for (const { resume } of watches) await resume();
   expect(watches.map(({ log }) => log)).toEqual([['5 set /a'], ['5 set /a + 5 set /a/b'], ['5 set /a + 5 set /z']]);
 });
+
+it('starts over if an unfinished snapshot loses its memory because its client stops reading', async () => {
+  plant({ snapshotsBytesMax: 1 });
+  const slow = open('/a');
+  await turns(1);
+  slow.sink.writable = false;
+  const other = open('/z');
+  await turns();
+  await slow.resume();
+  expect([other.log, slow.log]).toEqual([['reset requested 4: /z'], ['reset requested 4: /a /a/b /a/b/c']]);
+});
