@@ -77,7 +77,7 @@ it('a snapshot reads no further into the tree than its next chunk needs', () => 
   const feeder = filled();
   const snapshot = feeder.machine.snapshot() as SnapshotWriter;
   snapshot.next();
-  // This write would move the chunks that were produced too early into the backlog.
-  feeder.apply(set(COUNT - 1, VALUE_BYTES));
-  expect(snapshot.extraBytes).toBe(0);
+  // Only values that it has not read yet need extra memory when they are overwritten.
+  for (let i = 0; i < COUNT; i++) feeder.apply(set(i, VALUE_BYTES));
+  expect(snapshot.extraBytes).toBeGreaterThan(0.5 * COUNT * VALUE_BYTES);
 });
