@@ -71,6 +71,13 @@ describe.each([
   });
 });
 
+test('a failed command keeps its exit code if a signal then ends its worker', { tags: 'linux' }, async () => {
+  const { job, exited, ended } = await start(`${WORKER} & exit 7`, true);
+  await exited;
+  job.kill('SIGTERM');
+  expect(await ended).toEqual({ code: 7, by: undefined });
+});
+
 test('ps reports the same about a process as /proc', { tags: 'linux' }, async () => {
   const job = new GuardedCommand('sleep', ['600'], { detached: true, env: { ...process.env, WANTED: '1' } });
   const ended = job.wait(() => undefined);
