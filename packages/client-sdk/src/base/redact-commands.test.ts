@@ -38,7 +38,13 @@ describe.skipIf(process.platform === 'win32')('a real command', () => {
       .then(() => execSync('false KEY'))
       .catch((thrown: unknown) => thrown)) as Error;
     expect(error.message).toBe('Command failed: false KEY');
-    for (const each of [error, new Error(error.message, { cause: error })]) expect(shown(each)).not.toContain('KEY');
+    const wrapped = [
+      new Error(error.message, { cause: error }),
+      new Error(`The backup failed: ${error.message}`),
+      new AggregateError([error], error.message),
+      structuredClone(error),
+    ];
+    for (const each of [error, error.message, ...wrapped]) expect(shown(each)).not.toContain('KEY');
   });
 });
 
@@ -84,5 +90,5 @@ it.each(['order 17 is already shipped', 'no such user "ann" - try again'])('its 
 });
 
 it.each(['Command failed: Error: ', 'escaped\\n', '\x1b[31m'])('a command is found after %j', (before) => {
-  expect(redactText(`${before}Command failed: dump -pKEY`)).toBe(`${before}Command failed: dump …`);
+  expect(redactText(`${before}Command failed: dump KEY`)).toBe(`${before}Command failed: dump …`);
 });

@@ -45,15 +45,13 @@ export function programOf(commandLine: string): string {
 
 /** Reduces each failed command to its program, in the message or stack of `error`. */
 export function redactCommands(text: string, error?: unknown): string {
+  const own = ifPermitted(() => ownMessageOf(error));
   let result = '';
   let position = 0;
   for (const { 0: prefix, index } of text.matchAll(PREFIX)) {
-    if (index < position) continue;
+    if (index < position || (own !== undefined && text.startsWith(own, index))) continue;
     const start = index + prefix.length;
     const rest = text.slice(start);
-    // One plain line, such as `Command failed: the order is closed`, is the application's own text.
-    const isPlain = prefix === NODE_PREFIX && !COMMAND_SYNTAX.test(rest.replace(FRAMES, ''));
-    if (isPlain && rest.search(PREFIX) < 0 && !isFromProcess(error)) break;
     const command = commandAtStart(rest, error) ?? ALREADY_REDACTED.exec(rest)?.[0];
     result += text.slice(position, start) + programOf(command ?? rest);
     if (command === undefined) result += rest.match(FRAMES)?.join('') ?? '';
@@ -62,10 +60,18 @@ export function redactCommands(text: string, error?: unknown): string {
   return (result + text.slice(position)).replace(NOT_SPAWNED, programOf).replace(REPEATED_LINE, '…');
 }
 
-function isFromProcess(error: unknown, depth = 0): boolean {
-  if (Object(error) !== error || depth > CAUSES_MAX) return false;
+/** One plain line, such as `Command failed: the order is closed`, that no child process caused. */
+function ownMessageOf(error: unknown): string | undefined {
+  const { message } = Object(error) as Readonly<Record<string, unknown>>;
+  if (typeof message !== 'string' || !message.startsWith(NODE_PREFIX)) return undefined;
+  return COMMAND_SYNTAX.test(message) || mayBeFromProcess(error) ? undefined : message;
+}
+
+function mayBeFromProcess(error: unknown, depth = 0): boolean {
+  if (Object(error) !== error) return false;
   const fields = error as Readonly<Record<string, unknown>>;
-  return ifPermitted(() => 'cmd' in fields || 'stderr' in fields || isFromProcess(fields['cause'], depth + 1)) ?? true;
+  if (depth > CAUSES_MAX || ['cmd', 'stderr', 'errors'].some((name) => name in fields)) return true;
+  return String(fields['stack']).includes('node:child_process') || mayBeFromProcess(fields['cause'], depth + 1);
 }
 
 /** Searches the causes too, because an error often repeats the message of its cause. */
