@@ -1,6 +1,6 @@
 /**
- * `npx nx mutate tools` makes small changes to the sources, and lists those that no quick test
- * notices. See docs/internals/testing.md.
+ * `npx nx mutate tools` makes small changes to the sources, and lists those that
+ * `ALL_VARIANTS=1 npm test` does not notice. See docs/internals/testing.md.
  *
  * Stryker creates the mutants, but does not run the tests: it draws no sample, measures coverage
  * again in each run, and its Vitest runner loads the server anew for each mutant.

@@ -5,9 +5,6 @@ import type { Mutant } from './mutants.js';
 /**
  * Code outside the consensus core where a bug loses data or events, makes a read stale, gives a
  * lock two holders, grants access, or reports a failed program as successful.
- *
- * `guarded-command.ts` must stay out: it selects the processes to kill, so one of its mutants would
- * kill every process of the user.
  */
 export const DEFAULT_PATHS = [
   'packages/client-sdk/src/recipes',
@@ -37,7 +34,12 @@ export const DEFAULT_PATHS = [
   'packages/cli/src/commands/znodes/watch-runs.ts',
 ];
 
-const SOURCES = findFiles(/^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/);
+/** These select the processes to kill, so a mutant could kill every process of the user. */
+const NEVER_MUTATED = /^packages\/cli\/src\/(?:child-process\/(?!user-command)|cluster\/process-)/;
+
+const SOURCES = findFiles(/^packages\/[^/]+\/src\/(?!testing\/|gen\/).*(?<!\.test|\.bench|\.d)\.ts$/).filter(
+  (file) => !NEVER_MUTATED.test(file),
+);
 
 /** @param path - A file or directory. Lines after a colon are ignored. */
 export const isBelow = (file: string, path: string): boolean =>
