@@ -52,6 +52,8 @@ jobs:
           cache: npm
       - run: npm ci
       - run: npm test
+        env:
+          ALL_VARIANTS: '1'
       - run: npm run check:app -- --git npm
         if: ${{ !cancelled() }}
 
