@@ -1,4 +1,4 @@
-import { Barrier, DoubleBarrier, type Client } from '@zkl/client-sdk';
+import { Barrier, DoubleBarrier, withLock, type Client } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
@@ -19,6 +19,14 @@ it('an object that has no barrier of its own lifts any', async ({ admin }) => {
   expect([await other.raise(), await one.lift(), await one.raise()]).toEqual([false, true, true]);
   expect([await other.lift(), await one.lift(), await other.raise()]).toEqual([true, false, true]);
   expect(await one.lift()).toBe(true);
+});
+
+it('a raise that resolves with false does not keep a znode that a lock has created', async ({ admin }) => {
+  await withLock(admin, '/deploy/lock', () => undefined);
+  const barrier = new Barrier(admin, '/deploy');
+  expect(await barrier.raise()).toBe(false);
+  await sleep(60_000);
+  expect(await admin.exists('/deploy')).toBeUndefined();
 });
 
 it('a refusal is not taken for a missing barrier', async ({ admin }) => {

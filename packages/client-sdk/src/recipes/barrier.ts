@@ -43,11 +43,19 @@ export class Barrier {
     checkArguments('raise(options)', options, arguments[1]);
     onlyKnown('raise', options, ['ephemeral']);
     const mode = flag('ephemeral', options.ephemeral || undefined, false) ? 'ephemeral' : 'persistent';
-    const { created, stat } = await afterHandovers(this.#calls, this.path, () =>
-      this.#calls.create(this.path, null, { mode, ifAbsent: true }),
+    // `ifAbsent` alone would make an implicit container persistent: a barrier that nobody owns. It
+    // is still needed, so that a full cluster accepts the write if the barrier exists.
+    const { results } = await afterHandovers(this.#calls, this.path, () =>
+      this.#calls
+        .transaction()
+        .when(this.path, { exists: false })
+        .create(this.path, null, { mode, ifAbsent: true })
+        .commit(),
     );
-    if (created) this.#own = { path: this.path, czxid: stat.czxid };
-    return created;
+    const [step] = results;
+    if (step?.kind !== 'created') return false;
+    this.#own = { path: this.path, czxid: step.stat.czxid };
+    return true;
   }
 
   /**
