@@ -1,6 +1,6 @@
 import { exec, execFile, execFileSync, execSync } from 'node:child_process';
 import { inspect, promisify } from 'node:util';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { errorText, loggableError, redactText, stackOf } from './error-text.js';
 import { programOf } from './redact-commands.js';
 
@@ -60,6 +60,14 @@ it.each([
   const error = Object.assign(new Error(`${prefix}: ${escapedCommand}\n\nrefused`), { escapedCommand });
   expect(errorText(error)).toBe(`${prefix}: dump …\n\nrefused`);
   expect(shown(error)).not.toContain('KEY');
+});
+
+it("an error's output is read once, however often it repeats the command", () => {
+  const output = 'Command failed: dump KEY\n'.repeat(100);
+  const toString = vi.fn<() => string>(() => output);
+  const error = Object.assign(new Error(`Command failed: dump KEY\n${output}`), { stderr: { toString } });
+  expect(redactText(error.message, error)).toBe('Command failed: dump …\n'.repeat(101));
+  expect(toString).toHaveBeenCalledOnce();
 });
 
 it.each([

@@ -46,13 +46,15 @@ export function programOf(commandLine: string): string {
 /** Reduces each failed command to its program, in the message or stack of `error`. */
 export function redactCommands(text: string, error?: unknown): string {
   const own = ifPermitted(() => ownMessageOf(error));
+  let known: readonly string[] | undefined;
   let result = '';
   let position = 0;
   for (const { 0: prefix, index } of text.matchAll(PREFIX)) {
     if (index < position || (own !== undefined && text.startsWith(own, index))) continue;
     const start = index + prefix.length;
     const rest = text.slice(start);
-    const command = commandAtStart(rest, error) ?? ALREADY_REDACTED.exec(rest)?.[0];
+    known ??= commandsOf(error);
+    const command = known.find((each) => rest.startsWith(`${each}\n`)) ?? ALREADY_REDACTED.exec(rest)?.[0];
     result += text.slice(position, start) + programOf(command ?? rest);
     if (command === undefined) result += rest.match(FRAMES)?.join('') ?? '';
     position = start + (command ?? rest).length;
@@ -74,16 +76,14 @@ function mayBeFromProcess(error: unknown, depth = 0): boolean {
   return String(fields['stack']).includes('node:child_process') || mayBeFromProcess(fields['cause'], depth + 1);
 }
 
-/** Searches the causes too, because an error often repeats the message of its cause. */
-function commandAtStart(text: string, error: unknown, depth = 0): string | undefined {
-  if (Object(error) !== error || depth > CAUSES_MAX) return undefined;
-  return ifPermitted(() => {
+/** Includes the commands of the causes, because an error often repeats the message of its cause. */
+function commandsOf(error: unknown, depth = 0): readonly string[] {
+  if (Object(error) !== error || depth > CAUSES_MAX) return [];
+  const commands = ifPermitted(() => {
     const { cmd, escapedCommand, command, message, stderr, cause } = error as Readonly<Record<string, unknown>>;
-    const known = [cmd, escapedCommand, command, commandBefore(stderr, message)].filter(
-      (each) => typeof each === 'string',
-    );
-    return known.find((each) => each !== '' && text.startsWith(`${each}\n`)) ?? commandAtStart(text, cause, depth + 1);
+    return [cmd, escapedCommand, command, commandBefore(stderr, message), ...commandsOf(cause, depth + 1)];
   });
+  return (commands ?? []).filter((each): each is string => typeof each === 'string' && each !== '');
 }
 
 /** The errors of `execSync` and `execFileSync` have no property with the command. */
