@@ -29,6 +29,11 @@ it('a raise that resolves with false does not keep a znode that a lock has creat
   expect(await admin.exists('/deploy')).toBeUndefined();
 });
 
+it('a raise fails like a create', async ({ admin }) => {
+  const { code, path, message } = await admin.create('/missing/a').catch((error) => error);
+  await expect(new Barrier(admin, '/missing/a').raise()).rejects.toMatchObject({ code, path, message });
+});
+
 it('a refusal is not taken for a missing barrier', async ({ admin }) => {
   const [barrier, error] = [new Barrier(admin, '/a'), refusal('NO_AUTH')];
   vi.spyOn(admin, 'get').mockRejectedValue(error);

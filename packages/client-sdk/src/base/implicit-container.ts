@@ -9,3 +9,15 @@ export const IMPLICIT_CONTAINER = { mode: 'container', [IS_IMPLICIT]: true } as 
 export function isImplicitContainer(options: object): boolean {
   return (options as { readonly [IS_IMPLICIT]?: true })[IS_IMPLICIT] === true;
 }
+
+const LEAVES_EXISTING: unique symbol = Symbol.for('zkl.leavesExisting');
+
+/**
+ * The options of a persistent create without data that does not change an existing znode.
+ * `ifAbsent` alone would make an implicit container persistent.
+ */
+export const ONLY_IF_ABSENT = { ifAbsent: true, [LEAVES_EXISTING]: true } as { readonly ifAbsent: true };
+
+export function isOnlyIfAbsent(options: object): boolean {
+  return (options as { readonly [LEAVES_EXISTING]?: true })[LEAVES_EXISTING] === true;
+}

@@ -5,6 +5,7 @@ import type { AcquireOptions } from './internal/holding.js';
 import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
+import { ONLY_IF_ABSENT } from '../base/implicit-container.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
@@ -42,20 +43,14 @@ export class Barrier {
   async raise(options: { readonly ephemeral?: boolean | undefined } = {}): Promise<boolean> {
     checkArguments('raise(options)', options, arguments[1]);
     onlyKnown('raise', options, ['ephemeral']);
-    const mode = flag('ephemeral', options.ephemeral || undefined, false) ? 'ephemeral' : 'persistent';
-    // `ifAbsent` alone would make an implicit container persistent: a barrier that nobody owns. It
-    // is still needed, so that a full cluster accepts the write if the barrier exists.
-    const { results } = await afterHandovers(this.#calls, this.path, () =>
-      this.#calls
-        .transaction()
-        .when(this.path, { exists: false })
-        .create(this.path, null, { mode, ifAbsent: true })
-        .commit(),
+    const isEphemeral = flag('ephemeral', options.ephemeral || undefined, false);
+    // A call that finds the znode must not make it persistent, because nobody would lift it.
+    const creating = isEphemeral ? ({ mode: 'ephemeral', ifAbsent: true } as const) : ONLY_IF_ABSENT;
+    const { created, stat } = await afterHandovers(this.#calls, this.path, () =>
+      this.#calls.create(this.path, null, creating),
     );
-    const [step] = results;
-    if (step?.kind !== 'created') return false;
-    this.#own = { path: this.path, czxid: step.stat.czxid };
-    return true;
+    if (created) this.#own = { path: this.path, czxid: stat.czxid };
+    return created;
   }
 
   /**
