@@ -1,4 +1,4 @@
-import { Barrier, DoubleBarrier, withLock, type Client } from '@zkl/client-sdk';
+import { Barrier, DoubleBarrier, withLock, type Client, type ZklError } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
@@ -30,7 +30,7 @@ it('a raise that resolves with false does not keep a znode that a lock has creat
 });
 
 it('a raise fails like a create', async ({ admin }) => {
-  const { code, path, message } = await admin.create('/missing/a').catch((error) => error);
+  const { code, path, message } = (await admin.create('/missing/a').catch((error: unknown) => error)) as ZklError;
   await expect(new Barrier(admin, '/missing/a').raise()).rejects.toMatchObject({ code, path, message });
 });
 
