@@ -42,6 +42,14 @@ describe.skipIf(chromiumPath === undefined)("the course's labs", PATIENCE, () =>
     expect(await headlineAt(`${lab}&do=${actions}&at=7500`)).toBe('They are stuck.');
   });
 
+  it('notice the goal while the clock runs, although nothing else changes', async () => {
+    const lab = await folder.writeLabToBreak(EXERCISES[4]!);
+    expect(await headlineAt(`${lab}#seed=4&rules=off&do=2130:freeze.5&at=4500`)).toContain('Make them stop');
+    await page.getByRole('button', { name: 'Start the clock' }).first().click();
+    await expect.poll(() => page.innerText('.head h2')).toBe('They are stuck.');
+    expect(await page.getByRole('button', { name: 'Pause' }).count()).toBe(1);
+  });
+
   it.each([1, 2, 3])('find no fault in a right answer to exercise %i', async (number) => {
     const lab = await folder.writeOwnLab(referenceOf(EXERCISES[number - 1]!));
     for (const { link, until } of LESSONS.filter((lesson) => lesson.link.includes('voters.')))

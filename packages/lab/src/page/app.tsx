@@ -1,4 +1,5 @@
 import { useMemo } from 'preact/hooks';
+import { isStalled } from '../run/stall.js';
 import { FAULTS } from '../words/moves.js';
 import { More } from './more.js';
 import { Head, lessonHead, playHead } from './head.js';
@@ -45,6 +46,8 @@ export function App({ lab }: { readonly lab: Lab }) {
 
 function PlayPage({ lab, player }: PlayProps) {
   useLab(lab, ({ fault, randomRuns, player: now }) => [fault, randomRuns, now?.frame, now?.isPlaying ? -1 : now?.at]);
+  // A stalled cluster has no new frame, so only the time changes the headline.
+  useLab(lab, ({ player: now }) => [BUILT_IN.asksForStall && now !== undefined && isStalled(now.run, now.at)]);
   const { route, fault } = lab;
   const { frame } = player;
   const more = useMemo(() => <More lab={lab} player={player} />, [player, frame.bugs]);
