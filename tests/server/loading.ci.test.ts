@@ -118,7 +118,8 @@ test('reads and watches wait for the load, while heartbeats, status and metrics 
   expect(cluster.server(id).status()).toMatchObject({ serving: false, applied, digest, znodes: count, sessions });
   const metrics = await (await fetch(`${cluster.url(id)}/metrics`)).text();
   expect(metrics).toMatch(new RegExp(`^zkl_znodes\\S* ${count}$`, 'm'));
-  await expect(backups.backup({ transfer })).rejects.toThrow('being replaced by a snapshot');
+  // A busy server responds with empty pages until it has opened its snapshot.
+  await expect.poll(() => backups.backup({ transfer }).catch(String)).toContain('being replaced by a snapshot');
 
   load.end!();
   expect(Buffer.from((await unaryRead).data!).toString()).toBe('new');
