@@ -138,8 +138,10 @@ export class CoreLiveness {
   get #commitGapMax(): number {
     const { servers, liveness } = this.#context;
     const leader = servers.find(({ core }) => core !== undefined && isServingLeader(core.status));
-    const write = (leader?.diskSettings.flushMin ?? 0) / this.#electionTimeout;
-    return write > TOLERATED_DISK_RATIO * liveness.healthySync ? this.#gapMax : Math.max(this.#gapMax, write + 1);
+    const writeUnits = leader?.diskSettings.flushMin ?? 0;
+    // In whole units, as the disks have them. In floating point, 6 * 2.4 is less than 14.4.
+    const toleratedUnits = TOLERATED_DISK_RATIO * Math.ceil(liveness.healthySync * this.#electionTimeout);
+    return writeUnits > toleratedUnits ? this.#gapMax : Math.max(this.#gapMax, writeUnits / this.#electionTimeout + 1);
   }
 
   #describe(): string {
