@@ -1,23 +1,18 @@
-const IS_IMPLICIT: unique symbol = Symbol.for('zkl.implicitContainer');
+import type { TransactionCommand } from '@zkl/wire';
+import { IMPLICIT_MARKER } from '@zkl/wire/internal';
+import { AS_TRANSACTION, type AsTransaction, type CreateOperation } from './as-transaction.js';
+
+function withMarker(create: CreateOperation): TransactionCommand {
+  return { kind: 'transaction', compares: [], then: [create, IMPLICIT_MARKER], else: [] };
+}
 
 /**
  * Spread into the options of a create with which a recipe adds a missing part of its path. The
  * cluster deletes that znode when it is no longer used, unless a user has written to it.
  */
-export const IMPLICIT_CONTAINER = { mode: 'container', [IS_IMPLICIT]: true } as { readonly mode: 'container' };
+export const IMPLICIT_CONTAINER = { mode: 'container', [AS_TRANSACTION]: withMarker } as { readonly mode: 'container' };
 
-export function isImplicitContainer(options: object): boolean {
-  return (options as { readonly [IS_IMPLICIT]?: true })[IS_IMPLICIT] === true;
-}
-
-const LEAVES_EXISTING: unique symbol = Symbol.for('zkl.leavesExisting');
-
-/**
- * The options of a persistent create without data that does not change an existing znode.
- * `ifAbsent` alone would make an implicit container persistent.
- */
-export const ONLY_IF_ABSENT = { ifAbsent: true, [LEAVES_EXISTING]: true } as { readonly ifAbsent: true };
-
-export function isOnlyIfAbsent(options: object): boolean {
-  return (options as { readonly [LEAVES_EXISTING]?: true })[LEAVES_EXISTING] === true;
+/** Does not compare the function, because the recipe may come from another copy of this package. */
+export function isImplicitContainer(options: { readonly mode?: string | undefined }): boolean {
+  return options.mode === 'container' && (options as AsTransaction)[AS_TRANSACTION] !== undefined;
 }

@@ -1,3 +1,4 @@
+import type { TransactionCommand } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { flag, onlyKnown } from '../base/options/validate.js';
@@ -5,7 +6,7 @@ import type { AcquireOptions } from './internal/holding.js';
 import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
-import { ONLY_IF_ABSENT } from '../base/implicit-container.js';
+import { AS_TRANSACTION, type CreateOperation } from '../base/as-transaction.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
@@ -44,10 +45,9 @@ export class Barrier {
     checkArguments('raise(options)', options, arguments[1]);
     onlyKnown('raise', options, ['ephemeral']);
     const isEphemeral = flag('ephemeral', options.ephemeral || undefined, false);
-    // A call that finds the znode must not make it persistent, because nobody would lift it.
-    const creating = isEphemeral ? ({ mode: 'ephemeral', ifAbsent: true } as const) : ONLY_IF_ABSENT;
+    const how = isEphemeral ? ({ mode: 'ephemeral' } as const) : { [AS_TRANSACTION]: onlyIfAbsent };
     const { created, stat } = await afterHandovers(this.#calls, this.path, () =>
-      this.#calls.create(this.path, null, creating),
+      this.#calls.create(this.path, null, { ...how, ifAbsent: true }),
     );
     if (created) this.#own = { path: this.path, czxid: stat.czxid };
     return created;
@@ -100,4 +100,13 @@ export class Barrier {
       event.type !== 'reset' || event.nodes.every((node) => node.stat.czxid !== czxid);
     await untilEvent(watch, isLifted, signal);
   }
+}
+
+/**
+ * A persistent create with `ifAbsent` would make an implicit container persistent, and nobody would
+ * lift that barrier. In any other mode, it only reports the existing znode.
+ */
+function onlyIfAbsent(create: CreateOperation): TransactionCommand {
+  const compares = [{ path: create.path, target: 'exists', operator: '=', operand: false }] as const;
+  return { kind: 'transaction', compares, then: [create], else: [{ ...create, mode: 'container' }] };
 }

@@ -1,8 +1,8 @@
 import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction } from '../../base/api/transaction.js';
-import { isImplicitContainer, isOnlyIfAbsent } from '../../base/implicit-container.js';
-import { createImplicitContainer, createOnlyIfAbsent } from './create-by-transaction.js';
+import { AS_TRANSACTION, type AsTransaction } from '../../base/as-transaction.js';
+import { createByTransaction } from './create-by-transaction.js';
 import { TransactionBuilder } from './transaction-builder.js';
 import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.js';
 import { TypedNode } from '../typed-znode/typed-node.js';
@@ -92,8 +92,9 @@ export abstract class ZklCalls implements Calls {
       const ifAbsent = requireIfAbsent(options.ifAbsent, mode);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const rooted = this.caller.rooted(path);
-      if (isImplicitContainer(options)) return createImplicitContainer(this.caller, path, ifAbsent, options);
-      if (isOnlyIfAbsent(options)) return createOnlyIfAbsent(this.caller, path, options);
+      const wrap = (options as AsTransaction)[AS_TRANSACTION];
+      const transaction = wrap?.({ kind: 'create', path: rooted, data: null, mode, ifAbsent });
+      if (transaction !== undefined) return createByTransaction(this.caller, path, transaction, options);
       const kind = flag('parents', options.parents, false) ? 'createWithParents' : 'create';
       return this.caller.write(
         { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent },
