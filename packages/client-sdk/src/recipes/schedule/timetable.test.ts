@@ -71,7 +71,8 @@ it('parses each expression of a list once, and reads the clocks of a zone only f
   using parse = vi.spyOn(CronPattern.prototype as unknown as { parse(): void }, 'parse');
   using readClock = vi.spyOn(Intl.DateTimeFormat.prototype, 'formatToParts');
   const zones = ['Africa/Lagos', 'America/Lima', 'Asia/Dubai'];
-  const crons = Array.from({ length: 300 }, (_, index) => `${index % 60} ${10 + Math.floor(index / 60)} * * *`);
+  // No other test has these expressions, so they are not in the cache that the files share.
+  const crons = Array.from({ length: 300 }, (_, index) => `${index % 60} ${10 + Math.floor(index / 60)} 1-29 * *`);
   for (const timeZone of zones) for (const cron of crons) timetableOf({ cron, timeZone }).after(Date.parse('2024'));
   expect(parse).toHaveBeenCalledTimes(crons.length);
   expect(readClock.mock.calls.length).toBeLessThan(10 * zones.length);
