@@ -1,4 +1,4 @@
-import { Barrier, DoubleBarrier, withLock, type Client, type ZklError } from '@zkl/client-sdk';
+import { Barrier, DoubleBarrier, Group, withLock, type Client, type ZklError } from '@zkl/client-sdk';
 import { expect, vi } from 'vitest';
 import { isPending, overflowHistory, refusal, settle, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
@@ -32,6 +32,46 @@ it('a raise that resolves with false does not keep a znode that a lock has creat
 it('a raise fails like a create', async ({ admin }) => {
   const { code, path, message } = (await admin.create('/missing/a').catch((error: unknown) => error)) as ZklError;
   await expect(new Barrier(admin, '/missing/a').raise()).rejects.toMatchObject({ code, path, message });
+});
+
+it('a raise creates its parents if a wrapper of create asks for that', async ({ admin }) => {
+  const create = admin.create.bind(admin);
+  vi.spyOn(admin, 'create').mockImplementation((path, data, options) =>
+    create(path, data, { parents: true, ...options }),
+  );
+  expect(await new Barrier(admin, '/deploys/eu/gate').raise()).toBe(true);
+});
+
+it('a raise stays persistent if a wrapper of create has another default mode', async ({ admin }) => {
+  const session = await admin.session();
+  const create = session.create.bind(session);
+  vi.spyOn(session, 'create').mockImplementation((path, data, options) =>
+    create(path, data, { mode: 'ephemeral', ...options }),
+  );
+  await new Barrier(session, '/gate').raise();
+  await session.close();
+  expect(await admin.exists('/gate')).toBeDefined();
+});
+
+it('a raise has the TTL that a wrapper of create enforces', async ({ admin }) => {
+  const create = admin.create.bind(admin);
+  vi.spyOn(admin, 'create').mockImplementation((path, data, options) =>
+    create(path, data, { ...options, mode: 'ttl', ttlMs: 5000 }),
+  );
+  const barrier = new Barrier(admin, '/gate');
+  expect([await barrier.raise(), await barrier.raise()]).toEqual([true, false]);
+  await sleep(60_000);
+  expect(await admin.exists('/gate')).toBeUndefined();
+});
+
+it('a barrier and a group have the data that a wrapper of create supplies', async ({ admin }) => {
+  const session = await admin.session();
+  const create = session.create.bind(session);
+  vi.spyOn(session, 'create').mockImplementation((path, data, options) => create(path, data ?? 'host-1', options));
+  await new Barrier(session, '/gate').raise();
+  await new Group(session, '/builds').join(session, 'a');
+  expect((await admin.get('/gate')).text()).toBe('host-1');
+  expect((await admin.get('/builds')).text()).toBe('host-1');
 });
 
 it('a refusal is not taken for a missing barrier', async ({ admin }) => {

@@ -1,9 +1,11 @@
 import type { TransactionCommand } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { AS_TRANSACTION, type AsTransaction, type CreateOperation } from './as-transaction.js';
+import { AS_TRANSACTION, type AnyCreate, type AsTransaction } from './as-transaction.js';
 
-function withMarker(create: CreateOperation): TransactionCommand {
-  return { kind: 'transaction', compares: [], then: [create, IMPLICIT_MARKER], else: [] };
+/** Ignores the option `parents`, because the recipe creates the missing ancestors itself. */
+function withMarker(create: AnyCreate): TransactionCommand | undefined {
+  if (create.mode !== 'container' || create.data !== null) return undefined;
+  return { kind: 'transaction', compares: [], then: [{ ...create, kind: 'create' }, IMPLICIT_MARKER], else: [] };
 }
 
 /**

@@ -6,12 +6,14 @@ import type { AcquireOptions } from './internal/holding.js';
 import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
-import { AS_TRANSACTION, type CreateOperation } from '../base/as-transaction.js';
+import { AS_TRANSACTION, type AnyCreate } from '../base/as-transaction.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions } from './internal/holding.js';
+
+const PERSISTENT = { mode: 'persistent', [AS_TRANSACTION]: onlyIfAbsent } as const;
 
 /**
  * A barrier at a path whose parent must exist: callers of `wait` block while its znode exists.
@@ -45,7 +47,7 @@ export class Barrier {
     checkArguments('raise(options)', options, arguments[1]);
     onlyKnown('raise', options, ['ephemeral']);
     const isEphemeral = flag('ephemeral', options.ephemeral || undefined, false);
-    const how = isEphemeral ? ({ mode: 'ephemeral' } as const) : { [AS_TRANSACTION]: onlyIfAbsent };
+    const how = isEphemeral ? ({ mode: 'ephemeral' } as const) : PERSISTENT;
     const { created, stat } = await afterHandovers(this.#calls, this.path, () =>
       this.#calls.create(this.path, null, { ...how, ifAbsent: true }),
     );
@@ -106,7 +108,8 @@ export class Barrier {
  * A persistent create with `ifAbsent` would make an implicit container persistent, and nobody would
  * lift that barrier. In any other mode, it only reports the existing znode.
  */
-function onlyIfAbsent(create: CreateOperation): TransactionCommand {
+function onlyIfAbsent(create: AnyCreate): TransactionCommand | undefined {
+  if (create.kind !== 'create' || create.mode !== 'persistent' || create.data !== null) return undefined;
   const compares = [{ path: create.path, target: 'exists', operator: '=', operand: false }] as const;
   return { kind: 'transaction', compares, then: [create], else: [{ ...create, mode: 'container' }] };
 }

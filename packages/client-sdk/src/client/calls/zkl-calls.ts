@@ -92,12 +92,12 @@ export abstract class ZklCalls implements Calls {
       const ifAbsent = requireIfAbsent(options.ifAbsent, mode);
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const rooted = this.caller.rooted(path);
-      const wrap = (options as AsTransaction)[AS_TRANSACTION];
-      const transaction = wrap?.({ kind: 'create', path: rooted, data: null, mode, ifAbsent });
-      if (transaction !== undefined) return createByTransaction(this.caller, path, transaction, options);
       const kind = flag('parents', options.parents, false) ? 'createWithParents' : 'create';
+      const command = { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent } as const;
+      const transaction = (options as AsTransaction)[AS_TRANSACTION]?.(command);
+      if (transaction !== undefined) return createByTransaction(this.caller, path, transaction, options);
       return this.caller.write(
-        { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent },
+        command,
         path,
         bytes?.byteLength ?? 0,
         (reply, origin) => toCreateResult(reply, origin, rooted, this.caller.root),
