@@ -74,6 +74,32 @@ it('a barrier and a group have the data that a wrapper of create supplies', asyn
   expect((await admin.get('/builds')).text()).toBe('host-1');
 });
 
+for (const [name, data, added] of [
+  ['parents', null, { parents: true }],
+  ['data', 'host-1', {}],
+] as const) {
+  it(`a raise does not keep a znode of a lock if a wrapper adds ${name}`, async ({ admin }) => {
+    await withLock(admin, '/deploy/lock', () => undefined);
+    const create = admin.create.bind(admin);
+    vi.spyOn(admin, 'create').mockImplementation((path, _, options) => create(path, data, { ...added, ...options }));
+    expect(await new Barrier(admin, '/deploy').raise()).toBe(false);
+    await sleep(60_000);
+    expect(await admin.exists('/deploy')).toBeUndefined();
+  });
+}
+
+it('the parents that a wrapper of create adds to a group are persistent', async ({ admin }) => {
+  const session = await admin.session();
+  const create = session.create.bind(session);
+  vi.spyOn(session, 'create').mockImplementation((path, data, options) =>
+    create(path, data, { parents: options?.mode !== 'ephemeral', ...options }),
+  );
+  await new Group(session, '/app/builds').join(session, 'a');
+  await session.close();
+  await sleep(60_000);
+  expect(await admin.exists('/app')).toBeDefined();
+});
+
 it('a refusal is not taken for a missing barrier', async ({ admin }) => {
   const [barrier, error] = [new Barrier(admin, '/a'), refusal('NO_AUTH')];
   vi.spyOn(admin, 'get').mockRejectedValue(error);

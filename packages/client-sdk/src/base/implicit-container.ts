@@ -1,20 +1,19 @@
-import type { TransactionCommand } from '@zkl/wire';
 import { IMPLICIT_MARKER } from '@zkl/wire/internal';
-import { AS_TRANSACTION, type AnyCreate, type AsTransaction } from './as-transaction.js';
+import type { CreateResult } from './api/results.js';
+import { SEND_CREATE, type AnyCreate, type Send, type SendsCreate } from './send-create.js';
 
-/** Ignores the option `parents`, because the recipe creates the missing ancestors itself. */
-function withMarker(create: AnyCreate): TransactionCommand | undefined {
-  if (create.mode !== 'container' || create.data !== null) return undefined;
-  return { kind: 'transaction', compares: [], then: [{ ...create, kind: 'create' }, IMPLICIT_MARKER], else: [] };
+function withMarker(create: AnyCreate, send: Send): Promise<CreateResult> {
+  if (create.kind !== 'create' || create.mode !== 'container' || create.data !== null) return send(create);
+  return send({ kind: 'transaction', compares: [], then: [create, IMPLICIT_MARKER], else: [] });
 }
 
 /**
  * Spread into the options of a create with which a recipe adds a missing part of its path. The
  * cluster deletes that znode when it is no longer used, unless a user has written to it.
  */
-export const IMPLICIT_CONTAINER = { mode: 'container', [AS_TRANSACTION]: withMarker } as { readonly mode: 'container' };
+export const IMPLICIT_CONTAINER = { mode: 'container', [SEND_CREATE]: withMarker } as { readonly mode: 'container' };
 
 /** Does not compare the function, because the recipe may come from another copy of this package. */
 export function isImplicitContainer(options: { readonly mode?: string | undefined }): boolean {
-  return options.mode === 'container' && (options as AsTransaction)[AS_TRANSACTION] !== undefined;
+  return options.mode === 'container' && (options as SendsCreate)[SEND_CREATE] !== undefined;
 }

@@ -1,4 +1,3 @@
-import type { TransactionCommand } from '@zkl/wire';
 import type { Calls } from '../client/api/calls.js';
 import { isZklError } from '../base/api/zkl-error.js';
 import { flag, onlyKnown } from '../base/options/validate.js';
@@ -6,14 +5,15 @@ import type { AcquireOptions } from './internal/holding.js';
 import { PATIENTLY, removeOwn, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf, untilEvent } from './internal/until-aborted.js';
 import type { WatchEvent } from '../base/api/watch.js';
-import { AS_TRANSACTION, type AnyCreate } from '../base/as-transaction.js';
+import type { CreateResult } from '../base/api/results.js';
+import { SEND_CREATE, type AnyCreate, type Send } from '../base/send-create.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { afterHandovers, handOver, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
-const PERSISTENT = { mode: 'persistent', [AS_TRANSACTION]: onlyIfAbsent } as const;
+const PERSISTENT = { mode: 'persistent', [SEND_CREATE]: onlyIfAbsent } as const;
 
 /**
  * A barrier at a path whose parent must exist: callers of `wait` block while its znode exists.
@@ -108,8 +108,15 @@ export class Barrier {
  * A persistent create with `ifAbsent` would make an implicit container persistent, and nobody would
  * lift that barrier. In any other mode, it only reports the existing znode.
  */
-function onlyIfAbsent(create: AnyCreate): TransactionCommand | undefined {
-  if (create.kind !== 'create' || create.mode !== 'persistent' || create.data !== null) return undefined;
+function onlyIfAbsent(create: AnyCreate, send: Send): Promise<CreateResult> {
+  if (create.mode !== 'persistent') return send(create);
+  if (create.kind === 'createWithParents') {
+    // A transaction cannot create parents, but a znode that exists needs none.
+    return send({ ...create, ifAbsent: false }).catch((error: unknown) => {
+      if (!isZklError(error, 'NODE_EXISTS')) throw error;
+      return onlyIfAbsent({ ...create, kind: 'create' }, send);
+    });
+  }
   const compares = [{ path: create.path, target: 'exists', operator: '=', operand: false }] as const;
-  return { kind: 'transaction', compares, then: [create], else: [{ ...create, mode: 'container' }] };
+  return send({ kind: 'transaction', compares, then: [create], else: [{ ...create, data: null, mode: 'container' }] });
 }

@@ -1,8 +1,8 @@
 import { isSequential, type PathQuery, type Reply } from '@zkl/wire';
 import type { CallOptions } from '../../base/api/call-options.js';
 import type { Transaction } from '../../base/api/transaction.js';
-import { AS_TRANSACTION, type AsTransaction } from '../../base/as-transaction.js';
-import { createByTransaction } from './create-by-transaction.js';
+import { SEND_CREATE, type Send, type SendsCreate } from '../../base/send-create.js';
+import { createReplyOf } from './create-reply.js';
 import { TransactionBuilder } from './transaction-builder.js';
 import { toCodec, type Codec, type StandardSchema } from '../typed-znode/codec.js';
 import { TypedNode } from '../typed-znode/typed-node.js';
@@ -93,16 +93,17 @@ export abstract class ZklCalls implements Calls {
       const bytes = encodeData(data, this.caller.clusterAccess.options.messageBytesMax, path);
       const rooted = this.caller.rooted(path);
       const kind = flag('parents', options.parents, false) ? 'createWithParents' : 'create';
-      const command = { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent } as const;
-      const transaction = (options as AsTransaction)[AS_TRANSACTION]?.(command);
-      if (transaction !== undefined) return createByTransaction(this.caller, path, transaction, options);
-      return this.caller.write(
-        command,
-        path,
-        bytes?.byteLength ?? 0,
-        (reply, origin) => toCreateResult(reply, origin, rooted, this.caller.root),
-        options,
-      );
+      const create = { kind, path: rooted, data: bytes ?? null, mode, ttlMs, ifAbsent } as const;
+      const { root } = this.caller;
+      const send: Send = (command) =>
+        this.caller.write(
+          command,
+          path,
+          bytes?.byteLength ?? 0,
+          (reply, origin) => toCreateResult(createReplyOf(reply, origin, path, root), origin, rooted, root),
+          options,
+        );
+      return (options as SendsCreate)[SEND_CREATE]?.(create, send) ?? send(create);
     });
   }
 

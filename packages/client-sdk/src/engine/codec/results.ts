@@ -3,7 +3,7 @@
  * throws `GarbledReply`, so a broken server cannot hand malformed results to the application.
  */
 
-import type { ChildrenReply, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
+import type { ChildrenReply, OperationResult, Reply, Stat as WireStat, Zxid } from '@zkl/wire';
 import { GarbledReply } from '../cluster/question.js';
 import type {
   Child,
@@ -26,7 +26,10 @@ import { decodeText, ownBytes } from './data.js';
 import { toBigint } from '../../base/zxid.js';
 
 /** Narrows a reply to the expected kind. @throws {@link GarbledReply} */
-export function expectKind<K extends Reply['kind']>(reply: Reply, kind: K): Extract<Reply, { kind: K }> {
+export function expectKind<K extends Reply['kind']>(
+  reply: Reply | OperationResult,
+  kind: K,
+): Extract<Reply, { kind: K }> {
   if (reply.kind !== kind) throw new GarbledReply(`Expected a ${kind} reply, got ${reply.kind}`);
   return reply as Extract<Reply, { kind: K }>;
 }
@@ -52,7 +55,7 @@ export function toStat(stat: WireStat): Stat {
  * @param root - The chroot, which is removed from the path.
  */
 export function toCreateResult(
-  reply: Reply,
+  reply: Reply | OperationResult,
   { serverId, leaderId }: Origin,
   prefix: string,
   root: string,

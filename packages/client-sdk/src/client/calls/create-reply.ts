@@ -1,0 +1,12 @@
+import type { OperationResult, Reply } from '@zkl/wire';
+import type { Origin } from '../../engine/shared/operation.js';
+import { toRefusal } from '../../engine/stream/operation-errors.js';
+import { refusalError } from '../../transport/errors/call-failure.js';
+
+/** The reply to a create of `path`, also if a recipe has sent it as a transaction's first step. */
+export function createReplyOf(reply: Reply, origin: Origin, path: string, root: string): Reply | OperationResult {
+  const step = reply.kind === 'transaction' ? (reply.results[0] ?? reply) : reply;
+  if (step.kind !== 'error') return step;
+  const history = { kind: 'write', command: 'create', path, root, unsettled: false, attempts: 1 } as const;
+  throw refusalError(history, toRefusal(step).failure, `server ${origin.serverId}`);
+}
