@@ -74,19 +74,25 @@ it('a barrier and a group have the data that a wrapper of create supplies', asyn
   expect((await admin.get('/builds')).text()).toBe('host-1');
 });
 
-for (const [name, data, added] of [
-  ['parents', null, { parents: true }],
-  ['data', 'host-1', {}],
-] as const) {
-  it(`a raise does not keep a znode of a lock if a wrapper adds ${name}`, async ({ admin }) => {
-    await withLock(admin, '/deploy/lock', () => undefined);
-    const create = admin.create.bind(admin);
-    vi.spyOn(admin, 'create').mockImplementation((path, _, options) => create(path, data, { ...added, ...options }));
-    expect(await new Barrier(admin, '/deploy').raise()).toBe(false);
-    await sleep(60_000);
-    expect(await admin.exists('/deploy')).toBeUndefined();
-  });
-}
+it('a raise does not keep a znode of a lock if a wrapper of create adds data', async ({ admin }) => {
+  await withLock(admin, '/deploy/lock', () => undefined);
+  const create = admin.create.bind(admin);
+  vi.spyOn(admin, 'create').mockImplementation((path, _, options) => create(path, 'host-1', options));
+  expect(await new Barrier(admin, '/deploy').raise()).toBe(false);
+  await sleep(60_000);
+  expect(await admin.exists('/deploy')).toBeUndefined();
+});
+
+it('a raise precedes a later lift if a wrapper of create adds parents', async ({ admin }) => {
+  const create = admin.create.bind(admin);
+  vi.spyOn(admin, 'create').mockImplementation((path, data, options) =>
+    create(path, data, { parents: true, ...options }),
+  );
+  const barrier = new Barrier(admin, '/gate');
+  await barrier.raise();
+  expect(await Promise.all([barrier.raise(), barrier.lift()])).toEqual([false, true]);
+  expect(await admin.exists('/gate')).toBeUndefined();
+});
 
 it('the parents that a wrapper of create adds to a group are persistent', async ({ admin }) => {
   const session = await admin.session();

@@ -109,14 +109,8 @@ export class Barrier {
  * lift that barrier. In any other mode, it only reports the existing znode.
  */
 function onlyIfAbsent(create: AnyCreate, send: Send): Promise<CreateResult> {
-  if (create.mode !== 'persistent') return send(create);
-  if (create.kind === 'createWithParents') {
-    // A transaction cannot create parents, but a znode that exists needs none.
-    return send({ ...create, ifAbsent: false }).catch((error: unknown) => {
-      if (!isZklError(error, 'NODE_EXISTS')) throw error;
-      return onlyIfAbsent({ ...create, kind: 'create' }, send);
-    });
-  }
+  // A transaction cannot create parents, and a second write could take effect after later calls.
+  if (create.kind !== 'create' || create.mode !== 'persistent') return send(create);
   const compares = [{ path: create.path, target: 'exists', operator: '=', operand: false }] as const;
   return send({ kind: 'transaction', compares, then: [create], else: [{ ...create, data: null, mode: 'container' }] });
 }
