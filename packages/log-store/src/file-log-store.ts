@@ -99,6 +99,7 @@ export class FileLogStore implements LogStore {
   #closing: Promise<void> | undefined;
   #failure: Error | undefined;
   #isWriting = false;
+  #writeStartedMs = 0;
   #isTruncating = false;
   /** The latest write, for which `close` waits. */
   #written: Promise<void> | undefined;
@@ -252,7 +253,7 @@ export class FileLogStore implements LogStore {
   async #write(parts: Parts, write: LogWrite): Promise<void> {
     this.#isWriting = true;
     this.#isTruncating = write.truncateTo !== undefined;
-    const startedMs = performance.now();
+    this.#writeStartedMs = performance.now();
     try {
       const truncateTo = write.truncateTo && (await this.#checkTruncation(parts, write.truncateTo));
       refuse(chainOfBlocksFault(write.blocks, truncateTo ?? this.#map.last));
@@ -261,7 +262,7 @@ export class FileLogStore implements LogStore {
       let plan = this.#plan(parts.writer, write.blocks, truncateTo);
       if (plan instanceof Promise) plan = await plan;
       await this.#fatal('writing the log', () => this.#commit(parts, plan, write, truncateTo));
-      if (write.blocks.length > 0) this.#settings.onSynced(performance.now() - startedMs);
+      if (write.blocks.length > 0) this.#settings.onSynced(this.pendingWriteMs);
     } finally {
       this.#isWriting = false;
       this.#isTruncating = false;
@@ -519,6 +520,10 @@ export class FileLogStore implements LogStore {
 
   get failure(): Error | undefined {
     return this.#failure;
+  }
+
+  get pendingWriteMs(): number {
+    return this.#isWriting ? performance.now() - this.#writeStartedMs : 0;
   }
 
   get epochMarks(): readonly EpochMark[] {

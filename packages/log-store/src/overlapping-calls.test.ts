@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { BlockMaker, digest, pattern } from '@zkl/consensus/testing';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { MemoryDisk } from './disk/memory-disk.js';
 import type { FileLogStore } from './file-log-store.js';
 import { DIRECTORY, openAndRead, readSnapshot, storeOn } from './testing/test-store.js';
@@ -319,4 +319,19 @@ test('reuseBuffers ignores the record of a block of another epoch', async () => 
   await store.write({ blocks: [first] });
   await store.write({ blocks: [{ ...maker.next({ epoch: 2 }), record: first.record }] });
   expect(await store.read(ZXID_ZERO)).toMatchObject({ blocks: [{ epoch: 1 }, { epoch: 2 }] });
+});
+
+test('pendingWriteMs is the age of the write in progress, and 0 without one', async () => {
+  vi.useFakeTimers({ toFake: ['performance'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const { store } = await openAndRead(overlapAt(0).device);
+  const maker = new BlockMaker();
+  for (const waitedMs of [7_000, 20]) {
+    vi.advanceTimersByTime(1_000);
+    expect(store.pendingWriteMs).toBe(0);
+    const written = store.write({ blocks: [maker.next()] });
+    vi.advanceTimersByTime(waitedMs);
+    expect(store.pendingWriteMs).toBe(waitedMs);
+    await written;
+  }
 });

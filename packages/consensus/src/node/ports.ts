@@ -146,6 +146,8 @@ export interface LogStore {
    * fails with it, even if the failed call was not its own.
    */
   readonly failure?: Error | undefined;
+  /** How long the `write` in progress has been waiting for the disk, in ms. 0 if there is none. */
+  readonly pendingWriteMs?: number;
   /**
    * The marks of the newest epochs whose first block is in this log, newest last. A missing mark
    * proves nothing, because servers purge their logs at different points.
