@@ -1,17 +1,14 @@
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
+import { type ChildProcess, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline';
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { openProcessCluster } from '@zkl/cli/cluster';
-import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { runStart } from './run-start.js';
 import { zkl } from './run-zkl.js';
-
-const startProgram = fileURLToPath(await freshProgram('packages/cli/src/start.ts'));
 
 let folder: string;
 let child: ChildProcess | undefined;
@@ -27,29 +24,7 @@ afterEach(async () => {
   await rm(folder, { recursive: true, force: true });
 });
 
-/** Runs the program behind `npm start` in a temporary directory. */
-function start(...args: string[]): {
-  readonly child: ChildProcess;
-  line(pattern: RegExp): Promise<RegExpExecArray>;
-  readonly lines: string[];
-} {
-  const started = spawn(process.execPath, [startProgram, ...args], {
-    cwd: folder,
-    stdio: ['ignore', 'pipe', 'inherit'],
-  });
-  const lines: string[] = [];
-  const reader = createInterface({ input: started.stdout });
-  reader.on('line', (line) => lines.push(line));
-  const line = async (pattern: RegExp): Promise<RegExpExecArray> => {
-    for (;;) {
-      const found = lines.map((text) => pattern.exec(text)).find((match) => match !== null);
-      if (found) return found;
-      if (started.exitCode !== null) throw new Error(`start ended with ${started.exitCode}:\n${lines.join('\n')}`);
-      await Promise.race([once(reader, 'line'), once(started, 'exit')]);
-    }
-  };
-  return { child: started, line, lines };
-}
+const start = (...args: string[]) => runStart(folder, args);
 
 test("the script behind `npm start` passes on the user's arguments, and no others", () => {
   const bootstrap = fileURLToPath(new URL('../../tools/bootstrap.mjs', import.meta.url));

@@ -1,3 +1,4 @@
+import { pasteable } from '@zkl/server/internal/launch';
 import { ClusterError } from './cluster/errors.js';
 import { CLUSTER_FOLDER, readClusterFile } from './cluster/cluster-file.js';
 import { CLUSTER_SIZE_MAX } from './cluster/cluster-size.js';
@@ -29,11 +30,14 @@ function parseSize(args: readonly string[]): number | undefined {
   if (args.length === 0) return undefined;
   const size = /^--size[ =](\S*)$/.exec(args.join(' '))?.[1];
   if (size !== undefined) return integerIn('--size', 1, CLUSTER_SIZE_MAX)(size);
-  const hint = 'Use `npm start -- --size <n>`. For other options, use `npx zkl cluster start`.';
+  const hint = 'Use `npm start -- --size <n>`. For other options, use `zkl cluster start`.';
   throw new UsageError(`unknown arguments: ${args.join(' ')}`, hint);
 }
 
-/** Finds the cluster in `.zkl` if any of its servers run, else starts it. */
+/**
+ * Finds the cluster in `.zkl` if any of its servers run, else starts it. `size` applies only to a
+ * new cluster: one with data starts with the servers that it has.
+ */
 async function serve(size: number | undefined, signal: AbortSignal): Promise<Served> {
   try {
     return {
@@ -42,6 +46,7 @@ async function serve(size: number | undefined, signal: AbortSignal): Promise<Ser
     };
   } catch (error) {
     if (!(error instanceof ClusterError)) throw error;
+    if (error.code === 'SIZE_MISMATCH') return serve(undefined, signal);
     if (error.code === 'CLUSTER_RUNNING') return { cluster: await openProcessCluster(CLUSTER_FOLDER), started: false };
     if (error.code !== 'PORT_IN_USE') throw error;
     return { cluster: await startProcessCluster({ folder: CLUSTER_FOLDER, size, signal }), started: true };
@@ -74,21 +79,20 @@ async function run(signal: AbortSignal): Promise<number> {
   const style = createStyle(colors);
   const say = (text: string): boolean => stdout.write(`${fitLines(text, columnsOf(stdout))}\n`);
   const wanted = parseSize(process.argv.slice(2));
-  const size = (await readClusterFile(CLUSTER_FOLDER))?.members.length ?? wanted ?? 3;
+  const size = wanted ?? (await readClusterFile(CLUSTER_FOLDER))?.members.length ?? 3;
   const servers = size === 3 ? 'three servers' : size === 1 ? 'one server' : `${size} servers`;
   say(style.quiet(`zkl: ${servers} on this machine, with their data in ./${CLUSTER_FOLDER}`));
   const { cluster, started } = await serve(wanted, signal);
   try {
-    if (!started && wanted !== undefined && wanted !== size)
-      throw new UsageError(
-        `a cluster of ${size} servers is already running`,
-        `Run \`npx zkl cluster resize ${wanted}\`.`,
-      );
     if (!started) say('the servers are already running: this shell uses them, and leaves them running on exit');
+    if (wanted !== undefined && wanted !== cluster.members.length) {
+      say(`resizing the cluster from ${cluster.members.length} to ${wanted}; it keeps its znodes`);
+      await cluster.resize(wanted, { signal, onStep: (text) => say(style.quiet(text)) });
+    }
     say(formatCluster((await cluster.status()).map(rowOf), style, columnsOf(stdout)));
     say(`endpoints ${cluster.endpoints.join(',')}`);
-    say(consoleHint(cluster));
-    if (started && cluster.configFile !== undefined) say(rememberedHint(cluster.configFile));
+    say(pasteable(consoleHint(cluster)));
+    if (started && cluster.configFile !== undefined) say(pasteable(rememberedHint(cluster.configFile)));
     if (!stdin.isTTY || !stdout.isTTY) {
       say('serving until SIGTERM or SIGINT');
       await signalled(signal);

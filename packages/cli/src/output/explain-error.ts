@@ -1,5 +1,6 @@
 import { isZklError, ZklError } from '@zkl/client-sdk';
 import { partsOf } from '@zkl/client-sdk/internal';
+import { pasteable } from '@zkl/server/internal/launch';
 import { ClusterError } from '../cluster/errors.js';
 import { showLines } from './bytes.js';
 import type { JsonObject } from './output.js';
@@ -104,7 +105,7 @@ export function formatExplanation(explanation: Explanation, style: Style): strin
   const { code, happened, effect, hint } = explanation;
   const lines = [`${style.bad(code)}  ${showLines(happened)}`];
   if (effect !== undefined) lines.push(`  ${style.quiet('effect')}  ${effect}`);
-  if (hint !== undefined) lines.push(`  ${style.quiet('to do ')}  ${showLines(hint)}`);
+  if (hint !== undefined) lines.push(`  ${style.quiet('to do ')}  ${showLines(pasteable(hint))}`);
   return lines.join('\n');
 }
 
@@ -148,7 +149,8 @@ function explainZklError(
       hint,
     },
   };
-  const happened = message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
+  // The messages of the servers and the SDK include their advice.
+  const happened = pasteable(message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message);
   return { code, happened, effect, hint, exitCode, json };
 }
 

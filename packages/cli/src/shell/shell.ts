@@ -50,6 +50,12 @@ export async function runShell(options: ShellOptions): Promise<number> {
 /** The exit codes of commands, most severe first. */
 const gravest = [EXIT_UNKNOWN, EXIT_INTERRUPTED, EXIT_FAILED];
 
+/** Drops a leading `zkl` or `npx zkl`, so that the command in a hint also works at the prompt. */
+function withoutProgram(words: readonly string[]): readonly string[] {
+  const at = words.indexOf('zkl');
+  return at >= 0 && /^(?:npx(?: --no-install)?)?$/.test(words.slice(0, at).join(' ')) ? words.slice(at + 1) : words;
+}
+
 class Shell {
   readonly #options: ShellOptions;
   readonly #lines: string[];
@@ -159,7 +165,7 @@ class Shell {
     if (words.length === 0) return;
     await this.#remember(line.trim());
     this.#abort = new AbortController();
-    const texts = words.map(({ text }) => text);
+    const texts = withoutProgram(words.map(({ text }) => text));
     const code = await this.#runWords(texts, quotingNotes(line), this.#abort.signal);
     this.#abort = undefined;
     // A script continues after an error, and its next lines must not write to the wrong directory.

@@ -1,5 +1,6 @@
 import { CommanderError } from 'commander';
 import { escapeControls } from '../base/escape-controls.js';
+import { pasteable } from '../base/pasteable.js';
 import { toServerError } from '../base/to-server-error.js';
 
 /**
@@ -11,7 +12,9 @@ export function exitWith(error: unknown): never {
   // exit code 0.
   if (error instanceof CommanderError) process.exit(error.exitCode === 0 ? 0 : 2);
   const reason = toServerError(error);
-  const lines = reason.message.split('\n').map((line) => `zkl-server: ${reason.code}: ${line}`);
+  const lines = pasteable(reason.message)
+    .split('\n')
+    .map((line) => `zkl-server: ${reason.code}: ${line}`);
   if (reason.code === 'INTERNAL' && error instanceof Error)
     lines.push(...(error.stack?.split('\n') ?? []).map((line) => `  ${line}`));
   process.stderr.write(`${lines.map(escapeControls).join('\n')}\n`);

@@ -1,4 +1,5 @@
 import { Option, type Command } from 'commander';
+import { pasteable } from '../base/pasteable.js';
 import { describeOptions, variableOf, type OptionDescription } from '../options/describe-options.js';
 import { loadOptions, type LoadedOptions } from '../options/load-options.js';
 import { optionWarnings } from '../options/option-warnings.js';
@@ -30,7 +31,7 @@ export function commonOptionsHelp(): string {
   return [
     '\nCommon options of a server:',
     ...COMMON_FLAGS.map(([flag, summary]) => `  ${flag.padEnd(25)}  ${summary}`),
-    '\nFor example: zkl-server --data-dir ./zkl-data',
+    pasteable('\nFor example: zkl-server --data-dir ./zkl-data'),
     'zkl-server run --help lists all options, including TLS, the policy and limits.',
   ].join('\n');
 }

@@ -1,4 +1,5 @@
 import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-size.js';
+import { pasteable } from '@zkl/server/internal/launch';
 import { rememberedHint } from '../../cluster/config-file.js';
 import type { MemberStatus } from '../../cluster/member-status.js';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
@@ -161,7 +162,7 @@ async function start(
     await connection.reset();
     await showStarted(context, cluster, performance.now() - began);
     if (options.config === undefined && cluster.configFile !== undefined)
-      output.note(rememberedHint(cluster.configFile));
+      output.note(pasteable(rememberedHint(cluster.configFile)));
   } finally {
     await cluster.close();
   }
@@ -171,7 +172,7 @@ async function showStarted({ output }: Context, cluster: ProcessCluster, elapsed
   showRows(output, 'cluster start', (await cluster.status()).map(rowOf));
   output.note(`up in ${(elapsedMs / 1000).toFixed(1)} s · data and logs in ${cluster.folder}`);
   if (cluster.tls) output.note(`applications connect to ${cluster.connectionString}`);
-  output.note(consoleHint(cluster));
+  output.note(pasteable(consoleHint(cluster)));
   const { zookeeperConnectString: servers, tls } = cluster;
   if (servers !== undefined) {
     output.note(`ZooKeeper clients connect to ${servers}${tls ? `, with TLS and the CA in ${tls.caFile}` : ''}`);

@@ -1,5 +1,6 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote } from '@zkl/client-sdk/internal';
+import { pasteable } from '@zkl/server/internal/launch';
 import { showName } from '../../output/bytes.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
@@ -120,7 +121,7 @@ async function locks(
           `possible deadlock: a holder of each of these locks waits for another: ${paths.map(showName).join(', ')}`,
         ),
       ),
-      ...(items.some(({ waiterCount }) => waiterCount > 0) ? [output.style.quiet(FREE_LOCK_HINT)] : []),
+      ...(items.some(({ waiterCount }) => waiterCount > 0) ? [output.style.quiet(pasteable(FREE_LOCK_HINT))] : []),
     ].join('\n');
   });
 }
