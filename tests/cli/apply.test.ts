@@ -72,6 +72,13 @@ test('`apply` stores files byte for byte, and --text normalizes encodings and li
   expect(await site.dump(root)).toEqual({ '.': null, unix: 'a\nb', windows: 'a\nb', wide: 'a\nb', binary: 'a\0\r\n' });
 });
 
+test('`apply` reports CR line ends, and --text converts them, so that a YAML comment ends', async () => {
+  const [directory, root] = [await site.files({ 'a.yaml': '# comment\rport: 1\r' }), site.newPath()];
+  expect((await site.run(['apply', directory, root])).stderr).toContain('Kept CR line ends in 1 file');
+  await site.run(['apply', directory, root, '--text', '--strict']);
+  expect(await site.dump(root)).toEqual({ '.': null, 'a.yaml': '# comment\nport: 1' });
+});
+
 test('`apply` follows the symlinks of a mounted ConfigMap', async () => {
   const [directory, root] = [await site.files({ '..2026_01_01/key': 'value' }), site.newPath()];
   await symlink('..2026_01_01', join(directory, '..data'));

@@ -30,6 +30,16 @@ it.each(['{"password": hunter2}', 'hunter2', `{"a": "${'x'.repeat(50)}", "b": hu
   (text) => expect(findSyntaxProblem('JSON', text)?.reason).toMatch(/^Unexpected token(?: '.')?$/),
 );
 
-it.each(['password: *hunter2', 'password: |hunter2'])('does not quote the value of the YAML %j', (text) =>
-  expect(findSyntaxProblem('YAML', text)?.reason).toMatch(/^(?!.*hunter2)./),
+it.each([
+  ['JSON', '{\n"a": NaN\n}', '; line 2 contains NaN'],
+  ['JSON', '{\n"a": -Infinity\n}', '; line 2 contains Infinity'],
+  ['JSON', '{}\n\u00a0', '; line 2 contains a no-break space'],
+  ['YAML', 'a: 1\nb:\u00a02\n', '; line 2 contains a no-break space'],
+] as const)('names the cause in the %s %j', (language, text, hint) =>
+  expect(findSyntaxProblem(language, text)?.reason).toContain(hint),
+);
+
+it.each(['password: *hunter2', 'password: |hunter2', 'password: !hunter2! a', 'password: "\\Uhunter2"'])(
+  'does not quote the value of the YAML %j',
+  (text) => expect(findSyntaxProblem('YAML', text)?.reason).toMatch(/^(?!.*hunter2)./),
 );

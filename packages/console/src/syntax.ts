@@ -1,5 +1,6 @@
 /** The syntax check that the console and `zkl` apply to a value before they store it. */
 import { type Document, isAlias, LineCounter, parseAllDocuments, visit } from 'yaml';
+import { mistakeHint, yamlReason } from './syntax-hints.js';
 
 /** The search for duplicate keys takes quadratic time, so larger texts skip it. */
 const UNIQUE_KEYS_CHARS_MAX = 100_000;
@@ -29,7 +30,10 @@ function findJsonProblem(text: string): SyntaxProblem | undefined {
     // V8 appends either the position or an excerpt, which could be part of a secret.
     const { message } = error as SyntaxError;
     const reason = message.replace(/(?:^|, )(?:\.\.\.)?".* is not valid JSON$|(?: in JSON)? at position .*$/s, '');
-    return { reason: reason || 'Unexpected token', line: text.slice(0, jsonErrorOffset(text)).split('\n').length };
+    const offset = jsonErrorOffset(text);
+    const line = text.slice(0, offset).split('\n').length;
+    const [rest = ''] = text.slice(offset).split('\n', 1);
+    return { reason: (reason || 'Unexpected token') + mistakeHint('JSON', rest, line), line };
   }
 }
 
@@ -42,7 +46,7 @@ function jsonErrorOffset(text: string): number {
   for (const { 0: match, 1: token = '', index } of text.matchAll(JSON_TOKEN)) {
     const kind = /^[{}[\],:"]/.exec(token)?.[0] ?? '0';
     if (token === '' || !allowed.includes(kind))
-      return Math.min(index + match.length - token.length, text.trimEnd().length);
+      return Math.min(index + match.length - token.length, text.replace(/(?<![ \t\r\n])[ \t\r\n]+$/, '').length);
     if (kind === '{' || kind === '[') closers.push(kind === '{' ? '}' : ']');
     else if (kind === '}' || kind === ']') closers.pop();
     const closer = closers.at(-1);
@@ -60,9 +64,11 @@ function findYamlProblem(text: string): SyntaxProblem | undefined {
   const uniqueKeys = text.length <= UNIQUE_KEYS_CHARS_MAX;
   const documents = parseAllDocuments(text, { lineCounter, uniqueKeys, prettyErrors: false, logLevel: 'silent' });
   const [error] = 'empty' in documents ? documents.errors : documents.flatMap(({ errors }) => errors);
-  // After a colon, the parser's messages quote the text, which could be a secret.
   if (error)
-    return { reason: error.message.replace(/(?<=\w): .*$/s, ''), line: lineCounter.linePos(error.pos[0]).line };
+    return {
+      reason: yamlReason(error.message) + mistakeHint('YAML', text),
+      line: lineCounter.linePos(error.pos[0]).line,
+    };
   const offset = documents.map(unresolvedAliasOffset).find((each) => each !== undefined);
   if (offset === undefined) return undefined;
   return { reason: 'An alias has no anchor; quote a value that starts with *', line: lineCounter.linePos(offset).line };

@@ -52,13 +52,16 @@ export function decodeIfText(bytes: Uint8Array): string | undefined {
   return text === undefined || CONTROL.test(text) ? undefined : text;
 }
 
-/** Names the invisible bytes that Windows editors add, if this is a text file that has them. */
-export function invisibleBytesOf(bytes: Uint8Array): ('a byte-order mark' | 'CRLF line ends')[] {
+export type InvisibleBytes = 'a byte-order mark' | 'CRLF line ends' | 'CR line ends';
+
+/** Names the invisible bytes that some editors add, if this is a text file that has them. */
+export function invisibleBytesOf(bytes: Uint8Array): InvisibleBytes[] {
   const hasMark = beginningOf(bytes).markBytes > 0;
   const text = hasMark || bytes.includes(13) ? decodeIfText(bytes) : undefined;
   if (text === undefined) return [];
   return [
     ...(hasMark ? ['a byte-order mark' as const] : []),
     ...(text.includes('\r\n') ? ['CRLF line ends' as const] : []),
+    ...(/\r(?!\n)/.test(text) ? ['CR line ends' as const] : []),
   ];
 }

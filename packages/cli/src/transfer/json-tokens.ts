@@ -1,4 +1,5 @@
 import type { TextDecoder } from 'node:util';
+import { mistakeHint } from '@zkl/console/internal';
 import type { Token } from 'stream-json/core/parser.js';
 import { BEGINNING_BYTES, beginningOf, decoderOf } from '../base/decode-text.js';
 
@@ -24,7 +25,9 @@ export class InputProblem extends Error {
 /** Longer than the base64 form of the largest value that any cluster accepts. */
 const STRING_CHARS_MAX = 2 ** 25;
 const PIECE_END = /[,:{}[\]\n]/g;
-const TOKEN_START = /[^\s,]/;
+const TOKEN_START = /[^ \t\r\n,]/;
+/** How much of the text after the last token is kept to explain an error. */
+const PENDING_CHARS_MAX = 1_000;
 
 /**
  * Parses one JSON document in UTF-8 or UTF-16, and calls `onToken` with each token and the position
@@ -42,15 +45,18 @@ export async function parseJson(
   let [line, column, depth] = [1, 1, 0];
   /** Where the text that has not become a token yet starts. */
   let pending: Position | undefined;
+  let pendingText = '';
   let hasBegun = false;
+  const hint = (): string => (pending ? mistakeHint('JSON', pendingText, pending.line) : '');
   const add = (piece: string): void => {
     const offset = pending ? -1 : piece.search(TOKEN_START);
-    if (offset >= 0) pending = { line, column: column + offset };
+    if (offset >= 0) [pending, pendingText] = [{ line, column: column + offset }, piece];
+    else if (pending && pendingText.length < PENDING_CHARS_MAX) pendingText += piece;
     let tokens: readonly Token[];
     try {
       tokens = (parse(piece) as { values?: Token[] }).values ?? [];
     } catch (error) {
-      throw new InputProblem(`invalid JSON: ${syntaxProblem(error as Error)}`, pending ?? { line, column });
+      throw new InputProblem(`invalid JSON: ${syntaxProblem(error as Error)}${hint()}`, pending ?? { line, column });
     }
     for (const token of tokens) {
       if (token.name === 'startObject' || token.name === 'startArray') depth += 1;
@@ -72,7 +78,7 @@ export async function parseJson(
   }
   if (hasBegun && depth === 0) return;
   const problem = hasBegun || pending ? 'the input ends in the middle of the JSON document' : 'the input is empty';
-  throw new InputProblem(problem, { line, column });
+  throw new InputProblem(problem + hint(), { line, column });
 }
 
 function syntaxProblem({ message }: Error): string {

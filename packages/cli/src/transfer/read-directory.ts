@@ -2,7 +2,7 @@ import { spawnSync } from 'node:child_process';
 import { existsSync, opendirSync, readFileSync, realpathSync, type Stats, statSync } from 'node:fs';
 import { isAbsolute, join, relative, sep } from 'node:path';
 import { findPathProblem } from '@zkl/client-sdk/inspect';
-import { decodeIfText, invisibleBytesOf } from '../base/decode-text.js';
+import { decodeIfText, type InvisibleBytes, invisibleBytesOf } from '../base/decode-text.js';
 import { type Entry, forEachItem, nameOf, parentOf, toAbsolute, type Tree } from './entry.js';
 import { invalidInput } from './errors.js';
 import { spooled } from './spool.js';
@@ -18,7 +18,7 @@ export interface FileFilter {
 }
 
 /** What can be surprising about a file. */
-export type Remark = 'skipped' | 'gitIgnored' | 'notText' | 'decomposed' | 'a byte-order mark' | 'CRLF line ends';
+export type Remark = 'skipped' | 'gitIgnored' | 'notText' | 'decomposed' | InvisibleBytes;
 
 export interface ReadDirectoryOptions extends FileFilter {
   /** Where the znodes will be created. It counts towards the length of their paths. */
@@ -215,5 +215,5 @@ class DirectoryReader {
  */
 function normalizeText(bytes: Uint8Array): Uint8Array | undefined {
   const text = decodeIfText(bytes);
-  return text === undefined ? undefined : Buffer.from(text.replaceAll('\r\n', '\n').replace(/\n$/, ''));
+  return text === undefined ? undefined : Buffer.from(text.replaceAll(/\r\n?/g, '\n').replace(/\n$/, ''));
 }

@@ -84,3 +84,15 @@ test.each([
 ])('the error for invalid input %# names its line and column', async (input, message) => {
   await expect(read(input)).rejects.toThrow(`f.json, line ${message}`);
 });
+
+test.each([
+  [`\`\`\`json\n${TEXT}\`\`\`\n`, 'line 1 contains a Markdown code fence'],
+  [`${TEXT}\`\`\`\n`, 'line 7 contains a Markdown code fence'],
+  [withLine('{"path": "a", "value": "x, //"} // mine'), 'line 2 contains a // comment'],
+  [withLine('{"path": "a", "value": "x" // mine\n}'), 'line 2 contains a // comment'],
+  [withLine('{"path":\u00a0"a", "value": ""}'), 'line 2 contains a no-break space'],
+  [withLine('{"path": "a", "value": "", "ttlMs": NaN}'), 'line 2 contains NaN'],
+  [withLine('{"path": "a", "value": "", "ttlMs": -Infinity}'), 'line 2 contains Infinity'],
+])('the error for pasted input %# names the cause', async (input, cause) => {
+  await expect(read(input)).rejects.toThrow(cause);
+});

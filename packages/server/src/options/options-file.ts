@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
-import { isScalar, parseDocument, type Document } from 'yaml';
+import { mistakeHint, yamlReason } from '@zkl/console/internal';
+import { isScalar, LineCounter, parseDocument, type Document } from 'yaml';
 import { decodeText } from '../base/decode-text.js';
 import { describeOptions, type OptionDescription } from './describe-options.js';
 import { OptionError } from './option-error.js';
@@ -16,13 +17,17 @@ const GROUPS: ReadonlySet<string> = new Set(describeOptions().flatMap(({ key }) 
  * where `JSON.parse` would silently keep the last. Throws an OptionError.
  */
 export function readOptionsFile(file: string): [string, unknown][] {
-  const document = parseFile(file, readText(file));
+  const text = readText(file);
+  const document = parseFile(file, text);
   const content = valueOf(file, document) ?? {};
-  if (!isRecord(content)) throw fileError(file, 'does not contain a map of options');
+  if (!isRecord(content)) throw fileError(file, `does not contain a map of options${mistakeHint('YAML', text)}`);
   const options = new Map(describeOptions().map((option) => [option.key, option]));
   const entry = (path: readonly string[], value: unknown): [string, unknown] => {
     const key = path.join('.');
     const option = options.get(key);
+    // YAML reads a `//` comment or a no-break space as a part of the next key.
+    const hint = /[\s/]/.test(key) ? mistakeHint('YAML', text) : '';
+    if (hint !== '') throw fileError(file, `has a key that is not an option${hint}`);
     return [key, option === undefined ? value : asWritten(option, value, document, path)];
   };
   return Object.entries(content).flatMap(([key, value]): [string, unknown][] => {
@@ -57,22 +62,14 @@ function readText(file: string): string {
   }
 }
 
-function parseFile(file: string, content: string): Document {
-  const document = parseDocument(content, { uniqueKeys: true, prettyErrors: true });
+function parseFile(file: string, text: string): Document {
+  const lineCounter = new LineCounter();
+  const document = parseDocument(text, { uniqueKeys: true, prettyErrors: false, lineCounter });
   const [error] = document.errors;
   if (error === undefined) return document;
-  // Keep only the first line of the parser's message. The rest is a source excerpt.
-  const [problem = ''] = error.message.split('\n');
-  throw fileError(file, `is neither YAML nor JSON: ${problem.replace(/:$/, '')}${hiddenSpace(content)}`);
-}
-
-/**
- * Returns a hint if the file contains a no-break space. Text pasted from a web page or an email
- * often does, and then looks correct but does not parse.
- */
-function hiddenSpace(content: string): string {
-  const line = content.split('\n').findIndex((text) => text.includes('\u00a0')) + 1;
-  return line === 0 ? '' : `; line ${line} contains a no-break space: replace it with a plain space`;
+  const { line, col } = lineCounter.linePos(error.pos[0]);
+  const problem = `${yamlReason(error.message)} at line ${line}, column ${col}`;
+  throw fileError(file, `is neither YAML nor JSON: ${problem}${mistakeHint('YAML', text)}`);
 }
 
 /**
@@ -83,7 +80,10 @@ function valueOf(file: string, document: Document): unknown {
   try {
     return document.toJS({ maxAliasCount: 100 });
   } catch (error) {
-    throw fileError(file, `is neither YAML nor JSON: ${error instanceof Error ? error.message : String(error)}`);
+    throw fileError(
+      file,
+      `is neither YAML nor JSON: ${yamlReason(error instanceof Error ? error.message : String(error))}`,
+    );
   }
 }
 

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { setImmediate } from 'node:timers/promises';
+import { mistakeHint } from '@zkl/console/internal';
 import { isValidPath } from '@zkl/wire';
 import { ServerError } from '../../base/server-error.js';
 import { ANYONE, type Grant, type PathGrant } from './caller.js';
@@ -38,12 +39,16 @@ export async function parsePolicyAsync(text: string, file: string): Promise<Poli
 function* policySteps(text: string, file: string): Generator<undefined, Policy> {
   const yaml = new YamlReader(yield* yamlSteps(text));
   const policy = new PolicyParser(yaml).parse(createHash('sha256').update(text).digest('hex').slice(0, 8));
-  if (yaml.problems.length > 0) throw new ServerError('CONFIGURATION', describe(yaml.problems, file));
+  if (yaml.problems.length > 0)
+    throw new ServerError('CONFIGURATION', describe(yaml.problems, file, mistakeHint('YAML', text)));
   return policy;
 }
 
-function describe(problems: YamlProblem[], file: string): string {
-  const lines = problems.sort((a, b) => a.line - b.line).map(({ line, problem }) => `${file}:${line}: ${problem}`);
+/** @param hint - Follows the first problem, because the others may only be its consequences. */
+function describe(problems: YamlProblem[], file: string, hint: string): string {
+  const lines = problems
+    .sort((a, b) => a.line - b.line)
+    .map(({ line, problem }, index) => `${file}:${line}: ${problem}${index === 0 ? hint : ''}`);
   const rest = lines.splice(PROBLEMS_SHOWN_MAX).length;
   return [...lines, ...(rest > 0 ? [`${file}: and ${rest} more`] : [])].join('\n');
 }

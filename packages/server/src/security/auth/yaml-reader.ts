@@ -1,3 +1,4 @@
+import { yamlReason } from '@zkl/console/internal';
 import { isAlias, isMap, isNode, isScalar, isSeq, type LineCounter } from 'yaml';
 import type { YamlSyntax } from './yaml-syntax.js';
 
@@ -34,7 +35,7 @@ export class YamlReader {
       this.note(lines.linePos(second.range[0]), 'the file must contain one YAML document, but a second starts here');
     // Report only the first syntax error, because later ones usually follow from it.
     const first = document?.errors[0] ?? document?.warnings[0];
-    if (first !== undefined) this.note(this.#lines.linePos(first.pos[0]), `invalid YAML: ${first.message}`);
+    if (first !== undefined) this.note(this.#lines.linePos(first.pos[0]), `invalid YAML: ${yamlReason(first.message)}`);
     this.root = this.#part(first === undefined ? document?.contents : undefined, 1);
   }
 
