@@ -15,6 +15,8 @@ export interface Verdict {
 interface CheckOptions {
   readonly seeds?: number;
   readonly trialMsMax?: number;
+  /** Called after each trial of a slow stage. */
+  readonly onProgress?: (done: number, total: number) => void;
 }
 
 const BUNDLE_NAME = 'course-graders';
@@ -51,11 +53,15 @@ export class GraderBundle {
 
   /** Yields a verdict for each stage, up to the first failure. */
   *check(solution: Solution, options: CheckOptions = {}): Generator<Verdict> {
-    const { seeds = 1_000, trialMsMax = TRIAL_MS_MAX } = options;
+    const { seeds = 1_000, trialMsMax = TRIAL_MS_MAX, onProgress } = options;
     const attempt = withTimeout(trialMsMax);
-    for (const { claim, trials } of this.graders.GRADERS[solution.exercise.file](seeds)) {
+    for (const { claim, trials, isSlow } of this.graders.GRADERS[solution.exercise.file](seeds)) {
       let objection: Objection | undefined;
-      for (const trial of trials) objection ??= attempt(trial);
+      for (const [index, trial] of trials.entries()) {
+        objection = attempt(trial);
+        if (objection !== undefined) break;
+        if (isSlow) onProgress?.(index + 1, trials.length);
+      }
       if (objection !== undefined && 'error' in objection) {
         const where = this.#locate(objection.error) ?? solution.path;
         objection = { ...objection, message: `${objection.message}\nWhere: ${where}` };

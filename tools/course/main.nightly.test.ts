@@ -56,6 +56,13 @@ describe('the exercises', TIMEOUT, () => {
     expect(existsSync(new URL(/Watch it: (\S+)/.exec(result.output)![1]!))).toBe(true);
   });
 
+  it('show the progress of the random runs', async () => {
+    solve(EXERCISES[1]!);
+    expect(await course('check', '2')).toEqual(
+      ended(0, /200 of 1000 random runs[^]*800 of 1000[^]*Exercise 2 is done/),
+    );
+  });
+
   it('are all checked although one has a syntax error, and are listed with their state', async () => {
     solve(EXERCISES[7]!, 'export function (');
     solve(EXERCISES[8]!);
@@ -78,6 +85,19 @@ describe('the finale', TIMEOUT, () => {
     const result = await course('run', '--demo', '--size', size);
     expect(result).toEqual(ended(0, new RegExp(`all ${word} have exited\\s+All is well`)));
     expect(result.output.match(/your code/g)).toHaveLength(8);
+  });
+
+  it('says how many writes the starter of exercise 9 applied twice', async () => {
+    folder.start(EXERCISES[8]!);
+    let result = await course('run', '--demo');
+    // The kill may happen to lose no response.
+    for (let attempt = 1; attempt < 5 && result.status === 0; attempt++) result = await course('run', '--demo');
+    expect(result).toEqual(ended(1, /CHECK_FAILED {2}\d+ writes? (?:was|were) applied twice/));
+    const [twice = 0, znodes = 0, writes = 0] = /(\d+) write.* twice: (\d+) znodes for (\d+)/
+      .exec(result.output)!
+      .slice(1)
+      .map(Number);
+    expect(twice).toBeLessThanOrEqual(znodes - writes);
   });
 
   it("runs the student's code in its own directory, and stops its processes", { tags: ['signals'] }, async () => {

@@ -53,7 +53,15 @@ async function start(folder: WorkFolder, exercise: Exercise): Promise<void> {
   console.log(`  Fix it:    ${folder.fileOf(exercise)}, ${where}\n  Check it:  ${COMMAND} check ${number}`);
 }
 
+/** A terminal gets one line that is rewritten, and a log gets a line for every 200 runs. */
+function showProgress(done: number, total: number): void {
+  const text = `...      ${done} of ${total} random runs`;
+  if (process.stderr.isTTY) process.stderr.write(`${text}\r`);
+  else if (done % 200 === 0 && done < total) console.error(text);
+}
+
 function report({ claim, objection }: Verdict): void {
+  if (process.stderr.isTTY) process.stderr.clearLine(0);
   console.log(objection === undefined ? `ok       ${claim}` : `NOT YET  ${claim}\n\n${objection.message}`);
 }
 
@@ -77,7 +85,7 @@ async function reportVerdicts(folder: WorkFolder, solution: Solution): Promise<b
     GraderBundle.of([solution]),
     exercise.runsOnlyIn === 'server' ? undefined : folder.writeOwnLab(solution),
   ]);
-  for (const verdict of bundle.check(solution)) {
+  for (const verdict of bundle.check(solution, { onProgress: showProgress })) {
     report(verdict);
     if (verdict.objection === undefined) continue;
     const { link, needsOriginal } = verdict.objection;

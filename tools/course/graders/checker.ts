@@ -15,6 +15,8 @@ import { majorityOf, range, SIZES } from './notation.js';
 import { describeFailure, FIXED_MEMBERS, randomRuns, scenes, type Objection, type Scene, type Stage } from './trial.js';
 
 const RULE = 'durable-on-quorum';
+const SILENT = 'reports nothing';
+const REPORTS = 'reports a violation of';
 
 /** The bugs to detect, each with a seed in which the lab shows the violation. */
 export const WITNESSES: Readonly<Record<string, number>> = {
@@ -77,6 +79,7 @@ export function gradeChecker(seeds: number): Stage[] {
         lostDisk,
       ),
     ]),
+    scenes('it tells epochs apart', [commitInNewEpoch(1), commitInNewEpoch(2)]),
     ...plantedBugs.map(([bug, seed]) => ({
       claim: `it detects ${bug}`,
       trials: [() => detects(bug, seed)],
@@ -90,10 +93,23 @@ function commit(holders: readonly Holder[], why: string): Scene {
   const disks = holders.map(({ text }, index) => `${index + 1} ${text}`).join('; ');
   return {
     given: `1:1, 1:2, 1:3 and 2:2 were proposed. Server 1 commits up to 1:2. Server ${disks}`,
-    right: count >= majorityOf(holders.length) ? 'reports nothing' : `reports a violation of ${RULE}`,
-    why,
+    ...expectation(count >= majorityOf(holders.length), why),
     run: () => showCommit(holders),
   };
+}
+
+function commitInNewEpoch(count: number): Scene {
+  return {
+    given: `all three servers have committed epoch 1. The next leader commits 2:1, which is on ${count} of the disks`,
+    ...expectation(count >= majorityOf(3), 'the counter restarts in each epoch, so 2:1 is another write than 1:1'),
+    run: () => showCommitInNewEpoch(count),
+  };
+}
+
+function expectation(isOnQuorum: boolean, why: string): Pick<Scene, 'right' | 'why' | 'whyOf'> {
+  if (isOnQuorum) return { right: SILENT, why };
+  const misnamed = `you found the violation, but the check and the lab know it by its name: throw new Violation('${RULE}', 'what you saw')`;
+  return { right: `${REPORTS} ${RULE}`, why, whyOf: (yours) => (yours.startsWith(REPORTS) ? misnamed : undefined) };
 }
 
 interface Written {
@@ -105,13 +121,20 @@ interface Written {
 /** Scenes with the same live and dead servers share a cluster, because its start is slow. */
 const clusters = new Map<string, Written>();
 
+function calmRun(servers: number): Run {
+  return new Run({ mode: 'calm', seed: 4, servers, bugs: '', hasRules: false, actions: [] }).advance(3_000);
+}
+
+function leaderOf({ servers }: CoreCluster): CoreServer {
+  return servers.find(({ isLeading }) => isLeading)!;
+}
+
 /** A real cluster that has written some blocks. */
 function clusterFor(holders: readonly Holder[]): Written {
   const key = holders.map(({ isDead }) => (isDead ? 'dead' : 'up')).join();
   if (!clusters.has(key)) {
-    const setup = { mode: 'calm', seed: 4, servers: holders.length, bugs: '', hasRules: false, actions: [] } as const;
-    const { cluster } = new Run(setup).advance(3_000);
-    const leader = cluster.servers.find(({ isLeading }) => isLeading)!;
+    const { cluster } = calmRun(holders.length);
+    const leader = leaderOf(cluster);
     clusters.set(key, { cluster, leader, blocks: [...leader.disk.blocks] });
   }
   return clusters.get(key)!;
@@ -135,13 +158,38 @@ function showCommit(holders: readonly Holder[]): string {
         former.map((has) => fill(server.disk.copy(), has)),
       );
   }
-  try {
+  return outcomeOf(() => {
     for (const block of [first, second, third, { ...second, epoch: 2 }]) checker.onProposed?.(leader, block);
     for (const block of [first, second]) checker.onCommitted?.(cluster.servers[0]!, endOf(block));
-    return 'reports nothing';
+  });
+}
+
+/** The epoch is real, because a checker may also look the block up in the server's log. */
+function showCommitInNewEpoch(count: number): string {
+  const run = calmRun(3);
+  const { cluster } = run;
+  leaderOf(cluster).crash();
+  const leader = leaderOf(run.advance(6_000).cluster);
+  const earlier = leader.disk.blocks.filter(({ epoch }) => epoch === 1);
+  const blocks = leader.disk.blocks.slice(0, earlier.length + 1);
+  const servers = [leader, ...cluster.servers.filter((server) => server !== leader)];
+  for (const [index, { disk }] of servers.entries()) Object.assign(disk, { blocks: index < count ? blocks : earlier });
+  const checker = durableOnQuorum(cluster);
+  return outcomeOf(() => {
+    for (const block of blocks) {
+      checker.onProposed?.(leader, block);
+      checker.onCommitted?.(leader, endOf(block));
+    }
+  });
+}
+
+function outcomeOf(check: () => void): string {
+  try {
+    check();
+    return SILENT;
   } catch (error) {
     if (!(error instanceof Violation)) throw error;
-    return `reports a violation of ${error.property}`;
+    return `${REPORTS} ${error.property}`;
   }
 }
 

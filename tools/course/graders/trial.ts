@@ -20,12 +20,16 @@ export interface Stage {
   /** What the solution achieves if all trials of this stage pass. */
   readonly claim: string;
   readonly trials: readonly Trial[];
+  /** The trials take many seconds together, so the check shows its progress. */
+  readonly isSlow?: boolean;
 }
 
 export interface Scene {
   readonly given: string;
   readonly right: string;
   readonly why: string;
+  /** Replaces `why` for an outcome that is wrong for another reason. */
+  readonly whyOf?: (yours: string) => string | undefined;
   readonly link?: string;
   /** Plays the scene, and describes the outcome. It passes if that is the text of `right`. */
   readonly run: () => string;
@@ -38,8 +42,9 @@ export function scenes(claim: string, all: readonly Scene[]): Stage {
   return { claim, trials: all.map((scene) => () => play(scene)) };
 }
 
-function play({ given, right, why, link, run }: Scene): Objection | undefined {
-  const explain = (yours: string): string => `Given: ${given}.\nRight: ${right}.\nYours: ${yours}.\nWhy:   ${why}.`;
+function play({ given, right, why, whyOf, link, run }: Scene): Objection | undefined {
+  const explain = (yours: string): string =>
+    `Given: ${given}.\nRight: ${right}.\nYours: ${yours}.\nWhy:   ${whyOf?.(yours) ?? why}.`;
   switchPlantedBugs(new Set());
   try {
     const yours = run();
@@ -60,7 +65,7 @@ export function randomRuns(seeds: number, claim = `all invariants hold in ${seed
       error: failure,
     };
   });
-  return { claim, trials };
+  return { claim, trials, isSlow: true };
 }
 
 /** One short line, with zxids as the course writes them. */

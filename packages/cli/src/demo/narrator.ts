@@ -1,9 +1,5 @@
+import { CommandError } from '../output/explain-error.js';
 import type { Style } from '../output/style.js';
-
-/** A check of the demo failed. */
-export class CheckFailed extends Error {
-  override readonly name = 'CheckFailed';
-}
 
 /** Prints the demo's numbered steps, each followed by its checks. */
 export class Narrator {
@@ -35,13 +31,16 @@ export class Narrator {
     this.#write(`${text.replace(/^/gm, '   ')}\n`);
   }
 
-  /** Prints a claim, and stops the demo if it is false. @throws CheckFailed */
+  /** Prints a claim, and stops the demo if it is false. @throws CommandError CHECK_FAILED */
   check(claim: string, holds: boolean, found?: string | number): void {
-    if (!holds) {
-      this.#write(`   ${this.#style.bad('FAILED')} ${claim}\n`);
-      throw new CheckFailed(`${claim}${found === undefined ? '' : `; found: ${found}`}`);
-    }
+    if (!holds) this.fail(claim, `this does not hold: ${claim}${found === undefined ? '' : `; found: ${found}`}`);
     this.#checks += 1;
     this.#write(`   ${this.#style.good('✓')} ${claim}\n`);
+  }
+
+  /** Prints a false claim, and stops the demo with what happened. @throws CommandError CHECK_FAILED */
+  fail(claim: string, happened: string): never {
+    this.#write(`   ${this.#style.bad('FAILED')} ${claim}\n`);
+    throw new CommandError('CHECK_FAILED', happened);
   }
 }

@@ -130,11 +130,11 @@ export async function killUnderLoad(scene: Scene): Promise<number> {
     lost.length === 0,
     lost.map(({ payload }) => payload).join('; '),
   );
-  narrator.check(
-    'no write was applied twice, although clients retried the writes in flight',
-    doubled.length === 0 && found === acknowledged.length,
-    found,
-  );
+  const once = 'no write was applied twice, although clients retried the writes in flight';
+  const totals = `${found} znodes for ${acknowledged.length} acknowledged writes`;
+  const twice = new Set(doubled).size;
+  if (twice > 0) narrator.fail(once, `${twice} ${twice === 1 ? 'write was' : 'writes were'} applied twice: ${totals}`);
+  narrator.check(once, found === acknowledged.length, totals);
   return failover.killed;
 }
 
