@@ -3,7 +3,7 @@ import { startTestCluster } from '@zkl/testing';
 import { expect, it } from 'vitest';
 import { Output } from '../../packages/cli/src/output/output.js';
 import type { Context } from '../../packages/cli/src/framework/context.js';
-import { sessionCommands } from '../../packages/cli/src/commands/cluster/session-commands.js';
+import { statusCommand } from '../../packages/cli/src/commands/cluster/status-command.js';
 
 it('`status` shows all servers even if only one can be reached', async () => {
   await using cluster = await startTestCluster({ timeoutMs: 60_000 });
@@ -15,7 +15,7 @@ it('`status` shows all servers even if only one can be reached', async () => {
     const output = new Output({ json: true, colors: false, streams: { out, error: out } });
     const connection = { client: async () => client, settings: { endpoints: [] } };
     const context = { connection, output, timeoutMs: 500 } as unknown as Context;
-    await sessionCommands.find(({ name }) => name === 'status')!.run(context, [], {});
+    await statusCommand.run(context, [], {});
     const rows = (out.read(out.readableLength) as string)
       .trim()
       .split('\n')

@@ -1,6 +1,8 @@
 /**
- * The rules by which a server counts the problems of scheduled jobs. This entry may change in any
- * release. It is separate from `internal.ts`, because loading blocks the leader's event loop.
+ * The rules by which a server finds deadlocks and the problems of scheduled jobs. This entry may
+ * change in any release. It is separate from `internal.ts`, because loading blocks the leader's
+ * event loop.
  */
+export { findCycles } from './inspect/deadlocks.js';
 export { readJob } from './recipes/schedule/job-znodes.js';
 export { statusOf } from './recipes/schedule/status.js';

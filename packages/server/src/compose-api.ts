@@ -23,9 +23,11 @@ import { addServices, type RoutesDependencies, type StreamHandlers } from './api
 import { UnaryRequests } from './api/services/unary-requests.js';
 import { ZooKeeperPort, type ZooKeeperModule } from './api/zookeeper/zookeeper-port.js';
 import { rejected } from './base/failure.js';
+import { countJobs } from './metrics/count-jobs.js';
 import type { ServerMetrics } from './metrics/metrics.js';
 import { messageBytesMax, valueBytesPossible } from './options/message-sizes.js';
-import type { ServerContext } from './server-context.js';
+import type { RunContext } from './server-context.js';
+import { diagnosticsReader } from './server-diagnostics.js';
 import type { DataLayers } from './server-layers.js';
 
 /** A started request must arrive completely within this time, as the port requires for HTTP/1.1. */
@@ -53,7 +55,7 @@ interface OptionalParts {
 
 /** Builds the client API: the same services over every protocol, behind one access control. */
 export function composeApi(
-  context: ServerContext,
+  context: RunContext,
   layers: DataLayers,
   { metrics, spans, zookeeper: zookeeperModule }: OptionalParts,
 ): Api {
@@ -119,7 +121,7 @@ export function composeApi(
 }
 
 function serviceDependencies(
-  context: ServerContext,
+  context: RunContext,
   layers: DataLayers,
   metrics: ServerMetrics | undefined,
   shutdownSignal: AbortSignal,
@@ -143,6 +145,10 @@ function serviceDependencies(
     coordination: layers.coordination,
     backups: layers.backups,
     status: layers.status,
+    diagnostics: diagnosticsReader(context, layers),
+    onDefect: (error) =>
+      context.logger.error({ event: 'defect', error }, 'the data could not be checked; this is a bug in zkl'),
+    findJobProblems: (isWanted, onProblems) => countJobs(state, isWanted, onProblems),
     unary,
     replica: layers.replica,
     ownPort: () => context.ownAddress().port,

@@ -79,6 +79,11 @@ export interface ServerDependencies {
   readonly zookeeper?: ZooKeeperModule | undefined;
   /** The OpenTelemetry tracer and meter. Default: none. */
   readonly telemetry?: Telemetry | undefined;
+  /**
+   * The server belongs to a local or a test cluster, whose tool chooses `initialClusterState` at
+   * each start. It gets no warning about that option. Default: false.
+   */
+  readonly isForDevelopment?: boolean | undefined;
   /** How often watched files are read, in milliseconds. Default: every 10 s. */
   readonly reloadEveryMs?: number | undefined;
   /** Overrides internal queue limits and delays. Default: the production values. */

@@ -86,6 +86,7 @@ export class TestServer {
     const clock = new TestClock(() => this.clockOffsetMs);
     const server = await createServerIn(
       {
+        isForDevelopment: true,
         ...this.#surroundings,
         clock,
         storedServerId: () => Promise.resolve(this.id),

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path';
+import { DEVELOPMENT_VARIABLE } from '@zkl/server/internal/launch';
 import type { ClusterFile, ClusterFileMember } from './cluster-file.js';
 import { tlsArgs } from './cluster-tls.js';
 
@@ -76,5 +77,5 @@ export function serverArgs(folder: string, cluster: ClusterFile, member: Cluster
  */
 export function serverEnvironment(extra: Readonly<Record<string, string>> = {}): NodeJS.ProcessEnv {
   const inherited = Object.entries(process.env).filter(([name]) => !name.startsWith('ZKL_'));
-  return { ...Object.fromEntries(inherited), ...extra };
+  return { ...Object.fromEntries(inherited), [DEVELOPMENT_VARIABLE]: '1', ...extra };
 }

@@ -7,9 +7,13 @@ import {
   servingNotes,
   type Note,
 } from '@zkl/client-sdk/inspect';
+import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal/health';
+import type { Problem } from '@zkl/client-sdk/internal/problems';
+import { pasteable } from '@zkl/server/internal/launch';
 import { changedList, newestList, voterIdsOf } from '../cluster/member-list.js';
 import { lagOf } from '../cluster/member-status.js';
-import type { ServerRow } from './server-row.js';
+import { formatProblems } from './problem-list.js';
+import { groupByHistory, statusesOf, type HistoryGroup, type ServerRow } from './server-row.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
 import { formatTable } from './table.js';
@@ -30,12 +34,27 @@ const NO_MAJORITY =
  * separate tables.
  *
  * @param columns - The maximum width; undefined: unlimited.
+ * @param problems - They come last. A line of the summary that is one of them moves there.
  */
-export function formatCluster(rows: readonly ServerRow[], style: Style, columns?: number): string {
+export function formatCluster(
+  rows: readonly ServerRow[],
+  style: Style,
+  columns?: number,
+  problems: readonly Problem[] = [],
+): string {
+  return [formatGroups(rows, style, columns, problems), ...formatProblems(problems, style, columns)].join('\n');
+}
+
+function formatGroups(
+  rows: readonly ServerRow[],
+  style: Style,
+  columns: number | undefined,
+  problems: readonly Problem[],
+): string {
   const groups = groupByHistory(rows);
   // The rows may include a mapped port that does not respond, or lack undiscovered members.
   const size = newestList(rows)?.members.length ?? rows.length;
-  if (groups.length < 2) return formatGroup(rows, size, style, columns, true);
+  if (groups.length < 2) return formatGroup(rows, size, style, columns, true, problems);
   const silent = rows.filter(({ status }) => status === undefined);
   const first = `THESE SERVERS FORM ${groups.length} SEPARATE CLUSTERS, with different cluster UUIDs: decide which cluster is the right one, and check the addresses and data directories of the other servers`;
   return [
@@ -78,6 +97,7 @@ function formatGroup(
   style: Style,
   columns: number | undefined,
   isOnly = false,
+  problems: readonly Problem[] = [],
 ): string {
   const statuses = statusesOf(rows);
   const table = tableOf(rows, statuses, style, columns);
@@ -86,7 +106,9 @@ function formatGroup(
     ...viaNotes(rows),
     ...clockNotes(statuses),
     ...securityNotes(statuses),
-  ].map(([text, how]) => style[how](wrap(text, columns ?? Infinity)));
+  ]
+    .filter(([text]) => problems.every(({ message }) => message !== text))
+    .map(([text, how]) => style[how](wrap(pasteable(text), columns ?? Infinity)));
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
 }
 
@@ -162,10 +184,6 @@ export function jsonServer(row: ServerRow, rows: readonly ServerRow[]): JsonObje
   };
 }
 
-export function statusesOf(rows: readonly ServerRow[]): ServerStatus[] {
-  return rows.flatMap(({ status }) => status ?? []);
-}
-
 function membershipOf(id: number | undefined, list: ClusterMembers | undefined): string | undefined {
   if (id === undefined || list === undefined) return undefined;
   return list.members.find(({ serverId }) => serverId === id)?.role ?? 'no';
@@ -209,15 +227,12 @@ function summary(
   list: ClusterMembers | undefined,
   isOnly: boolean,
 ): Note[] {
-  const leader = statuses.find(({ role, serving }) => role === 'leading' && serving);
-  // The leader may be unreachable from here, for example through a tunnel to one follower.
-  const follower = statuses.find(
-    ({ serving, leaderId }) => serving && leaderId !== 0 && statuses.every(({ serverId }) => serverId !== leaderId),
-  );
+  const witness = witnessOfLeader(statuses);
+  const [leader, follower] = witness?.role === 'leading' ? [witness] : [undefined, witness];
   const ids = list && voterIdsOf(list);
   const voters = statuses.filter(({ serverId }) => ids?.includes(serverId) ?? true);
   const serving = voters.filter((status) => status.serving).length;
-  const needed = Math.floor((ids?.length ?? size) / 2) + 1;
+  const needed = majorityOf(ids?.length ?? size);
   const all = ids === undefined ? `${size} servers` : `${ids.length} voters`;
   const lines: Note[] = [
     leader
@@ -256,36 +271,4 @@ function summary(
 
 function brief(zxid: bigint): string {
   return `${epochOf(zxid)}:${counterOf(zxid)}`;
-}
-
-/** Servers that have the same cluster UUID. */
-interface HistoryGroup {
-  /** The cluster UUID; undefined if none of the servers reports one. */
-  readonly history: string | undefined;
-  readonly clusterId: string;
-  readonly rows: ServerRow[];
-}
-
-/**
- * Groups the responding servers by cluster UUID, largest group first. A server that reports no
- * UUID, as in release 0.1, joins the group with the same cluster id if there is exactly one.
- */
-function groupByHistory(rows: readonly ServerRow[]): readonly HistoryGroup[] {
-  const answered = rows.flatMap((row) => (row.status === undefined ? [] : [{ row, ...row.status }]));
-  const named: HistoryGroup[] = [];
-  const unnamed: HistoryGroup[] = [];
-  for (const { row, history, clusterId } of answered) {
-    if (history === undefined) continue;
-    const group = named.find((each) => each.history === history);
-    if (group === undefined) named.push({ history, clusterId, rows: [row] });
-    else group.rows.push(row);
-  }
-  for (const { row, history, clusterId } of answered) {
-    if (history !== undefined) continue;
-    const alike = named.filter((each) => each.clusterId === clusterId);
-    const group = alike.length === 1 ? alike[0] : unnamed.find((each) => each.clusterId === clusterId);
-    if (group === undefined) unnamed.push({ history, clusterId, rows: [row] });
-    else group.rows.push(row);
-  }
-  return [...named, ...unnamed].sort((a, b) => b.rows.length - a.rows.length);
 }

@@ -16,3 +16,39 @@ export interface ServerRow {
   /** The server was not asked, because the bearer token would be sent in clear text. */
   readonly isTokenWithheld?: boolean;
 }
+
+export function statusesOf(rows: readonly ServerRow[]): ServerStatus[] {
+  return rows.flatMap(({ status }) => status ?? []);
+}
+
+/** Servers that have the same cluster UUID. */
+export interface HistoryGroup {
+  /** The cluster UUID; undefined if none of the servers reports one. */
+  readonly history: string | undefined;
+  readonly clusterId: string;
+  readonly rows: ServerRow[];
+}
+
+/**
+ * Groups the responding servers by cluster UUID, largest group first. A server that reports no
+ * UUID, as in release 0.1, joins the group with the same cluster id if there is exactly one.
+ */
+export function groupByHistory(rows: readonly ServerRow[]): readonly HistoryGroup[] {
+  const answered = rows.flatMap((row) => (row.status === undefined ? [] : [{ row, ...row.status }]));
+  const named: HistoryGroup[] = [];
+  const unnamed: HistoryGroup[] = [];
+  for (const { row, history, clusterId } of answered) {
+    if (history === undefined) continue;
+    const group = named.find((each) => each.history === history);
+    if (group === undefined) named.push({ history, clusterId, rows: [row] });
+    else group.rows.push(row);
+  }
+  for (const { row, history, clusterId } of answered) {
+    if (history !== undefined) continue;
+    const alike = named.filter((each) => each.clusterId === clusterId);
+    const group = alike.length === 1 ? alike[0] : unnamed.find((each) => each.clusterId === clusterId);
+    if (group === undefined) unnamed.push({ history, clusterId, rows: [row] });
+    else group.rows.push(row);
+  }
+  return [...named, ...unnamed].sort((a, b) => b.rows.length - a.rows.length);
+}

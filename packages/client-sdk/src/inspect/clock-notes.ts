@@ -1,13 +1,9 @@
 import type { ServerStatus } from '../base/api/cluster-results.js';
 import type { Note } from './overview-types.js';
+import type { Finding } from './problems/facts.js';
+import { THRESHOLDS } from './problems/thresholds.js';
 
 type Server = Pick<ServerStatus, 'serverId' | 'role' | 'clock'>;
-
-/**
- * Far above the delay of a status response, and above the error of synchronized clocks. The alert
- * ZklClockSkew has the same limit.
- */
-const SKEW_MS_MAX = 5_000;
 
 const UNITS = [
   ['days', 86_400_000],
@@ -20,24 +16,30 @@ const UNITS = [
  * report no clock are left out. Of two servers both are named, since either may be wrong.
  */
 export function clockNotes(servers: readonly Server[]): Note[] {
+  return clockFindings(servers).map(({ note }) => note);
+}
+
+/** {@link clockNotes}, with the problem that each note is about. */
+export function clockFindings(servers: readonly Server[]): Finding[] {
   const clocks = servers.flatMap(({ serverId, role, clock }) => (clock ? { serverId, role, ...clock } : []));
   const median = medianOffsetMs(clocks);
   return clocks.flatMap((own) => {
-    const notes: Note[] = [];
+    const findings: Finding[] = [];
     const isLeader = own.role === 'leading';
-    if (Math.abs(own.offsetMs - median) > SKEW_MS_MAX) {
+    if (Math.abs(own.offsetMs - median) > THRESHOLDS.clockSkewMsMax) {
       const aheadMs = own.offsetMs - medianOffsetMs(clocks.filter((other) => other !== own));
       const skew = `${spanOf(Math.abs(aheadMs))} ${aheadMs > 0 ? 'ahead of' : 'behind'} the others'`;
       const effect = `writes and scheduled jobs ${isLeader ? 'use its time' : 'will use its time if it becomes the leader'}`;
       const text = `server ${own.serverId}: its clock is ${skew}, and ${effect}: synchronize the clocks`;
-      notes.push([text, isLeader ? 'bad' : 'warn']);
+      findings.push({ name: 'ZklClockSkew', servers: [own.serverId], note: [text, isLeader ? 'bad' : 'warn'] });
     }
-    if (isLeader && own.writesAheadMs > SKEW_MS_MAX) {
+    if (isLeader && own.writesAheadMs > THRESHOLDS.clockSkewMsMax) {
       const problem = `new writes get a time ${spanOf(own.writesAheadMs)} ahead of the leader's clock, which stops scheduled jobs`;
       const remedy = 'upgrade all servers to 0.7 or later, and run "zkl level --now"';
-      notes.push([`${problem}; below feature level 6 the time never goes back: ${remedy}`, 'bad']);
+      const text = `${problem}; below feature level 6 the time never goes back: ${remedy}`;
+      findings.push({ name: 'ZklLevelBehind', servers: [own.serverId], note: [text, 'bad'] });
     }
-    return notes;
+    return findings;
   });
 }
 

@@ -1,7 +1,11 @@
 import type { LockInfo } from './session-types.js';
 
-/** A lock or a session in the wait-for graph. */
-type Vertex = LockInfo | bigint;
+/** What the wait-for graph needs of a lock. */
+interface Queue {
+  readonly path: string;
+  readonly holders: readonly { readonly sessionId: bigint }[];
+  readonly waiters: readonly { readonly sessionId: bigint }[];
+}
 
 /** The lock of one slot of a `runOnce` job: `<path>/<key>/running-<slot>`. */
 const JOB_SLOT = /[^/]\/running-[^/]*$/;
@@ -18,7 +22,13 @@ const JOB_QUEUE = /\/schedules\/[^/]+\/runners$/;
  *   waits for the next one, and the holder of the last waits for the first.
  */
 export function findDeadlocks(locks: readonly LockInfo[]): LockInfo[][] {
-  const waitsFor = new Map<bigint, LockInfo[]>();
+  return findCycles(locks);
+}
+
+/** {@link findDeadlocks} for the server, which has its own type of lock. */
+export function findCycles<Lock extends Queue>(locks: readonly Lock[]): Lock[][] {
+  type Vertex = Lock | bigint;
+  const waitsFor = new Map<bigint, Lock[]>();
   for (const lock of locks) {
     if (JOB_SLOT.test(lock.path) || JOB_QUEUE.test(lock.path)) continue;
     for (const { sessionId } of lock.waiters) {
@@ -28,7 +38,7 @@ export function findDeadlocks(locks: readonly LockInfo[]): LockInfo[][] {
   const successors = (vertex: Vertex): readonly Vertex[] =>
     typeof vertex === 'bigint' ? (waitsFor.get(vertex) ?? []) : vertex.holders.map(({ sessionId }) => sessionId);
   return stronglyConnected<Vertex>(locks, successors).flatMap((component) => {
-    const group = component.filter((vertex) => typeof vertex !== 'bigint');
+    const group = component.filter((vertex): vertex is Lock => typeof vertex !== 'bigint');
     // A session that only queues behind itself is a process with several tasks.
     return group.length > 1 && component.length - group.length > 1 ? [group] : [];
   });

@@ -6,6 +6,7 @@ import { fieldsOf, toClusterMembers, toServerRole, toServerStatus } from '../eng
 import { toClusterLevel } from '../engine/codec/level-codec.js';
 import { clockNotes } from './clock-notes.js';
 import type { DigestComparison, MemberOverview, Note, Overview } from './overview-types.js';
+import type { Finding } from './problems/facts.js';
 import { securityNotes } from './security-notes.js';
 
 /** The first feature level of release 0.3, which introduced InspectService. */
@@ -73,9 +74,23 @@ function toMemberOverview(
 
 /** One note for each server that says why it does not serve, or why it rejects writes. */
 export function servingNotes(statuses: readonly ServerStatus[]): Note[] {
-  const notes = (what: string, field: 'notServing' | 'writesRefused'): Note[] =>
-    statuses.filter((one) => one[field] !== '').map((one) => [`server ${one.serverId} ${what}: ${one[field]}`, 'bad']);
-  return [...notes('is not serving', 'notServing'), ...notes('refuses writes', 'writesRefused')];
+  return servingFindings(statuses).map(({ note }) => note);
+}
+
+/** {@link servingNotes}, with the problem that each note is about. */
+export function servingFindings(statuses: readonly ServerStatus[]): Finding[] {
+  const find = (name: Finding['name'], what: string, field: 'notServing' | 'writesRefused'): Finding[] =>
+    statuses
+      .filter((one) => one[field] !== '')
+      .map((one) => ({
+        name,
+        servers: [one.serverId],
+        note: [`server ${one.serverId} ${what}: ${one[field]}`, 'bad'],
+      }));
+  return [
+    ...find('ZklNotServing', 'is not serving', 'notServing'),
+    ...find('ZklWritesRefused', 'refuses writes', 'writesRefused'),
+  ];
 }
 
 /** @returns undefined if `statuses` is empty, or the servers report no digest for a common zxid. */

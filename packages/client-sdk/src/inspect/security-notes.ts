@@ -1,51 +1,64 @@
 import type { ServerStatus } from '../base/api/cluster-results.js';
 import type { SecurityStatus } from '../base/api/credentials.js';
 import type { Note } from './overview-types.js';
+import type { Finding } from './problems/facts.js';
+import { THRESHOLDS } from './problems/thresholds.js';
 
 type Server = Pick<ServerStatus, 'serverId' | 'security'>;
-
-const EXPIRY_WARNING_MS = 14 * 86_400_000;
 
 /**
  * Security notes for `status`. Every server is checked, because the weakest one exposes the
  * cluster.
  */
 export function securityNotes(servers: readonly Server[]): Note[] {
-  const stale = reloadNotes(servers);
-  const policy = policyNotes(servers).filter(([, how]) => how !== 'good' || stale.length === 0);
-  return [...stale, ...policy, ...tlsNotes(servers), ...servers.flatMap(expiryNotes)];
+  return securityFindings(servers, Date.now()).map(({ note }) => note);
 }
 
-function reloadNotes(servers: readonly Server[]): Note[] {
+/** {@link securityNotes}, with the problem that each note is about, if it is one. */
+export function securityFindings(servers: readonly Server[], nowMs: number): Finding[] {
+  const stale = reloadNotes(servers);
+  const policy = policyNotes(servers).filter(({ note: [, how] }) => how !== 'good' || stale.length === 0);
+  return [...stale, ...policy, ...tlsNotes(servers), ...servers.flatMap((server) => expiryNotes(server, nowMs))];
+}
+
+function reloadNotes(servers: readonly Server[]): Finding[] {
   return [...new Set(servers.flatMap(({ security }) => security?.reloadsFailed ?? []))].flatMap((what) => {
     const text =
       what === 'policy'
         ? 'the changed policy is NOT in force, because it failed to load: run "zkl-server policy check"'
         : `changed files (${what}) are NOT in force: see reload_failed in the log`;
-    return about(servers, 'bad', text, (own) => own?.reloadsFailed.includes(what));
+    return about(servers, 'bad', text, (own) => own?.reloadsFailed.includes(what), 'ZklReloadFailed');
   });
 }
-function expiryNotes({ serverId, security }: Server): Note[] {
+
+function expiryNotes({ serverId, security }: Server, nowMs: number): Finding[] {
   const end = new Date(security?.certificateExpiresAtMs || NaN);
-  const leftMs = end.getTime() - Date.now();
-  if (Number.isNaN(leftMs) || leftMs >= EXPIRY_WARNING_MS) return [];
+  const leftMs = end.getTime() - nowMs;
+  if (Number.isNaN(leftMs) || leftMs >= THRESHOLDS.certificateLeftMsMin) return [];
   const text = `server ${serverId}: its certificate ${leftMs > 0 ? 'expires' : 'expired'} at ${end.toISOString()}: renew it, or the CA in its chain that expires then`;
-  return [[text, leftMs > 0 ? 'warn' : 'bad']];
+  return [{ name: 'ZklCertificateEnds', servers: [serverId], note: [text, leftMs > 0 ? 'warn' : 'bad'] }];
 }
 
-function policyNotes(servers: readonly Server[]): Note[] {
+function policyNotes(servers: readonly Server[]): Finding[] {
   const notes = about(
     servers,
     'bad',
     'open to everybody: anyone who can reach the port has full access',
     (own) => own?.openToEverybody,
+    'ZklOpenToEverybody',
   );
   const aclText = 'anyone can bypass some ZooKeeper ACLs: see acl_unprotected in the log';
-  notes.push(...about(servers, 'bad', aclText, (own) => own?.aclsUnprotected));
+  notes.push(...about(servers, 'bad', aclText, (own) => own?.aclsUnprotected, 'ZklOpenToEverybody'));
   const digests = new Set(servers.flatMap(({ security }) => security?.policyDigest || []));
   if (digests.size === 0) return notes;
   notes.push(
-    ...about(servers, 'bad', 'no policy, so permissions are not checked', (own) => !own?.policyDigest),
+    ...about(
+      servers,
+      'bad',
+      'no policy, so permissions are not checked',
+      (own) => !own?.policyDigest,
+      'ZklPoliciesDiffer',
+    ),
     ...about(
       servers,
       'warn',
@@ -55,15 +68,14 @@ function policyNotes(servers: readonly Server[]): Note[] {
   );
   if (digests.size > 1) {
     const each = servers.map(({ serverId, security }) => `server ${serverId} has ${security?.policyDigest || 'none'}`);
-    notes.push([
-      `the policies differ: ${each.join(', ')}; if this persists, look for reload_failed in the logs`,
-      'bad',
-    ]);
+    const text = `the policies differ: ${each.join(', ')}; if this persists, look for reload_failed in the logs`;
+    notes.push({ name: 'ZklPoliciesDiffer', servers: servers.map(({ serverId }) => serverId), note: [text, 'bad'] });
   }
-  return notes.length > 0 ? notes : [[`all responding servers enforce the policy ${[...digests].join()}`, 'good']];
+  if (notes.length > 0) return notes;
+  return [{ servers: [], note: [`all responding servers enforce the policy ${[...digests].join()}`, 'good'] }];
 }
 
-function tlsNotes(servers: readonly Server[]): Note[] {
+function tlsNotes(servers: readonly Server[]): Finding[] {
   const hasTls = (own: SecurityStatus | undefined): boolean => own !== undefined && own.tlsMode !== 'off';
   if (!servers.some(({ security }) => hasTls(security))) return [];
   const notes = about(servers, 'warn', 'no TLS', (own) => !hasTls(own));
@@ -72,7 +84,8 @@ function tlsNotes(servers: readonly Server[]): Note[] {
     const { clearTextClients: count, clearTextFrom } = security;
     const who = count > 1 ? `${count} clients use` : `${count || 'no'} client uses`;
     const from = count === 0 ? '' : `, from ${clearTextFrom.join(', ')}`;
-    notes.push([`server ${serverId}: TLS is optional, and ${who} clear text${from}`, count === 0 ? 'plain' : 'warn']);
+    const text = `server ${serverId}: TLS is optional, and ${who} clear text${from}`;
+    notes.push({ servers: [serverId], note: [text, count === 0 ? 'plain' : 'warn'] });
   }
   return notes;
 }
@@ -83,7 +96,9 @@ function about(
   how: Note[1],
   text: string,
   isTrue: (own: SecurityStatus | undefined) => boolean | undefined,
-): Note[] {
+  name?: Finding['name'],
+): Finding[] {
   const ids = servers.filter(({ security }) => isTrue(security)).map(({ serverId }) => serverId);
-  return ids.length === 0 ? [] : [[`${ids.length === 1 ? 'server' : 'servers'} ${ids.join(', ')}: ${text}`, how]];
+  if (ids.length === 0) return [];
+  return [{ name, servers: ids, note: [`${ids.length === 1 ? 'server' : 'servers'} ${ids.join(', ')}: ${text}`, how] }];
 }

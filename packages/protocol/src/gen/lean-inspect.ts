@@ -76,6 +76,22 @@ const registry = /*@__PURE__*/ describeOutline({
       nextCursor: 9,
       isPartial: 8,
     },
+    CheckDataRequest: {
+      path: 9,
+      waitMs: 13,
+    },
+    CheckDataResponse: {
+      header: "ResponseHeader",
+      jobsChecked: 8,
+      failedJobCount: 13,
+      unhealthyJobCount: 13,
+      failedJobs: [5,"JobProblem","repeated"],
+      unhealthyJobs: [6,"JobProblem","repeated"],
+      locksChecked: 8,
+      deadlocks: [8,"Deadlock","repeated"],
+      fullQuotas: [9,"FullQuota","repeated"],
+      isPartial: 8,
+    },
     DescribeZnodeRequest: {
       path: 9,
     },
@@ -131,6 +147,7 @@ const registry = /*@__PURE__*/ describeOutline({
       dataBytesMax: 4,
       memberList: "ListMembersResponse",
       level: "Level",
+      diagnostics: "Diagnostics",
     },
     WriteSecond: {
       secondsAgo: 13,
@@ -179,6 +196,23 @@ const registry = /*@__PURE__*/ describeOutline({
       consistency: "Consistency",
       atLeastZxid: 4,
       history: 12,
+    },
+    JobProblem: {
+      path: 9,
+      message: 9,
+    },
+    Deadlock: {
+      paths: [1,9,"repeated"],
+      sessionId: 4,
+    },
+    FullQuota: {
+      path: 9,
+      isBytes: 8,
+      used: 1,
+      countSoft: [4,1,"optional"],
+      countHard: [5,1,"optional"],
+      bytesSoft: [6,1,"optional"],
+      bytesHard: [7,1,"optional"],
     },
     ZnodeAttributes: {
       path: 9,
@@ -234,6 +268,17 @@ const registry = /*@__PURE__*/ describeOutline({
       epoch: 13,
       leaderId: 13,
       reason: 9,
+    },
+    Diagnostics: {
+      diskFreeBytes: 1,
+      diskSizeBytes: 1,
+      pendingWriteMs: 1,
+      unsafeClusterState: 9,
+      isForDevelopment: 8,
+      stateDiverged: 8,
+      authorityExpiresAtMs: 1,
+      refusals: [8,"Refusal","repeated"],
+      lags: [9,"LastingLag","repeated"],
     },
     LevelMember: {
       serverId: 13,
@@ -300,6 +345,15 @@ const registry = /*@__PURE__*/ describeOutline({
       certificateExpiresAtMs: 1,
       aclsUnprotected: 8,
     },
+    Refusal: {
+      owner: 9,
+      limit: 9,
+      largest: 9,
+    },
+    LastingLag: {
+      serverId: 13,
+      lagBytes: 1,
+    },
   },
   services: {
     InspectService: {
@@ -308,6 +362,7 @@ const registry = /*@__PURE__*/ describeOutline({
       ListClients: [],
       ListLocks: [],
       ListJobs: [],
+      CheckData: [],
       DescribeZnode: [],
       ListAttributes: [],
       EndSession: [],
@@ -335,6 +390,10 @@ export type ListJobsRequest = full.ListJobsRequest;
 export const ListJobsRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListJobsRequest") as typeof full.ListJobsRequestSchema;
 export type ListJobsResponse = full.ListJobsResponse;
 export const ListJobsResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListJobsResponse") as typeof full.ListJobsResponseSchema;
+export type CheckDataRequest = full.CheckDataRequest;
+export const CheckDataRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.CheckDataRequest") as typeof full.CheckDataRequestSchema;
+export type CheckDataResponse = full.CheckDataResponse;
+export const CheckDataResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.CheckDataResponse") as typeof full.CheckDataResponseSchema;
 export type DescribeZnodeRequest = full.DescribeZnodeRequest;
 export const DescribeZnodeRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DescribeZnodeRequest") as typeof full.DescribeZnodeRequestSchema;
 export type DescribeZnodeResponse = full.DescribeZnodeResponse;
@@ -367,6 +426,12 @@ export type LockInfo = full.LockInfo;
 export const LockInfoSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockInfo") as typeof full.LockInfoSchema;
 export type ReadOptions = full.ReadOptions;
 export const ReadOptionsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ReadOptions") as typeof full.ReadOptionsSchema;
+export type JobProblem = full.JobProblem;
+export const JobProblemSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.JobProblem") as typeof full.JobProblemSchema;
+export type Deadlock = full.Deadlock;
+export const DeadlockSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Deadlock") as typeof full.DeadlockSchema;
+export type FullQuota = full.FullQuota;
+export const FullQuotaSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.FullQuota") as typeof full.FullQuotaSchema;
 export type ZnodeAttributes = full.ZnodeAttributes;
 export const ZnodeAttributesSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ZnodeAttributes") as typeof full.ZnodeAttributesSchema;
 export type Member = full.Member;
@@ -375,6 +440,8 @@ export type StatusResponse = full.StatusResponse;
 export const StatusResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.StatusResponse") as typeof full.StatusResponseSchema;
 export type RoleChange = full.RoleChange;
 export const RoleChangeSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.RoleChange") as typeof full.RoleChangeSchema;
+export type Diagnostics = full.Diagnostics;
+export const DiagnosticsSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Diagnostics") as typeof full.DiagnosticsSchema;
 export type LevelMember = full.LevelMember;
 export const LevelMemberSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LevelMember") as typeof full.LevelMemberSchema;
 export type SessionClient = full.SessionClient;
@@ -391,4 +458,8 @@ export type PeerStatus = full.PeerStatus;
 export const PeerStatusSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.PeerStatus") as typeof full.PeerStatusSchema;
 export type SecurityStatus = full.SecurityStatus;
 export const SecurityStatusSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.SecurityStatus") as typeof full.SecurityStatusSchema;
+export type Refusal = full.Refusal;
+export const RefusalSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Refusal") as typeof full.RefusalSchema;
+export type LastingLag = full.LastingLag;
+export const LastingLagSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LastingLag") as typeof full.LastingLagSchema;
 export const InspectService = /*@__PURE__*/ registry.getService("zkl.v1.InspectService") as typeof full.InspectService;

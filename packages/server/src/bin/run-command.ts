@@ -1,5 +1,6 @@
 import { isatty } from 'node:tty';
 import type { Command } from 'commander';
+import { DEVELOPMENT_VARIABLE } from '../base/development-variable.js';
 import { createProcessLogger, type ProcessLogger } from '../base/logger.js';
 import { LocalServer } from '../local-server.js';
 import type { LoadedOptions } from '../options/load-options.js';
@@ -68,6 +69,7 @@ async function run({ options, unknownVariables, emptyFile }: LoadedOptions): Pro
   try {
     const local = await LocalServer.start(options, log.logger, {
       waitForAddress: true,
+      isForDevelopment: process.env[DEVELOPMENT_VARIABLE] === '1',
       telemetry,
       onAddressWait: (how) => (stop = how),
     });

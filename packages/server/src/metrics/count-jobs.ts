@@ -15,6 +15,7 @@ const SLICE_MS = 5;
 const SCAN_JOBS_MAX = 100;
 
 type State = Pick<ZnodeStateMachine, 'scanJobs' | 'get' | 'children'>;
+type OnProblems = (path: string, problems: readonly JobProblem[]) => void;
 
 /** The result of one count. */
 export interface JobCounts {
@@ -34,16 +35,24 @@ export const NO_JOBS: JobCounts = {
  * Resolves with undefined if `isWanted` has become false during the count, or if this server was
  * elected while it loads a snapshot, and has no znodes yet.
  */
-export async function countJobs(state: State, isWanted: () => boolean): Promise<JobCounts | undefined> {
+export async function countJobs(
+  state: State,
+  isWanted: () => boolean,
+  onProblems?: OnProblems,
+): Promise<JobCounts | undefined> {
   try {
-    return await countInSlices(state, isWanted);
+    return await countInSlices(state, isWanted, onProblems);
   } catch (error) {
     if (isDiscardedRead(error)) return undefined;
     throw error;
   }
 }
 
-async function countInSlices(state: State, isWanted: () => boolean): Promise<JobCounts | undefined> {
+async function countInSlices(
+  state: State,
+  isWanted: () => boolean,
+  onProblems?: OnProblems,
+): Promise<JobCounts | undefined> {
   const withProblems = { ...NO_JOBS.withProblems };
   let [jobs, busyMs, startMs] = [0, 0, performance.now()];
   const isSpent = (): boolean => performance.now() - startMs >= SLICE_MS;
@@ -71,7 +80,9 @@ async function countInSlices(state: State, isWanted: () => boolean): Promise<Job
       const znodes = await readJob(calls, path, {});
       if (znodes === undefined) continue;
       jobs += 1;
-      for (const { kind } of statusOf(path, path, znodes, Date.now()).problems) withProblems[kind] += 1;
+      const { problems } = statusOf(path, path, znodes, Date.now());
+      for (const { kind } of problems) withProblems[kind] += 1;
+      if (problems.length > 0) onProblems?.(path, problems);
     }
   }
   return { jobs, withProblems, busyMs: busyMs + performance.now() - startMs };

@@ -97,6 +97,11 @@ export class QuotaTable {
     }
   }
 
+  /** The nodes that have a quota, each with its quota and usage. */
+  entries(): IterableIterator<readonly [number, Readonly<Entry>]> {
+    return this.#entries.entries();
+  }
+
   /** Recomputes the usage of all quotas after a restore. */
   recount(isLive: (slot: number) => boolean, end: number): void {
     if (this.#entries.size === 0) return;

@@ -1,8 +1,10 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
-import { Inspector } from '@zkl/client-sdk/inspect';
+import { problemsOf, readOverview } from '@zkl/client-sdk/internal/problems';
+import { pasteable } from '@zkl/server/internal/launch';
 import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
+import { formatProblems } from '../../output/problem-list.js';
 import type { CommandSpec } from '../../framework/command.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { serverId } from '../../framework/option-parsers.js';
@@ -57,13 +59,19 @@ export const memberCommands: readonly CommandSpec[] = [
 async function listMembers(context: Context): Promise<void> {
   const list = await readMembers(context);
   await showMembers(context, 'members', list);
-  if (list.leaderId === 0 || list.members.length === 1) return;
+  const { connection, output, signal } = context;
+  if (list.leaderId === 0 || output.json) return;
   // Unlike the member list, the overview needs the right `observe` and release 0.3.
-  const overview = await new Inspector(await context.connection.client())
-    .overview({ signal: context.signal, timeoutMs: LEADER_TIMEOUT_MS })
-    .catch(() => undefined);
-  const statuses = overview?.members.flatMap(({ status }) => status ?? []) ?? [];
-  for (const warning of policyWarnings(statuses)) context.output.note(`warning: ${warning}`);
+  const overview = await readOverview(await connection.client(), { signal, timeoutMs: LEADER_TIMEOUT_MS }).catch(
+    () => undefined,
+  );
+  if (overview === undefined) return;
+  const statuses = overview.members.flatMap(({ status }) => status ?? []);
+  for (const warning of policyWarnings(statuses)) output.note(`warning: ${warning}`);
+  const facts = { ...overview, data: 'it is not about the members', isLocal: await connection.isLocal() };
+  // The overview of a server that is cut off contradicts the leader's list above.
+  const problems = overview.leaderId === 0 ? [] : problemsOf(facts, pasteable);
+  if (problems.length > 0) output.answer({}, () => formatProblems(problems, output.style, output.columns).join('\n'));
 }
 
 /** Prints the member list, with these fields added to its JSON form. */

@@ -1,9 +1,10 @@
 import type { MemberOverview, MemberStatus, Overview, RoleChange } from '@zkl/client-sdk/inspect';
+import { memberStateOf } from '@zkl/client-sdk/internal/health';
 import { describe, expect, it } from 'vitest';
 import { gridValues } from './chart-scale.js';
 import { eventsOf } from './events.js';
-import { summarizeHealth, warningsOf } from './health.js';
-import { isSafeToStop, lagOf, stateOf } from './members.js';
+import { notesOf, summarizeHealth } from './health.js';
+import { isSafeToStop, lagOf } from './members.js';
 import { layOutRing, RING_WIDTH } from './ring-layout.js';
 
 const status = (fields: Partial<MemberStatus> = {}) =>
@@ -34,11 +35,11 @@ describe('a member', () => {
     ['syncing', { status: status({ serving: false }) }],
     ['looking', { status: status({ serving: false, role: 'looking' }) }],
   ])('is shown as %s (%#)', (state, member) => {
-    expect(stateOf(overviewOf([UP, member]).members[1]!, 1)).toBe(state);
+    expect(memberStateOf(overviewOf([UP, member]).members[1]!, 1)).toBe(state);
   });
 
   it('is the leader if its followers say so, although it does not respond', () => {
-    expect(stateOf(overviewOf([{ absence: 'noResponse' }]).members[0]!, 1)).toBe('leader');
+    expect(memberStateOf(overviewOf([{ absence: 'noResponse' }]).members[0]!, 1)).toBe('leader');
   });
 
   it("lags by what the leader's records say", () => {
@@ -88,21 +89,18 @@ describe('the summary', () => {
     expect([summary.tone, `${summary.title} ${summary.details}`]).toEqual([tone, text]);
   });
 
-  it('warns of diverged replicas first, and compares the data with the lowest limit', () => {
-    const members = [{ status: status({ dataBytes: 90 }) }, { status: status({ dataBytesMax: 100 }) }];
+  it('has a warning tone if the replicas differ, and repeats no problem as a note', () => {
+    const members = [UP, UP];
     const digests = { equal: false, zxid: 1n, digests: new Map() };
     const overview = overviewOf(members, {
       digests,
       notes: [
         ['fine', 'good'],
         ['note', 'plain'],
+        ['problem', 'warn'],
       ],
     });
-    expect(warningsOf(overview).map(([text]) => text.split(':')[0])).toEqual([
-      'the replicas differ',
-      'the data takes 90 B of 100 B',
-      'note',
-    ]);
+    expect(notesOf(overview, [{ message: 'problem' }])).toEqual([['note', 'plain']]);
     expect(summarizeHealth(overview).tone).toBe('warn');
   });
 });
@@ -158,12 +156,13 @@ it('reports a lost quorum while it lasts and afterwards, and changes of the memb
   ]);
 });
 
-it('advises a restart only while all members are up, and otherwise to start those that are down', () => {
-  const adviceOf = (overview: Overview): string[] => warningsOf(overview).map(([text]) => text.split(' ', 3).join(' '));
+it('advises a restart only while all members are up', () => {
+  const adviceOf = (overview: Overview): string[] =>
+    notesOf(overview, []).map(([text]) => text.split(' ', 3).join(' '));
   const unsafe = { ...UP, mayBootstrap: true };
   expect(adviceOf(overviewOf([unsafe, UP, UP]))).toEqual(['restart server 1']);
   expect(adviceOf(overviewOf([unsafe, UP, DOWN]))).toEqual([]);
-  expect(adviceOf(overviewOf([unsafe, DOWN, DOWN], { leaderId: 0 }))).toEqual(['start server 2,']);
+  expect(adviceOf(overviewOf([unsafe, DOWN, DOWN], { leaderId: 0 }))).toEqual([]);
 });
 
 it('places any number of members inside the picture, without overlaps', () => {

@@ -1,6 +1,8 @@
 import type { Note, Overview } from '@zkl/client-sdk/inspect';
-import { bytes, duration, plural } from '../format.js';
-import { isServing, quorumOf, spareVotersOf, stateOf, votersOf } from './members.js';
+import { isServing, majorityOf, memberStateOf, spareVotersOf, type MemberState } from '@zkl/client-sdk/internal/health';
+import type { Problem } from '@zkl/client-sdk/internal/problems';
+import { duration, plural } from '../format.js';
+import { votersOf } from './members.js';
 
 export interface Health {
   readonly tone: 'good' | 'warn' | 'bad';
@@ -10,20 +12,17 @@ export interface Health {
   readonly details: string;
 }
 
-/** The share of the data size limit above which the page warns. */
-const DATA_WARNING_SHARE = 0.8;
-
 export function summarizeHealth(overview: Overview): Health {
   const { members, leaderId } = overview;
   if (leaderId === 0) {
     const voters = votersOf(overview);
     const reachable = voters.filter(({ absence }) => absence !== 'unreachable').length;
-    const needed = `A quorum needs ${quorumOf(overview)} of ${plural(voters.length, 'voter')}`;
+    const needed = `A quorum needs ${majorityOf(voters.length)} of ${plural(voters.length, 'voter')}`;
     const details = `${needed}, and server ${overview.serverId} can reach ${reachable}, including itself.`;
     return { tone: 'bad', short: 'no leader', title: 'There is no leader.', details };
   }
-  const idsOf = (test: (state: ReturnType<typeof stateOf>) => boolean): number[] =>
-    members.filter((member) => test(stateOf(member, leaderId))).map(({ serverId }) => serverId);
+  const idsOf = (test: (state: MemberState) => boolean): number[] =>
+    members.filter((member) => test(memberStateOf(member, leaderId))).map(({ serverId }) => serverId);
   const serving = idsOf(isServing).length;
   const isComplete = serving === members.length;
   const tolerated = Math.max(0, spareVotersOf(overview));
@@ -61,42 +60,22 @@ function sentence(ids: readonly number[], predicate: string): string {
   return ids.length === 1 ? `Server ${list} is ${predicate}.` : `Servers ${list} are ${predicate}.`;
 }
 
-/** The size of the data, and its limit: the leader enforces the lowest limit of all servers. */
-export function dataSizeOf({ members }: Overview): { readonly used: number; readonly limit: number } {
-  const statuses = members.flatMap(({ status }) => status ?? []);
-  return {
-    used: Math.max(0, ...statuses.map(({ dataBytes }) => dataBytes)),
-    limit: Math.min(...statuses.map(({ dataBytesMax }) => dataBytesMax)),
-  };
-}
-
-/** What needs an operator's attention, the most severe first. */
-export function warningsOf(overview: Overview): Note[] {
-  const { level, digests } = overview;
-  const notes = overview.notes.filter(([, severity]) => severity !== 'good');
-  if (digests?.equal === false) notes.push(['the replicas differ: run zkl status to compare their digests', 'bad']);
-  const { used, limit } = dataSizeOf(overview);
-  if (used > limit * DATA_WARNING_SHARE)
-    notes.push([`the data takes ${bytes(used)} of ${bytes(limit)}: writes beyond that limit are rejected`, 'warn']);
+/** What an operator should know, although it is none of these problems. The most severe first. */
+export function notesOf(overview: Overview, problems: readonly Pick<Problem, 'message'>[]): Note[] {
+  const { level, members } = overview;
+  const notes = overview.notes.filter(
+    ([text, severity]) => severity !== 'good' && problems.every(({ message }) => message !== text),
+  );
   if (overview.changing) notes.push(['a membership change is in progress', 'warn']);
-  const unsafe = overview.members.filter(({ mayBootstrap }) => mayBootstrap).map(({ serverId }) => serverId);
-  const away = overview.members.filter(({ absence }) => absence === 'unreachable').map(({ serverId }) => serverId);
-  if (overview.leaderId === 0 && away.length > 0) {
-    const lost = 'if too many are lost for good, run zkl-server restore on the data directory of a surviving server';
-    notes.push([
-      `start server ${away.join(', ')} again, or repair the network to ${away.length === 1 ? 'it' : 'them'}; ${lost}`,
-      'bad',
-    ]);
-  }
+  const unsafe = members.filter(({ mayBootstrap }) => mayBootstrap).map(({ serverId }) => serverId);
+  const isOneAway = members.some(({ absence }) => absence === 'unreachable');
   // While a member is away, a restart could cost the quorum.
-  if (unsafe.length > 0 && overview.leaderId !== 0 && away.length === 0) {
+  if (unsafe.length > 0 && overview.leaderId !== 0 && !isOneAway) {
     const risk = 'without that, it may bootstrap a second cluster if it loses its data directory';
     notes.push([`restart server ${unsafe.join(', ')} with --initial-cluster-state existing: ${risk}`, 'warn']);
   }
   if (level.risesInMs !== undefined)
     notes.push([`the feature level rises to ${level.levelMax} in ${duration(level.risesInMs)}`, 'plain']);
-  else if (level.plan === 'hold' && level.levelMax > level.level)
-    notes.push([`the feature level is held at ${level.level}, and could be ${level.levelMax}`, 'plain']);
   const rank = ([, severity]: Note): number => ['bad', 'warn', 'plain'].indexOf(severity);
   return notes.sort((a, b) => rank(a) - rank(b));
 }

@@ -1,11 +1,12 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
+import { memberStateOf } from '@zkl/client-sdk/internal/health';
 import type { ComponentType } from 'preact';
 import { useState } from 'preact/hooks';
 import { bytes, count, epochClass, escapeControls, shortDuration } from '../format.js';
 import { mayInCluster } from '../frame/connection.js';
 import { Zxid } from '../ui/zxid.js';
 import { RemoveDialog, TransferDialog, type MemberDialogProps } from './member-dialogs.js';
-import { classOf, isSafeToStop, lagOf, stateOf, votersOf } from './members.js';
+import { classOf, isSafeToStop, lagOf, votersOf } from './members.js';
 
 const COLUMNS = ['Server', 'Role', 'Safe to stop', 'Applied', 'Lag', 'Sessions', 'Log', 'Version', 'Uptime'];
 
@@ -48,7 +49,7 @@ interface RowProps {
 function MemberRow(props: RowProps) {
   const { overview, member } = props;
   const { serverId, address, status } = member;
-  const state = stateOf(member, overview.leaderId);
+  const state = memberStateOf(member, overview.leaderId);
   const isSafe = isSafeToStop(overview, member);
   return (
     <tr class={`${epochClass(status?.epoch ?? overview.epoch)} ${classOf(state)}`}>
@@ -87,7 +88,7 @@ function Actions({ overview, member, onAction }: RowProps) {
   if (overview.leaderId === 0) return null;
   return (
     <span class="actions">
-      {stateOf(member, overview.leaderId) === 'follower' && (
+      {memberStateOf(member, overview.leaderId) === 'follower' && (
         <button
           class="small"
           aria-label={`Make leader: server ${serverId}`}

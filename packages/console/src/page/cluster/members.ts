@@ -1,33 +1,7 @@
 /** What the cluster page says about one member. */
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
+import { isServing, memberStateOf, spareVotersOf, type MemberState } from '@zkl/client-sdk/internal/health';
 import { bytes, counterOf, epochOf, plural } from '../format.js';
-
-export type MemberState =
-  | 'leader'
-  | 'follower'
-  | 'observer'
-  | 'joining'
-  | 'syncing'
-  | 'looking'
-  | 'no response'
-  | 'unreachable';
-
-const SILENT_MS_MAX = 1_000;
-
-export function stateOf(member: MemberOverview, leaderId: number): MemberState {
-  const { status, absence, health, role } = member;
-  // A leader that is busy or of an earlier release sends no status, but its followers name it.
-  if (member.serverId === leaderId) return 'leader';
-  if (absence === 'unreachable') return 'unreachable';
-  if (status?.role === 'looking' || (status !== undefined && leaderId === 0)) return 'looking';
-  // A member that is too slow to report still serves, as long as the leader receives its messages.
-  const isInContact = health !== undefined && health.counts && health.silentMs < SILENT_MS_MAX;
-  if (status === undefined && (leaderId === 0 || (absence === 'noResponse' && !isInContact))) return 'no response';
-  if (status?.serving === false || health?.counts === false) return member.joining ? 'joining' : 'syncing';
-  return role === 'voter' ? 'follower' : 'observer';
-}
-
-export const isServing = (state: MemberState): boolean => ['leader', 'follower', 'observer'].includes(state);
 
 /** The CSS class that a member is drawn with. */
 export function classOf(state: MemberState): string {
@@ -56,15 +30,7 @@ export function isSafeToStop(overview: Overview, member: MemberOverview): boolea
   if (overview.changing) return false;
   if (member.role === 'observer') return true;
   const spare = spareVotersOf(overview);
-  return isServing(stateOf(member, overview.leaderId)) ? spare > 0 : spare >= 0;
+  return isServing(memberStateOf(member, overview.leaderId)) ? spare > 0 : spare >= 0;
 }
 
 export const votersOf = ({ members }: Overview): MemberOverview[] => members.filter(({ role }) => role === 'voter');
-
-export const quorumOf = (overview: Overview): number => Math.floor(votersOf(overview).length / 2) + 1;
-
-/** How many serving voters there are beyond the quorum. Negative if the quorum is in doubt. */
-export function spareVotersOf(overview: Overview): number {
-  const serving = votersOf(overview).filter((member) => isServing(stateOf(member, overview.leaderId)));
-  return Math.min(overview.failuresTolerated ?? Infinity, serving.length - quorumOf(overview));
-}

@@ -1,7 +1,8 @@
 import type { MemberOverview, Overview } from '@zkl/client-sdk/inspect';
+import { isServing, memberStateOf } from '@zkl/client-sdk/internal/health';
 import { epochClass } from '../format.js';
 import { CROWN } from '../ui/icon.js';
-import { classOf, isServing, stateOf } from './members.js';
+import { classOf } from './members.js';
 import { layOutRing, RING_WIDTH, type Place } from './ring-layout.js';
 
 const reportsConnection = (from: MemberOverview, to: MemberOverview): boolean =>
@@ -15,7 +16,7 @@ export function Ring({ overview, hasWrites }: { readonly overview: Overview; rea
   const pairs = voters.flatMap((a, index) =>
     voters.slice(index + 1).map((b) => (b.member.serverId === leaderId ? ([b, a] as const) : ([a, b] as const))),
   );
-  const label = members.map((member) => `server ${member.serverId}: ${stateOf(member, leaderId)}`).join(', ');
+  const label = members.map((member) => `server ${member.serverId}: ${memberStateOf(member, leaderId)}`).join(', ');
   return (
     <svg class={`ring ${epochClass(epoch)}`} viewBox={`0 0 ${RING_WIDTH} ${height}`} role="img" aria-label={label}>
       {pairs.map(([from, to]) => {
@@ -23,7 +24,7 @@ export function Ring({ overview, hasWrites }: { readonly overview: Overview; rea
         const isKnown = from.member.status !== undefined || to.member.status !== undefined;
         if (!isKnown || (!isDetailed && !isFromLeader)) return null;
         const isConnected = reportsConnection(from.member, to.member) || reportsConnection(to.member, from.member);
-        const isReplicating = isConnected && isFromLeader && isServing(stateOf(to.member, leaderId));
+        const isReplicating = isConnected && isFromLeader && isServing(memberStateOf(to.member, leaderId));
         const line = { x1: from.x, y1: from.y, x2: to.x, y2: to.y };
         return (
           <g key={`${from.member.serverId}-${to.member.serverId}`}>
@@ -40,7 +41,7 @@ export function Ring({ overview, hasWrites }: { readonly overview: Overview; rea
 }
 
 function Server({ member, x, y, radius, hasLabel, leaderId }: Place<MemberOverview> & { readonly leaderId: number }) {
-  const state = stateOf(member, leaderId);
+  const state = memberStateOf(member, leaderId);
   const scale = radius / 27;
   return (
     <g transform={`translate(${x} ${y})`} class={classOf(state)}>

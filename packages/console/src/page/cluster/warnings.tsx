@@ -1,4 +1,5 @@
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
+import { problemsOf, readDataFacts, readOverview, type ProblemName } from '@zkl/client-sdk/internal/problems';
 import { Info, TriangleAlert } from 'lucide';
 import { escapeControls, messageOf, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
@@ -9,10 +10,14 @@ import { linkTo } from '../frame/links.js';
 import { groupOf, readLocks } from '../locks/read-locks.js';
 import { useJobs } from '../schedules/use-jobs.js';
 import { Icon } from '../ui/icon.js';
-import { warningsOf } from './health.js';
+import { notesOf } from './health.js';
 
 const LOCKS_INTERVAL_MS = 3_000;
 const PATHS_SHOWN_MAX = 4;
+const REPORTS_INTERVAL_MS = 2_000;
+const DATA_INTERVAL_MS = 10_000;
+/** The page shows these from the lists that its other views read, with a link to the view. */
+const WITH_OWN_VIEW: readonly ProblemName[] = ['ZklDeadlock', 'ZklJobFailed', 'ZklJobUnhealthy'];
 
 function listPaths(paths: readonly string[]): string {
   const shown = escapeControls(paths.slice(0, PATHS_SHOWN_MAX).join(', '));
@@ -21,7 +26,16 @@ function listPaths(paths: readonly string[]): string {
 
 /** What needs an operator: in the cluster, its locks and its scheduled jobs. */
 export function Warnings({ overview }: { readonly overview: Overview }) {
-  const warnings = warningsOf(overview);
+  const { value: full } = usePolled((client, signal) => readOverview(client, { signal }), REPORTS_INTERVAL_MS, []);
+  const { value: data = '' } = usePolled(
+    (client, signal) => readDataFacts(client, 0, { signal }),
+    DATA_INTERVAL_MS,
+    [],
+  );
+  const found = problemsOf({ ...overview, reports: full?.reports ?? [], data }).filter(
+    ({ name }) => !WITH_OWN_VIEW.includes(name),
+  );
+  const warnings = notesOf(overview, found);
   const roots = readableRoots.value;
   const { value: locks } = usePolled(
     (client, signal) => readLocks(new Inspector(client), { roots, contended: true, nowMs: serverNowMs(), signal }),
@@ -42,9 +56,20 @@ export function Warnings({ overview }: { readonly overview: Overview }) {
   if (long.length > 0) warnings.push([`scheduled jobs are running much longer than usual: ${listPaths(long)}`, 'warn']);
   if (jobsError !== undefined && outage.value === undefined)
     warnings.push([`the scheduled jobs could not be checked: ${messageOf(jobsError)}`, 'warn']);
-  if (warnings.length + deadlocked.length + stuck.size + troubled.length === 0) return null;
+  if (found.length + warnings.length + deadlocked.length + stuck.size + troubled.length === 0) return null;
   return (
     <ul class="card warnings" aria-label="Warnings">
+      {found.map(({ name, severity, message, remedy, page }) => (
+        <li class={severity === 'critical' ? 'bad' : 'warn'}>
+          <Icon of={TriangleAlert} />{' '}
+          <p>
+            {message}
+            <small title={page}>
+              {name}: {remedy}
+            </small>
+          </p>
+        </li>
+      ))}
       {deadlocked.length > 0 && (
         <li class="bad">
           <Icon of={TriangleAlert} />{' '}

@@ -1,7 +1,8 @@
 import fc from 'fast-check';
 import { execFileSync } from 'node:child_process';
+import { shellWord } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, it } from 'vitest';
-import { createCommand, deleteCommand, quotaCommand, setCommand, shellWord } from './commands.js';
+import { createCommand, deleteCommand, quotaCommand, setCommand } from './commands.js';
 import { parseQuota, parseTtl } from './form-numbers.js';
 import { encodeText } from './value-text.js';
 

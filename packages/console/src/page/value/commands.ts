@@ -1,28 +1,12 @@
 /** The `zkl` commands that are equivalent to the page's writes, quoted for a POSIX shell. */
+import { INVISIBLE, shellWord } from '@zkl/client-sdk/internal/problems';
 import type { Quota } from '@zkl/client-sdk/web';
 import { hex } from '../format.js';
-import { decodeText, encodeText } from './value-text.js';
+import { decodeText } from './value-text.js';
 import type { CreateSettings } from './writes.js';
 
 /** A longer value is passed in a file. */
 const INLINE_BYTES_MAX = 80;
-/** Characters that are invisible or reorder text, and so cannot be shown or copied reliably. */
-const INVISIBLE = /([\p{C}\p{Zl}\p{Zp}]+)/u;
-
-/**
- * Quotes one argument. Invisible characters are written as octal escapes for `printf`. The word
- * must not contain NUL or LF, which command substitution can drop; paths never do.
- */
-export function shellWord(word: string): string {
-  if (/^[\w./:@%+,-]+$/.test(word)) return word;
-  const quote = (part: string, index: number): string => {
-    // In fish, a backslash inside single quotes can escape the closing quote, so it goes outside.
-    if (index % 2 === 0) return part === '' ? '' : `'${part.replace(/['\\]/g, "'\\$&'")}'`;
-    const escapes = [...encodeText(part)].map((byte) => `\\${byte.toString(8).padStart(3, '0')}`);
-    return `"$(printf '${escapes.join('')}')"`;
-  };
-  return word.split(INVISIBLE).map(quote).join('') || "''";
-}
 
 function dataArguments(data: Uint8Array | null): string[] {
   if (data === null) return [];

@@ -12,6 +12,7 @@ import { NEEDS } from '../../security/auth/needs.js';
 import type { Permit } from '../../security/auth/permit.js';
 import { toConnectError } from '../rpc/connect-error.js';
 import { permitOf } from '../rpc/rpc-call.js';
+import { DataCheck, type DataCheckSource } from './data-check.js';
 import { EventLoopBudget } from './event-loop-budget.js';
 import type { HistorySource } from './history-service.js';
 import { listJobs } from './list-jobs.js';
@@ -19,7 +20,11 @@ import { listRedlocks } from './list-redlocks.js';
 import { overviewCall, type OverviewDependencies } from './overview.js';
 import { pathFailure } from './request-checks.js';
 
-type Dependencies = OverviewDependencies & { readonly memory: HistorySource };
+/** Dependencies of InspectService. */
+export interface InspectDependencies
+  extends OverviewDependencies, Pick<DataCheckSource, 'findJobProblems' | 'onDefect'> {
+  readonly memory: HistorySource;
+}
 
 const LOCAL = create(p.ReadOptionsSchema, { consistency: p.Consistency.LOCAL });
 const SESSIONS_MAX = 500;
@@ -39,7 +44,7 @@ const TOO_MANY_LOCKS = rejected('TOO_MANY_NODES', {
 });
 
 /** Implements InspectService. */
-export function inspectService(dependencies: Dependencies): ServiceImpl<typeof p.InspectService> {
+export function inspectService(dependencies: InspectDependencies): ServiceImpl<typeof p.InspectService> {
   const inspector = new Inspector(dependencies);
   const { inspection, streams } = dependencies.coordination;
   inspection.usage = () => ownerUsage(streams);
@@ -52,6 +57,7 @@ export function inspectService(dependencies: Dependencies): ServiceImpl<typeof p
     listSessions: (request, context) => inspector.listSessions(request, context),
     listLocks: (request, context) => inspector.listLocks(request, context),
     listJobs: (request, context) => inspector.listJobs(request, context),
+    checkData: (request, context) => inspector.checkData(request, context),
     describeZnode: (request, context) => inspector.describeZnode(request, context),
     listAttributes: (request, context) => inspector.listAttributes(request, context),
     endSession: (request, context) => inspector.endSession(request, context),
@@ -59,14 +65,25 @@ export function inspectService(dependencies: Dependencies): ServiceImpl<typeof p
 }
 
 class Inspector {
-  readonly #dependencies: Dependencies;
+  readonly #dependencies: InspectDependencies;
   /** Allows one step of one call per event loop iteration, however many calls there are. */
   readonly #steps = new EventLoopBudget(1);
+  readonly #dataCheck: DataCheck;
   #index: LockIndex | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
 
-  constructor(dependencies: Dependencies) {
+  constructor(dependencies: InspectDependencies) {
     this.#dependencies = dependencies;
+    const { unary, memory, replica, findJobProblems, onDefect } = dependencies;
+    this.#dataCheck = new DataCheck({
+      state: unary.state,
+      history: memory.history,
+      findJobProblems,
+      onDefect,
+      lockIndex: () => this.#lockIndex(),
+      nextStep: () => this.#steps.take(1),
+      isUsable: () => replica.view.ready && !unary.slices.isLoading(),
+    });
   }
 
   async listSessions(request: p.ListSessionsRequest, context: HandlerContext): Promise<p.ListSessionsResponse> {
@@ -142,6 +159,17 @@ class Inspector {
     const isWanted = (job: string): boolean => job.startsWith(prefix) && mayRead(job);
     const page = await listJobs(unary.state, request.cursor, isWanted, () => this.#nextStep(context, deadlineMs));
     return create(p.ListJobsResponseSchema, { header, ...page, isPartial: !mayRead(path) });
+  }
+
+  async checkData(request: p.CheckDataRequest, context: HandlerContext): Promise<p.CheckDataResponse> {
+    const { unary } = this.#dependencies;
+    const path = request.path || '/';
+    const invalid = pathFailure(path, false) ?? aboveLimit('wait_ms', request.waitMs, 10_000);
+    const header = await unary.read(context, LOCAL, (current) => current, invalid);
+    const mayRead = (at: string): boolean => permitOf(context)?.allows(NEEDS.problems, at) ?? true;
+    const isShown = (at: string): boolean => (path === '/' || `${at}/`.startsWith(`${path}/`)) && mayRead(at);
+    const found = await this.#dataCheck.read(request.waitMs, isShown);
+    return create(p.CheckDataResponseSchema, { header, ...found, isPartial: !mayRead(path) });
   }
 
   async describeZnode({ path }: p.DescribeZnodeRequest, context: HandlerContext): Promise<p.DescribeZnodeResponse> {

@@ -3,6 +3,7 @@ import {
   MemberReportSchema,
   MemberRole,
   OverviewResponseSchema,
+  type Diagnostics,
   type Level,
   type OverviewResponse,
 } from '@zkl/protocol';
@@ -15,6 +16,7 @@ import { listMembers, type MembersServiceDependencies } from './members-service.
 export interface OverviewDependencies extends ClusterServiceDependencies, MembersServiceDependencies {
   readonly coordination: Coordination;
   readonly level: () => Level;
+  readonly diagnostics: () => Promise<Diagnostics>;
 }
 
 /** A response is reused for this long, so that ten open pages cost the other servers one query. */
@@ -24,12 +26,14 @@ const CACHE_MS = 400;
 export function overviewCall(dependencies: OverviewDependencies): () => Promise<OverviewResponse> {
   const { coordination, status, level, replica } = dependencies;
   const { inspection } = coordination;
-  inspection.report = () => {
+  inspection.report = async () => {
+    const diagnostics = await dependencies.diagnostics();
     const { dataBytes, dataBytesMax } = coordination.counts;
     const isLeader = replica.view.ready && replica.view.role === 'leading';
     return create(MemberReportSchema, {
       status: statusToProto(status()),
       roleChanges: inspection.activity.roleChanges.map((change) => ({ ...change, role: ROLES[change.role] })),
+      diagnostics,
       dataBytes: BigInt(dataBytes),
       dataBytesMax: Number.isFinite(dataBytesMax) ? BigInt(Math.floor(dataBytesMax)) : 0n,
       ...(isLeader && { memberList: listMembers(dependencies), level: level() }),

@@ -26,7 +26,7 @@ import { backupService, type BackupServiceDependencies } from './backup-service.
 import { clusterService, type ClusterServiceDependencies } from './cluster-service.js';
 import { healthService } from './health-service.js';
 import { addReflection } from './reflection/reflection-service.js';
-import { inspectService } from './inspect-service.js';
+import { inspectService, type InspectDependencies } from './inspect-service.js';
 import { levelService, levelToProto, type LevelServiceDependencies } from './level-service.js';
 import { lockService } from './lock-service.js';
 import { membersService, type MembersServiceDependencies } from './members-service.js';
@@ -46,7 +46,11 @@ export type StreamHandlers = Readonly<Record<'attach' | 'exchange' | 'watch', Op
 
 /** Dependencies of all RPC services. */
 export interface RoutesDependencies
-  extends ClusterServiceDependencies, MembersServiceDependencies, BackupServiceDependencies {
+  extends
+    ClusterServiceDependencies,
+    MembersServiceDependencies,
+    BackupServiceDependencies,
+    Pick<InspectDependencies, 'diagnostics' | 'findJobProblems' | 'onDefect'> {
   readonly coordination: Coordination;
   readonly memory: HistorySource;
   readonly view: ClusterView;

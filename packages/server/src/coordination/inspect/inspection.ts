@@ -34,7 +34,7 @@ const NO_RESPONSE = outcomeUnknown(
 export class Inspection {
   readonly activity: RecentActivity;
   /** Set by the API layer, which knows the server's whole status. */
-  report: (() => MemberReport) | undefined;
+  report: (() => Promise<MemberReport>) | undefined;
   /** Set by the API layer too. The busiest owners come first. */
   usage: () => readonly OwnerUsage[] = () => [];
   readonly #replica: Replica;
@@ -56,7 +56,7 @@ export class Inspection {
     this.#replica = replica;
     this.#expirer = expirer;
     this.#attachments = attachments;
-    this.#queries = new PeerQueries(replica.transport, (query) => this.#respond(query));
+    this.#queries = new PeerQueries(replica.transport, (query) => this.#respondWithReport(query));
     this.activity = new RecentActivity(replica);
     replica.digested.observe(this.activity);
     replica.node.onStatus((status) => this.activity.onStatus(status));
@@ -67,8 +67,11 @@ export class Inspection {
     const peers = this.#replica.levels.members.filter(
       ({ connected, levelMax }) => connected && levelMax >= LEVEL_OF_QUERIES,
     );
-    const responses = await Promise.all(peers.map(({ id }) => this.#queries.send(id, query, REPORT_WAIT_MS)));
-    return [this.#respond(query), ...responses.flatMap((response) => response ?? [])];
+    const responses = await Promise.all([
+      this.#respondWithReport(query),
+      ...peers.map(({ id }) => this.#queries.send(id, query, REPORT_WAIT_MS)),
+    ]);
+    return responses.flatMap((response) => response ?? []);
   }
 
   /** Returns the owners of each member, or why they are missing. */
@@ -122,7 +125,13 @@ export class Inspection {
     this.#logger.info(fields, 'rejecting the heartbeats of a session on request, so that it expires');
   }
 
-  #respond({ report, sessionIds = [], end, clients }: PeerQuery): PeerResponse {
+  #respondWithReport(query: PeerQuery): PeerResponse | Promise<PeerResponse> {
+    const response = this.#respond(query);
+    if (query.report !== true || this.report === undefined) return response;
+    return this.report().then((report) => ({ ...response, report }));
+  }
+
+  #respond({ sessionIds = [], end, clients }: PeerQuery): PeerResponse {
     const serverId = this.#replica.membership.selfId;
     const sessions = sessionIds.flatMap((sessionId) => {
       const session = zxidFromBigint(sessionId);
@@ -136,7 +145,7 @@ export class Inspection {
         : [];
     });
     if (clients === true) return { sessions, clients: this.#ownClients() };
-    return { sessions, ...(report === true && this.report && { report: this.report() }) };
+    return { sessions };
   }
 }
 

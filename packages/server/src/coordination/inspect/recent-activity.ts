@@ -15,6 +15,8 @@ interface MemberChange {
 
 const KEPT_MAX = 32;
 const SECONDS = 60;
+/** A burst of large writes makes any follower lag for a moment, but not for this long. */
+const LAG_SECONDS = 10;
 /** A deletion has no time of its own, so this many changes are searched for one that has. */
 const UNDATED_CHANGES_MAX = 1_000;
 
@@ -30,7 +32,8 @@ export class RecentActivity {
   memberChanges: MemberChange[] = [];
   #votes: ReadonlyMap<number, boolean> = new Map();
   readonly #replica: Replica;
-  readonly #seconds: { readonly second: number; writes: number; epoch: number }[] = [];
+  readonly #seconds: { readonly second: number; writes: number; epoch: number; readonly peers: NodeStatus['peers'] }[] =
+    [];
   #applied: Zxid | undefined;
   #restoredAtMs = Date.now();
 
@@ -79,8 +82,10 @@ export class RecentActivity {
     // The writes that a server catches up with did not happen in this second.
     if (!this.#replica.view.ready) return;
     const second = Math.floor(performance.now() / 1_000);
-    if (this.#seconds.at(-1)?.second !== second && this.#seconds.push({ second, writes: 0, epoch }) > SECONDS + 1)
-      this.#seconds.shift();
+    if (this.#seconds.at(-1)?.second !== second) {
+      const { peers } = this.#replica.node.status;
+      if (this.#seconds.push({ second, writes: 0, epoch, peers }) > SECONDS + 1) this.#seconds.shift();
+    }
     const newest = this.#seconds.at(-1)!;
     newest.writes += writes;
     newest.epoch = epoch;
@@ -96,6 +101,16 @@ export class RecentActivity {
     const now = Math.floor(performance.now() / 1_000);
     const all = this.#seconds.map(({ second, writes, epoch }) => ({ secondsAgo: now - second, writes, epoch }));
     return all.filter(({ secondsAgo }) => secondsAgo >= 1 && secondsAgo <= SECONDS);
+  }
+
+  /** Each follower's smallest lag of the last seconds. A lag grows only in a second with writes. */
+  get lastingLags(): { serverId: number; lagBytes: number }[] {
+    const since = performance.now() / 1_000 - LAG_SECONDS;
+    const samples = this.#seconds.filter(({ second }) => second >= since);
+    return this.#replica.node.status.peers.map(({ id, lagBytes }) => ({
+      serverId: id,
+      lagBytes: Math.min(lagBytes, ...samples.map(({ peers }) => peers.find((peer) => peer.id === id)?.lagBytes ?? 0)),
+    }));
   }
 
   /** The change history contains every change since this time; 0 if it has never dropped one. */

@@ -50,6 +50,9 @@ export interface Client {
 const OWNERS_KEPT = 1_024;
 /** A refusal is logged if that limit has not refused the owner for this long. */
 const QUIET_MS = 600_000;
+/** How long a refusal is reported as current, and how long while its limit stays reached. */
+const REFUSAL_CURRENT_MS = 10_000;
+const REFUSAL_AT_LIMIT_MS = 300_000;
 
 /**
  * Keeps one client from using up what all clients share. Whatever a client holds on this server is
@@ -181,6 +184,17 @@ export class Owner {
       { event: 'connection_flooded', owner: this.name, reason },
       `closing a connection of ${this.name}: ${reason}. Fix that client; deadlines that are too short also cause resets`,
     );
+  }
+
+  /** A limit that has just refused this owner, or that did so recently and is still reached. */
+  currentRefusal(): { readonly owner: string; readonly limit: string; readonly largest: string } | undefined {
+    const { total, max } = this.table;
+    for (const [limit, atMs] of Object.entries(this.#refusedAtMs) as [SharedLimit, number][]) {
+      const isReached = max[limit] > 0 && total[limit] >= max[limit];
+      if (performance.now() - atMs > (isReached ? REFUSAL_AT_LIMIT_MS : REFUSAL_CURRENT_MS)) continue;
+      return { owner: this.name, limit: LIMITS[limit][0], largest: this.table.largest(limit)?.name ?? '' };
+    }
+    return undefined;
   }
 
   /** Counts a refusal and returns its failure. Only a caller with `observe` learns of others. */

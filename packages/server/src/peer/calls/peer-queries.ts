@@ -18,11 +18,20 @@ export class PeerQueries {
   /** Based on the time, so that a response to this server's previous run matches no query. */
   #nextId = Date.now() >>> 0;
 
-  constructor(transport: Pick<TcpPeerTransport, 'on' | 'sendControl'>, respond: (query: peerV1.Query) => PeerResponse) {
+  constructor(
+    transport: Pick<TcpPeerTransport, 'on' | 'sendControl'>,
+    respond: (query: peerV1.Query) => PeerResponse | Promise<PeerResponse>,
+  ) {
     this.#transport = transport;
     transport.on('query', (from, query) => {
-      const value = create(peerV1.QueryResponseSchema, { ...respond(query), id: query.id });
-      transport.sendControl(from, { case: 'queryResponse', value });
+      const send = (response: PeerResponse): void => {
+        const value = create(peerV1.QueryResponseSchema, { ...response, id: query.id });
+        transport.sendControl(from, { case: 'queryResponse', value });
+      };
+      const response = respond(query);
+      if (!(response instanceof Promise)) send(response);
+      // A server that began to stop meanwhile may be unable to report. The query then times out.
+      else response.then(send).catch(() => undefined);
     });
     transport.on('queryResponse', (from, response) => this.#pending.get(from)?.get(response.id)?.(response));
   }

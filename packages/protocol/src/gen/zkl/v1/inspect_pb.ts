@@ -16,7 +16,7 @@ import type { Message, UnknownEnum } from "@bufbuild/protobuf";
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCLcAQoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwiegoKUm9sZUNoYW5nZRINCgVhdF9tcxgBIAEoARIaCgRyb2xlGAIgASgOMgwuemtsLnYxLlJvbGUSDwoHc2VydmluZxgDIAEoCBINCgVlcG9jaBgEIAEoDRIRCglsZWFkZXJfaWQYBSABKA0SDgoGcmVhc29uGAYgASgJIkEKC1dyaXRlU2Vjb25kEhMKC3NlY29uZHNfYWdvGAEgASgNEg4KBndyaXRlcxgCIAEoDRINCgVlcG9jaBgDIAEoDSJlChNMaXN0U2Vzc2lvbnNSZXF1ZXN0EhEKCXBhZ2Vfc2l6ZRgBIAEoDRIOCgZjdXJzb3IYAiABKA0SEwoLc2Vzc2lvbl9pZHMYAyADKAQSFgoOZXBoZW1lcmFsc19tYXgYBCABKA0iiQEKFExpc3RTZXNzaW9uc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIlCghzZXNzaW9ucxgCIAMoCzITLnprbC52MS5TZXNzaW9uSW5mbxITCgtuZXh0X2N1cnNvchgDIAEoDRINCgV0b3RhbBgEIAEoDSLHAQoLU2Vzc2lvbkluZm8SEgoKc2Vzc2lvbl9pZBgBIAEoBBISCgp0aW1lb3V0X21zGAIgASgNEhcKD2VwaGVtZXJhbF9jb3VudBgDIAEoDRISCgplcGhlbWVyYWxzGAQgAygJEiUKBmNsaWVudBgFIAEoCzIVLnprbC52MS5TZXNzaW9uQ2xpZW50EhoKDWV4cGlyZXNfaW5fbXMYBiABKA1IAIgBARIOCgZlbmRpbmcYByABKAhCEAoOX2V4cGlyZXNfaW5fbXMiigEKDVNlc3Npb25DbGllbnQSDAoEbmFtZRgBIAEoCRIOCgZjYWxsZXIYAiABKAkSDwoHYWRkcmVzcxgDIAEoCRIQCghwcm90b2NvbBgEIAEoCRIRCglzZXJ2ZXJfaWQYBSABKA0SEQoJY29ubmVjdGVkGAYgASgIEhIKCmF0dGFjaG1lbnQYByABKAQiFAoSTGlzdENsaWVudHNSZXF1ZXN0ImUKE0xpc3RDbGllbnRzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiYKB3NlcnZlcnMYAiADKAsyFS56a2wudjEuU2VydmVyQ2xpZW50cyJtCg1TZXJ2ZXJDbGllbnRzEhEKCXNlcnZlcl9pZBgBIAEoDRIjCgVzdGF0ZRgCIAEoDjIULnprbC52MS5DbGllbnRzU3RhdGUSJAoHY2xpZW50cxgDIAMoCzITLnprbC52MS5DbGllbnRVc2FnZSKHAgoLQ2xpZW50VXNhZ2USDgoGY2FsbGVyGAEgASgJEg8KB2FkZHJlc3MYAiABKAkSEwoLY29ubmVjdGlvbnMYAyABKA0SEAoIc2Vzc2lvbnMYBCABKA0SDwoHd2F0Y2hlcxgFIAEoDRIUCgxtZW1vcnlfYnl0ZXMYBiABKAESGwoTcmVxdWVzdHNfcGVyX3NlY29uZBgHIAEoARIbChNmYWlsdXJlc19wZXJfc2Vjb25kGAggASgBEhAKCHJlcXVlc3RzGAkgASgBEhAKCGZhaWx1cmVzGAogASgBEhAKCHJlZnVzYWxzGAsgASgBEhkKEWF0dGFjaGVkX3Nlc3Npb25zGAwgASgNIn0KEExpc3RMb2Nrc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIRCglwYWdlX3NpemUYAiABKA0SDgoGY3Vyc29yGAMgASgJEhEKCWNvbnRlbmRlZBgEIAEoCBIQCghjb250YWlucxgFIAEoCRITCgtlbnRyaWVzX21heBgGIAEoDSKYAQoRTGlzdExvY2tzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEh8KBWxvY2tzGAIgAygLMhAuemtsLnYxLkxvY2tJbmZvEhMKC25leHRfY3Vyc29yGAMgASgJEiUKCHNlc3Npb25zGAQgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvIrwBCghMb2NrSW5mbxIMCgRwYXRoGAEgASgJEiIKB2hvbGRlcnMYAiADKAsyES56a2wudjEuTG9ja0VudHJ5EiIKB3dhaXRlcnMYAyADKAsyES56a2wudjEuTG9ja0VudHJ5EhQKDGhvbGRlcl9jb3VudBgEIAEoDRIUCgx3YWl0ZXJfY291bnQYBSABKA0SEwoLaXNfZWxlY3Rpb24YBiABKAgSGQoRY29uZmxpY3Rpbmdfa2luZHMYByADKAkijwEKCUxvY2tFbnRyeRIMCgRwYXRoGAEgASgJEh4KBG1vZGUYAiABKA4yEC56a2wudjEuTG9ja01vZGUSEgoKc2Vzc2lvbl9pZBgDIAEoBBINCgVjenhpZBgEIAEoBBIVCg1jcmVhdGVkX2F0X21zGAUgASgBEhEKBGRhdGEYBiABKAxIAIgBAUIHCgVfZGF0YSJSCg9MaXN0Sm9ic1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIhCgRyZWFkGAIgASgLMhMuemtsLnYxLlJlYWRPcHRpb25zEg4KBmN1cnNvchgDIAEoCSJyChBMaXN0Sm9ic1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchINCgVwYXRocxgCIAMoCRITCgtuZXh0X2N1cnNvchgDIAEoCRISCgppc19wYXJ0aWFsGAQgASgIIiQKFERlc2NyaWJlWm5vZGVSZXF1ZXN0EgwKBHBhdGgYASABKAkifAoVRGVzY3JpYmVabm9kZVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIRCgljb250YWluZXIYAiABKAgSDgoGdHRsX21zGAMgASgEEhgKEGNoYW5nZXNfc2luY2VfbXMYBCABKAEiTAoVTGlzdEF0dHJpYnV0ZXNSZXF1ZXN0EgwKBHBhdGgYASABKAkSDgoGY3Vyc29yGAIgASgJEhUKDWF0X2xlYXN0X3p4aWQYAyABKAQilQEKFkxpc3RBdHRyaWJ1dGVzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEicKBnpub2RlcxgCIAMoCzIXLnprbC52MS5abm9kZUF0dHJpYnV0ZXMSEwoLbmV4dF9jdXJzb3IYAyABKAkSFQoNZmVhdHVyZV9sZXZlbBgEIAEoDSJ1Cg9abm9kZUF0dHJpYnV0ZXMSDAoEcGF0aBgBIAEoCRINCgVjenhpZBgCIAEoBBIRCgljb250YWluZXIYAyABKAgSDgoGdHRsX21zGAQgASgEEhEKCWhhc19xdW90YRgFIAEoCBIPCgdoYXNfYWNsGAYgASgIIjgKEUVuZFNlc3Npb25SZXF1ZXN0EhIKCnNlc3Npb25faWQYASABKAQSDwoHaGlzdG9yeRgCIAEoDCJqChJFbmRTZXNzaW9uUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEhoKDWV4cGlyZXNfaW5fbXMYAiABKA1IAIgBAUIQCg5fZXhwaXJlc19pbl9tcyqmAQoMQ2xpZW50c1N0YXRlEh0KGUNMSUVOVFNfU1RBVEVfVU5TUEVDSUZJRUQQABIaChZDTElFTlRTX1NUQVRFX0NPTVBMRVRFEAESGQoVQ0xJRU5UU19TVEFURV9QQVJUSUFMEAISHQoZQ0xJRU5UU19TVEFURV9OT19SRVNQT05TRRADEiEKHUNMSUVOVFNfU1RBVEVfRUFSTElFUl9SRUxFQVNFEAQqfQoITG9ja01vZGUSGQoVTE9DS19NT0RFX1VOU1BFQ0lGSUVEEAASFwoTTE9DS19NT0RFX0VYQ0xVU0lWRRABEhIKDkxPQ0tfTU9ERV9SRUFEEAISEwoPTE9DS19NT0RFX1dSSVRFEAMSFAoQTE9DS19NT0RFX1BFUk1JVBAEMu8ECg5JbnNwZWN0U2VydmljZRJCCghPdmVydmlldxIXLnprbC52MS5PdmVydmlld1JlcXVlc3QaGC56a2wudjEuT3ZlcnZpZXdSZXNwb25zZSIDkAIBEk4KDExpc3RTZXNzaW9ucxIbLnprbC52MS5MaXN0U2Vzc2lvbnNSZXF1ZXN0GhwuemtsLnYxLkxpc3RTZXNzaW9uc1Jlc3BvbnNlIgOQAgESSwoLTGlzdENsaWVudHMSGi56a2wudjEuTGlzdENsaWVudHNSZXF1ZXN0GhsuemtsLnYxLkxpc3RDbGllbnRzUmVzcG9uc2UiA5ACARJFCglMaXN0TG9ja3MSGC56a2wudjEuTGlzdExvY2tzUmVxdWVzdBoZLnprbC52MS5MaXN0TG9ja3NSZXNwb25zZSIDkAIBEkIKCExpc3RKb2JzEhcuemtsLnYxLkxpc3RKb2JzUmVxdWVzdBoYLnprbC52MS5MaXN0Sm9ic1Jlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MikQIKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWciOAoHUmVmdXNhbBINCgVvd25lchgBIAEoCRINCgVsaW1pdBgCIAEoCRIPCgdsYXJnZXN0GAMgASgJIjIKCkxhc3RpbmdMYWcSEQoJc2VydmVyX2lkGAEgASgNEhEKCWxhZ19ieXRlcxgCIAEoASJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCIUChJMaXN0Q2xpZW50c1JlcXVlc3QiZQoTTGlzdENsaWVudHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJgoHc2VydmVycxgCIAMoCzIVLnprbC52MS5TZXJ2ZXJDbGllbnRzIm0KDVNlcnZlckNsaWVudHMSEQoJc2VydmVyX2lkGAEgASgNEiMKBXN0YXRlGAIgASgOMhQuemtsLnYxLkNsaWVudHNTdGF0ZRIkCgdjbGllbnRzGAMgAygLMhMuemtsLnYxLkNsaWVudFVzYWdlIocCCgtDbGllbnRVc2FnZRIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtjb25uZWN0aW9ucxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRIPCgd3YXRjaGVzGAUgASgNEhQKDG1lbW9yeV9ieXRlcxgGIAEoARIbChNyZXF1ZXN0c19wZXJfc2Vjb25kGAcgASgBEhsKE2ZhaWx1cmVzX3Blcl9zZWNvbmQYCCABKAESEAoIcmVxdWVzdHMYCSABKAESEAoIZmFpbHVyZXMYCiABKAESEAoIcmVmdXNhbHMYCyABKAESGQoRYXR0YWNoZWRfc2Vzc2lvbnMYDCABKA0ifQoQTGlzdExvY2tzUmVxdWVzdBIMCgRwYXRoGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoDRIOCgZjdXJzb3IYAyABKAkSEQoJY29udGVuZGVkGAQgASgIEhAKCGNvbnRhaW5zGAUgASgJEhMKC2VudHJpZXNfbWF4GAYgASgNIpgBChFMaXN0TG9ja3NSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoFbG9ja3MYAiADKAsyEC56a2wudjEuTG9ja0luZm8SEwoLbmV4dF9jdXJzb3IYAyABKAkSJQoIc2Vzc2lvbnMYBCADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8ivAEKCExvY2tJbmZvEgwKBHBhdGgYASABKAkSIgoHaG9sZGVycxgCIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSIgoHd2FpdGVycxgDIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSFAoMaG9sZGVyX2NvdW50GAQgASgNEhQKDHdhaXRlcl9jb3VudBgFIAEoDRITCgtpc19lbGVjdGlvbhgGIAEoCBIZChFjb25mbGljdGluZ19raW5kcxgHIAMoCSKPAQoJTG9ja0VudHJ5EgwKBHBhdGgYASABKAkSHgoEbW9kZRgCIAEoDjIQLnprbC52MS5Mb2NrTW9kZRISCgpzZXNzaW9uX2lkGAMgASgEEg0KBWN6eGlkGAQgASgEEhUKDWNyZWF0ZWRfYXRfbXMYBSABKAESEQoEZGF0YRgGIAEoDEgAiAEBQgcKBV9kYXRhIlIKD0xpc3RKb2JzUmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMSDgoGY3Vyc29yGAMgASgJInIKEExpc3RKb2JzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEg0KBXBhdGhzGAIgAygJEhMKC25leHRfY3Vyc29yGAMgASgJEhIKCmlzX3BhcnRpYWwYBCABKAgiMQoQQ2hlY2tEYXRhUmVxdWVzdBIMCgRwYXRoGAEgASgJEg8KB3dhaXRfbXMYAiABKA0i1QIKEUNoZWNrRGF0YVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIUCgxqb2JzX2NoZWNrZWQYAiABKAgSGAoQZmFpbGVkX2pvYl9jb3VudBgDIAEoDRIbChN1bmhlYWx0aHlfam9iX2NvdW50GAQgASgNEicKC2ZhaWxlZF9qb2JzGAUgAygLMhIuemtsLnYxLkpvYlByb2JsZW0SKgoOdW5oZWFsdGh5X2pvYnMYBiADKAsyEi56a2wudjEuSm9iUHJvYmxlbRIVCg1sb2Nrc19jaGVja2VkGAcgASgIEiMKCWRlYWRsb2NrcxgIIAMoCzIQLnprbC52MS5EZWFkbG9jaxImCgtmdWxsX3F1b3RhcxgJIAMoCzIRLnprbC52MS5GdWxsUXVvdGESEgoKaXNfcGFydGlhbBgKIAEoCCIrCgpKb2JQcm9ibGVtEgwKBHBhdGgYASABKAkSDwoHbWVzc2FnZRgCIAEoCSItCghEZWFkbG9jaxINCgVwYXRocxgBIAMoCRISCgpzZXNzaW9uX2lkGAIgASgEItkBCglGdWxsUXVvdGESDAoEcGF0aBgBIAEoCRIQCghpc19ieXRlcxgCIAEoCBIMCgR1c2VkGAMgASgBEhcKCmNvdW50X3NvZnQYBCABKAFIAIgBARIXCgpjb3VudF9oYXJkGAUgASgBSAGIAQESFwoKYnl0ZXNfc29mdBgGIAEoAUgCiAEBEhcKCmJ5dGVzX2hhcmQYByABKAFIA4gBAUINCgtfY291bnRfc29mdEINCgtfY291bnRfaGFyZEINCgtfYnl0ZXNfc29mdEINCgtfYnl0ZXNfaGFyZCIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDK2BQoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJCCghMaXN0Sm9icxIXLnprbC52MS5MaXN0Sm9ic1JlcXVlc3QaGC56a2wudjEuTGlzdEpvYnNSZXNwb25zZSIDkAIBEkUKCUNoZWNrRGF0YRIYLnprbC52MS5DaGVja0RhdGFSZXF1ZXN0GhkuemtsLnYxLkNoZWNrRGF0YVJlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -192,6 +192,13 @@ export type MemberReport = Message<"zkl.v1.MemberReport"> & {
    * @generated from field: zkl.v1.Level level = 6;
    */
   level?: Level | undefined;
+
+  /**
+   * Absent before release 0.11.
+   *
+   * @generated from field: zkl.v1.Diagnostics diagnostics = 7;
+   */
+  diagnostics?: Diagnostics | undefined;
 };
 
 /**
@@ -200,6 +207,137 @@ export type MemberReport = Message<"zkl.v1.MemberReport"> & {
  */
 export const MemberReportSchema: GenMessage<MemberReport> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 3);
+
+/**
+ * Diagnostics holds the facts about one server that only the search for problems needs.
+ *
+ * @generated from message zkl.v1.Diagnostics
+ */
+export type Diagnostics = Message<"zkl.v1.Diagnostics"> & {
+  /**
+   * The file system of the data directory. Both are 0 if it could not be measured. While the disk
+   * hangs, they are the last known values.
+   *
+   * @generated from field: double disk_free_bytes = 1;
+   */
+  diskFreeBytes: number;
+
+  /**
+   * @generated from field: double disk_size_bytes = 2;
+   */
+  diskSizeBytes: number;
+
+  /**
+   * For how long the current write to the log has been pending, or 0 if there is none.
+   *
+   * @generated from field: double pending_write_ms = 3;
+   */
+  pendingWriteMs: number;
+
+  /**
+   * The option initialClusterState if it is `unanimous` or `always` although the cluster has data.
+   * Otherwise empty.
+   *
+   * @generated from field: string unsafe_cluster_state = 4;
+   */
+  unsafeClusterState: string;
+
+  /**
+   * True if the server was started by `zkl cluster start`, `npm start` or @zkl/testing.
+   *
+   * @generated from field: bool is_for_development = 5;
+   */
+  isForDevelopment: boolean;
+
+  /**
+   * As the metric zkl_state_diverged.
+   *
+   * @generated from field: bool state_diverged = 6;
+   */
+  stateDiverged: boolean;
+
+  /**
+   * When the first CA that is in use expires, in milliseconds since the Unix epoch, or 0.
+   *
+   * @generated from field: double authority_expires_at_ms = 7;
+   */
+  authorityExpiresAtMs: number;
+
+  /**
+   * Up to 10 owners that a shared limit has refused in the last 10 s, or in the last 5 minutes if
+   * that limit is still reached.
+   *
+   * @generated from field: repeated zkl.v1.Refusal refusals = 8;
+   */
+  refusals: Refusal[];
+
+  /**
+   * Only from the leader: each follower's smallest lag of the last 10 s.
+   *
+   * @generated from field: repeated zkl.v1.LastingLag lags = 9;
+   */
+  lags: LastingLag[];
+};
+
+/**
+ * Describes the message zkl.v1.Diagnostics.
+ * Use `create(DiagnosticsSchema)` to create a new message.
+ */
+export const DiagnosticsSchema: GenMessage<Diagnostics> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 4);
+
+/**
+ * @generated from message zkl.v1.Refusal
+ */
+export type Refusal = Message<"zkl.v1.Refusal"> & {
+  /**
+   * A caller or an IP address, in the words of the log event client_limited.
+   *
+   * @generated from field: string owner = 1;
+   */
+  owner: string;
+
+  /**
+   * @generated from field: string limit = 2;
+   */
+  limit: string;
+
+  /**
+   * The owner that holds the most of the limit, or empty.
+   *
+   * @generated from field: string largest = 3;
+   */
+  largest: string;
+};
+
+/**
+ * Describes the message zkl.v1.Refusal.
+ * Use `create(RefusalSchema)` to create a new message.
+ */
+export const RefusalSchema: GenMessage<Refusal> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 5);
+
+/**
+ * @generated from message zkl.v1.LastingLag
+ */
+export type LastingLag = Message<"zkl.v1.LastingLag"> & {
+  /**
+   * @generated from field: uint32 server_id = 1;
+   */
+  serverId: number;
+
+  /**
+   * @generated from field: double lag_bytes = 2;
+   */
+  lagBytes: number;
+};
+
+/**
+ * Describes the message zkl.v1.LastingLag.
+ * Use `create(LastingLagSchema)` to create a new message.
+ */
+export const LastingLagSchema: GenMessage<LastingLag> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 6);
 
 /**
  * @generated from message zkl.v1.RoleChange
@@ -245,7 +383,7 @@ export type RoleChange = Message<"zkl.v1.RoleChange"> & {
  * Use `create(RoleChangeSchema)` to create a new message.
  */
 export const RoleChangeSchema: GenMessage<RoleChange> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 4);
+  messageDesc(file_zkl_v1_inspect, 7);
 
 /**
  * @generated from message zkl.v1.WriteSecond
@@ -274,7 +412,7 @@ export type WriteSecond = Message<"zkl.v1.WriteSecond"> & {
  * Use `create(WriteSecondSchema)` to create a new message.
  */
 export const WriteSecondSchema: GenMessage<WriteSecond> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 5);
+  messageDesc(file_zkl_v1_inspect, 8);
 
 /**
  * @generated from message zkl.v1.ListSessionsRequest
@@ -314,7 +452,7 @@ export type ListSessionsRequest = Message<"zkl.v1.ListSessionsRequest"> & {
  * Use `create(ListSessionsRequestSchema)` to create a new message.
  */
 export const ListSessionsRequestSchema: GenMessage<ListSessionsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 6);
+  messageDesc(file_zkl_v1_inspect, 9);
 
 /**
  * @generated from message zkl.v1.ListSessionsResponse
@@ -352,7 +490,7 @@ export type ListSessionsResponse = Message<"zkl.v1.ListSessionsResponse"> & {
  * Use `create(ListSessionsResponseSchema)` to create a new message.
  */
 export const ListSessionsResponseSchema: GenMessage<ListSessionsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 7);
+  messageDesc(file_zkl_v1_inspect, 10);
 
 /**
  * @generated from message zkl.v1.SessionInfo
@@ -408,7 +546,7 @@ export type SessionInfo = Message<"zkl.v1.SessionInfo"> & {
  * Use `create(SessionInfoSchema)` to create a new message.
  */
 export const SessionInfoSchema: GenMessage<SessionInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 8);
+  messageDesc(file_zkl_v1_inspect, 11);
 
 /**
  * SessionClient describes the client that attached a session last.
@@ -469,7 +607,7 @@ export type SessionClient = Message<"zkl.v1.SessionClient"> & {
  * Use `create(SessionClientSchema)` to create a new message.
  */
 export const SessionClientSchema: GenMessage<SessionClient> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 9);
+  messageDesc(file_zkl_v1_inspect, 12);
 
 /**
  * @generated from message zkl.v1.ListClientsRequest
@@ -482,7 +620,7 @@ export type ListClientsRequest = Message<"zkl.v1.ListClientsRequest"> & {
  * Use `create(ListClientsRequestSchema)` to create a new message.
  */
 export const ListClientsRequestSchema: GenMessage<ListClientsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 10);
+  messageDesc(file_zkl_v1_inspect, 13);
 
 /**
  * @generated from message zkl.v1.ListClientsResponse
@@ -506,7 +644,7 @@ export type ListClientsResponse = Message<"zkl.v1.ListClientsResponse"> & {
  * Use `create(ListClientsResponseSchema)` to create a new message.
  */
 export const ListClientsResponseSchema: GenMessage<ListClientsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 11);
+  messageDesc(file_zkl_v1_inspect, 14);
 
 /**
  * @generated from message zkl.v1.ServerClients
@@ -535,7 +673,7 @@ export type ServerClients = Message<"zkl.v1.ServerClients"> & {
  * Use `create(ServerClientsSchema)` to create a new message.
  */
 export const ServerClientsSchema: GenMessage<ServerClients> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 12);
+  messageDesc(file_zkl_v1_inspect, 15);
 
 /**
  * ClientUsage is what one owner holds and sends on one server, by any protocol. An owner is a
@@ -626,7 +764,7 @@ export type ClientUsage = Message<"zkl.v1.ClientUsage"> & {
  * Use `create(ClientUsageSchema)` to create a new message.
  */
 export const ClientUsageSchema: GenMessage<ClientUsage> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 13);
+  messageDesc(file_zkl_v1_inspect, 16);
 
 /**
  * @generated from message zkl.v1.ListLocksRequest
@@ -681,7 +819,7 @@ export type ListLocksRequest = Message<"zkl.v1.ListLocksRequest"> & {
  * Use `create(ListLocksRequestSchema)` to create a new message.
  */
 export const ListLocksRequestSchema: GenMessage<ListLocksRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 14);
+  messageDesc(file_zkl_v1_inspect, 17);
 
 /**
  * @generated from message zkl.v1.ListLocksResponse
@@ -719,7 +857,7 @@ export type ListLocksResponse = Message<"zkl.v1.ListLocksResponse"> & {
  * Use `create(ListLocksResponseSchema)` to create a new message.
  */
 export const ListLocksResponseSchema: GenMessage<ListLocksResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 15);
+  messageDesc(file_zkl_v1_inspect, 18);
 
 /**
  * LockInfo describes a lock, a read-write lock, a semaphore or a leader election. The server
@@ -777,7 +915,7 @@ export type LockInfo = Message<"zkl.v1.LockInfo"> & {
  * Use `create(LockInfoSchema)` to create a new message.
  */
 export const LockInfoSchema: GenMessage<LockInfo> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 16);
+  messageDesc(file_zkl_v1_inspect, 19);
 
 /**
  * LockEntry is the ephemeral znode of one holder or waiter.
@@ -829,7 +967,7 @@ export type LockEntry = Message<"zkl.v1.LockEntry"> & {
  * Use `create(LockEntrySchema)` to create a new message.
  */
 export const LockEntrySchema: GenMessage<LockEntry> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 17);
+  messageDesc(file_zkl_v1_inspect, 20);
 
 /**
  * @generated from message zkl.v1.ListJobsRequest
@@ -860,7 +998,7 @@ export type ListJobsRequest = Message<"zkl.v1.ListJobsRequest"> & {
  * Use `create(ListJobsRequestSchema)` to create a new message.
  */
 export const ListJobsRequestSchema: GenMessage<ListJobsRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 18);
+  messageDesc(file_zkl_v1_inspect, 21);
 
 /**
  * @generated from message zkl.v1.ListJobsResponse
@@ -898,7 +1036,212 @@ export type ListJobsResponse = Message<"zkl.v1.ListJobsResponse"> & {
  * Use `create(ListJobsResponseSchema)` to create a new message.
  */
 export const ListJobsResponseSchema: GenMessage<ListJobsResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 19);
+  messageDesc(file_zkl_v1_inspect, 22);
+
+/**
+ * @generated from message zkl.v1.CheckDataRequest
+ */
+export type CheckDataRequest = Message<"zkl.v1.CheckDataRequest"> & {
+  /**
+   * Only paths at or below this one are listed. Default: the root.
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * How long to wait for a new scan: 0 to 10,000. After that, a scan of the last 2 minutes is used.
+   *
+   * @generated from field: uint32 wait_ms = 2;
+   */
+  waitMs: number;
+};
+
+/**
+ * Describes the message zkl.v1.CheckDataRequest.
+ * Use `create(CheckDataRequestSchema)` to create a new message.
+ */
+export const CheckDataRequestSchema: GenMessage<CheckDataRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 23);
+
+/**
+ * Each list has up to 5 entries, and only paths that the caller may read.
+ *
+ * @generated from message zkl.v1.CheckDataResponse
+ */
+export type CheckDataResponse = Message<"zkl.v1.CheckDataResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * False if no recent scan has finished.
+   *
+   * @generated from field: bool jobs_checked = 2;
+   */
+  jobsChecked: boolean;
+
+  /**
+   * The numbers of jobs in the whole cluster that have failed, and that have another problem.
+   *
+   * @generated from field: uint32 failed_job_count = 3;
+   */
+  failedJobCount: number;
+
+  /**
+   * @generated from field: uint32 unhealthy_job_count = 4;
+   */
+  unhealthyJobCount: number;
+
+  /**
+   * @generated from field: repeated zkl.v1.JobProblem failed_jobs = 5;
+   */
+  failedJobs: JobProblem[];
+
+  /**
+   * @generated from field: repeated zkl.v1.JobProblem unhealthy_jobs = 6;
+   */
+  unhealthyJobs: JobProblem[];
+
+  /**
+   * False if no recent scan has finished, or if there are too many holders and waiters.
+   *
+   * @generated from field: bool locks_checked = 7;
+   */
+  locksChecked: boolean;
+
+  /**
+   * @generated from field: repeated zkl.v1.Deadlock deadlocks = 8;
+   */
+  deadlocks: Deadlock[];
+
+  /**
+   * @generated from field: repeated zkl.v1.FullQuota full_quotas = 9;
+   */
+  fullQuotas: FullQuota[];
+
+  /**
+   * The caller may not read the whole path, so there may be further deadlocks and full quotas.
+   *
+   * @generated from field: bool is_partial = 10;
+   */
+  isPartial: boolean;
+};
+
+/**
+ * Describes the message zkl.v1.CheckDataResponse.
+ * Use `create(CheckDataResponseSchema)` to create a new message.
+ */
+export const CheckDataResponseSchema: GenMessage<CheckDataResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 24);
+
+/**
+ * @generated from message zkl.v1.JobProblem
+ */
+export type JobProblem = Message<"zkl.v1.JobProblem"> & {
+  /**
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * As in `zkl schedules --check`.
+   *
+   * @generated from field: string message = 2;
+   */
+  message: string;
+};
+
+/**
+ * Describes the message zkl.v1.JobProblem.
+ * Use `create(JobProblemSchema)` to create a new message.
+ */
+export const JobProblemSchema: GenMessage<JobProblem> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 25);
+
+/**
+ * Deadlock is a group of locks whose holders have waited for each other for at least 10 s.
+ *
+ * @generated from message zkl.v1.Deadlock
+ */
+export type Deadlock = Message<"zkl.v1.Deadlock"> & {
+  /**
+   * Up to 5 of the locks.
+   *
+   * @generated from field: repeated string paths = 1;
+   */
+  paths: string[];
+
+  /**
+   * The session of one of these holders.
+   *
+   * @generated from field: uint64 session_id = 2;
+   */
+  sessionId: bigint;
+};
+
+/**
+ * Describes the message zkl.v1.Deadlock.
+ * Use `create(DeadlockSchema)` to create a new message.
+ */
+export const DeadlockSchema: GenMessage<Deadlock> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 26);
+
+/**
+ * FullQuota is a subtree that has all the znodes, or over 90 % of the bytes, of a hard limit.
+ *
+ * @generated from message zkl.v1.FullQuota
+ */
+export type FullQuota = Message<"zkl.v1.FullQuota"> & {
+  /**
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * True if the limit on bytes is reached, and false if that on znodes is.
+   *
+   * @generated from field: bool is_bytes = 2;
+   */
+  isBytes: boolean;
+
+  /**
+   * The usage, in that unit.
+   *
+   * @generated from field: double used = 3;
+   */
+  used: number;
+
+  /**
+   * All limits of the quota, because a new quota replaces all of them.
+   *
+   * @generated from field: optional double count_soft = 4;
+   */
+  countSoft?: number | undefined;
+
+  /**
+   * @generated from field: optional double count_hard = 5;
+   */
+  countHard?: number | undefined;
+
+  /**
+   * @generated from field: optional double bytes_soft = 6;
+   */
+  bytesSoft?: number | undefined;
+
+  /**
+   * @generated from field: optional double bytes_hard = 7;
+   */
+  bytesHard?: number | undefined;
+};
+
+/**
+ * Describes the message zkl.v1.FullQuota.
+ * Use `create(FullQuotaSchema)` to create a new message.
+ */
+export const FullQuotaSchema: GenMessage<FullQuota> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 27);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeRequest
@@ -915,7 +1258,7 @@ export type DescribeZnodeRequest = Message<"zkl.v1.DescribeZnodeRequest"> & {
  * Use `create(DescribeZnodeRequestSchema)` to create a new message.
  */
 export const DescribeZnodeRequestSchema: GenMessage<DescribeZnodeRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 20);
+  messageDesc(file_zkl_v1_inspect, 28);
 
 /**
  * @generated from message zkl.v1.DescribeZnodeResponse
@@ -951,7 +1294,7 @@ export type DescribeZnodeResponse = Message<"zkl.v1.DescribeZnodeResponse"> & {
  * Use `create(DescribeZnodeResponseSchema)` to create a new message.
  */
 export const DescribeZnodeResponseSchema: GenMessage<DescribeZnodeResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 21);
+  messageDesc(file_zkl_v1_inspect, 29);
 
 /**
  * @generated from message zkl.v1.ListAttributesRequest
@@ -984,7 +1327,7 @@ export type ListAttributesRequest = Message<"zkl.v1.ListAttributesRequest"> & {
  * Use `create(ListAttributesRequestSchema)` to create a new message.
  */
 export const ListAttributesRequestSchema: GenMessage<ListAttributesRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 22);
+  messageDesc(file_zkl_v1_inspect, 30);
 
 /**
  * @generated from message zkl.v1.ListAttributesResponse
@@ -1023,7 +1366,7 @@ export type ListAttributesResponse = Message<"zkl.v1.ListAttributesResponse"> & 
  * Use `create(ListAttributesResponseSchema)` to create a new message.
  */
 export const ListAttributesResponseSchema: GenMessage<ListAttributesResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 23);
+  messageDesc(file_zkl_v1_inspect, 31);
 
 /**
  * ZnodeAttributes holds what the stat of a znode does not show.
@@ -1073,7 +1416,7 @@ export type ZnodeAttributes = Message<"zkl.v1.ZnodeAttributes"> & {
  * Use `create(ZnodeAttributesSchema)` to create a new message.
  */
 export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 24);
+  messageDesc(file_zkl_v1_inspect, 32);
 
 /**
  * @generated from message zkl.v1.EndSessionRequest
@@ -1099,7 +1442,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 25);
+  messageDesc(file_zkl_v1_inspect, 33);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -1124,7 +1467,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 26);
+  messageDesc(file_zkl_v1_inspect, 34);
 
 /**
  * @generated from enum zkl.v1.ClientsState
@@ -1274,6 +1617,18 @@ export const InspectService: GenService<{
     methodKind: "unary";
     input: typeof ListJobsRequestSchema;
     output: typeof ListJobsResponseSchema;
+  },
+  /**
+   * Returns the scheduled jobs with problems, the possible deadlocks and the full quotas. The
+   * server scans its state in the background, and reuses the result so that scans take at most 5 %
+   * of its time. Since release 0.11.
+   *
+   * @generated from rpc zkl.v1.InspectService.CheckData
+   */
+  checkData: {
+    methodKind: "unary";
+    input: typeof CheckDataRequestSchema;
+    output: typeof CheckDataResponseSchema;
   },
   /**
    * Returns what the stat of a znode does not show. The znode need not exist.

@@ -1,0 +1,30 @@
+import type { NotChecked, Problem } from '@zkl/client-sdk/internal/problems';
+import type { Style } from './style.js';
+import { wrap } from './wrap.js';
+
+/** Each problem's message on a line of its own, and below it the name, the remedy and the page. */
+export function formatProblems(problems: readonly Problem[], style: Style, columns = Infinity): string[] {
+  return problems.flatMap(({ name, severity, message, remedy, page }) => [
+    '',
+    style[severity === 'critical' ? 'bad' : 'warn'](wrap(message, columns)),
+    // The output wraps this line without breaking its commands.
+    `  ${style.strong(name)} (${severity}): ${remedy}`,
+    `  ${style.quiet(`see ${page}`)}`,
+  ]);
+}
+
+/** The last lines of `status --check`. */
+export function formatVerdict(
+  problems: readonly Problem[],
+  ignored: readonly string[],
+  notChecked: readonly NotChecked[],
+  style: Style,
+): string {
+  const count = `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}`;
+  return [
+    '',
+    ...notChecked.map(({ names, reason }) => style.warn(`not checked (${reason}): ${names.join(', ')}`)),
+    ...(ignored.length > 0 ? [`ignored: ${ignored.join(', ')}`] : []),
+    problems.length === 0 ? style.good('no problem found') : style.bad(count),
+  ].join('\n');
+}

@@ -1,0 +1,139 @@
+import type { Client, ClusterMembers, ZklError } from '@zkl/client-sdk';
+import { partsOf } from '@zkl/client-sdk/internal';
+import { witnessOfLeader } from '@zkl/client-sdk/internal/health';
+import {
+  readDataFacts,
+  readOverview,
+  type ClusterFacts,
+  type FullOverview,
+  type MemberFacts,
+} from '@zkl/client-sdk/internal/problems';
+import { groupByHistory, statusesOf, type ServerRow } from '../output/server-row.js';
+import { changedList, newestList } from '../cluster/member-list.js';
+
+/** How long a server that has reported its status may take for a further response. */
+const FOLLOW_UP_TIMEOUT_MS = 2_000;
+
+export interface ReadStatusOptions {
+  readonly signal: AbortSignal;
+  /** For the status of each server. Default: 2 s. */
+  readonly timeoutMs?: number | undefined;
+  /** How long a server may scan its data for problems. Undefined if problems are not wanted. */
+  readonly scanWaitMs?: number | undefined;
+  /** The user gave no endpoints. */
+  readonly hasDefaultEndpoints: boolean;
+}
+
+/** One look at all servers. */
+export interface ClusterStatus {
+  readonly rows: readonly ServerRow[];
+  readonly facts: ClusterFacts;
+  /** Whether a membership change is in progress. */
+  readonly isChanging: boolean;
+  /** Set if no server has responded. */
+  readonly failure: ZklError | undefined;
+}
+
+/**
+ * Asks every server for its status, and then sends all further requests at once.
+ *
+ * @throws ZklError if every server rejects this client. A table would show them all as down.
+ */
+export async function readStatus(client: Client, options: ReadStatusOptions): Promise<ClusterStatus> {
+  const { signal, timeoutMs, scanWaitMs } = options;
+  const reports = await client.cluster.statusAll({ signal, timeoutMs });
+  const errors = reports.flatMap((report) => (report.kind === 'failed' ? report.error : []));
+  const failures = errors.length === reports.length ? errors : [];
+  const refusal = failures.find(({ code }) =>
+    ['NO_AUTH', 'CREDENTIALS_REFUSED', 'TLS_FAILED', 'BAD_ARGUMENTS'].includes(code),
+  );
+  if (refusal) throw refusal;
+
+  const statuses = reports.flatMap((report) => (report.kind === 'ok' ? report.status : []));
+  const witness = witnessOfLeader(statuses);
+  const call = { signal, timeoutMs: FOLLOW_UP_TIMEOUT_MS, address: (witness ?? statuses[0])?.address };
+  const running = statuses.flatMap(({ peers }) => peers.filter(({ connected }) => connected));
+  const isOneHidden = running.some((peer) => statuses.every(({ serverId }) => serverId !== peer.serverId));
+  const rowOf = async (report: (typeof reports)[number]): Promise<ServerRow> => {
+    const { address, serverId: id } = report;
+    if (report.kind === 'failed') {
+      const isTokenWithheld = partsOf(report.error).variant === 'clearText';
+      return { id, address, status: undefined, absence: report.error.message, isTokenWithheld };
+    }
+    const asked = { endpoint: address, signal, timeoutMs: FOLLOW_UP_TIMEOUT_MS };
+    const memberList = await client.cluster.members(asked).catch(() => undefined);
+    return { id, address, status: report.status, memberList, absence: undefined };
+  };
+  const [all, anyOverview, data] = await Promise.all([
+    Promise.all(reports.map(rowOf)),
+    // Servers of release 0.2 and earlier have no Overview.
+    statuses.length > 0 && (isOneHidden || scanWaitMs !== undefined)
+      ? readOverview(client, call).catch(() => undefined)
+      : undefined,
+    witness === undefined || scanWaitMs === undefined
+      ? 'no server has the current data'
+      : readDataFacts(client, scanWaitMs, { ...call, timeoutMs: scanWaitMs + FOLLOW_UP_TIMEOUT_MS }),
+  ]);
+
+  // A shell keeps the addresses that its local cluster had when the shell connected.
+  const changed = options.hasDefaultEndpoints ? changedList(all) : undefined;
+  const kept = all.filter(
+    (row) => row.status ?? changed?.members.some(({ address }) => address === row.address) ?? true,
+  );
+  const isForeign = statuses.some(({ history }) => history !== undefined && history !== anyOverview?.history);
+  const overview = isForeign ? undefined : anyOverview;
+  const rows = kept.map((row) => withReportedStatus(row, overview));
+  const { isChanging, ...quorum } = quorumOf(rows, overview);
+  const groups = groupByHistory(rows).map((group) => statusesOf(group.rows).map(({ serverId }) => serverId));
+  const facts: ClusterFacts = {
+    ...quorum,
+    nowMs: Date.now(),
+    reports: overview?.reports ?? [],
+    level: overview?.level,
+    data,
+    ...(groups.length > 1 && { separateClusters: groups }),
+  };
+  return { rows, facts, isChanging, failure: failures[0] };
+}
+
+/**
+ * Completes the row of a server that runs but cannot be asked from here, as behind a tunnel or when
+ * the token may not be sent to it, with what another server has learned from it.
+ */
+function withReportedStatus(row: ServerRow, overview: FullOverview | undefined): ServerRow {
+  const reported = row.status ? undefined : overview?.members.find(({ serverId }) => serverId === row.id)?.status;
+  return reported ? { ...row, status: reported, via: overview?.serverId } : row;
+}
+
+type Quorum = Pick<ClusterFacts, 'members' | 'leaderId' | 'failuresTolerated' | 'formerMembers'>;
+
+/** Joins the rows with the best member list, so that a member without a row is not overlooked. */
+function quorumOf(rows: readonly ServerRow[], overview: FullOverview | undefined): Quorum & { isChanging: boolean } {
+  const statuses = statusesOf(rows);
+  const witness = witnessOfLeader(statuses);
+  const leaderId = (witness?.role === 'leading' ? witness.serverId : witness?.leaderId) ?? 0;
+  // Only the leader's list has the health of the members.
+  const list: Pick<ClusterMembers, 'members' | 'changing' | 'failuresTolerated'> | undefined =
+    rows.find(({ id }) => id === leaderId)?.memberList ??
+    (overview?.failuresTolerated === undefined ? newestList(rows) : overview);
+  const factsOf = (serverId: number): Pick<MemberFacts, 'serverId' | 'status' | 'absence'> => {
+    const status = statuses.find((each) => each.serverId === serverId);
+    return { serverId, status, absence: status ? undefined : 'noResponse' };
+  };
+  const members =
+    list?.members.map(({ serverId, address, role, wantsVote, health }): MemberFacts => ({
+      ...factsOf(serverId),
+      ...{ address, role, health, joining: role === 'observer' && wantsVote },
+    })) ??
+    rows.map(({ id = 0, address }): MemberFacts => ({
+      ...factsOf(id),
+      ...{ address, role: 'voter', health: undefined, joining: false },
+    }));
+  return {
+    members,
+    leaderId,
+    failuresTolerated: list?.failuresTolerated,
+    formerMembers: statuses.map(({ serverId }) => serverId).filter((id) => members.every((one) => one.serverId !== id)),
+    isChanging: list?.changing === true,
+  };
+}

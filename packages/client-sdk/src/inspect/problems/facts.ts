@@ -1,0 +1,56 @@
+import type { CheckDataResponse, Diagnostics } from '@zkl/protocol/lean-inspect';
+import type { ClusterLevel, ServerStatus } from '../../base/api/cluster-results.js';
+import type { MemberOverview, Note } from '../overview-types.js';
+import type { ProblemName } from './catalog.js';
+
+/** What is known of one member. Its `serverId` is 0 if no server has reported it. */
+export interface MemberFacts extends Pick<
+  MemberOverview,
+  'serverId' | 'address' | 'role' | 'health' | 'absence' | 'joining'
+> {
+  readonly status: ServerStatus | undefined;
+}
+
+/** The members and their leader, which is all that the state of the quorum depends on. */
+export interface QuorumFacts {
+  readonly members: readonly MemberFacts[];
+  /** 0 if there is no leader. */
+  readonly leaderId: number;
+  /** Only the leader reports it. */
+  readonly failuresTolerated: number | undefined;
+}
+
+/** What a server reports only in an overview. */
+export interface ServerReport {
+  readonly serverId: number;
+  readonly dataBytes: number;
+  /** 0 if there is no limit. */
+  readonly dataBytesMax: number;
+  /** Undefined before release 0.11. */
+  readonly diagnostics: Diagnostics | undefined;
+}
+
+/** The problems in the data, with paths as the client sees them. */
+export type DataFacts = Omit<CheckDataResponse, '$typeName' | 'header'>;
+
+/** One look at a cluster. */
+export interface ClusterFacts extends QuorumFacts {
+  readonly nowMs: number;
+  readonly reports: readonly ServerReport[];
+  readonly level: ClusterLevel | undefined;
+  /** A text says why there are none. */
+  readonly data: DataFacts | string;
+  /** The servers that respond, but are not in the member list. */
+  readonly formerMembers?: readonly number[];
+  /** The ids of the responding servers by cluster UUID, if they have more than one. */
+  readonly separateClusters?: readonly (readonly number[])[];
+  /** The cluster is one of `zkl cluster start`, whose commands can start its servers. */
+  readonly isLocal?: boolean;
+}
+
+/** A line of `zkl status` about some servers. Those with a name are problems. */
+export interface Finding {
+  readonly name?: ProblemName | undefined;
+  readonly servers: readonly number[];
+  readonly note: Note;
+}

@@ -1,0 +1,76 @@
+import { PROBLEMS, type ProblemName } from './catalog.js';
+import type { ClusterFacts } from './facts.js';
+
+/** Problems that the facts could not show, wholly or on some servers. */
+export interface NotChecked {
+  readonly names: readonly ProblemName[];
+  readonly reason: string;
+}
+
+const OF_STATUS: readonly ProblemName[] = [
+  'ZklStateDiverged',
+  'ZklWritesRefused',
+  'ZklClockSkew',
+  'ZklCertificateEnds',
+  'ZklReloadFailed',
+  'ZklOpenToEverybody',
+  'ZklPoliciesDiffer',
+];
+const OF_DIAGNOSTICS: readonly ProblemName[] = [
+  'ZklDiskHangs',
+  'ZklDiskFillsUp',
+  'ZklFollowerLags',
+  'ZklMayBootstrap',
+  'ZklClientLimited',
+];
+const OF_JOBS: readonly ProblemName[] = ['ZklJobFailed', 'ZklJobUnhealthy'];
+
+/** What `problemsOf` cannot tell from these facts, so that its silence is not taken for health. */
+export function notCheckedOf({ members, reports, level, data, separateClusters }: ClusterFacts): NotChecked[] {
+  const all = Object.keys(PROBLEMS) as ProblemName[];
+  if (separateClusters !== undefined)
+    return [{ names: all.filter((name) => name !== 'ZklSeparateClusters'), reason: 'there is more than one cluster' }];
+  if (members.every(({ status }) => status === undefined))
+    return [{ names: all.filter((name) => name !== 'ZklNoLeader'), reason: 'no server responds' }];
+  const gaps: NotChecked[] = [];
+  const addServers = (names: readonly ProblemName[], what: string, ids: readonly (number | string)[]): void => {
+    if (ids.length > 0) gaps.push({ names, reason: `${what} server${ids.length === 1 ? '' : 's'} ${ids.join(', ')}` });
+  };
+  const idsOf = (test: (member: (typeof members)[number]) => boolean): (number | string)[] =>
+    members.filter(test).map(({ serverId, address }) => serverId || address);
+  const reportOf = (id: number): ClusterFacts['reports'][number] | undefined =>
+    reports.find(({ serverId }) => serverId === id);
+  addServers(
+    [...OF_STATUS, ...OF_DIAGNOSTICS],
+    'no status from',
+    idsOf(({ status }) => status === undefined),
+  );
+  addServers(
+    [...OF_DIAGNOSTICS, 'ZklMemoryFillsUp'],
+    'no report in time from',
+    idsOf(({ serverId, status }) => status !== undefined && reportOf(serverId) === undefined),
+  );
+  addServers(
+    OF_DIAGNOSTICS,
+    'release 0.10 or earlier on',
+    idsOf(({ serverId }) => reportOf(serverId) !== undefined && reportOf(serverId)?.diagnostics === undefined),
+  );
+  addServers(
+    ['ZklClockSkew'],
+    'release 0.6 or earlier on',
+    idsOf(({ status }) => status !== undefined && status.clock === undefined),
+  );
+  addServers(
+    ['ZklDiskFillsUp'],
+    'no disk space from',
+    idsOf(({ serverId }) => reportOf(serverId)?.diagnostics?.diskSizeBytes === 0),
+  );
+  if (level === undefined) gaps.push({ names: ['ZklLevelBehind'], reason: 'no server reported the feature level' });
+  if (typeof data === 'string') return [...gaps, { names: ['ZklQuotaFull', 'ZklDeadlock', ...OF_JOBS], reason: data }];
+  if (!data.jobsChecked) gaps.push({ names: OF_JOBS, reason: 'the server has not finished its scan of the jobs' });
+  if (!data.locksChecked)
+    gaps.push({ names: ['ZklDeadlock'], reason: 'the scan of the locks has not finished, or there are too many' });
+  if (data.isPartial)
+    gaps.push({ names: ['ZklQuotaFull', 'ZklDeadlock'], reason: 'this caller may not read all paths' });
+  return gaps;
+}

@@ -1,0 +1,264 @@
+import type { Diagnostics, FullQuota } from '@zkl/protocol/lean-inspect';
+import type { ServerStatus } from '../../base/api/cluster-results.js';
+import { clockFindings } from '../clock-notes.js';
+import { escapeControls } from '../escape-controls.js';
+import { compareDigests, servingFindings } from '../overview.js';
+import { securityFindings } from '../security-notes.js';
+import { shellWord } from '../shell-word.js';
+import { pageOf, PROBLEMS, type ProblemName, type Severity } from './catalog.js';
+import { dataSizeOf } from './data-size.js';
+import type { ClusterFacts, DataFacts, MemberFacts, ServerReport } from './facts.js';
+import { isServing, majorityOf, memberStateOf, spareVotersOf } from './quorum.js';
+import { THRESHOLDS } from './thresholds.js';
+
+/** Something that needs an operator. Its texts have no control characters. */
+export interface Problem {
+  readonly name: ProblemName;
+  readonly severity: Severity;
+  readonly servers: readonly number[];
+  readonly paths: readonly string[];
+  readonly message: string;
+  /** What to do. Its commands are in backticks, and are quoted for a POSIX shell. */
+  readonly remedy: string;
+  readonly page: string;
+}
+
+/** A problem before it gets the words of its kind. */
+interface Found {
+  readonly name: ProblemName;
+  readonly message: string;
+  readonly servers?: readonly number[];
+  readonly paths?: readonly string[];
+  /** The words for the remedy's SESSION and LIMITS. */
+  readonly values?: Readonly<Record<string, string>>;
+  /** Replaces the remedy of the kind, if that does not apply or there is a better one. */
+  readonly remedy?: string | undefined;
+}
+
+/** The disk of a developer's machine is often this full, and a local cluster needs little of it. */
+const DEVELOPMENT_FREE_BYTES_MIN = 2 ** 30;
+
+/**
+ * The problems that one look at a cluster shows, the most severe first.
+ *
+ * @param spell - Adapts the commands in a remedy to how the program was started.
+ */
+export function problemsOf(facts: ClusterFacts, spell: (text: string) => string = String): Problem[] {
+  const order = Object.keys(PROBLEMS);
+  return findAll(facts)
+    .sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
+    .map(({ name, message, servers = [], paths = [], values, remedy = PROBLEMS[name].remedy }) => {
+      const words: Record<string, string> = { ID: servers.join(' '), PATH: shellWord(paths[0] ?? '/'), ...values };
+      return {
+        name,
+        severity: PROBLEMS[name].severity,
+        servers,
+        paths,
+        message: escapeControls(message),
+        remedy: spell(remedy).replace(/\b(?:ID|PATH|SESSION|LIMITS)\b/g, (word) => words[word] ?? word),
+        page: pageOf(name),
+      };
+    });
+}
+
+function findAll(facts: ClusterFacts): Found[] {
+  const { separateClusters, nowMs, data } = facts;
+  // Everything else compares or counts the servers of one cluster.
+  if (separateClusters !== undefined) {
+    const message = `the servers form separate clusters: ${separateClusters.map(named).join('; ')}`;
+    return [{ name: 'ZklSeparateClusters', message, servers: separateClusters.flat() }];
+  }
+  const statuses = facts.members.flatMap(({ status }) => status ?? []);
+  const findings = [...servingFindings(statuses), ...clockFindings(statuses), ...securityFindings(statuses, nowMs)];
+  return [
+    ...findings.flatMap(({ name, servers, note: [message] }) => (name ? { name, servers, message } : [])),
+    ...(facts.leaderId === 0 ? noLeader(facts) : missingMembers(facts)),
+    ...(facts.formerMembers ?? []).map((id): Found => ({
+      name: 'ZklNotServing',
+      servers: [id],
+      message: `server ${id} is not a member: stop it, or restart it to rejoin`,
+    })),
+    ...divergence(statuses, facts.reports),
+    ...facts.reports.flatMap(({ serverId, diagnostics }) =>
+      diagnostics ? ofServer(serverId, diagnostics, nowMs) : [],
+    ),
+    ...dataSize(facts.reports),
+    ...bootstrap(facts.reports),
+    ...levelBehind(facts),
+    ...(typeof data === 'string' ? [] : inData(data)),
+  ];
+}
+
+function noLeader({ members, isLocal }: ClusterFacts): Found[] {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const absent = voters.filter(({ status }) => status === undefined);
+  const cause =
+    absent.length === 0
+      ? 'all voters respond, but have not elected one'
+      : `no response from ${absent.map(located).join(', ')}`;
+  return [
+    {
+      name: 'ZklNoLeader',
+      servers: absent.flatMap(({ serverId }) => serverId || []),
+      message: `there is no leader, which needs ${majorityOf(voters.length)} of ${voters.length} voters: ${cause}`,
+      remedy: isLocal && absent.length > 0 ? 'Start the servers that are down with `zkl cluster restart`.' : undefined,
+    },
+  ];
+}
+
+function missingMembers(facts: ClusterFacts): Found[] {
+  const { members, leaderId, isLocal } = facts;
+  const missing = members.filter((member) => !isServing(memberStateOf(member, leaderId)));
+  const found = missing.flatMap((member): Found[] => {
+    const { serverId, status } = member;
+    const servers = [serverId];
+    if (status === undefined) {
+      const remedy = isLocal ? 'Start it with `zkl cluster restart ID`.' : undefined;
+      return [{ name: 'ZklServerAway', servers, message: `${located(member)} does not respond`, remedy }];
+    }
+    if (status.serving) {
+      const message = `${located(member)} has not caught up with the leader, and does not count towards a quorum`;
+      return [{ name: 'ZklNotServing', servers, message }];
+    }
+    // A server that gives a reason is among the findings.
+    if (status.notServing !== '') return [];
+    const why = status.role === 'looking' ? 'it is not connected to the leader' : 'it has not caught up';
+    return [{ name: 'ZklNotServing', servers, message: `${located(member)} is not serving: ${why}` }];
+  });
+  const lost = missing.filter(({ role }) => role === 'voter').map(({ serverId }) => serverId);
+  // One or two voters never tolerate a failure, which is their operator's choice.
+  if (members.filter(({ role }) => role === 'voter').length > 2 && lost.length > 0 && spareVotersOf(facts) <= 0) {
+    const message = `without ${named(lost)}, the cluster stops serving if one more voter fails`;
+    found.push({ name: 'ZklNextLossStops', servers: lost, message });
+  }
+  return found;
+}
+
+function divergence(statuses: readonly ServerStatus[], reports: readonly ServerReport[]): Found[] {
+  const comparison = compareDigests(statuses);
+  const servers =
+    comparison?.equal === false
+      ? [...comparison.digests.keys()]
+      : reports.flatMap(({ serverId, diagnostics }) => (diagnostics?.stateDiverged ? serverId : []));
+  if (servers.length === 0) return [];
+  const from = servers.length === 1 ? 'from the others' : 'from each other';
+  return [{ name: 'ZklStateDiverged', servers, message: `the replicas differ: ${named(servers)} diverged ${from}` }];
+}
+
+function ofServer(serverId: number, diagnostics: Diagnostics, nowMs: number): Found[] {
+  const { diskFreeBytes: free, diskSizeBytes: size, pendingWriteMs, authorityExpiresAtMs } = diagnostics;
+  const found: Found[] = [];
+  const add = (name: ProblemName, text: string, id = serverId): void =>
+    void found.push({ name, servers: [id], message: `server ${id}: ${text}` });
+  const hasEnough = diagnostics.isForDevelopment && free > DEVELOPMENT_FREE_BYTES_MIN;
+  if (free < size * THRESHOLDS.diskFreeShareMin && !hasEnough) {
+    const percent = Math.floor(100 * (1 - free / size));
+    add('ZklDiskFillsUp', `the disk of its data directory is ${percent} % full, with ${bytes(free)} free`);
+  }
+  if (pendingWriteMs > THRESHOLDS.pendingWriteMsMax)
+    add(
+      'ZklDiskHangs',
+      `its disk hangs: a write to the log has been pending for ${Math.round(pendingWriteMs / 1e3)} s`,
+    );
+  if (authorityExpiresAtMs > 0 && authorityExpiresAtMs - nowMs < THRESHOLDS.certificateLeftMsMin) {
+    const end = `${authorityExpiresAtMs > nowMs ? 'expires' : 'expired'} at ${new Date(authorityExpiresAtMs).toISOString()}`;
+    add('ZklCertificateEnds', `the certificate of a CA in its tls.caFile ${end}`);
+  }
+  for (const { owner, limit, largest } of diagnostics.refusals)
+    add('ZklClientLimited', `it refuses ${owner}, having reached ${limit}${largest && `; ${largest} holds the most`}`);
+  for (const { serverId: id, lagBytes } of diagnostics.lags)
+    if (lagBytes > THRESHOLDS.lagBytesMax) add('ZklFollowerLags', `it lags ${bytes(lagBytes)} behind the leader`, id);
+  return found;
+}
+
+function dataSize(reports: readonly ServerReport[]): Found[] {
+  const { used, limit } = dataSizeOf(reports);
+  if (used <= limit * THRESHOLDS.dataShareMax) return [];
+  const servers = reports.filter(({ dataBytesMax }) => dataBytesMax === limit).map(({ serverId }) => serverId);
+  const message = `the data takes ${bytes(used)} of ${bytes(limit)}: writes beyond that limit are rejected`;
+  return [{ name: 'ZklMemoryFillsUp', servers, message }];
+}
+
+function bootstrap(reports: readonly ServerReport[]): Found[] {
+  const unsafe = reports.filter(({ diagnostics }) => diagnostics?.unsafeClusterState);
+  if (unsafe.length === 0) return [];
+  const servers = unsafe.map(({ serverId }) => serverId).sort((a, b) => a - b);
+  const states = [...new Set(unsafe.map(({ diagnostics }) => diagnostics?.unsafeClusterState))].join(' or ');
+  const risk = 'after a loss of all data directories it would start empty, and fencing tokens would go back';
+  const message = `the cluster has data, but initialClusterState is still ${states} on ${named(servers)}: ${risk}`;
+  return [{ name: 'ZklMayBootstrap', servers, message }];
+}
+
+/** A level that rises by itself is no problem, and a member that is away is one of its own. */
+function levelBehind({ level: report }: ClusterFacts): Found[] {
+  if (report === undefined) return [];
+  const { level, levelMax, plan } = report;
+  const members = report.members.filter(({ connected }) => connected);
+  const servers = members.filter((member) => member.levelMax <= level).map(({ serverId }) => serverId);
+  if (servers.length > 0 && servers.length < members.length) {
+    const message = `the feature level stays at ${level}, because of the earlier release on ${named(servers)}`;
+    return [{ name: 'ZklLevelBehind', servers, message }];
+  }
+  if (plan !== 'hold' || level >= levelMax) return [];
+  return [{ name: 'ZklLevelBehind', message: `the feature level is held at ${level}, and could be ${levelMax}` }];
+}
+
+function inData(data: DataFacts): Found[] {
+  const jobs = (name: ProblemName, listed: DataFacts['failedJobs'], count: number, what: string): Found[] => {
+    const found = listed.map(({ path, message }): Found => ({
+      name,
+      paths: [path],
+      message: `the scheduled job ${path} ${what}: ${message}`,
+    }));
+    const rest = count - listed.length;
+    if (rest <= 0) return found;
+    const message = `${rest} ${listed.length > 0 ? 'more ' : ''}scheduled ${rest === 1 ? `job ${what}` : `jobs ${what.replace('has', 'have')}`}`;
+    return [
+      ...found,
+      { name, message, remedy: 'List them with `zkl schedules --check`, as a caller who may read them.' },
+    ];
+  };
+  return [
+    ...jobs('ZklJobFailed', data.failedJobs, data.failedJobCount, 'has failed'),
+    ...jobs('ZklJobUnhealthy', data.unhealthyJobs, data.unhealthyJobCount, 'has a problem'),
+    ...data.deadlocks.map(({ paths, sessionId }): Found => ({
+      name: 'ZklDeadlock',
+      paths,
+      message: `possible deadlock: the holders of ${paths.join(', ')} wait for each other`,
+      values: { SESSION: `0x${sessionId.toString(16)}` },
+    })),
+    ...data.fullQuotas.map(fullQuota),
+  ];
+}
+
+function fullQuota({ path, isBytes, used, countSoft, countHard, bytesSoft, bytesHard }: FullQuota): Found {
+  const limit = (isBytes ? bytesHard : countHard) ?? used;
+  const raised = 2 * Math.max(used, limit);
+  // `zkl quota set` removes the limits that it is not given.
+  const flags = Object.entries({
+    '--count-soft': countSoft,
+    '--count-hard': isBytes ? countHard : raised,
+    '--bytes-soft': bytesSoft,
+    '--bytes-hard': isBytes ? raised : bytesHard,
+  }).filter(([, value]) => value !== undefined);
+  return {
+    name: 'ZklQuotaFull',
+    paths: [path],
+    message: `the quota of ${path} is ${used < limit ? 'nearly ' : ''}full: it has ${used} of ${limit} ${isBytes ? 'bytes' : 'znodes'}`,
+    values: { LIMITS: flags.flat().join(' ') },
+  };
+}
+
+function named(ids: readonly number[]): string {
+  return `server${ids.length === 1 ? '' : 's'} ${ids.join(', ')}`;
+}
+
+function located({ serverId, address }: MemberFacts): string {
+  return serverId === 0 ? address : `server ${serverId} at ${address}`;
+}
+
+function bytes(count: number): string {
+  if (count < 1_000) return `${count} B`;
+  if (count < 999_950) return `${(count / 1e3).toFixed(1)} KB`;
+  return count < 999_950_000 ? `${(count / 1e6).toFixed(1)} MB` : `${(count / 1e9).toFixed(1)} GB`;
+}

@@ -1,0 +1,58 @@
+/** Who leads, who serves, and how many more failures the cluster tolerates. */
+import type { ServerStatus } from '../../base/api/cluster-results.js';
+import type { MemberFacts, QuorumFacts } from './facts.js';
+
+export type MemberState =
+  | 'leader'
+  | 'follower'
+  | 'observer'
+  | 'joining'
+  | 'syncing'
+  | 'looking'
+  | 'no response'
+  | 'unreachable';
+
+const SILENT_MS_MAX = 1_000;
+
+/**
+ * The server that shows that there is a leader: the leader itself, or else a follower of a leader
+ * whose status is missing, as through a tunnel. A deposed leader may not know it yet, so the latest
+ * epoch counts.
+ */
+export function witnessOfLeader(statuses: readonly ServerStatus[]): ServerStatus | undefined {
+  const serving = statuses
+    .filter((status) => status.serving)
+    .sort((a, b) => b.epoch - a.epoch || Number(b.role === 'leading') - Number(a.role === 'leading'));
+  return serving.find(
+    ({ role, leaderId }) =>
+      role === 'leading' || (leaderId !== 0 && statuses.every(({ serverId }) => serverId !== leaderId)),
+  );
+}
+
+export function memberStateOf(member: MemberFacts, leaderId: number): MemberState {
+  const { status, absence, health, role } = member;
+  // A leader that is busy or of an earlier release sends no status, but its followers name it.
+  if (member.serverId === leaderId && leaderId !== 0) return 'leader';
+  if (absence === 'unreachable') return 'unreachable';
+  if (status?.role === 'looking' || (status !== undefined && leaderId === 0)) return 'looking';
+  // A member that is too slow to report still serves, as long as the leader receives its messages.
+  const isInContact = health !== undefined && health.counts && health.silentMs < SILENT_MS_MAX;
+  if (status === undefined && (leaderId === 0 || (absence === 'noResponse' && !isInContact))) return 'no response';
+  if (status?.serving === false || health?.counts === false) return member.joining ? 'joining' : 'syncing';
+  return role === 'voter' ? 'follower' : 'observer';
+}
+
+export function isServing(state: MemberState): boolean {
+  return state === 'leader' || state === 'follower' || state === 'observer';
+}
+
+export function majorityOf(voters: number): number {
+  return Math.floor(voters / 2) + 1;
+}
+
+/** How many serving voters there are beyond the quorum. Negative if the quorum is in doubt. */
+export function spareVotersOf({ members, leaderId, failuresTolerated }: QuorumFacts): number {
+  const voters = members.filter(({ role }) => role === 'voter');
+  const serving = voters.filter((member) => isServing(memberStateOf(member, leaderId)));
+  return Math.min(failuresTolerated ?? Infinity, serving.length - majorityOf(voters.length));
+}

@@ -1,0 +1,11 @@
+/** The limits that the alerts have too, and those of the problems without an alert. */
+export const THRESHOLDS = {
+  diskFreeShareMin: 0.2,
+  dataShareMax: 0.8,
+  lagBytesMax: 8 * 1024 * 1024,
+  /** Far above the delay of a status response, and above the error of synchronized clocks. */
+  clockSkewMsMax: 5_000,
+  certificateLeftMsMin: 14 * 86_400_000,
+  /** As for the log event `write_pending`. */
+  pendingWriteMsMax: 5_000,
+} as const;

@@ -1,0 +1,41 @@
+import { create } from '@bufbuild/protobuf';
+import { DiagnosticsSchema, type Diagnostics, type Refusal } from '@zkl/protocol';
+import { LatestResult } from './base/latest-result.js';
+import { unsafeClusterState } from './bootstrap-warning.js';
+import { diskSpaceOf } from './metrics/disk-metrics.js';
+import { isTroubled } from './replica/digests/digest-checker.js';
+import type { RunContext } from './server-context.js';
+import type { DataLayers } from './server-layers.js';
+
+/** Well below the time for which another server waits for this one's report. */
+const DISK_WAIT_MS = 50;
+const REFUSALS_MAX = 10;
+
+/** Returns a function that collects the facts in which `zkl status` looks for problems. */
+export function diagnosticsReader(context: RunContext, layers: DataLayers): () => Promise<Diagnostics> {
+  const { options, dependencies, logStore, owners } = context;
+  const disk = new LatestResult(async () => {
+    // A store that replaces the data directory may be in memory, or in a simulation.
+    const space = dependencies.openStore ? undefined : await diskSpaceOf(options.dataFolder).catch(() => undefined);
+    return space && { value: space, reuseMs: 0 };
+  });
+  return async () => {
+    const space = await disk.read(DISK_WAIT_MS, Infinity);
+    const refusals: Omit<Refusal, '$typeName'>[] = [];
+    for (const owner of owners.values()) {
+      const refusal = owner.currentRefusal();
+      if (refusal !== undefined && refusals.push(refusal) === REFUSALS_MAX) break;
+    }
+    return create(DiagnosticsSchema, {
+      diskFreeBytes: space?.freeBytes ?? 0,
+      diskSizeBytes: space?.sizeBytes ?? 0,
+      pendingWriteMs: logStore.pendingWriteMs ?? 0,
+      unsafeClusterState: unsafeClusterState(context, layers.replica) ?? '',
+      isForDevelopment: dependencies.isForDevelopment === true,
+      stateDiverged: isTroubled(context.stateMemory),
+      authorityExpiresAtMs: context.tls().authorityExpiresAtMs ?? 0,
+      refusals,
+      lags: layers.coordination.inspection.activity.lastingLags,
+    });
+  };
+}
