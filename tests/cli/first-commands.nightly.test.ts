@@ -21,7 +21,7 @@ beforeEach(async () => {
   };
 });
 
-async function serve(...args: string[]): Promise<{ endpoints: string[]; stop(): Promise<string | undefined> }> {
+async function serve(...args: string[]): Promise<{ endpoints: string[]; stop: () => Promise<string | undefined> }> {
   const { child, line, lines } = runStart(folder, args);
   onTestFinished(() => void child.kill('SIGKILL'));
   await line(/serving until SIGTERM/);

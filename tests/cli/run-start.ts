@@ -12,7 +12,7 @@ export function runStart(
   args: readonly string[],
 ): {
   readonly child: ChildProcess;
-  line(pattern: RegExp): Promise<RegExpExecArray>;
+  readonly line: (pattern: RegExp) => Promise<RegExpExecArray>;
   readonly lines: string[];
 } {
   const started = spawn(process.execPath, [startProgram, ...args], {

@@ -5,7 +5,7 @@
 
 type Language = 'JSON' | 'YAML';
 
-/** What comes with text from a chat, a web page or a program, and where each language forbids it. */
+/** Common mistakes in pasted or generated text, and where each language forbids them. */
 const MISTAKES: readonly ({ readonly advice: string } & Partial<Record<Language, RegExp>>)[] = [
   { advice: 'a Markdown code fence: remove the fences', JSON: /```|~~~/, YAML: /^ *(?:```|~~~)/ },
   {

@@ -38,7 +38,7 @@ export class Narrator {
     this.#write(`   ${this.#style.good('✓')} ${claim}\n`);
   }
 
-  /** Prints a false claim, and stops the demo with what happened. @throws CommandError CHECK_FAILED */
+  /** Prints a false claim, and stops the demo. @throws CommandError CHECK_FAILED */
   fail(claim: string, happened: string): never {
     this.#write(`   ${this.#style.bad('FAILED')} ${claim}\n`);
     throw new CommandError('CHECK_FAILED', happened);

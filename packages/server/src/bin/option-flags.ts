@@ -32,7 +32,7 @@ export function commonOptionsHelp(): string {
     '\nCommon options of a server:',
     ...COMMON_FLAGS.map(([flag, summary]) => `  ${flag.padEnd(25)}  ${summary}`),
     pasteable('\nFor example: zkl-server --data-dir ./zkl-data'),
-    'zkl-server run --help lists all options, including TLS, the policy and limits.',
+    pasteable('`zkl-server run --help` lists all options, including TLS, the policy and limits.'),
   ].join('\n');
 }
 

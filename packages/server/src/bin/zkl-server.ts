@@ -5,6 +5,7 @@
  * the offline commands `inspect`, `restore`, `import`, `config` and `policy`.
  */
 import { Command } from 'commander';
+import { pasteable } from '../base/pasteable.js';
 import { requireNode } from '../base/require-node.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
@@ -19,7 +20,7 @@ import { exitWith } from './exit.js';
 const program = new Command('zkl-server')
   .description('The server of zkl, a distributed coordination service.')
   .version(VERSION)
-  .showHelpAfterError('(zkl-server run --help lists the options)')
+  .showHelpAfterError(pasteable('(zkl-server run --help lists the options)'))
   .addHelpText('after', commonOptionsHelp)
   .hook('preAction', (_program, command) => {
     // `run` sets the flags itself, once its server has started.
