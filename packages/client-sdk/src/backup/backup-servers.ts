@@ -7,6 +7,8 @@ import { backoffMs } from '../base/backoff.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
 import { badArguments } from '../base/options/validate.js';
+import { awaitHousekeeping, CallContext } from '../transport/errors/call-context.js';
+import { historyOfRead, interruptedError } from '../transport/errors/call-failure.js';
 
 /** Chooses the server to download a backup from, preferring followers to the leader. */
 export class BackupServers {
@@ -84,7 +86,15 @@ export class BackupServers {
     const rank = ({ serverId }: Endpoint): number => (serverId === leaderId ? 2 : serverId === undefined ? 1 : 0);
     for (const endpoint of others.sort((a, b) => rank(a) - rank(b))) {
       // A discovered address may be unreachable from here, or lead to another cluster.
-      if (endpoint.isProven || (await access.histories.prove(endpoint)) === undefined) yield endpoint;
+      if (endpoint.isProven || (await this.#prove(endpoint, options))) yield endpoint;
     }
+  }
+
+  async #prove(endpoint: Endpoint, { timeoutMs, signal }: CallOptions): Promise<boolean> {
+    const context = new CallContext(timeoutMs ?? this.access.options.timeoutMs, signal);
+    const proof = await awaitHousekeeping(context, this.access.histories.prove(endpoint));
+    context.dispose();
+    if (proof.kind === 'aborted') throw interruptedError(historyOfRead(undefined), context, proof.kind);
+    return proof.kind === 'result' && proof.value === undefined;
   }
 }

@@ -97,7 +97,10 @@ export class Histories {
     return false;
   }
 
-  /** Verifies the cluster UUID of a discovered endpoint. Concurrent calls share one request. */
+  /**
+   * Verifies the cluster UUID of a discovered endpoint. Concurrent calls share one request. It does
+   * not keep the process alive, so a call must wait for it with `awaitHousekeeping`.
+   */
   prove(endpoint: Endpoint): Promise<ProofFailure> {
     const running = this.#proofs.get(endpoint);
     if (running !== undefined) return running;
