@@ -21,6 +21,7 @@ const OMITTED = [
   'testing/virtual-time',
   'consensus/testing',
   'consensus/internal',
+  'log-store/internal',
 ];
 
 /** Maps each import specifier, such as `@zkl/server/testing`, to its source file. */

@@ -25,6 +25,7 @@ import {
   type FolderIdentity,
 } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
+import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
 import type { FileLogStoreOptions } from './options.js';
 import { endSteps } from './directory/swap-data.js';
 
@@ -46,6 +47,7 @@ export interface DataFolderOptions extends FolderIdentity, Omit<FileLogStoreOpti
  */
 export async function openDataFolder(path: string, options: DataFolderOptions): Promise<FileLogStore> {
   refuseInvalidIdentity(options);
+  using _ = nudgeThreadPool();
   const directory = resolve(path);
   try {
     await prepareDirectory(directory);

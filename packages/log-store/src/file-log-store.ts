@@ -42,6 +42,8 @@ import { LogMap } from './log/log-map.js';
 import { readFromDisk, type ReadAhead } from './log/log-reader.js';
 import { LogWriter, type WritePlan } from './log/log-writer.js';
 import { Mutex } from './base/mutex.js';
+import { isNodeDisk } from './disk/node-disk.js';
+import { nudgeThreadPool } from './disk/nudge-thread-pool.js';
 import { Notes } from './directory/notes-file.js';
 import { type FileLogStoreOptions, settingsOf, type StoreSettings } from './options.js';
 import { recoverDirectory, type Recovery } from './directory/recovery.js';
@@ -94,6 +96,7 @@ export class FileLogStore implements LogStore {
   /** The segments that contain log data, oldest first. The last is the one being appended to. */
   #segments: SegmentFile[] = [];
   readonly #snapshotWrites = new SnapshotWrites();
+  #nudging: Disposable | undefined;
   #parts: Parts | undefined;
   #opening: Promise<RecoveredLog> | undefined;
   #closing: Promise<void> | undefined;
@@ -124,6 +127,7 @@ export class FileLogStore implements LogStore {
 
   async open(): Promise<RecoveredLog> {
     invariant(this.#parts === undefined && !this.#closed, 'open() must be called only once');
+    if (isNodeDisk(this.#settings.disk)) this.#nudging ??= nudgeThreadPool();
     try {
       return await (this.#opening = this.#recover());
     } catch (error) {
@@ -593,6 +597,7 @@ export class FileLogStore implements LogStore {
       await this.#parts?.writer.close();
       await this.#parts?.hardState.close();
     } finally {
+      using _ = this.#nudging;
       await this.#settings.release();
     }
   }

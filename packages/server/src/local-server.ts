@@ -1,4 +1,5 @@
 import { LogStoreError } from '@zkl/log-store';
+import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { logStarted, warnIfUnreachable } from './log-start.js';
 import type { ServerBackend } from './embedded/server-backend.js';
 import { STOPPING, whyNotStarted } from './api/admin/readiness.js';
@@ -88,6 +89,8 @@ export class LocalServer implements ServerBackend {
     dependencies: ServerDependencies = {},
   ): Promise<LocalServer> {
     requireNode({ disk: dependencies.openStore === undefined, network: dependencies.connect === undefined });
+    // Once the log store is open, it continues this until the server has stopped.
+    using _ = dependencies.openStore === undefined ? nudgeThreadPool() : undefined;
     const options = given.isInitial ? given : withServerId(given, await obtainServerId(given, logger, dependencies));
     const bound = logger.child({ serverId: options.serverId, clusterId: options.clusterId });
     for (const { key, warning } of optionWarnings(options)) {

@@ -1,5 +1,6 @@
 import { formatZxid } from '@zkl/consensus';
 import { RestoreTarget } from '@zkl/log-store';
+import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { HISTORY_ID_BYTES } from '@zkl/wire';
 import type { CreateServerOptions } from './create-server.js';
 import { hexOf, randomId } from './replica/identity/ids.js';
@@ -67,6 +68,7 @@ export async function restore(
   find = findSource,
 ): Promise<RestoreReport> {
   requireNode({ disk: true, network: true });
+  using _ = nudgeThreadPool();
   let found: FoundSource | undefined;
   let target: RestoreTarget | undefined;
   let outcome = `Nothing was ${find === findSource ? 'restored' : 'imported'}, and no data was changed`;

@@ -21,6 +21,11 @@ export function nodeDisk(): Disk {
   };
 }
 
+/** Whether a disk is that of `nodeDisk`, as opposed to a simulated one. */
+export function isNodeDisk(disk: Disk): boolean {
+  return disk.open === open;
+}
+
 const hasDurableWrites = process.platform === 'linux' && typeof fs.constants.O_DSYNC === 'number';
 
 async function open(path: string, mode: OpenMode): Promise<DiskFile> {

@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { compareZxid } from '@zkl/consensus';
+import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { zxidToBigint } from '../base/zxid-codec.js';
 import { FollowFolder } from './follow-folder.js';
 import type { LogAppender } from './log-file.js';
@@ -67,6 +68,7 @@ export async function followCluster(source: FollowSource, path: string, options:
     const value = options[name] ?? 1;
     if (!Number.isSafeInteger(value) || value < 1) throw new RangeError(`${name} must be an integer above 0`);
   }
+  using _ = nudgeThreadPool();
   await using folder = await FollowFolder.open(path);
   const damage = await folder.resume();
   if (damage !== undefined) options.onEvent?.({ kind: 'gap', reason: damage });

@@ -4,6 +4,7 @@
  * This directory adds what a standalone process needs: flags, signal handling and exit codes, and
  * the offline commands `inspect`, `restore`, `import`, `config` and `policy`.
  */
+import { nudgeThreadPool } from '@zkl/log-store/internal';
 import { Command } from 'commander';
 import { pasteable } from '../base/pasteable.js';
 import { requireNode } from '../base/require-node.js';
@@ -34,6 +35,7 @@ addImportCommand(program);
 addConfigCommands(program);
 addPolicyCommands(program);
 
+nudgeThreadPool();
 try {
   requireNode({ disk: true, network: true });
   await program.parseAsync();

@@ -1,0 +1,2 @@
+/** What only zkl's own packages need. Importing it does not load the store. */
+export { nudgeThreadPool } from './disk/nudge-thread-pool.js';
