@@ -1,6 +1,12 @@
 #!/usr/bin/env node
+import { nudgeThreadPool } from '@zkl/server/internal/launch';
 import { COMPLETE_COMMAND } from '../completion/scripts.js';
+import { dieIfFileCallPending } from '../framework/hung-exit.js';
 import { main } from '../main.js';
+import { EXIT_INTERRUPTED, EXIT_OK } from '../output/explain-error.js';
+
+/** How long the process waits for a file call that a failed command has abandoned. */
+const ABANDONED_CALL_MS = 2_000;
 
 // EPIPE on standard output means that the reader has seen enough (`zkl ls / | head`), so exit. The
 // exit code is 0, unless the work in progress has set another. After EPIPE on standard error, or
@@ -16,9 +22,16 @@ for (const stream of [process.stdout, process.stderr]) {
   });
 }
 
+nudgeThreadPool();
 const { stdin, stdout, stderr, env } = process;
 // Calling process.exit() instead could cut off output that has not been flushed yet.
 process.exitCode = await main(process.argv.slice(2), { stdin, stdout, stderr, variables: env });
+
+if (process.exitCode !== EXIT_OK) {
+  const signal = process.exitCode === EXIT_INTERRUPTED ? 'SIGINT' : 'SIGKILL';
+  const isFlushed = (): boolean => stdout.writableLength + stderr.writableLength === 0;
+  setInterval(() => isFlushed() && dieIfFileCallPending(signal), ABANDONED_CALL_MS).unref();
+}
 
 // The user's shell is blocked until completion exits. A DNS lookup or a read of a file that hangs
 // cannot be cancelled, and process.exit() would wait for it too.

@@ -3,7 +3,7 @@ import { link, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { ClusterError } from './errors.js';
 import { identifySelf, isRunning, type ProcessIdentity } from './process-identity.js';
-import { waitUntil } from './wait-until.js';
+import { isUnmetInTime, waitUntil } from './wait-until.js';
 
 const LOCK_FILE = 'cluster.lock';
 const WAIT_MS = 10_000;
@@ -27,14 +27,17 @@ export async function withClusterLock<T>(folder: string, work: () => Promise<T>,
 }
 
 async function acquire(path: string, self: ProcessIdentity): Promise<() => Promise<void>> {
+  let attempt: ReturnType<typeof tryAcquire> | undefined;
   try {
-    return await waitUntil(() => tryAcquire(path, self), {
+    return await waitUntil(() => (attempt = tryAcquire(path, self)), {
       what: `the lock ${path}`,
       timeoutMs: WAIT_MS,
       intervalMs: 5,
     });
   } catch (error) {
-    if (!(error instanceof ClusterError)) throw error;
+    // An abandoned attempt may still take the lock.
+    attempt?.then((release) => release?.()).catch(() => undefined);
+    if (!isUnmetInTime(error)) throw error;
     throw new ClusterError(
       'CLUSTER_LOCKED',
       `another zkl process is working on this cluster: it has held ${path} for more than ${WAIT_MS / 1000} s`,

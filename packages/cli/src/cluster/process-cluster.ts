@@ -16,7 +16,7 @@ import type { ProcessEnd } from './process-end.js';
 import { isRunning, signalProcess } from './process-identity.js';
 import { resizeCluster, type Resized, type ResizeOptions } from './resize.js';
 import { endProcess, endOf, nextLogStart, spawnServer, waitUntilGone, type SpawnedServer } from './server-process.js';
-import { waitUntil, type WaitingOptions } from './wait-until.js';
+import { isUnmetInTime, waitUntil, type WaitingOptions } from './wait-until.js';
 
 /** Short, so that a server that hangs does not delay the loops that poll all servers. */
 const STATUS_TIMEOUT_MS = 1_000;
@@ -206,7 +206,7 @@ export class ProcessCluster implements AsyncDisposable {
         signal: options.signal,
       });
     } catch (error) {
-      if (!(error instanceof ClusterError && error.code === 'DEADLINE_EXCEEDED')) throw error;
+      if (!isUnmetInTime(error)) throw error;
       throw await describeWait(await ask(), this.members, timeoutMs);
     }
   }
@@ -289,7 +289,7 @@ export class ProcessCluster implements AsyncDisposable {
         signal: options.signal,
       });
     } catch (error) {
-      if (!(error instanceof ClusterError && error.code === 'DEADLINE_EXCEEDED')) throw error;
+      if (!isUnmetInTime(error)) throw error;
       const hint =
         'A leader needs a majority of the servers. Check `zkl cluster status`, and start those that are down with `zkl cluster restart <id>`.';
       throw new ClusterError('NO_LEADER', 'the cluster has no leader', hint, { cause: error });

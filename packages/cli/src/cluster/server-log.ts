@@ -1,5 +1,6 @@
 import { open } from 'node:fs/promises';
 import { setTimeout as delay } from 'node:timers/promises';
+import { unlessAborted } from './wait-until.js';
 
 /** One line of a server's log. */
 export interface LogLine {
@@ -47,24 +48,24 @@ const FOLLOW_INTERVAL_MS = 200;
 
 /**
  * Yields the bytes appended to a log file after `fromByte`, like `tail -f`. Returns without
- * throwing when the signal is aborted.
+ * throwing when the signal is aborted, unless a file call hangs.
  */
 export async function* followLog(
   path: string,
   fromByte: number,
   signal: AbortSignal,
 ): AsyncGenerator<Uint8Array, void> {
-  const file = await open(path, 'r');
+  const file = await unlessAborted(open(path, 'r'), signal);
   try {
     const buffer = Buffer.alloc(64 * 1024);
     for (let position = fromByte; !signal.aborted;) {
-      const { bytesRead } = await file.read(buffer, 0, buffer.length, position);
+      const { bytesRead } = await unlessAborted(file.read(buffer, 0, buffer.length, position), signal);
       position += bytesRead;
       if (bytesRead > 0) yield Uint8Array.from(buffer.subarray(0, bytesRead));
       else await delay(FOLLOW_INTERVAL_MS, undefined, { signal }).catch(() => undefined);
     }
   } finally {
-    await file.close();
+    await unlessAborted(file.close(), signal);
   }
 }
 

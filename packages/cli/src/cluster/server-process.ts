@@ -7,7 +7,7 @@ import { sizeOf } from './exit-meaning.js';
 import type { ProcessEnd } from './process-end.js';
 import { isRunning, signalProcess, spawnIdentified, type ProcessIdentity } from './process-identity.js';
 import { findServerProgram, type ServerProgram } from './server-program.js';
-import { waitUntil } from './wait-until.js';
+import { isUnmetInTime, waitUntil } from './wait-until.js';
 
 /** A log file larger than this is renamed to `<name>.1` the next time its server starts. */
 const LOG_BYTES_MAX = 16 * 1024 * 1024;
@@ -112,7 +112,7 @@ export async function endProcess(identity: ProcessIdentity, what: string, graceM
     try {
       return await waitUntilGone(identity, what, graceMs);
     } catch (error) {
-      if (!(error instanceof ClusterError && error.code === 'DEADLINE_EXCEEDED')) throw error;
+      if (!isUnmetInTime(error)) throw error;
     }
   }
   await signalProcess(identity, 'SIGKILL');

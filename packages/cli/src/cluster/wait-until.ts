@@ -1,5 +1,19 @@
 import { setTimeout as delay } from 'node:timers/promises';
+import { onAbort } from '@zkl/client-sdk/signals';
 import { ClusterError } from './errors.js';
+
+/** How long a poll may continue after the deadline: longer than its requests to servers take. */
+const LATE_MS_MAX = 5_000;
+/** The same after an abort. A poll that does end must not overlap the caller's cleanup. */
+const ABORTED_MS_MAX = 1_000;
+
+/** A poll has not returned, so nothing is known about what was awaited. */
+class PollTimeout extends ClusterError {}
+
+/** Whether {@link waitUntil} has polled until its deadline, and each poll has found nothing. */
+export function isUnmetInTime(error: unknown): boolean {
+  return error instanceof ClusterError && error.code === 'DEADLINE_EXCEEDED' && !(error instanceof PollTimeout);
+}
 
 /** Options of {@link waitUntil}. */
 export interface WaitOptions {
@@ -16,7 +30,8 @@ export interface WaitOptions {
 
 /**
  * Polls `look` until it returns a value other than undefined, and resolves with that value. Rejects
- * if `look` throws.
+ * if `look` throws. A `look` that hangs, as a file call can, is abandoned soon after the deadline
+ * or the abort.
  *
  * @throws ClusterError DEADLINE_EXCEEDED after `timeoutMs`.
  */
@@ -27,7 +42,7 @@ export async function waitUntil<T>(
   const deadline = performance.now() + options.timeoutMs;
   for (;;) {
     options.signal?.throwIfAborted();
-    const found = await look();
+    const found = await unlessHung(Promise.resolve(look()), deadline - performance.now(), options);
     if (found !== undefined) return found;
     const leftMs = deadline - performance.now();
     if (leftMs <= 0) {
@@ -38,6 +53,41 @@ export async function waitUntil<T>(
       );
     }
     await delay(Math.min(options.intervalMs ?? 20, leftMs), undefined, { signal: options.signal });
+  }
+}
+
+async function unlessHung<T>(poll: Promise<T>, leftMs: number, { what, timeoutMs, signal }: WaitOptions): Promise<T> {
+  let timer: NodeJS.Timeout | undefined;
+  const hung = new Promise<never>((_, reject) => {
+    const message = `timed out after ${timeoutMs} ms waiting for ${what}, because a file call or a request does not return`;
+    const giveUp = (): void =>
+      reject(new PollTimeout('DEADLINE_EXCEEDED', message, "Check the disk of the cluster's directory."));
+    // With a single timer, a process that was paused would give up before it sees the result.
+    timer = setTimeout(() => (timer = setTimeout(giveUp, LATE_MS_MAX)), Math.min(Math.max(0, leftMs), 2 ** 31 - 1));
+  });
+  try {
+    return await unlessAborted(Promise.race([poll, hung]), signal);
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+/**
+ * Awaits work that cannot be cancelled. Rejects with the signal's reason if the work has not ended
+ * soon after an abort.
+ */
+export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
+  if (signal === undefined) return work;
+  let timer: NodeJS.Timeout | undefined;
+  let leave: (() => void) | undefined;
+  const aborted = new Promise<never>((_, reject) => {
+    leave = onAbort(signal, () => (timer = setTimeout(reject, ABORTED_MS_MAX, signal.reason)));
+  });
+  try {
+    return await Promise.race([work, aborted]);
+  } finally {
+    leave?.();
+    clearTimeout(timer);
   }
 }
 

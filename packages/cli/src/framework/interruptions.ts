@@ -1,4 +1,5 @@
 import { EXIT_INTERRUPTED } from '../output/explain-error.js';
+import { dieIfFileCallPending } from './hung-exit.js';
 
 /** The termination signals: Ctrl-C, `kill`, a closed terminal, and Ctrl-\. */
 const SIGNALS = ['SIGINT', 'SIGTERM', 'SIGHUP', 'SIGQUIT'] as const satisfies readonly NodeJS.Signals[];
@@ -37,8 +38,11 @@ export class Interruptions implements Disposable {
     const isFirst = !this.#abort.signal.aborted;
     // Closing a terminal sends SIGHUP twice (kernel and shell), so it never counts as a second
     // signal.
-    if (!isFirst && name !== 'SIGHUP' && (this.#relay === undefined || name === 'SIGINT'))
+    if (!isFirst && name !== 'SIGHUP' && (this.#relay === undefined || name === 'SIGINT')) {
+      // This listener runs after those that end a user's command.
+      process.once('exit', () => dieIfFileCallPending('SIGINT'));
       process.exit(EXIT_INTERRUPTED);
+    }
     this.#relay?.(name);
     if (isFirst) this.#abort.abort(new DOMException('interrupted', 'AbortError'));
   };

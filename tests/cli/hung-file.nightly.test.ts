@@ -1,0 +1,40 @@
+// @module-tag posix
+/** A read of a named pipe without data stands for a file call on a disk that hangs. */
+import { execFileSync } from 'node:child_process';
+import { constants } from 'node:fs';
+import { open, type FileHandle } from 'node:fs/promises';
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { eventually, until } from '../support/until.js';
+import { startZkl, type RunningZkl } from './run-zkl.js';
+
+/** Starts a command that waits for the cluster's lock, and resolves once its read of it hangs. */
+async function startHanging(cleanup: Cleanup): Promise<RunningZkl> {
+  const directory = await temporaryDirectory(cleanup);
+  const lock = join(directory, 'cluster.lock');
+  execFileSync('mkfifo', [lock]);
+  const command = cleanup.use(startZkl(['cluster', 'start', '--size', '1', '--data-dir', directory]));
+  // This fails until the pipe has a reader.
+  const openForWriting = (): Promise<FileHandle | undefined> =>
+    open(lock, constants.O_WRONLY | constants.O_NONBLOCK).catch(() => undefined);
+  cleanup.use(await until('a reader', openForWriting));
+  return command;
+}
+
+it('a wait ends at its deadline, and so does the process, while a file call hangs', async () => {
+  await using cleanup = new Cleanup();
+  const command = await startHanging(cleanup);
+  expect(await eventually('the end of zkl', command.ended)).not.toBe(0);
+  expect(command.stderr()).toContain('a file call or a request does not return');
+});
+
+it('a second Ctrl-C ends the process while a file call hangs', async () => {
+  await using cleanup = new Cleanup();
+  const command = await startHanging(cleanup);
+  // Two different signals cannot be merged into one.
+  command.kill('SIGTERM');
+  command.kill('SIGINT');
+  expect(await eventually('the end of zkl', command.ended)).not.toBe(0);
+  expect(command.stderr()).not.toContain('timed out');
+});
