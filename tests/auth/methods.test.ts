@@ -67,6 +67,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   ListJobs: [at, GRANTED],
   DescribeZnode: [at, READERS],
   ListAttributes: [at, READERS],
+  ListChanges: [at, READERS],
   EndSession: [{ sessionId: 1n }, 'ops'],
   Backup: [{ cancel: true }, 'ops'],
   ReadLog: [{}, 'ops'],

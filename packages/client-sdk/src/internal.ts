@@ -27,7 +27,8 @@ export {
   jobStates,
   lastRunOf,
 } from './inspect/job-summary.js';
-export { readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
+export { isJobChild, readJob, RUNNERS, RUNNERS_DATA, SCHEDULES_PATH } from './recipes/schedule/job-znodes.js';
+export { listChanges, type ChangeListing, type PastChange } from './inspect/list-changes.js';
 export { listJobs } from './inspect/list-jobs.js';
 export { settingsOf } from './recipes/schedule/settings.js';
 export { statusOf } from './recipes/schedule/status.js';
@@ -36,3 +37,4 @@ export { acquireOrUndo } from './recipes/internal/acquire-or-undo.js';
 export { Schedules } from './recipes/schedule/schedules.js';
 export { partsOf } from './transport/errors/parts-of.js';
 export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';
+export { shellWord } from './inspect/shell-word.js';

@@ -12,13 +12,15 @@ export const ClientsState = { UNSPECIFIED: 0, COMPLETE: 1, PARTIAL: 2, NO_RESPON
 export type ClientsState = full.ClientsState;
 export const Consistency = { UNSPECIFIED: 0, LINEARIZABLE: 1, LOCAL: 2 } as const;
 export type Consistency = full.Consistency;
+export const ChangeType = { UNSPECIFIED: 0, CREATED: 1, SET: 2, DELETED: 3 } as const;
+export type ChangeType = full.ChangeType;
 export const Role = { UNSPECIFIED: 0, LOOKING: 1, FOLLOWING: 2, LEADING: 3 } as const;
 export type Role = full.Role;
 export const LockMode = { UNSPECIFIED: 0, EXCLUSIVE: 1, READ: 2, WRITE: 3, PERMIT: 4 } as const;
 export type LockMode = full.LockMode;
 
 const registry = /*@__PURE__*/ describeOutline({
-  enums: { LevelPlan, MemberRole, ClientsState, Consistency, Role, LockMode },
+  enums: { LevelPlan, MemberRole, ClientsState, Consistency, ChangeType, Role, LockMode },
   messages: {
     OverviewRequest: {
     },
@@ -111,6 +113,18 @@ const registry = /*@__PURE__*/ describeOutline({
       znodes: [2,"ZnodeAttributes","repeated"],
       nextCursor: 9,
       featureLevel: 13,
+    },
+    ListChangesRequest: {
+      path: 9,
+      cursor: 9,
+      atLeastZxid: 4,
+    },
+    ListChangesResponse: {
+      header: "ResponseHeader",
+      changes: [2,"PastChange","repeated"],
+      nextCursor: 9,
+      rememberedAfterZxid: 4,
+      changesSinceMs: 1,
     },
     EndSessionRequest: {
       sessionId: 4,
@@ -222,6 +236,15 @@ const registry = /*@__PURE__*/ describeOutline({
       hasQuota: 8,
       hasAcl: 8,
     },
+    PastChange: {
+      type: "ChangeType",
+      path: 9,
+      zxid: 4,
+      timeMs: 1,
+      caller: 9,
+      dataLength: 13,
+      deleted: "DeletedZnode",
+    },
     Member: {
       serverId: 13,
       address: 9,
@@ -318,6 +341,16 @@ const registry = /*@__PURE__*/ describeOutline({
       createdAtMs: 1,
       data: [6,12,"optional"],
     },
+    DeletedZnode: {
+      data: [1,12,"optional"],
+      sequence: 13,
+      container: 8,
+      ttlMs: 4,
+      hasQuota: 8,
+      hasAcl: 8,
+      expired: 8,
+      afterEphemeral: 8,
+    },
     MemberHealth: {
       counts: 8,
       lagBytes: 4,
@@ -365,6 +398,7 @@ const registry = /*@__PURE__*/ describeOutline({
       CheckData: [],
       DescribeZnode: [],
       ListAttributes: [],
+      ListChanges: [],
       EndSession: [],
     },
   },
@@ -402,6 +436,10 @@ export type ListAttributesRequest = full.ListAttributesRequest;
 export const ListAttributesRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListAttributesRequest") as typeof full.ListAttributesRequestSchema;
 export type ListAttributesResponse = full.ListAttributesResponse;
 export const ListAttributesResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListAttributesResponse") as typeof full.ListAttributesResponseSchema;
+export type ListChangesRequest = full.ListChangesRequest;
+export const ListChangesRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListChangesRequest") as typeof full.ListChangesRequestSchema;
+export type ListChangesResponse = full.ListChangesResponse;
+export const ListChangesResponseSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ListChangesResponse") as typeof full.ListChangesResponseSchema;
 export type EndSessionRequest = full.EndSessionRequest;
 export const EndSessionRequestSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.EndSessionRequest") as typeof full.EndSessionRequestSchema;
 export type EndSessionResponse = full.EndSessionResponse;
@@ -434,6 +472,8 @@ export type FullQuota = full.FullQuota;
 export const FullQuotaSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.FullQuota") as typeof full.FullQuotaSchema;
 export type ZnodeAttributes = full.ZnodeAttributes;
 export const ZnodeAttributesSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ZnodeAttributes") as typeof full.ZnodeAttributesSchema;
+export type PastChange = full.PastChange;
+export const PastChangeSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.PastChange") as typeof full.PastChangeSchema;
 export type Member = full.Member;
 export const MemberSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.Member") as typeof full.MemberSchema;
 export type StatusResponse = full.StatusResponse;
@@ -450,6 +490,8 @@ export type ClientUsage = full.ClientUsage;
 export const ClientUsageSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.ClientUsage") as typeof full.ClientUsageSchema;
 export type LockEntry = full.LockEntry;
 export const LockEntrySchema = /*@__PURE__*/ registry.getMessage("zkl.v1.LockEntry") as typeof full.LockEntrySchema;
+export type DeletedZnode = full.DeletedZnode;
+export const DeletedZnodeSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.DeletedZnode") as typeof full.DeletedZnodeSchema;
 export type MemberHealth = full.MemberHealth;
 export const MemberHealthSchema = /*@__PURE__*/ registry.getMessage("zkl.v1.MemberHealth") as typeof full.MemberHealthSchema;
 export type DigestPoint = full.DigestPoint;

@@ -1,4 +1,5 @@
-import { PATH_BYTES_MAX, ZXID_ZERO } from '@zkl/wire';
+import { MODE_CONTAINER, PATH_BYTES_MAX, ZXID_ZERO } from '@zkl/wire';
+import { FLAG_CONTAINER, FLAG_QUOTA } from './change-fields.js';
 import type { ChangeHistory, DataBytes, PathBytes } from './change-history.js';
 import type { ColumnStore } from '../store/column-store.js';
 import * as f from '../store/node-fields.js';
@@ -77,6 +78,9 @@ export class ChangeRecorder {
   beforeRemove(node: number, path: PathBytes, moment: Moment): void {
     this.#replaces('deleted', node, path, NO_DATA, moment);
     this.#describe(node);
+    const { extras, quotas } = this.#store;
+    const flags = (extras.mode(node) === MODE_CONTAINER ? FLAG_CONTAINER : 0) | (quotas.get(node) ? FLAG_QUOTA : 0);
+    this.#history.describeDeletion(moment.timeLow, moment.timeHigh, extras.ttlMsOf(node), flags);
   }
 
   #dataAt(bytes: Uint8Array, start: number, length: number): DataBytes {

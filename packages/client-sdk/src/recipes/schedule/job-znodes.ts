@@ -27,6 +27,11 @@ export const RESUMED = 'resumed-';
 /** The write that starts a run deletes it. */
 export const RUN_NOW = 'run-now';
 
+/** Whether a child of a job with this name is a part of the job's state. */
+export function isJobChild(name: string): boolean {
+  return [INSTANCES, RUNNERS, PAUSED, RUN_NOW].includes(name) || name.startsWith(RESUMED);
+}
+
 /** A process that has called `schedule` for the job. */
 export interface JobInstance extends Expression {
   readonly name: string;

@@ -15,6 +15,7 @@ import { permitOf } from '../rpc/rpc-call.js';
 import { DataCheck, type DataCheckSource } from './data-check.js';
 import { EventLoopBudget } from './event-loop-budget.js';
 import type { HistorySource } from './history-service.js';
+import { listChanges } from './list-changes.js';
 import { listJobs } from './list-jobs.js';
 import { listRedlocks } from './list-redlocks.js';
 import { overviewCall, type OverviewDependencies } from './overview.js';
@@ -60,6 +61,7 @@ export function inspectService(dependencies: InspectDependencies): ServiceImpl<t
     checkData: (request, context) => inspector.checkData(request, context),
     describeZnode: (request, context) => inspector.describeZnode(request, context),
     listAttributes: (request, context) => inspector.listAttributes(request, context),
+    listChanges: (request, context) => inspector.listChanges(request, context),
     endSession: (request, context) => inspector.endSession(request, context),
   };
 }
@@ -206,6 +208,21 @@ class Inspector {
     };
     const denial = (): Failure | undefined => permitOf(context)?.check(NEEDS.attributes, path);
     return unary.read(context, read, (header) => denial() ?? list(header), invalid);
+  }
+
+  async listChanges(request: p.ListChangesRequest, context: HandlerContext): Promise<p.ListChangesResponse> {
+    const { unary, memory, coordination } = this.#dependencies;
+    const { path, atLeastZxid } = request;
+    const read = create(p.ReadOptionsSchema, { consistency: p.Consistency.LOCAL, atLeastZxid });
+    await this.#steps.take(1);
+    const list = (header: p.ResponseHeader, permit: Permit | undefined): p.ListChangesResponse | Failure => {
+      const showsCallers = permit?.allows(NEEDS.callers) !== false;
+      const page = permit?.check(NEEDS.changes, path) ?? listChanges(memory.history, request, showsCallers);
+      if ('code' in page) return page;
+      const { changesSinceMs } = coordination.inspection.activity;
+      return Object.assign(page, { header, changesSinceMs });
+    };
+    return unary.read(context, read, list, pathFailure(path, false));
   }
 
   async endSession(

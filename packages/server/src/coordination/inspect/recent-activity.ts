@@ -17,8 +17,6 @@ const KEPT_MAX = 32;
 const SECONDS = 60;
 /** A burst of large writes makes any follower lag for a moment, but not for this long. */
 const LAG_SECONDS = 10;
-/** A deletion has no time of its own, so this many changes are searched for one that has. */
-const UNDATED_CHANGES_MAX = 1_000;
 
 /** This server's recent role changes and write rate, for Overview. Recording it needs no timer. */
 export class RecentActivity {
@@ -118,9 +116,6 @@ export class RecentActivity {
     const { history } = this.#replica;
     if (history.floor.epoch === 0) return 0;
     const view = new ChangeView();
-    for (let at = history.first; at < history.first + UNDATED_CHANGES_MAX && history.read(at, view); at++) {
-      if (view.type !== 'deleted') return Math.min(view.stat.mtimeMs, Date.now());
-    }
-    return history.first === history.end ? this.#restoredAtMs : Date.now();
+    return history.read(history.first, view) ? Math.min(view.timeMs, Date.now()) : this.#restoredAtMs;
   }
 }

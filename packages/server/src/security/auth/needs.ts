@@ -54,6 +54,7 @@ export const METHOD_NEEDS: ReadonlyMap<string, Need> = new Map([
   ...methods('zkl.v1.ClusterService', 'operate', 'PlanLevel', 'SetLimits', 'RemoveMembers', 'TransferLeadership'),
   ...methods('zkl.v1.InspectService', 'any grant', 'ListLocks', 'ListJobs', 'DescribeZnode', 'ListAttributes'),
   ...methods('zkl.v1.InspectService', 'observe', 'Overview', 'ListSessions', 'ListClients', 'CheckData'),
+  ...methods('zkl.v1.InspectService', 'any grant', 'ListChanges'),
   ...methods('zkl.v1.InspectService', 'operate', 'EndSession'),
   ...methods('zkl.v1.BackupService', 'operate', 'Backup', 'ReadLog'),
   ...methods('zkl.v1.AuthService', 'nothing', 'Authenticate', 'WhoAmI'),
@@ -147,6 +148,7 @@ export const NEEDS = {
   callers: { method: 'GetHistory', need: 'observe' },
   describe: { method: 'DescribeZnode', rights: READ },
   attributes: { method: 'ListAttributes', rights: READ },
+  changes: { method: 'ListChanges', rights: READ },
   jobs: { method: 'ListJobs', rights: READ },
   /** The paths of jobs, locks and quotas that have a problem. */
   problems: { method: 'CheckData', rights: READ },

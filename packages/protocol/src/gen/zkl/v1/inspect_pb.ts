@@ -10,13 +10,15 @@ import type { Level, ListMembersResponse, MemberRole, Role, StatusResponse } fro
 import { file_zkl_v1_cluster } from "./cluster_pb.js";
 import type { ReadOptions, ResponseHeader } from "./common_pb.js";
 import { file_zkl_v1_common } from "./common_pb.js";
+import type { ChangeType } from "./watch_pb.js";
+import { file_zkl_v1_watch } from "./watch_pb.js";
 import type { Message, UnknownEnum } from "@bufbuild/protobuf";
 
 /**
  * Describes the file zkl/v1/inspect.proto.
  */
 export const file_zkl_v1_inspect: GenFile = /*@__PURE__*/
-  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MikQIKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWciOAoHUmVmdXNhbBINCgVvd25lchgBIAEoCRINCgVsaW1pdBgCIAEoCRIPCgdsYXJnZXN0GAMgASgJIjIKCkxhc3RpbmdMYWcSEQoJc2VydmVyX2lkGAEgASgNEhEKCWxhZ19ieXRlcxgCIAEoASJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCIUChJMaXN0Q2xpZW50c1JlcXVlc3QiZQoTTGlzdENsaWVudHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJgoHc2VydmVycxgCIAMoCzIVLnprbC52MS5TZXJ2ZXJDbGllbnRzIm0KDVNlcnZlckNsaWVudHMSEQoJc2VydmVyX2lkGAEgASgNEiMKBXN0YXRlGAIgASgOMhQuemtsLnYxLkNsaWVudHNTdGF0ZRIkCgdjbGllbnRzGAMgAygLMhMuemtsLnYxLkNsaWVudFVzYWdlIocCCgtDbGllbnRVc2FnZRIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtjb25uZWN0aW9ucxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRIPCgd3YXRjaGVzGAUgASgNEhQKDG1lbW9yeV9ieXRlcxgGIAEoARIbChNyZXF1ZXN0c19wZXJfc2Vjb25kGAcgASgBEhsKE2ZhaWx1cmVzX3Blcl9zZWNvbmQYCCABKAESEAoIcmVxdWVzdHMYCSABKAESEAoIZmFpbHVyZXMYCiABKAESEAoIcmVmdXNhbHMYCyABKAESGQoRYXR0YWNoZWRfc2Vzc2lvbnMYDCABKA0ifQoQTGlzdExvY2tzUmVxdWVzdBIMCgRwYXRoGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoDRIOCgZjdXJzb3IYAyABKAkSEQoJY29udGVuZGVkGAQgASgIEhAKCGNvbnRhaW5zGAUgASgJEhMKC2VudHJpZXNfbWF4GAYgASgNIpgBChFMaXN0TG9ja3NSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoFbG9ja3MYAiADKAsyEC56a2wudjEuTG9ja0luZm8SEwoLbmV4dF9jdXJzb3IYAyABKAkSJQoIc2Vzc2lvbnMYBCADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8ivAEKCExvY2tJbmZvEgwKBHBhdGgYASABKAkSIgoHaG9sZGVycxgCIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSIgoHd2FpdGVycxgDIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSFAoMaG9sZGVyX2NvdW50GAQgASgNEhQKDHdhaXRlcl9jb3VudBgFIAEoDRITCgtpc19lbGVjdGlvbhgGIAEoCBIZChFjb25mbGljdGluZ19raW5kcxgHIAMoCSKPAQoJTG9ja0VudHJ5EgwKBHBhdGgYASABKAkSHgoEbW9kZRgCIAEoDjIQLnprbC52MS5Mb2NrTW9kZRISCgpzZXNzaW9uX2lkGAMgASgEEg0KBWN6eGlkGAQgASgEEhUKDWNyZWF0ZWRfYXRfbXMYBSABKAESEQoEZGF0YRgGIAEoDEgAiAEBQgcKBV9kYXRhIlIKD0xpc3RKb2JzUmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMSDgoGY3Vyc29yGAMgASgJInIKEExpc3RKb2JzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEg0KBXBhdGhzGAIgAygJEhMKC25leHRfY3Vyc29yGAMgASgJEhIKCmlzX3BhcnRpYWwYBCABKAgiMQoQQ2hlY2tEYXRhUmVxdWVzdBIMCgRwYXRoGAEgASgJEg8KB3dhaXRfbXMYAiABKA0i1QIKEUNoZWNrRGF0YVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIUCgxqb2JzX2NoZWNrZWQYAiABKAgSGAoQZmFpbGVkX2pvYl9jb3VudBgDIAEoDRIbChN1bmhlYWx0aHlfam9iX2NvdW50GAQgASgNEicKC2ZhaWxlZF9qb2JzGAUgAygLMhIuemtsLnYxLkpvYlByb2JsZW0SKgoOdW5oZWFsdGh5X2pvYnMYBiADKAsyEi56a2wudjEuSm9iUHJvYmxlbRIVCg1sb2Nrc19jaGVja2VkGAcgASgIEiMKCWRlYWRsb2NrcxgIIAMoCzIQLnprbC52MS5EZWFkbG9jaxImCgtmdWxsX3F1b3RhcxgJIAMoCzIRLnprbC52MS5GdWxsUXVvdGESEgoKaXNfcGFydGlhbBgKIAEoCCIrCgpKb2JQcm9ibGVtEgwKBHBhdGgYASABKAkSDwoHbWVzc2FnZRgCIAEoCSItCghEZWFkbG9jaxINCgVwYXRocxgBIAMoCRISCgpzZXNzaW9uX2lkGAIgASgEItkBCglGdWxsUXVvdGESDAoEcGF0aBgBIAEoCRIQCghpc19ieXRlcxgCIAEoCBIMCgR1c2VkGAMgASgBEhcKCmNvdW50X3NvZnQYBCABKAFIAIgBARIXCgpjb3VudF9oYXJkGAUgASgBSAGIAQESFwoKYnl0ZXNfc29mdBgGIAEoAUgCiAEBEhcKCmJ5dGVzX2hhcmQYByABKAFIA4gBAUINCgtfY291bnRfc29mdEINCgtfY291bnRfaGFyZEINCgtfYnl0ZXNfc29mdEINCgtfYnl0ZXNfaGFyZCIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDK2BQoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJCCghMaXN0Sm9icxIXLnprbC52MS5MaXN0Sm9ic1JlcXVlc3QaGC56a2wudjEuTGlzdEpvYnNSZXNwb25zZSIDkAIBEkUKCUNoZWNrRGF0YRIYLnprbC52MS5DaGVja0RhdGFSZXF1ZXN0GhkuemtsLnYxLkNoZWNrRGF0YVJlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEkgKCkVuZFNlc3Npb24SGS56a2wudjEuRW5kU2Vzc2lvblJlcXVlc3QaGi56a2wudjEuRW5kU2Vzc2lvblJlc3BvbnNlIgOQAgJCDloMemtsL3YxO3prbHYxYgZwcm90bzM", [file_zkl_v1_cluster, file_zkl_v1_common]);
+  fileDesc("ChR6a2wvdjEvaW5zcGVjdC5wcm90bxIGemtsLnYxIhEKD092ZXJ2aWV3UmVxdWVzdCLEAgoQT3ZlcnZpZXdSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISMAoLbWVtYmVyX2xpc3QYAiABKAsyGy56a2wudjEuTGlzdE1lbWJlcnNSZXNwb25zZRIlCgdyZXBvcnRzGAMgAygLMhQuemtsLnYxLk1lbWJlclJlcG9ydBITCgtyZW1vdmVkX2lkcxgEIAMoDRIkCgdzZWNvbmRzGAUgAygLMhMuemtsLnYxLldyaXRlU2Vjb25kEg4KBm5vd19tcxgGIAEoARIYChBjaGFuZ2VzX3NpbmNlX21zGAcgASgBEhwKBWxldmVsGAggASgLMg0uemtsLnYxLkxldmVsEiwKDm1lbWJlcl9jaGFuZ2VzGAkgAygLMhQuemtsLnYxLk1lbWJlckNoYW5nZSJwCgxNZW1iZXJDaGFuZ2USDQoFYXRfbXMYASABKAESDQoFZXBvY2gYAiABKA0SEQoJc2VydmVyX2lkGAMgASgNEiAKBHJvbGUYBCABKA4yEi56a2wudjEuTWVtYmVyUm9sZRINCgVhZGRlZBgFIAEoCCKGAgoMTWVtYmVyUmVwb3J0EiYKBnN0YXR1cxgBIAEoCzIWLnprbC52MS5TdGF0dXNSZXNwb25zZRIoCgxyb2xlX2NoYW5nZXMYAiADKAsyEi56a2wudjEuUm9sZUNoYW5nZRISCgpkYXRhX2J5dGVzGAMgASgEEhYKDmRhdGFfYnl0ZXNfbWF4GAQgASgEEjAKC21lbWJlcl9saXN0GAUgASgLMhsuemtsLnYxLkxpc3RNZW1iZXJzUmVzcG9uc2USHAoFbGV2ZWwYBiABKAsyDS56a2wudjEuTGV2ZWwSKAoLZGlhZ25vc3RpY3MYByABKAsyEy56a2wudjEuRGlhZ25vc3RpY3MikQIKC0RpYWdub3N0aWNzEhcKD2Rpc2tfZnJlZV9ieXRlcxgBIAEoARIXCg9kaXNrX3NpemVfYnl0ZXMYAiABKAESGAoQcGVuZGluZ193cml0ZV9tcxgDIAEoARIcChR1bnNhZmVfY2x1c3Rlcl9zdGF0ZRgEIAEoCRIaChJpc19mb3JfZGV2ZWxvcG1lbnQYBSABKAgSFgoOc3RhdGVfZGl2ZXJnZWQYBiABKAgSHwoXYXV0aG9yaXR5X2V4cGlyZXNfYXRfbXMYByABKAESIQoIcmVmdXNhbHMYCCADKAsyDy56a2wudjEuUmVmdXNhbBIgCgRsYWdzGAkgAygLMhIuemtsLnYxLkxhc3RpbmdMYWciOAoHUmVmdXNhbBINCgVvd25lchgBIAEoCRINCgVsaW1pdBgCIAEoCRIPCgdsYXJnZXN0GAMgASgJIjIKCkxhc3RpbmdMYWcSEQoJc2VydmVyX2lkGAEgASgNEhEKCWxhZ19ieXRlcxgCIAEoASJ6CgpSb2xlQ2hhbmdlEg0KBWF0X21zGAEgASgBEhoKBHJvbGUYAiABKA4yDC56a2wudjEuUm9sZRIPCgdzZXJ2aW5nGAMgASgIEg0KBWVwb2NoGAQgASgNEhEKCWxlYWRlcl9pZBgFIAEoDRIOCgZyZWFzb24YBiABKAkiQQoLV3JpdGVTZWNvbmQSEwoLc2Vjb25kc19hZ28YASABKA0SDgoGd3JpdGVzGAIgASgNEg0KBWVwb2NoGAMgASgNImUKE0xpc3RTZXNzaW9uc1JlcXVlc3QSEQoJcGFnZV9zaXplGAEgASgNEg4KBmN1cnNvchgCIAEoDRITCgtzZXNzaW9uX2lkcxgDIAMoBBIWCg5lcGhlbWVyYWxzX21heBgEIAEoDSKJAQoUTGlzdFNlc3Npb25zUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEiUKCHNlc3Npb25zGAIgAygLMhMuemtsLnYxLlNlc3Npb25JbmZvEhMKC25leHRfY3Vyc29yGAMgASgNEg0KBXRvdGFsGAQgASgNIscBCgtTZXNzaW9uSW5mbxISCgpzZXNzaW9uX2lkGAEgASgEEhIKCnRpbWVvdXRfbXMYAiABKA0SFwoPZXBoZW1lcmFsX2NvdW50GAMgASgNEhIKCmVwaGVtZXJhbHMYBCADKAkSJQoGY2xpZW50GAUgASgLMhUuemtsLnYxLlNlc3Npb25DbGllbnQSGgoNZXhwaXJlc19pbl9tcxgGIAEoDUgAiAEBEg4KBmVuZGluZxgHIAEoCEIQCg5fZXhwaXJlc19pbl9tcyKKAQoNU2Vzc2lvbkNsaWVudBIMCgRuYW1lGAEgASgJEg4KBmNhbGxlchgCIAEoCRIPCgdhZGRyZXNzGAMgASgJEhAKCHByb3RvY29sGAQgASgJEhEKCXNlcnZlcl9pZBgFIAEoDRIRCgljb25uZWN0ZWQYBiABKAgSEgoKYXR0YWNobWVudBgHIAEoBCIUChJMaXN0Q2xpZW50c1JlcXVlc3QiZQoTTGlzdENsaWVudHNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISJgoHc2VydmVycxgCIAMoCzIVLnprbC52MS5TZXJ2ZXJDbGllbnRzIm0KDVNlcnZlckNsaWVudHMSEQoJc2VydmVyX2lkGAEgASgNEiMKBXN0YXRlGAIgASgOMhQuemtsLnYxLkNsaWVudHNTdGF0ZRIkCgdjbGllbnRzGAMgAygLMhMuemtsLnYxLkNsaWVudFVzYWdlIocCCgtDbGllbnRVc2FnZRIOCgZjYWxsZXIYASABKAkSDwoHYWRkcmVzcxgCIAEoCRITCgtjb25uZWN0aW9ucxgDIAEoDRIQCghzZXNzaW9ucxgEIAEoDRIPCgd3YXRjaGVzGAUgASgNEhQKDG1lbW9yeV9ieXRlcxgGIAEoARIbChNyZXF1ZXN0c19wZXJfc2Vjb25kGAcgASgBEhsKE2ZhaWx1cmVzX3Blcl9zZWNvbmQYCCABKAESEAoIcmVxdWVzdHMYCSABKAESEAoIZmFpbHVyZXMYCiABKAESEAoIcmVmdXNhbHMYCyABKAESGQoRYXR0YWNoZWRfc2Vzc2lvbnMYDCABKA0ifQoQTGlzdExvY2tzUmVxdWVzdBIMCgRwYXRoGAEgASgJEhEKCXBhZ2Vfc2l6ZRgCIAEoDRIOCgZjdXJzb3IYAyABKAkSEQoJY29udGVuZGVkGAQgASgIEhAKCGNvbnRhaW5zGAUgASgJEhMKC2VudHJpZXNfbWF4GAYgASgNIpgBChFMaXN0TG9ja3NSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISHwoFbG9ja3MYAiADKAsyEC56a2wudjEuTG9ja0luZm8SEwoLbmV4dF9jdXJzb3IYAyABKAkSJQoIc2Vzc2lvbnMYBCADKAsyEy56a2wudjEuU2Vzc2lvbkluZm8ivAEKCExvY2tJbmZvEgwKBHBhdGgYASABKAkSIgoHaG9sZGVycxgCIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSIgoHd2FpdGVycxgDIAMoCzIRLnprbC52MS5Mb2NrRW50cnkSFAoMaG9sZGVyX2NvdW50GAQgASgNEhQKDHdhaXRlcl9jb3VudBgFIAEoDRITCgtpc19lbGVjdGlvbhgGIAEoCBIZChFjb25mbGljdGluZ19raW5kcxgHIAMoCSKPAQoJTG9ja0VudHJ5EgwKBHBhdGgYASABKAkSHgoEbW9kZRgCIAEoDjIQLnprbC52MS5Mb2NrTW9kZRISCgpzZXNzaW9uX2lkGAMgASgEEg0KBWN6eGlkGAQgASgEEhUKDWNyZWF0ZWRfYXRfbXMYBSABKAESEQoEZGF0YRgGIAEoDEgAiAEBQgcKBV9kYXRhIlIKD0xpc3RKb2JzUmVxdWVzdBIMCgRwYXRoGAEgASgJEiEKBHJlYWQYAiABKAsyEy56a2wudjEuUmVhZE9wdGlvbnMSDgoGY3Vyc29yGAMgASgJInIKEExpc3RKb2JzUmVzcG9uc2USJgoGaGVhZGVyGAEgASgLMhYuemtsLnYxLlJlc3BvbnNlSGVhZGVyEg0KBXBhdGhzGAIgAygJEhMKC25leHRfY3Vyc29yGAMgASgJEhIKCmlzX3BhcnRpYWwYBCABKAgiMQoQQ2hlY2tEYXRhUmVxdWVzdBIMCgRwYXRoGAEgASgJEg8KB3dhaXRfbXMYAiABKA0i1QIKEUNoZWNrRGF0YVJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIUCgxqb2JzX2NoZWNrZWQYAiABKAgSGAoQZmFpbGVkX2pvYl9jb3VudBgDIAEoDRIbChN1bmhlYWx0aHlfam9iX2NvdW50GAQgASgNEicKC2ZhaWxlZF9qb2JzGAUgAygLMhIuemtsLnYxLkpvYlByb2JsZW0SKgoOdW5oZWFsdGh5X2pvYnMYBiADKAsyEi56a2wudjEuSm9iUHJvYmxlbRIVCg1sb2Nrc19jaGVja2VkGAcgASgIEiMKCWRlYWRsb2NrcxgIIAMoCzIQLnprbC52MS5EZWFkbG9jaxImCgtmdWxsX3F1b3RhcxgJIAMoCzIRLnprbC52MS5GdWxsUXVvdGESEgoKaXNfcGFydGlhbBgKIAEoCCIrCgpKb2JQcm9ibGVtEgwKBHBhdGgYASABKAkSDwoHbWVzc2FnZRgCIAEoCSItCghEZWFkbG9jaxINCgVwYXRocxgBIAMoCRISCgpzZXNzaW9uX2lkGAIgASgEItkBCglGdWxsUXVvdGESDAoEcGF0aBgBIAEoCRIQCghpc19ieXRlcxgCIAEoCBIMCgR1c2VkGAMgASgBEhcKCmNvdW50X3NvZnQYBCABKAFIAIgBARIXCgpjb3VudF9oYXJkGAUgASgBSAGIAQESFwoKYnl0ZXNfc29mdBgGIAEoAUgCiAEBEhcKCmJ5dGVzX2hhcmQYByABKAFIA4gBAUINCgtfY291bnRfc29mdEINCgtfY291bnRfaGFyZEINCgtfYnl0ZXNfc29mdEINCgtfYnl0ZXNfaGFyZCIkChREZXNjcmliZVpub2RlUmVxdWVzdBIMCgRwYXRoGAEgASgJInwKFURlc2NyaWJlWm5vZGVSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISEQoJY29udGFpbmVyGAIgASgIEg4KBnR0bF9tcxgDIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAQgASgBIkwKFUxpc3RBdHRyaWJ1dGVzUmVxdWVzdBIMCgRwYXRoGAEgASgJEg4KBmN1cnNvchgCIAEoCRIVCg1hdF9sZWFzdF96eGlkGAMgASgEIpUBChZMaXN0QXR0cmlidXRlc1Jlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchInCgZ6bm9kZXMYAiADKAsyFy56a2wudjEuWm5vZGVBdHRyaWJ1dGVzEhMKC25leHRfY3Vyc29yGAMgASgJEhUKDWZlYXR1cmVfbGV2ZWwYBCABKA0idQoPWm5vZGVBdHRyaWJ1dGVzEgwKBHBhdGgYASABKAkSDQoFY3p4aWQYAiABKAQSEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCCJJChJMaXN0Q2hhbmdlc1JlcXVlc3QSDAoEcGF0aBgBIAEoCRIOCgZjdXJzb3IYAiABKAkSFQoNYXRfbGVhc3RfenhpZBgDIAEoBCKwAQoTTGlzdENoYW5nZXNSZXNwb25zZRImCgZoZWFkZXIYASABKAsyFi56a2wudjEuUmVzcG9uc2VIZWFkZXISIwoHY2hhbmdlcxgCIAMoCzISLnprbC52MS5QYXN0Q2hhbmdlEhMKC25leHRfY3Vyc29yGAMgASgJEh0KFXJlbWVtYmVyZWRfYWZ0ZXJfenhpZBgEIAEoBBIYChBjaGFuZ2VzX3NpbmNlX21zGAUgASgBIqcBCgpQYXN0Q2hhbmdlEiAKBHR5cGUYASABKA4yEi56a2wudjEuQ2hhbmdlVHlwZRIMCgRwYXRoGAIgASgJEgwKBHp4aWQYAyABKAQSDwoHdGltZV9tcxgEIAEoARIOCgZjYWxsZXIYBSABKAkSEwoLZGF0YV9sZW5ndGgYBiABKA0SJQoHZGVsZXRlZBgHIAEoCzIULnprbC52MS5EZWxldGVkWm5vZGUirQEKDERlbGV0ZWRabm9kZRIRCgRkYXRhGAEgASgMSACIAQESEAoIc2VxdWVuY2UYAiABKA0SEQoJY29udGFpbmVyGAMgASgIEg4KBnR0bF9tcxgEIAEoBBIRCgloYXNfcXVvdGEYBSABKAgSDwoHaGFzX2FjbBgGIAEoCBIPCgdleHBpcmVkGAcgASgIEhcKD2FmdGVyX2VwaGVtZXJhbBgIIAEoCEIHCgVfZGF0YSI4ChFFbmRTZXNzaW9uUmVxdWVzdBISCgpzZXNzaW9uX2lkGAEgASgEEg8KB2hpc3RvcnkYAiABKAwiagoSRW5kU2Vzc2lvblJlc3BvbnNlEiYKBmhlYWRlchgBIAEoCzIWLnprbC52MS5SZXNwb25zZUhlYWRlchIaCg1leHBpcmVzX2luX21zGAIgASgNSACIAQFCEAoOX2V4cGlyZXNfaW5fbXMqpgEKDENsaWVudHNTdGF0ZRIdChlDTElFTlRTX1NUQVRFX1VOU1BFQ0lGSUVEEAASGgoWQ0xJRU5UU19TVEFURV9DT01QTEVURRABEhkKFUNMSUVOVFNfU1RBVEVfUEFSVElBTBACEh0KGUNMSUVOVFNfU1RBVEVfTk9fUkVTUE9OU0UQAxIhCh1DTElFTlRTX1NUQVRFX0VBUkxJRVJfUkVMRUFTRRAEKn0KCExvY2tNb2RlEhkKFUxPQ0tfTU9ERV9VTlNQRUNJRklFRBAAEhcKE0xPQ0tfTU9ERV9FWENMVVNJVkUQARISCg5MT0NLX01PREVfUkVBRBACEhMKD0xPQ0tfTU9ERV9XUklURRADEhQKEExPQ0tfTU9ERV9QRVJNSVQQBDKDBgoOSW5zcGVjdFNlcnZpY2USQgoIT3ZlcnZpZXcSFy56a2wudjEuT3ZlcnZpZXdSZXF1ZXN0GhguemtsLnYxLk92ZXJ2aWV3UmVzcG9uc2UiA5ACARJOCgxMaXN0U2Vzc2lvbnMSGy56a2wudjEuTGlzdFNlc3Npb25zUmVxdWVzdBocLnprbC52MS5MaXN0U2Vzc2lvbnNSZXNwb25zZSIDkAIBEksKC0xpc3RDbGllbnRzEhouemtsLnYxLkxpc3RDbGllbnRzUmVxdWVzdBobLnprbC52MS5MaXN0Q2xpZW50c1Jlc3BvbnNlIgOQAgESRQoJTGlzdExvY2tzEhguemtsLnYxLkxpc3RMb2Nrc1JlcXVlc3QaGS56a2wudjEuTGlzdExvY2tzUmVzcG9uc2UiA5ACARJCCghMaXN0Sm9icxIXLnprbC52MS5MaXN0Sm9ic1JlcXVlc3QaGC56a2wudjEuTGlzdEpvYnNSZXNwb25zZSIDkAIBEkUKCUNoZWNrRGF0YRIYLnprbC52MS5DaGVja0RhdGFSZXF1ZXN0GhkuemtsLnYxLkNoZWNrRGF0YVJlc3BvbnNlIgOQAgESUQoNRGVzY3JpYmVabm9kZRIcLnprbC52MS5EZXNjcmliZVpub2RlUmVxdWVzdBodLnprbC52MS5EZXNjcmliZVpub2RlUmVzcG9uc2UiA5ACARJUCg5MaXN0QXR0cmlidXRlcxIdLnprbC52MS5MaXN0QXR0cmlidXRlc1JlcXVlc3QaHi56a2wudjEuTGlzdEF0dHJpYnV0ZXNSZXNwb25zZSIDkAIBEksKC0xpc3RDaGFuZ2VzEhouemtsLnYxLkxpc3RDaGFuZ2VzUmVxdWVzdBobLnprbC52MS5MaXN0Q2hhbmdlc1Jlc3BvbnNlIgOQAgESSAoKRW5kU2Vzc2lvbhIZLnprbC52MS5FbmRTZXNzaW9uUmVxdWVzdBoaLnprbC52MS5FbmRTZXNzaW9uUmVzcG9uc2UiA5ACAkIOWgx6a2wvdjE7emtsdjFiBnByb3RvMw", [file_zkl_v1_cluster, file_zkl_v1_common, file_zkl_v1_watch]);
 
 /**
  * @generated from message zkl.v1.OverviewRequest
@@ -1419,6 +1421,207 @@ export const ZnodeAttributesSchema: GenMessage<ZnodeAttributes> = /*@__PURE__*/
   messageDesc(file_zkl_v1_inspect, 32);
 
 /**
+ * @generated from message zkl.v1.ListChangesRequest
+ */
+export type ListChangesRequest = Message<"zkl.v1.ListChangesRequest"> & {
+  /**
+   * The root of the subtree. It need not exist.
+   *
+   * @generated from field: string path = 1;
+   */
+  path: string;
+
+  /**
+   * The next_cursor of the previous page, or empty for the first page.
+   *
+   * @generated from field: string cursor = 2;
+   */
+  cursor: string;
+
+  /**
+   * Waits until the server has applied this zxid.
+   *
+   * @generated from field: uint64 at_least_zxid = 3;
+   */
+  atLeastZxid: bigint;
+};
+
+/**
+ * Describes the message zkl.v1.ListChangesRequest.
+ * Use `create(ListChangesRequestSchema)` to create a new message.
+ */
+export const ListChangesRequestSchema: GenMessage<ListChangesRequest> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 33);
+
+/**
+ * @generated from message zkl.v1.ListChangesResponse
+ */
+export type ListChangesResponse = Message<"zkl.v1.ListChangesResponse"> & {
+  /**
+   * @generated from field: zkl.v1.ResponseHeader header = 1;
+   */
+  header?: ResponseHeader | undefined;
+
+  /**
+   * A page may be empty although more follow.
+   *
+   * @generated from field: repeated zkl.v1.PastChange changes = 2;
+   */
+  changes: PastChange[];
+
+  /**
+   * Empty after the last page.
+   *
+   * @generated from field: string next_cursor = 3;
+   */
+  nextCursor: string;
+
+  /**
+   * The change history has every change after this zxid. If that is not before the cursor, changes
+   * are missing between the previous page and this one.
+   *
+   * @generated from field: uint64 remembered_after_zxid = 4;
+   */
+  rememberedAfterZxid: bigint;
+
+  /**
+   * The same as a time, in milliseconds since the Unix epoch. 0 if it has every change.
+   *
+   * @generated from field: double changes_since_ms = 5;
+   */
+  changesSinceMs: number;
+};
+
+/**
+ * Describes the message zkl.v1.ListChangesResponse.
+ * Use `create(ListChangesResponseSchema)` to create a new message.
+ */
+export const ListChangesResponseSchema: GenMessage<ListChangesResponse> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 34);
+
+/**
+ * PastChange is one change of one znode.
+ *
+ * @generated from message zkl.v1.PastChange
+ */
+export type PastChange = Message<"zkl.v1.PastChange"> & {
+  /**
+   * @generated from field: zkl.v1.ChangeType type = 1;
+   */
+  type: ChangeType;
+
+  /**
+   * @generated from field: string path = 2;
+   */
+  path: string;
+
+  /**
+   * @generated from field: uint64 zxid = 3;
+   */
+  zxid: bigint;
+
+  /**
+   * The leader's wall clock, in milliseconds since the Unix epoch.
+   *
+   * @generated from field: double time_ms = 4;
+   */
+  timeMs: number;
+
+  /**
+   * Empty if the write has no caller, or if the request lacks the right observe.
+   *
+   * @generated from field: string caller = 5;
+   */
+  caller: string;
+
+  /**
+   * The length of the new data, which is 0 for a deletion.
+   *
+   * @generated from field: uint32 data_length = 6;
+   */
+  dataLength: number;
+
+  /**
+   * Set for a deletion.
+   *
+   * @generated from field: zkl.v1.DeletedZnode deleted = 7;
+   */
+  deleted?: DeletedZnode | undefined;
+};
+
+/**
+ * Describes the message zkl.v1.PastChange.
+ * Use `create(PastChangeSchema)` to create a new message.
+ */
+export const PastChangeSchema: GenMessage<PastChange> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 35);
+
+/**
+ * DeletedZnode is a znode as it was when it was deleted.
+ *
+ * @generated from message zkl.v1.DeletedZnode
+ */
+export type DeletedZnode = Message<"zkl.v1.DeletedZnode"> & {
+  /**
+   * Absent if the data was null.
+   *
+   * @generated from field: optional bytes data = 1;
+   */
+  data?: Uint8Array | undefined;
+
+  /**
+   * The number that its next sequential child would have had.
+   *
+   * @generated from field: uint32 sequence = 2;
+   */
+  sequence: number;
+
+  /**
+   * @generated from field: bool container = 3;
+   */
+  container: boolean;
+
+  /**
+   * 0 unless the znode had a TTL.
+   *
+   * @generated from field: uint64 ttl_ms = 4;
+   */
+  ttlMs: bigint;
+
+  /**
+   * @generated from field: bool has_quota = 5;
+   */
+  hasQuota: boolean;
+
+  /**
+   * @generated from field: bool has_acl = 6;
+   */
+  hasAcl: boolean;
+
+  /**
+   * Its TTL had passed.
+   *
+   * @generated from field: bool expired = 7;
+   */
+  expired: boolean;
+
+  /**
+   * The same write deleted an ephemeral znode directly before it. That is how a consumer
+   * acknowledges an item of a queue.
+   *
+   * @generated from field: bool after_ephemeral = 8;
+   */
+  afterEphemeral: boolean;
+};
+
+/**
+ * Describes the message zkl.v1.DeletedZnode.
+ * Use `create(DeletedZnodeSchema)` to create a new message.
+ */
+export const DeletedZnodeSchema: GenMessage<DeletedZnode> = /*@__PURE__*/
+  messageDesc(file_zkl_v1_inspect, 36);
+
+/**
  * @generated from message zkl.v1.EndSessionRequest
  */
 export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
@@ -1442,7 +1645,7 @@ export type EndSessionRequest = Message<"zkl.v1.EndSessionRequest"> & {
  * Use `create(EndSessionRequestSchema)` to create a new message.
  */
 export const EndSessionRequestSchema: GenMessage<EndSessionRequest> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 33);
+  messageDesc(file_zkl_v1_inspect, 37);
 
 /**
  * @generated from message zkl.v1.EndSessionResponse
@@ -1467,7 +1670,7 @@ export type EndSessionResponse = Message<"zkl.v1.EndSessionResponse"> & {
  * Use `create(EndSessionResponseSchema)` to create a new message.
  */
 export const EndSessionResponseSchema: GenMessage<EndSessionResponse> = /*@__PURE__*/
-  messageDesc(file_zkl_v1_inspect, 34);
+  messageDesc(file_zkl_v1_inspect, 38);
 
 /**
  * @generated from enum zkl.v1.ClientsState
@@ -1650,6 +1853,17 @@ export const InspectService: GenService<{
     methodKind: "unary";
     input: typeof ListAttributesRequestSchema;
     output: typeof ListAttributesResponseSchema;
+  },
+  /**
+   * Returns one page of the changes to a subtree that the server's change history has, oldest
+   * first, without those of ephemeral znodes.
+   *
+   * @generated from rpc zkl.v1.InspectService.ListChanges
+   */
+  listChanges: {
+    methodKind: "unary";
+    input: typeof ListChangesRequestSchema;
+    output: typeof ListChangesResponseSchema;
   },
   /**
    * Makes the leader reject the session's heartbeats. The session expires when its timeout has

@@ -1,0 +1,103 @@
+/** Reads the changes to a subtree from the servers' change history, for `zkl undo`. */
+import {
+  ChangeType as ProtoType,
+  InspectService,
+  type DeletedZnode,
+  type ListChangesResponse,
+  type PastChange as ProtoChange,
+} from '@zkl/protocol/lean-inspect';
+import type { ChangeType } from '@zkl/wire';
+import type { CallOptions } from '../base/api/call-options.js';
+
+import { isZklError } from '../base/api/zkl-error.js';
+import type { Client } from '../client/api/client.js';
+import type { Caller } from '../engine/caller.js';
+import type { Endpoint } from '../engine/cluster/endpoint.js';
+
+/** The timeout for other servers, which may have a longer change history. */
+const OTHER_TIMEOUT_MS = 2_000;
+
+/** One change of a znode that is not ephemeral. */
+export interface PastChange extends Pick<ProtoChange, 'path' | 'zxid' | 'timeMs' | 'caller' | 'dataLength'> {
+  readonly type: ChangeType;
+  readonly deleted: DeletedZnode | undefined;
+}
+
+/** Every change to a subtree after the zxid `rememberedAfter`, or since the time `sinceMs`. */
+export interface ChangeListing {
+  /** Oldest first. */
+  readonly changes: readonly PastChange[];
+  readonly rememberedAfter: bigint;
+  readonly sinceMs: number;
+}
+
+/**
+ * Lists the changes at or below `path`, up to the zxid `until`.
+ *
+ * @param isEnough - If it returns false, the other servers are asked too, because the change
+ *   history of each one reaches back only to its own last start.
+ * @throws {@link ZklError} `UNIMPLEMENTED` from a server before release 0.11.
+ */
+export async function listChanges(
+  client: Client,
+  path: string,
+  until: bigint,
+  isEnough: (listing: ChangeListing) => boolean,
+  options: CallOptions,
+): Promise<ChangeListing> {
+  const { caller } = client as Client & { readonly caller: Caller };
+  const access = caller.clusterAccess;
+  const soon = { ...options, timeoutMs: OTHER_TIMEOUT_MS };
+  const listAt = (endpoint?: Endpoint): Promise<ChangeListing> =>
+    allPages(caller, until, (cursor) => {
+      const request = { path: caller.rooted(path), cursor, atLeastZxid: until };
+      const method = InspectService.method.listChanges;
+      const result = (reply: ListChangesResponse): ListChangesResponse => reply;
+      const question = { method, isNew: true, path, request: () => request, result };
+      return endpoint ? access.ask(endpoint, question, soon) : access.read(question, options);
+    });
+  let best = await listAt();
+  if (isEnough(best) || best.rememberedAfter === 0n || access.route.kind === 'server') return best;
+  if (access.options.discover) await access.learnMembers(soon).catch(ignoreIfDown);
+  for (const endpoint of access.router.endpoints.filter(({ serverId }) => serverId !== undefined)) {
+    const other = await listAt(endpoint).catch(ignoreIfDown);
+    if (other !== undefined && other.rememberedAfter < best.rememberedAfter) best = other;
+  }
+  return best;
+}
+
+function ignoreIfDown(error: unknown): undefined {
+  if (isZklError(error) && error.code !== 'ABORTED' && error.code !== 'CLIENT_CLOSED') return undefined;
+  throw error;
+}
+
+async function allPages(
+  caller: Caller,
+  until: bigint,
+  ask: (cursor: string) => Promise<ListChangesResponse>,
+): Promise<ChangeListing> {
+  const found: ProtoChange[] = [];
+  let rememberedAfter = 0n;
+  let sinceMs = 0;
+  let cursor = '';
+  do {
+    const page = await ask(cursor);
+    found.push(...page.changes);
+    // Changes can be evicted between two pages, or another server can respond.
+    if (page.rememberedAfterZxid > rememberedAfter) rememberedAfter = page.rememberedAfterZxid;
+    sinceMs = Math.max(sinceMs, page.changesSinceMs);
+    cursor = page.nextCursor;
+  } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
+  const changes = found
+    .filter(({ zxid }) => zxid > rememberedAfter && zxid <= until)
+    .map(({ type, path, zxid, timeMs, caller: name, dataLength, deleted }): PastChange => ({
+      type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
+      path: caller.unrooted(path),
+      caller: name,
+      zxid,
+      timeMs,
+      dataLength,
+      deleted,
+    }));
+  return { changes, rememberedAfter, sinceMs };
+}
