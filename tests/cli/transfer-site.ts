@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { Writable } from 'node:stream';
 import { type Client, createClient } from '@zkl/client-sdk';
-import { Connection } from '../../packages/cli/src/framework/context.js';
+import { Connection, type ShellControl } from '../../packages/cli/src/framework/context.js';
 import { type Invocation, parseInvocation } from '../../packages/cli/src/framework/program.js';
 import { toSettings } from '../../packages/cli/src/framework/settings.js';
 import { commandTable } from '../../packages/cli/src/commands/table.js';
@@ -22,6 +22,8 @@ export interface Hooks {
   /** Aborting it interrupts the command, as Ctrl-C does. */
   readonly abort?: AbortController;
   readonly tokenFile?: string;
+  /** Runs the command as in an interactive shell, and answers its question. */
+  readonly ask?: () => Promise<string>;
 }
 
 /**
@@ -46,7 +48,7 @@ export async function runInProcess(endpoints: string, words: readonly string[], 
   addHooks(await connection.client(), hooks, () => abort.abort());
   const code = await runCommand(
     parsed.spec!,
-    { connection, output, signal: abort.signal },
+    { connection, output, signal: abort.signal, shell: hooks.ask && interactiveShell(hooks.ask) },
     parsed.args,
     parsed.options,
   );
@@ -56,6 +58,10 @@ export async function runInProcess(endpoints: string, words: readonly string[], 
       .split('\n')
       .map((line) => JSON.parse(line) as Record<string, unknown>);
   return { code, ...texts, lines };
+}
+
+function interactiveShell(ask: ShellControl['ask']): ShellControl {
+  return { ask, isInteractive: true, directory: { current: '/' } } as ShellControl;
 }
 
 function addHooks(client: Client, { beforeCommit, duringCommit, beforeList }: Hooks, interrupt: () => void): void {

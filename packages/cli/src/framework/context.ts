@@ -43,6 +43,8 @@ export interface ShellControl {
   /** Whether both input and output are a terminal. */
   readonly isInteractive: boolean;
   exit(): void;
+  /** Reads the answer to a question. Undefined after Ctrl-C or Ctrl-D, and without a terminal. */
+  ask(question: string): Promise<string | undefined>;
   /** The background jobs. */
   readonly jobs: Jobs;
   /** The server that the shell is pinned to, shown in the prompt; undefined: the client chooses. */

@@ -194,7 +194,7 @@ function exitCodes(strong: (text: string) => string): string {
     '  1    failed; no write was applied',
     '  2    usage error; nothing was applied',
     '  3    failed or interrupted; a write may or may not have been applied',
-    '  4    apply --check or import --check found differences',
+    '  4    apply --check or import --check found differences, or undo has left some znodes out',
     '  130  interrupted; no write was applied',
     '',
     'With a command, lock, elect and watch may exit with its code, and it may have run in part.',

@@ -232,6 +232,7 @@ class Shell {
       exit: () => {
         this.#leaving = true;
       },
+      ask: async (question) => this.#typed?.ask(question),
       get pinned() {
         return server ?? shell.#pinned;
       },

@@ -92,6 +92,17 @@ export class TypedLines {
     });
   }
 
+  /** Reads a line that is typed after the question appears. Undefined after Ctrl-C or Ctrl-D. */
+  ask(question: string): Promise<string | undefined> {
+    this.discardTypedAhead();
+    this.#clear();
+    return this.next(question, () => {
+      this.#screen.write('^C\n');
+      this.#settle(undefined);
+      return '';
+    });
+  }
+
   discardTypedAhead(): void {
     this.#ahead.length = 0;
   }

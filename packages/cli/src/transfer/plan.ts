@@ -27,6 +27,8 @@ export interface Step {
   /** For `advance`: the counter, and whether sequential names would clash without it. */
   readonly next?: number;
   readonly wouldCollide?: boolean;
+  /** The next two writes, which must be small, belong in the same transaction. */
+  readonly keepsNext?: boolean;
 }
 
 export interface PlanOptions {

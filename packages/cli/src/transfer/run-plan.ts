@@ -1,6 +1,6 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
 import { answer, callOptions, type Context } from '../framework/context.js';
-import { CommandError, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
+import { CommandError, EXIT_FAILED, EXIT_OK, EXIT_UNKNOWN, explainError, NO_EFFECT } from '../output/explain-error.js';
 import type { JsonObject } from '../output/output.js';
 import { countOf } from '../output/stat.js';
 import { forEachItem, parentOf } from './entry.js';
@@ -13,7 +13,7 @@ import { Batcher, writeChanges } from './write-changes.js';
 import type { TransferOptions } from './transfer-options.js';
 
 /** The exit code of `--check` if there are differences. */
-const EXIT_DIFFERENT = 4;
+export const EXIT_DIFFERENT = 4;
 /** How many of the writes are listed afterwards. */
 const LISTED_MAX = 100;
 
@@ -33,8 +33,12 @@ export interface Job {
   readonly review: (totals: Totals) => Promise<readonly string[]>;
   /** Called for each step, before `review`. */
   readonly inspect?: (step: Step) => void;
+  /** Called before the first of several transactions. Returns what to do if the command stops. */
+  readonly beforeSplit?: () => Promise<string>;
   /** Called after the last write, with its zxid. Throws if the result is not the wanted one. */
   readonly verify?: (zxid: bigint) => Promise<void>;
+  /** Called before the first write, once the differences have been printed. Throws to stop. */
+  readonly confirm?: (() => Promise<void>) | undefined;
   /** For `cp` and `mv`: the result in place of the list of writes. A dry run then shows no data. */
   readonly summary?: () => string;
   /** What to do if the command has stopped after a part of its writes. */
@@ -79,12 +83,21 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const dryRun = options.dryRun === true || options.check === true;
   const exitCode = options.check === true && count > 0 ? EXIT_DIFFERENT : EXIT_OK;
   let written = { zxid: destination.zxid, transactions };
+  const printDiff = async (): Promise<void> =>
+    printAll(output, await diffLines(output, writes(), !job.summary && options.hideValues !== true), signal);
+  if (count > 0 && !dryRun && job.confirm) {
+    using _unconfirmed = exitCodeOnClosedPipe(context, EXIT_FAILED);
+    await printDiff();
+    output.note(describePlan(totals, transactions));
+    await job.confirm().catch((error: unknown) => {
+      throw explainFailure(error, job, 0, 0);
+    });
+  }
   if (count > 0 && !dryRun) written = await write(context, job, writes(), count, transactions);
   using _exit = exitCodeOnClosedPipe(context, exitCode);
-  if (count > 0 && dryRun)
-    await printAll(output, await diffLines(output, writes(), !job.summary && options.hideValues !== true), signal);
+  if (count > 0 && dryRun) await printDiff();
   // Ctrl-C must not turn a finished write into exit code 130, which says that nothing was written.
-  else if (count > 0 && !job.summary)
+  else if (count > 0 && !job.summary && !job.confirm)
     await printAll(output, writtenLines(output, writes(), LISTED_MAX), signal).catch(() => undefined);
   const { create, update, delete: remove, unchanged } = totals;
   const counts = { created: create.count, updated: update.count, deleted: remove.count, unchanged: unchanged.count };
@@ -127,13 +140,20 @@ async function survey(
 }
 
 function summarize(totals: Totals, dryRun: boolean, transactions: number): string {
-  const { create, update, delete: remove, advance, unchanged } = totals;
-  const counters = advance.count === 0 ? '' : `, ${countOf(advance.count, 'sequence counter', 'sequence counters')}`;
+  const { create, update, delete: remove, unchanged } = totals;
   if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode', 'znodes')} up to date`;
-  if (!dryRun)
-    return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged${counters && `${counters} advanced`}`;
+  if (dryRun) return `dry run: ${describePlan(totals, transactions)}`;
+  return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged${describeCounters(totals, 'advanced')}`;
+}
+
+function describePlan(totals: Totals, transactions: number): string {
+  const { create, update, delete: remove } = totals;
   const split = transactions > 1 ? `, in ${transactions} transactions` : '';
-  return `dry run: ${create.count} to create, ${update.count} to update, ${remove.count} to delete${counters && `${counters} to advance`}${split}`;
+  return `${create.count} to create, ${update.count} to update, ${remove.count} to delete${describeCounters(totals, 'to advance')}${split}`;
+}
+
+function describeCounters({ advance }: Totals, verb: string): string {
+  return advance.count === 0 ? '' : `, ${countOf(advance.count, 'sequence counter', 'sequence counters')} ${verb}`;
 }
 
 async function write(
@@ -149,7 +169,8 @@ async function write(
   const announce = async (): Promise<void> => {
     if (isAnnounced) return;
     isAnnounced = true;
-    const text = `${count} changes do not fit into one transaction, so they are not atomic. If the command stops, run it again to finish.`;
+    const advice = (await job.beforeSplit?.()) ?? 'If the command stops, run it again to finish.';
+    const text = `${count} changes do not fit into one transaction, so they are not atomic. ${advice}`;
     output.event({ event: 'notAtomic', changes: count }, () => `${output.style.warn('note')}  ${text}`);
     await output.drained(signal);
   };

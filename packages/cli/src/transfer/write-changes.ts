@@ -19,17 +19,19 @@ export class Batcher {
   #replacedBytes = 0;
 
   /** Adds a write, and returns true if it starts a new transaction. */
-  add({ path, wanted, current, copy = '' }: Step): boolean {
+  add({ path, wanted, current, copy = '', keepsNext }: Step): boolean {
     const pathBytes = Buffer.byteLength(path);
     // The write to an existing znode comes with a comparison, and a copy with a check.
     const operations = (current ? 2 : 1) + (copy ? 1 : 0);
     const pathsBytes = pathBytes * (current ? 2 : 1) + Buffer.byteLength(copy);
     const writeBytes = OPERATION_BYTES + pathsBytes + (wanted?.data?.length ?? 0);
     const replacedBytes = OPERATION_BYTES + pathBytes + (current?.data?.length ?? 0);
+    const reserved = keepsNext ? 2 : 0;
+    const reservedBytes = reserved * (2 * OPERATION_BYTES + pathBytes);
     const isFull =
-      this.#operations + operations > OPERATIONS_MAX ||
-      this.#writeBytes + writeBytes > WRITE_BYTES_MAX ||
-      this.#replacedBytes + replacedBytes > REPLACED_BYTES_MAX;
+      this.#operations + operations + reserved > OPERATIONS_MAX ||
+      this.#writeBytes + writeBytes + reservedBytes > WRITE_BYTES_MAX ||
+      this.#replacedBytes + replacedBytes + reservedBytes > REPLACED_BYTES_MAX;
     if (isFull) [this.count, this.#operations, this.#writeBytes, this.#replacedBytes] = [this.count + 1, 0, 0, 0];
     this.#operations += operations;
     this.#writeBytes += writeBytes;

@@ -8,6 +8,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
+import { undoLine } from '../../undo/undo-line.js';
 import { showBackupHistory } from './backup-history.js';
 import { readOptions, toReadOptions } from './register-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
@@ -42,7 +43,7 @@ export const historyCommand: CommandSpec = defineCommand({
     'far back that reaches. Locks do not displace the latest writes to persistent znodes. ' +
     '--from replays a directory of `backup follow` instead, ' +
     'oldest first. That needs no server, but about as much memory as one. `get --at` reads one ' +
-    'version in full, `set --from-zxid` restores it, and `export --at` a whole subtree.',
+    'version in full, `set --from-zxid` restores it, and `undo` a whole subtree.',
   examples: ['history /app/config', 'history /app -R --from followed --since 2026-03-14T09:30Z', 'history 10'],
   argTypes: ['unresolvedZnode'],
   options: historyOptions,
@@ -80,6 +81,10 @@ async function showVersions(
     const since = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
     return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
+  // The znode's own previous version can be much older than those of its descendants.
+  const deletedAt = versions.find(({ stat }) => stat === undefined)?.zxid;
+  if (deletedAt !== undefined)
+    output.note(`${undoLine(context, path, deletedAt - 1n)} restores the subtree as it was just before the deletion`);
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
     output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));
 }

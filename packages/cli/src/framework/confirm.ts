@@ -1,0 +1,30 @@
+import { createInterface } from 'node:readline/promises';
+import { CommandError, NO_EFFECT } from '../output/explain-error.js';
+import type { Context } from './context.js';
+
+/** Whether there is a person at a terminal to ask. */
+export function canConfirm({ shell, output }: Context): boolean {
+  return !output.json && (shell?.isInteractive ?? (process.stdin.isTTY && process.stderr.isTTY));
+}
+
+/** Asks a question. @throws CommandError CANCELLED unless the answer is yes. */
+export async function confirm({ shell, signal }: Context, question: string): Promise<void> {
+  const prompt = `${question} [y/N] `;
+  const answer = await (shell ? shell.ask(prompt) : ask(prompt, signal));
+  if (/^y(es)?$/i.test(answer?.trim() ?? '')) return;
+  throw new CommandError('CANCELLED', 'the answer was not yes', undefined, { effect: NO_EFFECT });
+}
+
+/** The terminal edits the line, so that Ctrl-C stays a signal. Undefined after Ctrl-D. */
+async function ask(prompt: string, signal: AbortSignal): Promise<string | undefined> {
+  const lines = createInterface({ input: process.stdin, terminal: false, signal });
+  process.stderr.write(prompt);
+  try {
+    for await (const line of lines) return line;
+  } finally {
+    lines.close();
+  }
+  process.stderr.write('\n');
+  signal.throwIfAborted();
+  return undefined;
+}
