@@ -23,7 +23,7 @@ function setUp(max = 3 * MIB) {
     logger,
   });
   const refuses = (command: Command, writeId?: WriteId): boolean =>
-    dataLimit.refuses(encodeCommand(command, { writeId }));
+    dataLimit.check(encodeCommand(command, { writeId })) !== 'fits';
   const create = (path: string, length: number): Command => ({
     kind: 'create',
     path,
@@ -85,7 +85,7 @@ describe('the bound of all data', () => {
   it('counts the memory of ACLs, which can be many times their encoded size', { tags: 'slow' }, () => {
     const { dataLimit, room } = setUp();
     const tags = { session: { epoch: 1, counter: 1 }, guard: { attachment: 0, authIds: [] } };
-    const refuses = (command: Command): boolean => dataLimit.refuses(encodeCommand(command, tags));
+    const refuses = (command: Command): boolean => dataLimit.check(encodeCommand(command, tags)) !== 'fits';
     const acl: Acl = [{ permissions: 1, scheme: 'ip', id: '::1' }];
     const creates = (own: Acl): Command => {
       const step = { kind: 'create', path: '/n', data: null, mode: 'persistentSequential', acl: own } as const;
@@ -135,7 +135,7 @@ describe('the bound of all data', () => {
       const [opened] = tree.apply({ kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) });
       const tags = { session: opened!.zxid, writeId: { clientId: caller, requestId: 1, answeredThrough: 0 } };
       const command = { kind: 'create', path: '/n', data: null, mode: 'ephemeralSequential' } as const;
-      if (dataLimit.refuses(asCaller(Buffer.from(caller), encodeCommand(command, tags)))) return false;
+      if (dataLimit.check(asCaller(Buffer.from(caller), encodeCommand(command, tags))) !== 'fits') return false;
       tree.applyBytes(1_000, encodeCommand(command, { session: tags.session }));
       return true;
     };

@@ -4,7 +4,7 @@ import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire'
 import type { Logger } from '../../base/logger.js';
 import type { Propose } from '../session/session-endings.js';
 import { ReserveShares } from './reserve-shares.js';
-import { growthOf, lockZnodesOf, type GrowthState } from './write-growth.js';
+import { growthOf, lockZnodesOf, overheadOf, type GrowthState } from './write-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {
@@ -17,6 +17,13 @@ export interface DataLimitDependencies {
   readonly logger: Logger;
 }
 
+/**
+ * `unsure`: the write fits beside the stored data, but perhaps not after the pending writes. Only
+ * their outcomes can decide that.
+ */
+export type Fit = 'fits' | 'unsure' | 'full';
+
+const NO_PATHS: readonly string[] = [];
 /** A write adds at most this many times its size, as a path of missing one-letter parents can. */
 const GROWTH_FACTOR_MAX = 84;
 /** Writes count by that bound, undecoded, while it takes this part of the free space. */
@@ -33,6 +40,13 @@ const RECOVERY_FRACTION = 0.02;
  * Limits the total size of the data, because every server holds all of it in memory. The leader
  * must reject an oversized write before proposing it, since every server has to apply whatever is
  * in the log. It enforces the smallest of its own limit and those that the voters have reported.
+ *
+ * A write is checked against the lower of two upper bounds on the size after the pending writes:
+ *
+ * - The stored data plus the whole size of each pending write. This is far too high for overwrites.
+ * - The previous bound plus the growth of the write that was accepted then. It ignores space that
+ *   has been freed since, because a pending write may fill that again: a value is emptied, and an
+ *   "overwrite" was measured before that was applied.
  */
 export class DataLimit {
   readonly #dependencies: DataLimitDependencies;
@@ -40,9 +54,13 @@ export class DataLimit {
   readonly #shares: ReserveShares;
   #smallestPeerLimit = Infinity;
   /** What the pending writes may add to the data beyond their own size. */
-  #pendingGrowth = 0;
-  /** The same for the write that `refuses` has checked last. */
-  #lastGrowth = 0;
+  #pendingOverhead = 0;
+  /** The second bound, after the write that was accepted last. */
+  #projectedBytes = Infinity;
+  /** The values whose space pending transactions use, and how many of them do. */
+  readonly #spent = new Map<string, number>();
+  /** What to add to these three fields for the write that was checked last. */
+  readonly #last = { overhead: 0, projectedBytes: 0, freed: NO_PATHS };
   #refusing = false;
   #isAboveOwn = false;
 
@@ -74,43 +92,66 @@ export class DataLimit {
   }
 
   /**
-   * Returns true if this write must be rejected because it would grow the data beyond the limit.
+   * Decides whether a write would grow the data beyond the limit.
+   *
+   * @param isDrained - True if no client's write is pending. The result is then never `unsure`.
    */
-  refuses(operation: Uint8Array): boolean {
+  check(operation: Uint8Array, isDrained = false): Fit {
     const { state, pendingBytes } = this.#dependencies;
     const { max } = this;
+    const { dataBytes } = state;
     const { length } = operation;
-    const heldBytes = state.dataBytes + pendingBytes() + this.#pendingGrowth;
+    const last = this.#last;
+    const pending = isDrained ? 0 : pendingBytes() + this.#pendingOverhead;
+    const heldBytes = Math.max(dataBytes, Math.min(dataBytes + pending, this.#projectedBytes));
     const bound = (tagOf(operation) & KIND_MASK) === KIND_SET ? 0 : GROWTH_FACTOR_MAX * length;
-    this.#lastGrowth = bound;
-    if (length + bound + this.#pendingGrowth <= UNDECODED_FRACTION * (max - heldBytes)) return false;
+    last.overhead = bound;
+    last.projectedBytes = heldBytes + length + bound;
+    last.freed = NO_PATHS;
+    if (length + bound + this.#pendingOverhead <= UNDECODED_FRACTION * (max - dataBytes - pending)) return 'fits';
     const decoded = decodeCommand(operation);
-    if (decoded === undefined) return false;
+    if (decoded === undefined) return 'fits';
     const { command, writeId, session } = decoded;
-    const growth = growthOf(command, state);
-    this.#lastGrowth = Math.max(0, growth - length);
-    if (growth <= 0 || heldBytes + growth <= max) return false;
+    const { bytes: growth, freed } = growthOf(command, state, pending === 0 ? undefined : this.#spent);
+    last.overhead = overheadOf(command);
+    last.projectedBytes = heldBytes + Math.max(0, growth);
+    last.freed = freed;
+    if (growth <= 0 || heldBytes + growth <= max) return 'fits';
     // Znodes have no owner, so the reserve is for locks, and is shared out by their sessions.
     // Containers can outlive those, so they alone get only half of the reserve.
-    const znodes = growth <= LOCK_BYTES_MAX ? lockZnodesOf(command, state) : undefined;
-    const reserve = znodes === undefined ? 0 : reserveOf(max) / (znodes === 'ephemeral' ? 1 : 2);
-    const fits = heldBytes + growth <= max + reserve;
-    if (fits && (session === undefined || this.#shares.take(operation, session, max / 100 / growth))) return false;
+    const alone = pending === 0 ? growth : growthOf(command, state).bytes;
+    const znodes = alone <= LOCK_BYTES_MAX ? lockZnodesOf(command, state) : undefined;
+    let reserve = znodes === undefined ? 0 : reserveOf(max) / (znodes === 'ephemeral' ? 1 : 2);
+    if (growth === alone && heldBytes + growth <= max + reserve) {
+      if (session === undefined || this.#shares.take(operation, session, max / 100 / growth)) return 'fits';
+      reserve = 0;
+    }
     // A retry of a write that was already applied adds no data, and must get its original result.
-    if (writeId !== undefined && state.isAnswered(writeId)) return false;
-    this.#logTransition(true, heldBytes, max);
-    return true;
+    if (writeId !== undefined && state.isAnswered(writeId)) return 'fits';
+    if (alone <= 0 || dataBytes + alone <= max + reserve) return 'unsure';
+    this.#logTransition(true, dataBytes, max);
+    return 'full';
   }
 
-  /** Counts the growth of the write that `refuses` has just let pass, until it has its outcome. */
+  /** Counts the write that `check` has just accepted, until it has its outcome. */
   whilePending(done: Parameters<Propose>[1]): Parameters<Propose>[1] {
-    const growth = this.#lastGrowth;
-    if (growth === 0) return done;
-    this.#pendingGrowth += growth;
+    const { overhead, projectedBytes, freed } = this.#last;
+    this.#projectedBytes = projectedBytes;
+    if (overhead === 0 && freed.length === 0) return done;
+    this.#count(overhead, freed, 1);
     return (reply) => {
-      this.#pendingGrowth -= growth;
+      this.#count(overhead, freed, -1);
       done(reply);
     };
+  }
+
+  #count(overhead: number, freed: readonly string[], sign: 1 | -1): void {
+    this.#pendingOverhead += sign * overhead;
+    for (const path of freed) {
+      const count = (this.#spent.get(path) ?? 0) + sign;
+      if (count === 0) this.#spent.delete(path);
+      else this.#spent.set(path, count);
+    }
   }
 
   /**

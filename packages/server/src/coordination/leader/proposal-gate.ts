@@ -3,13 +3,14 @@ import { hasImplicitMarker } from '@zkl/wire/internal';
 import type { LevelGate } from '../../replica/levels/level-gate.js';
 import type { DataLimit } from './data-limit.js';
 import type { Propose, SessionEndings } from '../session/session-endings.js';
+import { WaitingWrites, type Offer } from './waiting-writes.js';
 
 /** The components that `ProposalGate` consults before it proposes a write. */
 export interface ProposalGateDependencies {
   /** Proposes a write to the log. The proposal is rejected unless this server is the leader. */
   readonly propose: Propose;
   readonly endings: Pick<SessionEndings, 'size' | 'hold' | 'take'>;
-  readonly dataLimit: Pick<DataLimit, 'refuses' | 'whilePending'>;
+  readonly dataLimit: Pick<DataLimit, 'check' | 'whilePending'>;
   readonly isLeading: () => boolean;
   /** Whether this server loads a snapshot, and has no znodes. It can be elected meanwhile. */
   readonly isLoading: () => boolean;
@@ -34,14 +35,15 @@ export const NO_OP = encodeCommand({ kind: 'reap', nodes: [] });
 export class ProposalGate {
   readonly #dependencies: ProposalGateDependencies;
   readonly #reader = new CommandReader();
-  #refused: { readonly operation: Uint8Array; readonly done: Parameters<Propose>[1] }[] = [];
+  readonly #waiting: WaitingWrites;
 
   constructor(dependencies: ProposalGateDependencies) {
     this.#dependencies = dependencies;
+    this.#waiting = new WaitingWrites(this.#offer, (done) => dependencies.propose(NO_OP, done));
   }
 
   readonly propose: Propose = (operation, done) => {
-    const { propose, dataLimit, isLeading, isLoading, levelGate, isCaughtUp } = this.#dependencies;
+    const { isLeading, isLoading, levelGate, isCaughtUp } = this.#dependencies;
     if (levelGate.refusal(operation[0]) !== undefined) {
       // A server that has not caught up may see an outdated feature level, so let the write retry.
       const reason = isCaughtUp() ? 'levelTooLow' : 'notLeader';
@@ -59,33 +61,20 @@ export class ProposalGate {
       queueMicrotask(() => done({ kind: 'refused', reason: 'overloaded' }));
       return;
     }
-    if (this.#isHeld(operation, done)) return;
-    if (!isLeading()) propose(operation, done);
-    else if (dataLimit.refuses(operation)) this.#refuseLater(operation, done);
-    else propose(operation, dataLimit.whilePending(done));
+    this.#waiting.submit(operation, done);
   };
 
-  /**
-   * Defers the rejection of a write that exceeds the data size limit. It may be the retry of an
-   * attempt that is still in flight, and must then get that attempt's result. So the gate commits a
-   * no-op first and checks again: by then any earlier attempt is applied and known by its write id.
-   */
-  #refuseLater(operation: Uint8Array, done: Parameters<Propose>[1]): void {
-    if (this.#refused.push({ operation, done }) === 1) setImmediate(() => this.#refuseAll());
-  }
-
-  #refuseAll(): void {
-    const { propose, dataLimit } = this.#dependencies;
-    const refused = this.#refused;
-    this.#refused = [];
-    propose(NO_OP, (reply) => {
-      for (const { operation, done } of refused) {
-        if (reply.kind !== 'applied') done(reply);
-        else if (dataLimit.refuses(operation)) done({ kind: 'refused', reason: 'memoryFull' });
-        else propose(operation, dataLimit.whilePending(done));
-      }
-    });
-  }
+  readonly #offer: Offer = (operation, done, isDrained) => {
+    const { propose, dataLimit, isLeading } = this.#dependencies;
+    if (this.#isHeld(operation, done)) return 'fits';
+    if (!isLeading()) {
+      propose(operation, done);
+      return 'fits';
+    }
+    const fit = dataLimit.check(operation, isDrained);
+    if (fit === 'fits') propose(operation, dataLimit.whilePending(done));
+    return fit;
+  };
 
   /**
    * Returns true if `SessionEndings` takes over the write: either its session is ending, or it

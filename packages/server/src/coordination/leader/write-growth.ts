@@ -7,20 +7,68 @@ export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'isImplicitContaine
 /** What a znode takes beside its name and data: 150 bytes, and its record's header and padding. */
 const ZNODE_BYTES = 164;
 
-/** Estimates how many bytes a write would add to the data. Negative if it would free memory. */
-export function growthOf(command: Command, state: GrowthState): number {
-  if (command.kind === 'registerWrite') return command.value.length - (state.register().value?.length ?? 0);
-  if (command.kind !== 'transaction') return growthOfStep(command, state);
-  const branches = [command.then, command.else].map((steps) =>
-    steps.reduce((sum, step) => sum + growthOfStep(step, state), 0),
-  );
-  return Math.max(...branches);
+type Step = Exclude<Command, { kind: 'transaction' }> | TransactionOperation;
+
+/** What a write does to the size of the data. */
+export interface Growth {
+  /** Negative if the write frees memory. */
+  readonly bytes: number;
+  /** The znodes whose values a transaction frees to make space for its other steps. */
+  readonly freed: readonly string[];
+}
+
+/**
+ * Estimates how many bytes a write would add to the data.
+ *
+ * @param spent - Give it if pending writes precede this one. Any znode may then appear or vanish
+ *   first, and the values at these paths count as empty, because their space is used already.
+ */
+export function growthOf(command: Command, state: GrowthState, spent?: Pick<ReadonlySet<string>, 'has'>): Growth {
+  const freed: string[] = [];
+  const growthOfBranch = (steps: readonly Step[]): number => {
+    const written = new Map<string, number | undefined>();
+    let isCertain = spent === undefined;
+    let sum = 0;
+    for (const step of steps) {
+      if (step.kind === 'deleteRecursive') isCertain = false;
+      if (!writesValue(step) || isSequential(step)) {
+        sum += growthOfStep(step, state, undefined, true);
+        isCertain &&= !isSequential(step);
+        continue;
+      }
+      const { path } = step;
+      const stored = written.has(path) ? written.get(path) : lengthAt(path, state);
+      const length = stored !== undefined && !written.has(path) && spent?.has(path) === true ? 0 : stored;
+      const bytes = growthOfStep(step, state, length, isCertain);
+      sum += bytes;
+      if (steps.length === 1) break;
+      if (bytes < 0) freed.push(path);
+      if (step.kind === 'delete') written.set(path, undefined);
+      else if (length === undefined || step.kind === 'set') written.set(path, step.data?.length ?? 0);
+      else written.set(path, step.kind === 'create' && step.ifAbsent === true ? length + bytes : length);
+    }
+    return sum;
+  };
+  return { bytes: Math.max(...branchesOf(command).map(growthOfBranch)), freed };
+}
+
+/** The most that a write can add beyond its own size, whatever is stored when it is applied. */
+export function overheadOf(command: Command): number {
+  let bytes = 0;
+  for (const step of branchesOf(command).flat()) {
+    if (step.kind === 'create') bytes += ZNODE_BYTES;
+    if (step.kind === 'put' || step.kind === 'createWithParents')
+      for (let at = step.path.indexOf('/'); at >= 0; at = step.path.indexOf('/', at + 1)) bytes += ZNODE_BYTES;
+    if ('acl' in step && step.acl !== undefined) bytes += aclBytes(step.acl);
+  }
+  return bytes;
 }
 
 /** What a write adds if that is only ephemeral znodes and containers, as for a lock. */
 export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' | 'container' | undefined {
-  const modes = (command.kind === 'transaction' ? [...command.then, ...command.else] : [command])
-    .filter((step) => growthOfStep(step, state) > 0)
+  const modes = branchesOf(command)
+    .flat()
+    .filter((step) => growthOfStep(step, state, writesValue(step) ? lengthAt(step.path, state) : undefined, true) > 0)
     .map((step) => {
       const isOne = step.kind === 'create' || (step.kind === 'createWithParents' && !growthOfParents(step.path, state));
       return isOne ? step.mode : '';
@@ -30,30 +78,39 @@ export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' 
   return others.length > 0 ? 'ephemeral' : 'container';
 }
 
-function growthOfStep(
-  step: Exclude<Command, { kind: 'transaction' }> | TransactionOperation,
-  state: GrowthState,
-): number {
-  if (step.kind === 'createWithParents')
-    return growthOfParents(step.path, state) + growthOfStep({ ...step, kind: 'create' }, state);
-  if (step.kind === 'put') {
-    const length = lengthAt(step.path, state);
-    if (length !== undefined) return (step.data?.length ?? 0) - length;
-    return growthOfStep({ ...step, kind: 'createWithParents', mode: 'persistent' }, state);
-  }
-  if (step.kind === 'create') {
-    const isThere = step.ifAbsent === true && lengthAt(step.path, state) !== undefined;
-    if (isThere && step.mode === 'persistent' && state.isImplicitContainer(step.path)) return step.data?.length ?? 0;
-    const fixedBytes = ZNODE_BYTES + (step.acl === undefined ? 0 : aclBytes(step.acl));
-    return isThere ? 0 : fixedBytes + step.path.length - step.path.lastIndexOf('/') + (step.data?.length ?? 0);
-  }
+function branchesOf(command: Command): (readonly Step[])[] {
+  return command.kind === 'transaction' ? [command.then, command.else] : [[command]];
+}
+
+function writesValue(step: Step): step is Extract<Step, { kind: `create${string}` | 'put' | 'set' | 'delete' }> {
+  return step.kind === 'put' || step.kind === 'set' || step.kind === 'delete' || 'mode' in step;
+}
+
+function isSequential(step: Step): boolean {
+  return 'mode' in step && step.mode.endsWith('Sequential');
+}
+
+/**
+ * @param length - Of the value at the step's path, or undefined if there is no such znode.
+ * @param isCertain - False if the znode may be created or deleted before the step is applied.
+ */
+function growthOfStep(step: Step, state: GrowthState, length: number | undefined, isCertain: boolean): number {
+  if (step.kind === 'registerWrite') return step.value.length - (state.register().value?.length ?? 0);
   // Replacing an ACL may free nothing, because other znodes can share it.
   if (step.kind === 'setAcl') return aclBytes(step.acl);
-  if (step.kind === 'set') {
-    const length = lengthAt(step.path, state);
-    return length === undefined ? 0 : (step.data?.length ?? 0) - length;
+  if (!writesValue(step)) return 0;
+  if (step.kind === 'delete') return -(length ?? 0);
+  const difference = (step.data?.length ?? 0) - (length ?? 0);
+  if (step.kind === 'set') return length === undefined && isCertain ? 0 : difference;
+  if (step.kind === 'put' && length !== undefined) return difference;
+  if (step.kind !== 'put' && step.ifAbsent === true && length !== undefined) {
+    const mayStore = !isCertain || (step.mode === 'persistent' && state.isImplicitContainer(step.path));
+    return mayStore ? Math.max(0, difference) : 0;
   }
-  return step.kind === 'delete' ? -(lengthAt(step.path, state) ?? 0) : 0;
+  const parents = step.kind === 'create' ? 0 : growthOfParents(step.path, state);
+  const acl = step.kind === 'create' && step.acl !== undefined ? aclBytes(step.acl) : 0;
+  const name = Buffer.byteLength(step.path.slice(step.path.lastIndexOf('/')));
+  return parents + ZNODE_BYTES + acl + name + (step.data?.length ?? 0);
 }
 
 function growthOfParents(path: string, state: GrowthState): number {
@@ -66,7 +123,7 @@ function growthOfParents(path: string, state: GrowthState): number {
     if (lengthAt(path.slice(0, ends[middle]), state) === undefined) missing = middle;
     else found = middle;
   }
-  return (ends.length - missing) * ZNODE_BYTES + ends.at(-1)! - ends[found]!;
+  return (ends.length - missing) * ZNODE_BYTES + Buffer.byteLength(path.slice(ends[found], ends.at(-1)));
 }
 
 /** Returns the length of the znode's data, or undefined if the znode does not exist. */

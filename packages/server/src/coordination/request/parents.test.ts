@@ -159,7 +159,8 @@ it('creates parents only for a path of at most 64 components', () => {
 
 it('counts only the missing parents towards the data size limit', () => {
   const replica = new Replica(3);
-  const growth = (command: Command): number => growthOf(decodeCommand(encodeCommand(command))!.command, replica.state);
+  const growth = (command: Command): number =>
+    growthOf(decodeCommand(encodeCommand(command))!.command, replica.state).bytes;
   const create = (path: string): Command => ({ kind: 'create', path, data: null, mode: 'persistent' });
   replica.write(put('/a/bb', 10));
   expect(growth(put('/a/bb', 4))).toBe(-6);

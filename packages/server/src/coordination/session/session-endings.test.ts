@@ -37,7 +37,7 @@ class Leaders {
     return new ProposalGate({
       propose: (operation, done) => this.#propose(operation, done),
       endings: this.endings,
-      dataLimit: { refuses: () => false, whilePending: (done) => done },
+      dataLimit: { check: () => 'fits', whilePending: (done) => done },
       isLoading: () => false,
       isLeading: () => true,
       levelGate: { refusal: () => undefined },

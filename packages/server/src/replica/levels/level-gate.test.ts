@@ -69,7 +69,7 @@ describe('what other servers forward to the leader', () => {
     const gate = new ProposalGate({
       propose: (operation) => void proposed.push(operation),
       endings: { size: 0, hold: () => false, take: () => false },
-      dataLimit: { refuses: () => false, whilePending: (done) => done },
+      dataLimit: { check: () => 'fits', whilePending: (done) => done },
       isLoading: () => false,
       isLeading: () => true,
       levelGate: gateAt(level),
