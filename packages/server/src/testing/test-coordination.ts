@@ -1,7 +1,7 @@
 import { compareZxid, joinOperations, type Block, type RefusalReason, type Zxid } from '@zkl/consensus';
 import { MemoryLogStore } from '@zkl/consensus/memory';
 import { encodeCommand, type Command, type CommandTags, type Result } from '@zkl/wire';
-import { silentLogger } from '../base/logger.js';
+import { silentLogger, type Logger } from '../base/logger.js';
 import { composeReplica } from '../compose-replica.js';
 import { Coordination } from '../coordination/coordination.js';
 import { Owners, type Amounts } from '../coordination/owners/owners.js';
@@ -21,6 +21,7 @@ export interface TestSettings {
   readonly timing?: Partial<RunContext['options']['timing']>;
   readonly shared?: Partial<Amounts>;
   readonly bounds?: Partial<ServerBounds>;
+  readonly logger?: Logger;
 }
 
 const OPTIONS = resolveOptions({});
@@ -42,9 +43,11 @@ export class TestCoordination {
   isLoading = false;
   hasQuorum = true;
   epoch = 1;
+  /** The time of the blocks that are applied. */
+  timeMs = 1;
   readonly #handlers = new Map<string, (...values: unknown[]) => void>();
 
-  constructor({ limits, timing, shared, bounds }: TestSettings = {}) {
+  constructor({ limits, timing, shared, bounds, logger = silentLogger }: TestSettings = {}) {
     const allLimits = {
       ...OPTIONS.limits,
       historyChangesMax: 50,
@@ -53,7 +56,7 @@ export class TestCoordination {
       ...limits,
     };
     const options = { ...OPTIONS, limits: allLimits, timing: { ...OPTIONS.timing, ...timing } };
-    const common = { options, logger: silentLogger };
+    const common = { options, logger };
     const context: { [Name in keyof RunContext]?: unknown } = {
       ...common,
       logStore: new MemoryLogStore(),
@@ -88,7 +91,8 @@ export class TestCoordination {
     const { epoch: prevEpoch, counter: prevCounter } = this.replica.state.appliedZxid;
     const firstCounter = prevEpoch === this.epoch ? prevCounter + 1 : 1;
     const payload = joinOperations([operation], operation.length);
-    const block = { epoch: this.epoch, firstCounter, count: 1, timeMs: 1, leader: 1, prevEpoch, prevCounter, payload };
+    const { epoch, timeMs } = this;
+    const block = { epoch, firstCounter, count: 1, timeMs, leader: 1, prevEpoch, prevCounter, payload };
     const result = this.replica.digested.apply(block as Block, true)[0]!;
     for (const waiter of [...this.applyWaiters]) {
       if (this.#hasApplied(waiter.zxid) && this.applyWaiters.delete(waiter)) waiter.done();

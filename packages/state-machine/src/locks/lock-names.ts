@@ -39,6 +39,10 @@ export const SCHEDULE_MARK = 'schedule';
 /** The name of the child of a job that has {@link SCHEDULE_MARK}. */
 export const JOB_QUEUE = 'runners';
 
+/** The parent of the workers that share partitions, and how its value begins. */
+const WORKERS_SUFFIX = '/workers';
+const ASSIGNMENT_START = '{"assignment":{';
+
 interface Znodes {
   exists(path: string): ExistsAnswer | ReadError;
   get(path: string): NodeAnswer | ReadError;
@@ -55,6 +59,14 @@ export function isElection(
 /** Whether the entries under `path` are the instances of a scheduled job. */
 export function isJobQueue(state: Znodes, path: string): boolean {
   return path.endsWith(`/${JOB_QUEUE}`) && hasMark(state, path, SCHEDULE_MARK);
+}
+
+/** Whether a container's value is the SDK's own, which is meant to be deleted with it. */
+export function hasRecipeValue(state: Znodes, path: string): boolean {
+  if (hasMark(state, path, ELECTION_MARK) || isJobQueue(state, path)) return true;
+  const workers = path.endsWith(WORKERS_SUFFIX) ? state.get(path) : undefined;
+  const start = workers?.kind === 'node' ? workers.data?.subarray(0, ASSIGNMENT_START.length) : undefined;
+  return String.fromCharCode(...(start ?? [])) === ASSIGNMENT_START;
 }
 
 function hasMark(state: Znodes, path: string, mark: string): boolean {

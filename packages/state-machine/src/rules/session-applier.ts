@@ -2,6 +2,7 @@ import {
   Cursor,
   LEVEL_OF_RESERVES,
   MAY_USE_RESERVE,
+  readUtf8,
   reserveOf,
   MODE_CONTAINER,
   MODE_TTL,
@@ -17,6 +18,9 @@ import type { Rules } from './rules.js';
 import { errorAt, zxidOf, type TreeWriter } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';
 
+/** Is called during a `reap`, just before it removes a container that has a value. */
+export type BeforeValueReaped = (path: string) => void;
+
 /**
  * Applies the commands that open, close and expire sessions, and that reap containers and TTL
  * znodes.
@@ -25,9 +29,11 @@ export class SessionApplier {
   readonly #store: ColumnStore;
   readonly #rules: Rules;
   readonly #writer: TreeWriter;
+  readonly #beforeValueReaped: BeforeValueReaped;
   readonly #cursor = new Cursor();
 
-  constructor(store: ColumnStore, rules: Rules, writer: TreeWriter) {
+  constructor(store: ColumnStore, rules: Rules, writer: TreeWriter, beforeValueReaped: BeforeValueReaped) {
+    this.#beforeValueReaped = beforeValueReaped;
     this.#store = store;
     this.#rules = rules;
     this.#writer = writer;
@@ -108,11 +114,14 @@ export class SessionApplier {
     let count = 0;
     for (let i = 0; i < reader.listCount; i++) {
       const start = cursor.skip(cursor.varint());
-      const node = this.#writer.find(cursor.bytes, start, cursor.at);
+      const end = cursor.at;
+      const node = this.#writer.find(cursor.bytes, start, end);
       const epoch = cursor.uint32();
       const counter = cursor.uint32();
       if (node === undefined || node === NO_SLOT || !this.#store.wasCreatedBy(node, epoch, counter)) continue;
       if (!this.#isExpired(node, nowMs)) continue;
+      if (this.#store.extras.mode(node) === MODE_CONTAINER && this.#store.dataLength(node) > 0)
+        this.#beforeValueReaped(readUtf8(cursor.bytes, start, end));
       this.#writer.removeNode(node, moment);
       count++;
     }

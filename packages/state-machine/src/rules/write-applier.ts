@@ -30,7 +30,7 @@ import { COUNT_NODES_MAX, type StateLimits } from '../limits.js';
 import { AclGuard } from './acl-guard.js';
 import type { Register } from './register.js';
 import type { Rules } from './rules.js';
-import { SessionApplier } from './session-applier.js';
+import { SessionApplier, type BeforeValueReaped } from './session-applier.js';
 import { NO_SLOT } from '../store/slot-index.js';
 import { TransactionApplier } from './transaction-applier.js';
 import { errorAt, TreeWriter, zxidOf } from './tree-writer.js';
@@ -59,7 +59,14 @@ export class WriteApplier {
   readonly #transactions: TransactionApplier;
   readonly #words = new Int32Array(SET_RESULT_WORDS);
 
-  constructor(store: ColumnStore, register: Register, rules: Rules, seed: number, history: ChangeHistory | undefined) {
+  constructor(
+    store: ColumnStore,
+    register: Register,
+    rules: Rules,
+    seed: number,
+    history: ChangeHistory | undefined,
+    beforeValueReaped: BeforeValueReaped,
+  ) {
     this.#store = store;
     this.#register = register;
     const { limits } = rules;
@@ -67,7 +74,7 @@ export class WriteApplier {
     this.#rules = rules;
     this.#recorder = history === undefined ? undefined : new ChangeRecorder(history, store);
     this.#tree = new TreeWriter(store, rules, seed, this.#recorder);
-    this.#sessions = new SessionApplier(store, rules, this.#tree);
+    this.#sessions = new SessionApplier(store, rules, this.#tree, beforeValueReaped);
     this.#transactions = new TransactionApplier(store, limits, this.#tree, history);
   }
 
