@@ -197,6 +197,7 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
   it.each([
     [[], '/*.zklb'],
     [['--after-epoch', 7], '/a\\.zklb'],
+    [['--after-token', '281492156579847'], '/a\\.zklb'],
   ])('with restore.file and the flags %j, downloads %s', async (flags, pattern) => {
     const objects = await render({ ...FULL, restore: { from: 'remote', file: 'a.zklb', flags } });
     expect(podOf(objects, 'Job', 'zkl-restore').initContainers![0]!.command).toContain(pattern);

@@ -1,6 +1,7 @@
 // Tests restores that are refused or interrupted.
 import { mkdir, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { Lock } from '@zkl/client-sdk';
 import { describe, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { endOf, NODE_ARGS, ServerProcess } from '../support/server-process.js';
@@ -39,7 +40,8 @@ describe.concurrent('a restore', () => {
       [{ clusterId: 'other', copy: true }, 'belongs to cluster "zkl"'],
       [{ dataFolder: site.path('') }, 'files that do not belong to a zkl server'],
       [{ from: site.path('missing') }, 'no such file'],
-      [{ afterEpoch: 0x7_0000_0012 }, 'divided by 2^32'],
+      [{ afterEpoch: 0x7_0000_0012 }, 'use --after-token'],
+      [{ afterToken: '65540' }, 'too small'],
       [{ limits: { valueBytesMax: 1_024, historyBytesMax: 1_048_576 } }, 'configure its servers with limits.'],
     ] as const) {
       const refusal = { exitCode: 2, message: expect.stringContaining(message) as string };
@@ -114,6 +116,26 @@ describe.concurrent('a restore', () => {
     expect(Math.floor(report.epoch / 65_536)).toBe(4);
     await site.serve([1]);
     expect(await site.list()).toEqual(['/saved']);
+  });
+
+  it('the first fencing token after a restore is above --after-token', async ({ expect }) => {
+    await using cleanup = new Cleanup();
+    const { site, file, restore } = await stoppedServer(cleanup);
+    const nextToken = async (): Promise<bigint> => {
+      await site.serve([1]);
+      await using client = site.client();
+      await using holding = await new Lock(await client.session(), '/lock').acquire();
+      return holding.token;
+    };
+    await site.restore(1, file, { afterEpoch: 1_000_000 });
+    const token = await nextToken();
+    await site.kill();
+    // Nothing that the next restore reads records the first.
+    await site.wipe([1]);
+    const refused = await endOf(restore(file, '--no-wait', '--after-token', token.toString().slice(0, 9)));
+    expect([refused.code, await readdir(site.path(1)).catch(() => [])]).toEqual([2, []]);
+    expect(await endOf(restore(file, '--no-wait', '--after-token', String(token)))).toMatchObject({ code: 0 });
+    expect(await nextToken()).toBeGreaterThan(token);
   });
 
   it('an in-place restore loses nothing if it is aborted, or interrupted while it moves files', async ({ expect }) => {

@@ -53,7 +53,7 @@ restore:
   # While this is set, the servers are stopped, and each upgrade runs the restore.
   #   volume:   a backup on the backup volume
   #   remote:   a backup in backup.remote. All are downloaded to the node's disk, to find the
-  #             latest epoch, unless you give both file and the flag --after-epoch
+  #             latest epoch, unless you give file and one of --after-token and --after-epoch
   #   survivor: the data of the pod below
   from: ''
   # The backup's file name. Default: the newest.
@@ -61,7 +61,7 @@ restore:
   # The pod that gets the data. If volumes are tied to zones, choose the backup volume's zone.
   # A pod above 2 must also be in env.ZKL_MEMBERS.
   pod: 0
-  # Flags of `zkl-server restore`, such as [--after-epoch, 65540].
+  # Flags of `zkl-server restore`, such as [--after-token, '281492156579847'].
   flags: []
   # Stops the Job. Keep this a minute below Helm's --timeout.
   timeoutSeconds: 840

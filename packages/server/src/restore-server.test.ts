@@ -69,6 +69,17 @@ it('starts above `afterEpoch`, and above the epoch of the data that it replaces'
   expect(steps.at(-1)).toContain('--until');
 });
 
+it.each<Partial<RestoreServerOptions>>([
+  { afterToken: (500_000n << 32n) + 7n },
+  { afterToken: '2147483648000007' },
+  { afterToken: ' 2147483648000007n\n' },
+  { afterToken: '0x7A12000000007', afterEpoch: 1 },
+  { afterToken: '0x100000001', afterEpoch: 500_000 },
+])('starts in the range above epoch 500,000 with %o', async (more) => {
+  const { epoch, warnings } = await restore(more);
+  expect([Math.floor(epoch / 65_536), warnings]).toEqual([9, []]);
+});
+
 it('makes this server the only voter of several members, also when it is repeated in place', async () => {
   const { members } = await twoMembers();
   await restore({ members });
@@ -132,6 +143,12 @@ it.each<[object, string]>([
   [{ afterEpoch: -1 }, '--after-epoch'],
   [{ afterEpoch: 0.5 }, '--after-epoch'],
   [{ afterEpoch: 2_000_000_001 }, '--after-epoch'],
+  ...['', '-1', '2.8e14', '1000400000abc', '0x', '281,492,156,579,847', 2 ** 48, null].map(
+    (afterToken): [object, string] => [{ afterToken }, 'with all its digits'],
+  ),
+  [{ afterToken: '65540' }, 'for an epoch, use --after-epoch'],
+  [{ afterToken: '0x7735940100000000' }, 'too large'],
+  [{ afterToken: '9'.repeat(30) }, 'too large'],
   [{ afterEpoch: 2_000_000_000, clusterId: 'other' }, '--copy'],
   [{ until: '0x100000001' }, 'an earlier one'],
   [{ limits: { valueBytesMax: 1_024, historyBytesMax: 1 << 20 } }, 'limits.'],

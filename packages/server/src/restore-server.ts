@@ -21,6 +21,7 @@ import {
   restoreError,
   warningsOf,
 } from './backup/restore/restore-checks.js';
+import { knownEpochOf } from './backup/restore/known-epoch.js';
 import { restoreEpoch } from './backup/restore/restore-epoch.js';
 import type { RestoreReport, RestoreRequest } from './backup/restore/restore-types.js';
 import type { Source } from './backup/restore/source.js';
@@ -48,8 +49,8 @@ export interface RestoreServerOptions extends CreateServerOptions, RestoreReques
  */
 export async function restoreServer(options: OrHostname<RestoreServerOptions>): Promise<RestoreReport> {
   checkSetupArguments('restoreServer(options)', options, arguments[1]);
-  const { from, until, afterEpoch, wait, copy, signal, onProgress, logger: _logger, ...input } = options;
-  return restore(resolveOptions(input), { from, until, afterEpoch, wait, copy, signal, onProgress });
+  const { from, until, afterToken, afterEpoch, wait, copy, signal, onProgress, logger: _logger, ...input } = options;
+  return restore(resolveOptions(input), { from, until, afterToken, afterEpoch, wait, copy, signal, onProgress });
 }
 
 /** A restore from ZooKeeper's files. */
@@ -96,8 +97,10 @@ async function prepare(
   found: FoundSource,
   target: RestoreTarget,
   options: ServerOptions,
-  { afterEpoch, wait = true, copy = false, signal = new AbortController().signal, onProgress }: RestoreRequest,
+  request: RestoreRequest,
 ): Promise<Omit<RestoreReport, 'oldDataFolder'>> {
+  const { wait = true, copy = false, signal = new AbortController().signal, onProgress } = request;
+  const afterEpoch = knownEpochOf(request);
   const servers = new OldServers(options, wait, signal);
   await servers.check();
   let stoppedAtMs = performance.now();

@@ -34,9 +34,9 @@ spec:
       automountServiceAccountToken: false
       {{- include "zkl.pod" . | nindent 6 }}
       {{- if eq $from "remote" }}
-      {{- $hasEpoch := contains "--after-epoch" (toJson .Values.restore.flags) }}
+      {{- $hasEpoch := regexMatch "--after-(epoch|token)" (toJson .Values.restore.flags) }}
       {{- $only := ternary (regexQuoteMeta .Values.restore.file) "" $hasEpoch }}
-      # Without --after-epoch, all backups are needed: the new epoch must exceed each of theirs.
+      # Without an --after flag, all backups are needed: the new epoch must exceed each of theirs.
       initContainers:
         {{- include "zkl.rclone" (dict "backup" .Values.backup "from" .Values.backup.remote "to" "/backups" "only" $only) | nindent 8 }}
       {{- end }}

@@ -10,6 +10,7 @@ import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 
 interface Flags {
   readonly until?: string;
+  readonly afterToken?: string;
   readonly afterEpoch?: number;
   readonly wait: boolean;
   readonly copy?: boolean;
@@ -62,17 +63,19 @@ export function addImportCommand(program: Command): void {
 /** Adds the flags and the output that both commands share. */
 function addAction(command: Command, run: (options: ServerOptions, request: Request) => Promise<RestoreReport>): void {
   command
-    .option('--after-epoch <number>', 'the latest epoch of the old cluster, if it was restored before', parseInteger)
+    .option('--after-token <token>', 'the greatest fencing token in use, if the cluster was restored before')
+    .option('--after-epoch <number>', 'the same, as the epoch that the last restore printed', parseInteger)
     .option('--no-wait', 'do not wait for the old sessions to expire; safe only if all clients have stopped')
     .option('--copy', 'create an independent second cluster instead of replacing the original')
     .option('--json', 'print the report as JSON');
   addOptionFlags(command).action(async () => {
-    const { until, afterEpoch, wait, copy, json, keepSessions } = command.opts<Flags>();
+    const { until, afterToken, afterEpoch, wait, copy, json, keepSessions } = command.opts<Flags>();
     const { options } = loadOptionsAndWarn(command);
     // As PID 1 in a container, the process would ignore signals that have no handler. A restore is
     // safe to interrupt at any point.
     for (const signal of ['SIGINT', 'SIGTERM']) process.once(signal, () => interrupt(command.name()));
-    const report = await run(options, { until, afterEpoch, wait, copy, keepSessions, onProgress: console.error });
+    const request = { until, afterToken, afterEpoch, wait, copy, keepSessions, onProgress: console.error };
+    const report = await run(options, request);
     const nextSteps = nextStepsOf(report, options);
     if (json !== true) console.log(describe(report, nextSteps));
     else console.log(JSON.stringify({ ...report, nextSteps }, withZxidsAsText, 2));

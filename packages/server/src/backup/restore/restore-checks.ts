@@ -9,14 +9,10 @@ import { toServerError } from '../../base/to-server-error.js';
 import type { ServerOptions } from '../../options/resolve-options.js';
 import { formatAddress, idsOf } from '../../options/members.js';
 import { limitsToRaise } from '../../options/message-sizes.js';
+import { knownEpochOf } from './known-epoch.js';
 import type { RestoreRequest } from './restore-types.js';
 import type { Source } from './source.js';
 
-/**
- * Limit of `--after-epoch`. It keeps zxids within a signed 64-bit integer, with headroom for future
- * elections.
- */
-const EPOCH_MAX = 2_000_000_000;
 /** From this epoch on, a zxid has more than 53 bits and does not fit a double exactly. */
 const EPOCH_BEYOND_DOUBLES = 2 ** 21;
 
@@ -25,11 +21,11 @@ const EPOCH_BEYOND_DOUBLES = 2 ** 21;
  *
  * @throws {@link ServerError} `CONFIGURATION`.
  */
-export function checkRequest({ from, afterEpoch = 0, wait = true, copy = false }: RestoreRequest): void {
+export function checkRequest(request: RestoreRequest): void {
+  const { from, wait = true, copy = false } = request;
   if (typeof from !== 'string' || from === '') refuse('give the backup or the directory to restore from');
   if (typeof wait !== 'boolean' || typeof copy !== 'boolean') refuse('wait and copy must be true or false');
-  if (Number.isInteger(afterEpoch) && afterEpoch >= 0 && afterEpoch <= EPOCH_MAX) return;
-  refuse(`--after-epoch must be an integer from 0 to ${EPOCH_MAX}: a zxid or a fencing token divided by 2^32`);
+  knownEpochOf(request);
 }
 
 /** Rejects the options of a server that joined, since they do not say which cluster to create. */
@@ -116,7 +112,8 @@ export function warningsOf(
   if (!found.isEpochKnown) {
     warnings.push(
       'If the cluster was restored after this data was written, fencing tokens may repeat or go back. ' +
-        'In that case, restore again with --after-epoch and the epoch that the last restore printed.',
+        'In that case, restore again with --after-epoch and the epoch that the last restore printed, ' +
+        'or with --after-token and the greatest fencing token in use.',
     );
   }
   if (hasJobs(source)) {

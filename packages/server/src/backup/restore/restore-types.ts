@@ -11,9 +11,14 @@ export interface RestoreRequest {
    */
   readonly until?: Date | bigint | string | undefined;
   /**
-   * The latest epoch of the old cluster, 0 .. 2,000,000,000: `token >> 32n` of its last fencing
-   * token. Set it if there was an earlier restore that neither the source nor the data directory
-   * has recorded. Default: 0.
+   * The greatest fencing token in use; a string is decimal or `0x...`. All new tokens are greater.
+   * Set it if there was an earlier restore that neither the source nor the data directory has
+   * recorded. Default: none.
+   */
+  readonly afterToken?: bigint | string | undefined;
+  /**
+   * Like `afterToken`, but takes the `epoch` that the earlier restore reported, 0 .. 2,000,000,000.
+   * If both are set, the later one counts. Default: 0.
    */
   readonly afterEpoch?: number | undefined;
   /**
