@@ -97,7 +97,7 @@ export const CALLS: Readonly<Record<string, Call>> = {
     ...znodeCalls((use) => (scene) => use(scene.client, scene)),
     connect: ({ client }) => client.connect(),
     session: ({ client }) => dispose(client.session()),
-    close: ({ client, path }) => Promise.all([client.set(path, '2'), client.close()]),
+    close: ({ client, path }) => Promise.allSettled([client.set(path, '2'), client.close()]),
   }),
   ...callsOf<Exclude<Awaitable<zkl.Session>, 'states'>>('session', {
     ...znodeCalls(inSession),

@@ -67,6 +67,11 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
     await writeFile(join(directory, 'new'), '1');
     return [directory, path];
   },
+  undo: async ({ client, path }) => {
+    const { zxid } = await client.set(path, '2');
+    await client.set(path, '3');
+    return [path, '--at', `0x${zxid.toString(16)}`];
+  },
   lock: ({ path }) => [path, ...PROGRAM],
   elect: ({ path }) => [path, ...PROGRAM],
   locks: plain,
@@ -78,7 +83,7 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   schedules: plain,
   'schedules run': defineJob,
   // The job has no failed run.
-  'schedules retry': async (scene) => ({ words: await defineJob(scene), exitCode: 1 }),
+  'schedules retry': async (scene) => ({ words: await defineJob(scene), exitCode: 2 }),
   'schedules pause': defineJob,
   'schedules resume': defineJob,
   'schedules remove': defineJob,
@@ -87,10 +92,10 @@ export const COMMANDS: Readonly<Record<string, Command>> = {
   read: async ({ client }) => client.register.write('1').then(() => []),
   connect: () => ['3'],
   status: plain,
-  console: () => ({ words: ['--port', '0'], stopAt: /http:/ }),
+  console: () => ({ stopAt: /http:/ }),
   members: plain,
   // The cluster refuses this, and so keeps its three servers.
-  'members remove': () => ({ words: ['1', '2', '3'], exitCode: 1 }),
+  'members remove': () => ({ words: ['1', '2', '3'], exitCode: 2 }),
   lead: plain,
   level: plain,
   limits: plain,
