@@ -17,7 +17,15 @@ tests:
         alertname: ZklNoLeader
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: a }
-            exp_annotations: { summary: 'a: no leader, writes fail' }
+            exp_annotations:
+              summary: 'a: no leader, writes fail'
+              <<: &ZklNoLeader
+                runbook_url: docs/operating/problems.md#zklnoleader
+                description: >-
+                  Start the servers that are down, with their data directories. If they are running,
+                  look for still_not_serving in their logs, and repair the network between them. If
+                  a majority of the data directories is lost, see `zkl-server restore --help`. `zkl
+                  status` shows the details.
   - interval: 1m
     name: one of three is away; one of five is away; a cluster of one; one without a leader
     input_series:
@@ -34,14 +42,30 @@ tests:
         alertname: ZklNextLossStops
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: three }
-            exp_annotations: { summary: 'three: one more server failure loses the quorum' }
+            exp_annotations:
+              summary: 'three: one more server failure loses the quorum'
+              <<: &ZklNextLossStops
+                runbook_url: docs/operating/problems.md#zklnextlossstops
+                description: >-
+                  Bring back or replace the missing server first. Until then, do not restart another
+                  one. `zkl status` shows the details.
       - eval_time: 6m
         alertname: ZklServerAway
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: three }
-            exp_annotations: { summary: 'three: a member is down or has not caught up' }
+            exp_annotations:
+              summary: 'three: a member is down or has not caught up'
+              <<: &ZklServerAway
+                runbook_url: docs/operating/problems.md#zklserveraway
+                description: >-
+                  If the server is down, start it with its data directory. Otherwise check that its
+                  process is not frozen, and read its log for a problem of its network or disk. Only
+                  if it is lost for good, run `zkl members remove ID`, and start a new server with
+                  --join. `zkl status` shows the details.
           - exp_labels: { severity: warning, cluster_id: five }
-            exp_annotations: { summary: 'five: a member is down or has not caught up' }
+            exp_annotations:
+              summary: 'five: a member is down or has not caught up'
+              <<: *ZklServerAway
   - interval: 1m
     name: an observer is silent; an observer is in sync; a removed server has an outdated list
     input_series:
@@ -71,7 +95,9 @@ tests:
         alertname: ZklServerAway
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: silent }
-            exp_annotations: { summary: 'silent: a member is down or has not caught up' }
+            exp_annotations:
+              summary: 'silent: a member is down or has not caught up'
+              <<: *ZklServerAway
   - interval: 1m
     name: five elections in ten minutes; then a restore
     input_series:
@@ -83,7 +109,13 @@ tests:
         alertname: ZklLeaderChanges
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: 5 new leaders in 10 minutes' }
+            exp_annotations:
+              summary: 'a: 5 new leaders in 10 minutes'
+              <<: &ZklLeaderChanges
+                runbook_url: docs/operating/problems.md#zklleaderchanges
+                description: >-
+                  Read the reason of the event not_serving in the logs. Fix stalls and packet loss,
+                  or raise timing.electionTimeoutMs.
       - { eval_time: 50m, alertname: ZklLeaderChanges }
   - interval: 5m
     name: a backup, then all servers restart, then none for two days; one never had any; one is new
@@ -96,14 +128,24 @@ tests:
         alertname: ZklNoBackup
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: never }
-            exp_annotations: { summary: 'never: no backup for a day' }
+            exp_annotations:
+              summary: 'never: no backup for a day'
+              <<: &ZklNoBackup
+                runbook_url: docs/operating/problems.md#zklnobackup
+                description: >-
+                  Read the log of the job that saves backups, or create that job. Save one now: see
+                  `zkl help backup save`.
       - eval_time: 31h
         alertname: ZklNoBackup
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: no backup for a day' }
+            exp_annotations:
+              summary: 'a: no backup for a day'
+              <<: *ZklNoBackup
           - exp_labels: { severity: warning, cluster_id: never }
-            exp_annotations: { summary: 'never: no backup for a day' }
+            exp_annotations:
+              summary: 'never: no backup for a day'
+              <<: *ZklNoBackup
   - interval: 1m
     name: a slow disk; an idle one
     input_series:
@@ -117,7 +159,12 @@ tests:
         alertname: ZklSlowDisk
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a, server_id: '1' }
-            exp_annotations: { summary: 'a: the disk of server 1 is slow' }
+            exp_annotations:
+              summary: 'a: the disk of server 1 is slow'
+              <<: &ZklSlowDisk
+                runbook_url: docs/operating/problems.md#zklslowdisk
+                description: >-
+                  Give the data directory its own SSD, or more IOPS.
   - interval: 1m
     name: a server beyond each threshold, and one within
     input_series:
@@ -161,63 +208,138 @@ tests:
         alertname: ZklScrapeFails
         exp_alerts:
           - exp_labels: { severity: warning, job: zkl, instance: 'db1:7070' }
-            exp_annotations: { summary: 'db1:7070 cannot be scraped' }
+            exp_annotations:
+              summary: 'db1:7070 cannot be scraped'
+              <<: &ZklScrapeFails
+                runbook_url: docs/operating/problems.md#zklscrapefails
+                description: >-
+                  If the process has ended, look up its exit code, fix the cause, and start it.
+                  Otherwise check its adminAddress and the firewall.
       - eval_time: 0m
         alertname: ZklStateDiverged
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 has diverged' }
+            exp_annotations:
+              summary: 'ill: server 1 has diverged'
+              <<: &ZklStateDiverged
+                runbook_url: docs/operating/problems.md#zklstatediverged
+                description: >-
+                  Start every server that is down, with its data: a majority then repairs the server
+                  that differs. If the problem lasts with all servers up, keep copies of all data
+                  directories, and report a bug. `zkl status` shows the details.
       - eval_time: 0m
         alertname: ZklWritesRefused
         exp_alerts:
           - exp_labels: { severity: critical, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: the disk of server 1 is full' }
+            exp_annotations:
+              summary: 'ill: the disk of server 1 is full'
+              <<: &ZklWritesRefused
+                runbook_url: docs/operating/problems.md#zklwritesrefused
+                description: >-
+                  Free some space on the disk of the data directory, more than
+                  limits.logSegmentBytes (16 MiB by default), or enlarge it. The server then
+                  recovers by itself. Never delete log segments or snapshots. `zkl status` shows the
+                  details.
       - { eval_time: 9m, alertname: ZklDiskFillsUp }
       - eval_time: 10m
         alertname: ZklDiskFillsUp
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: the disk of server 1 is filling up' }
+            exp_annotations:
+              summary: 'ill: the disk of server 1 is filling up'
+              <<: &ZklDiskFillsUp
+                runbook_url: docs/operating/problems.md#zkldiskfillsup
+                description: >-
+                  Free some space on the disk of the data directory by moving other files away, or
+                  enlarge it. Never delete log segments or snapshots. `zkl status` shows the
+                  details.
       - eval_time: 0m
         alertname: ZklCertificateEnds
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', of: server }
-            exp_annotations: { summary: 'ill: the server certificate of server 1 expires soon' }
+            exp_annotations:
+              summary: 'ill: the server certificate of server 1 expires soon'
+              <<: &ZklCertificateEnds
+                runbook_url: docs/operating/problems.md#zklcertificateends
+                description: >-
+                  Renew the certificate, and replace its files: the server reloads them within 10 s.
+                  For a certificate that zkl issued, see `zkl help cert server`. If a CA expires,
+                  replace that CA. `zkl status` shows the details.
       - { eval_time: 4m, alertname: ZklNotServing }
       - eval_time: 5m
         alertname: ZklNotServing
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 is not serving' }
+            exp_annotations:
+              summary: 'ill: server 1 is not serving'
+              <<: &ZklNotServing
+                runbook_url: docs/operating/problems.md#zklnotserving
+                description: >-
+                  Wait if the server is starting or catching up. Otherwise fix the reason that its
+                  /readyz and the event still_not_serving in its log give. Stop a server that was
+                  removed, or restart it to join again. `zkl status` shows the details.
       - { eval_time: 9m, alertname: ZklMemoryFillsUp }
       - eval_time: 10m
         alertname: ZklMemoryFillsUp
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: data size is close to the limit' }
+            exp_annotations:
+              summary: 'ill: data size is close to the limit'
+              <<: &ZklMemoryFillsUp
+                runbook_url: docs/operating/problems.md#zklmemoryfillsup
+                description: >-
+                  Find the largest subtrees with `zkl du /`, and delete what is not needed. Or give
+                  all servers more memory, and raise limits.dataBytesMax if it is set. `zkl status`
+                  shows the details.
       - { eval_time: 9m, alertname: ZklFollowerLags }
       - eval_time: 10m
         alertname: ZklFollowerLags
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', peer: '2' }
-            exp_annotations: { summary: 'ill: server 2 lags behind the leader' }
+            exp_annotations:
+              summary: 'ill: server 2 lags behind the leader'
+              <<: &ZklFollowerLags
+                runbook_url: docs/operating/problems.md#zklfollowerlags
+                description: >-
+                  Check the disk of that server, its CPU load and its network to the leader, or
+                  write less. It catches up by itself. `zkl status` shows the details.
       - { eval_time: 9m, alertname: ZklOverloaded }
       - eval_time: 10m
         alertname: ZklOverloaded
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 is short of CPU time' }
+            exp_annotations:
+              summary: 'ill: server 1 is short of CPU time'
+              <<: &ZklOverloaded
+                runbook_url: docs/operating/problems.md#zkloverloaded
+                description: >-
+                  Raise the CPU limit, stop swapping, or find the load with `zkl clients` and in
+                  zkl_operations_total.
       - { eval_time: 0m, alertname: ZklReloadFailed }
       - eval_time: 1m
         alertname: ZklReloadFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1', what: tls }
-            exp_annotations: { summary: 'ill: server 1 cannot reload its tls files' }
+            exp_annotations:
+              summary: 'ill: server 1 cannot reload its tls files'
+              <<: &ZklReloadFailed
+                runbook_url: docs/operating/problems.md#zklreloadfailed
+                description: >-
+                  Correct the files that the event reload_failed in the log of that server names. It
+                  reloads them within 10 s. Do not restart it before that, because it may not start.
+                  `zkl status` shows the details.
       - eval_time: 0m
         alertname: ZklOpenToEverybody
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: ill, server_id: '1' }
-            exp_annotations: { summary: 'ill: server 1 has no access control' }
+            exp_annotations:
+              summary: 'ill: server 1 has no access control'
+              <<: &ZklOpenToEverybody
+                runbook_url: docs/operating/problems.md#zklopentoeverybody
+                description: >-
+                  Restart each of these servers with an enforced policy (auth.policyFile) and a peer
+                  secret (peerSecretFile), or let it listen only on loopback (--host 127.0.0.1).
+                  `zkl status` shows the details.
   - interval: 1m
     name: one clock is an hour behind until it is corrected; all clocks of another cluster agree
     input_series:
@@ -232,7 +354,13 @@ tests:
         alertname: ZklClockSkew
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a, server_id: '2' }
-            exp_annotations: { summary: 'a: the clock of server 2 differs from the others' }
+            exp_annotations:
+              summary: 'a: the clock of server 2 differs from the others'
+              <<: &ZklClockSkew
+                runbook_url: docs/operating/problems.md#zklclockskew
+                description: >-
+                  Synchronize the clocks of all servers, for example with NTP. No restart is needed.
+                  `zkl status` shows the details.
       - { eval_time: 6m, alertname: ZklClockSkew }
   - interval: 1m
     name: one owner is refused now, and another was earlier
@@ -245,7 +373,14 @@ tests:
         alertname: ZklClientLimited
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a, server_id: '1', owner: billing }
-            exp_annotations: { summary: 'a: a shared limit refuses billing' }
+            exp_annotations:
+              summary: 'a: a shared limit refuses billing'
+              <<: &ZklClientLimited
+                runbook_url: docs/operating/problems.md#zklclientlimited
+                description: >-
+                  Find who holds or sends the most with `zkl clients`, and stop or fix that
+                  application. If the load is intended, raise the limit. `zkl status` shows the
+                  details.
   - interval: 30s
     name: restart loops with few polls, long downloads or no polls; followers that are busy, distant or stopped
     input_series:
@@ -263,11 +398,20 @@ tests:
         alertname: ZklBackupFollowFailing
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: few }
-            exp_annotations: { summary: 'few: zkl backup follow keeps failing' }
+            exp_annotations:
+              summary: 'few: zkl backup follow keeps failing'
+              <<: &ZklBackupFollowFailing
+                runbook_url: docs/operating/problems.md#zklbackupfollowfailing
+                description: >-
+                  Read the output of `zkl backup follow`: it may need an upgrade or disk space.
           - exp_labels: { severity: warning, cluster_id: long }
-            exp_annotations: { summary: 'long: zkl backup follow keeps failing' }
+            exp_annotations:
+              summary: 'long: zkl backup follow keeps failing'
+              <<: *ZklBackupFollowFailing
           - exp_labels: { severity: warning, cluster_id: none }
-            exp_annotations: { summary: 'none: zkl backup follow keeps failing' }
+            exp_annotations:
+              summary: 'none: zkl backup follow keeps failing'
+              <<: *ZklBackupFollowFailing
   - interval: 1m
     name: a copy of the log stops; one goes on with another server
     input_series:
@@ -289,7 +433,13 @@ tests:
         alertname: ZklBackupFollowStopped
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
-            exp_annotations: { summary: 'a: zkl backup follow has stopped' }
+            exp_annotations:
+              summary: 'a: zkl backup follow has stopped'
+              <<: &ZklBackupFollowStopped
+                runbook_url: docs/operating/problems.md#zklbackupfollowstopped
+                description: >-
+                  Read the output of `zkl backup follow`, and restart it before the servers purge
+                  their logs.
   - interval: 1m
     name: jobs have problems across a gap between two leaders, and are repaired before a second gap
     input_series:
@@ -316,21 +466,25 @@ tests:
           - exp_labels: { severity: warning, cluster_id: a }
             exp_annotations:
               summary: 'a: scheduled jobs have failed: 2'
-              description: 'Run `zkl schedules --check` to see which jobs, and why.'
+              <<: &ZklJobFailed
+                runbook_url: docs/operating/problems.md#zkljobfailed
+                description: >-
+                  Read the error with `zkl schedules PATH`, and fix its cause. Then repeat the run
+                  with `zkl schedules retry PATH`. `zkl status` shows the details.
       - eval_time: 4m
         alertname: ZklJobFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
             exp_annotations:
               summary: 'a: scheduled jobs have failed: 2'
-              description: 'Run `zkl schedules --check` to see which jobs, and why.'
+              <<: *ZklJobFailed
       - eval_time: 7m
         alertname: ZklJobFailed
         exp_alerts:
           - exp_labels: { severity: warning, cluster_id: a }
             exp_annotations:
               summary: 'a: scheduled jobs have failed: 2'
-              description: 'Run `zkl schedules --check` to see which jobs, and why.'
+              <<: *ZklJobFailed
       - { eval_time: 8m, alertname: ZklJobFailed }
       - { eval_time: 12m, alertname: ZklJobFailed }
       - { eval_time: 4m, alertname: ZklJobUnhealthy }
@@ -340,5 +494,11 @@ tests:
           - exp_labels: { severity: warning, cluster_id: a, kind: overdue }
             exp_annotations:
               summary: 'a: scheduled jobs with the problem overdue: 1'
-              description: 'Run `zkl schedules --check` to see which jobs, and why.'
+              <<: &ZklJobUnhealthy
+                runbook_url: docs/operating/problems.md#zkljobunhealthy
+                description: >-
+                  See the instances and runs with `zkl schedules PATH`. Start the service of a job
+                  that has no instance, restart an instance whose run hangs, and finish a deploy
+                  that changes the expression. Only if the job is obsolete, run `zkl schedules
+                  remove PATH`. `zkl status` shows the details.
       - { eval_time: 8m, alertname: ZklJobUnhealthy }

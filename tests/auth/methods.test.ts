@@ -63,6 +63,7 @@ const CASES: Readonly<Record<string, readonly [request: object, allowed: string]
   Overview: [{}, 'ops monitor'],
   ListSessions: [{}, 'ops monitor'],
   ListClients: [{}, 'ops monitor'],
+  CheckData: [{}, 'ops monitor'],
   ListLocks: [at, READERS],
   ListJobs: [at, GRANTED],
   DescribeZnode: [at, READERS],

@@ -1,6 +1,7 @@
 /** Checks the files that are made from the chart: the manifests, the package and the alerts. */
 import { appendFileSync, cpSync } from 'node:fs';
 import { join } from 'node:path';
+import { pageOf, PROBLEMS } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, it } from 'vitest';
 import { parse } from 'yaml';
 import { fileWith } from '../auth/support.js';
@@ -67,7 +68,11 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
     const [rules] = await rulesOf({ monitoring: { podMonitor: true } });
     const alert = {
       exp_labels: { cluster_id: 'coordination', severity: 'warning' },
-      exp_annotations: { summary: 'coordination: would start empty after losing its volumes. Set bootstrap: false' },
+      exp_annotations: {
+        summary: 'coordination: would start empty after losing its volumes. Set bootstrap: false',
+        description: `${PROBLEMS.ZklMayBootstrap.remedy} \`zkl status\` shows the details.`,
+        runbook_url: pageOf('ZklMayBootstrap'),
+      },
     };
     const test = {
       interval: '1m',
@@ -88,7 +93,11 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
     const labels = '{namespace="coordination",cronjob="zkl-backup"}';
     const alert = {
       exp_labels: { namespace: 'coordination', cronjob: 'zkl-backup', severity: 'warning' },
-      exp_annotations: { summary: 'coordination/zkl-backup: the last run has failed' },
+      exp_annotations: {
+        summary: 'coordination/zkl-backup: the last run has failed',
+        description: 'Read the log of the last Job of that CronJob, and fix the cause.',
+        runbook_url: pageOf('ZklCronJobFails'),
+      },
     };
     const test = {
       interval: '1m',

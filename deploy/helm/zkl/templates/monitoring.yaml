@@ -36,6 +36,12 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: '{{ $id }}: would start empty after losing its volumes. Set bootstrap: false'
+            description: >-
+              Set initialClusterState to existing on every server (--initial-cluster-state existing,
+              ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one
+              at a time, and run `zkl status --wait --timeout 300000` before each restart. `zkl
+              status` shows the details.
+            runbook_url: '{{ "{{ $externalLabels.zkl_sources }}" }}docs/operating/problems.md#zklmaybootstrap'
 {{- end }}
 {{- if or .Values.monitoring.podMonitor .Values.monitoring.rules }}
 {{- $jobs := printf `{namespace="%s",cronjob=~"%s-(backup|renew)"}` .Release.Namespace $name }}
@@ -57,4 +63,7 @@ spec:
           labels: { severity: warning }
           annotations:
             summary: '{{ "{{ $labels.namespace }}/{{ $labels.cronjob }}" }}: the last run has failed'
+            description: >-
+              Read the log of the last Job of that CronJob, and fix the cause.
+            runbook_url: '{{ "{{ $externalLabels.zkl_sources }}" }}docs/operating/problems.md#zklcronjobfails'
 {{- end }}

@@ -1,0 +1,90 @@
+import { create, type MessageInitShape } from '@bufbuild/protobuf';
+import { CheckDataResponseSchema, DiagnosticsSchema } from '@zkl/protocol/lean-inspect';
+import { expect, it } from 'vitest';
+import type { ClusterLevel, ServerStatus } from '../../base/api/cluster-results.js';
+import type { ClusterFacts, MemberFacts } from './facts.js';
+import { notCheckedOf } from './not-checked.js';
+import { problemsOf } from './problems-of.js';
+
+const GIB = 2 ** 30;
+
+function up(serverId: number, role: MemberFacts['role'] = 'voter'): MemberFacts {
+  const status = {
+    ...{ serverId, role: 'following', serving: true, notServing: '', writesRefused: '' },
+    ...{ digests: [], digest: 'a', digestZxid: 1n, clock: { offsetMs: 0, writesAheadMs: 0 } },
+  } as unknown as ServerStatus;
+  const health = { counts: true, lagBytes: 0, silentMs: 0 };
+  return { serverId, address: `db${serverId}:7001`, role, status, health, absence: undefined, joining: false };
+}
+
+function down(serverId: number, role?: MemberFacts['role']): MemberFacts {
+  const health = { counts: false, lagBytes: 0, silentMs: 9_000 };
+  return { ...up(serverId, role), status: undefined, absence: 'noResponse', health };
+}
+
+function reportsOf(fields: MessageInitShape<typeof DiagnosticsSchema> = {}): ClusterFacts['reports'] {
+  const diagnostics = create(DiagnosticsSchema, { diskFreeBytes: GIB, diskSizeBytes: GIB, ...fields } as typeof fields);
+  return [{ serverId: 1, dataBytes: 1, dataBytesMax: 0, diagnostics }];
+}
+
+function levelOf(maxima: readonly number[], plan = 'wait'): ClusterLevel {
+  const members = maxima.map((levelMax, at) => ({ serverId: at + 1, connected: levelMax > 0, levelMax }));
+  return { level: 6, levelMax: maxima[0], plan, members } as unknown as ClusterLevel;
+}
+
+function dataOf(
+  fields: Omit<MessageInitShape<typeof CheckDataResponseSchema>, '$typeName'> = {},
+): ClusterFacts['data'] {
+  return create(CheckDataResponseSchema, { jobsChecked: true, locksChecked: true, ...fields } as never);
+}
+
+function factsOf(fields: Partial<ClusterFacts> = {}): ClusterFacts {
+  const usual = { members: [up(1)], leaderId: 1, failuresTolerated: undefined, nowMs: 0 };
+  return { ...usual, reports: reportsOf(), level: levelOf([6]), data: dataOf(), ...fields };
+}
+
+it.each<[string, Partial<ClusterFacts>, string[]]>([
+  ['a single server', {}, []],
+  ['two voters, which never tolerate a failure', { members: [up(1), up(2)], failuresTolerated: 0 }, []],
+  ['one of three down', { members: [up(1), up(2), down(3)] }, ['ZklNextLossStops', 'ZklServerAway']],
+  ['one of five down', { members: [up(1), up(2), up(3), up(4), down(5)] }, ['ZklServerAway']],
+  ['an observer down', { members: [up(1), up(2), up(3), down(4, 'observer')] }, ['ZklServerAway']],
+  ['a member that only the leader reaches', { members: [up(1), up(2), { ...down(3), health: up(3).health }] }, []],
+  ['a level that rises by itself', { level: levelOf([7, 7]) }, []],
+  ['a level that waits for a member that is away', { level: levelOf([7, 0]) }, []],
+  ['a level that waits for an old server', { level: levelOf([6, 7]) }, ['ZklLevelBehind']],
+  ['a hold at the highest level', { level: levelOf([6], 'hold') }, []],
+  [
+    'a large disk at 90 %',
+    { reports: reportsOf({ diskFreeBytes: 9 * GIB, diskSizeBytes: 90 * GIB }) },
+    ['ZklDiskFillsUp'],
+  ],
+  [
+    'the same on a laptop',
+    { reports: reportsOf({ diskFreeBytes: 9 * GIB, diskSizeBytes: 90 * GIB, isForDevelopment: true }) },
+    [],
+  ],
+  ['a disk that was not measured', { reports: reportsOf({ diskFreeBytes: 0, diskSizeBytes: 0 }) }, []],
+  ['a CA that expires', { reports: reportsOf({ authorityExpiresAtMs: 86_400_000 }) }, ['ZklCertificateEnds']],
+])('%s', (_, fields, names) => {
+  expect(problemsOf(factsOf(fields)).map(({ name }) => name)).toEqual(names);
+});
+
+it('keeps a path text in the message, and one word in the remedy', () => {
+  const data = dataOf({ failedJobCount: 3, failedJobs: [{ path: '/a ID "zkl b\u202e', message: 'x\ny' }] });
+  const [job, rest] = problemsOf(factsOf({ data }), (text) => text.replaceAll('zkl ', 'npx zkl '));
+  expect(job?.message).toBe('the scheduled job /a ID "zkl b\\u{202e} has failed: x\\ny');
+  expect(job?.remedy).toContain(`\`npx zkl schedules retry '/a ID "zkl b'"$(printf '\\342\\200\\256')"\``);
+  expect(rest).toMatchObject({ name: 'ZklJobFailed', paths: [], message: '2 more scheduled jobs have failed' });
+});
+
+it('says what it could not check', () => {
+  const reasonsOf = (fields: Partial<ClusterFacts>): string[] =>
+    notCheckedOf(factsOf(fields)).map(({ reason }) => reason);
+  expect(reasonsOf({})).toEqual([]);
+  expect(reasonsOf({ members: [up(1), up(2), down(3)] })).toEqual([
+    'no status from server 3',
+    'no report in time from server 2',
+  ]);
+  expect(reasonsOf({ data: dataOf({ jobsChecked: false, locksChecked: false, isPartial: true }) })).toHaveLength(3);
+});

@@ -1,0 +1,332 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdir, rm, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { schedule } from '@zkl/client-sdk';
+import type { Problem, ProblemName } from '@zkl/client-sdk/internal/problems';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { Schedules } from '@zkl/client-sdk/recipes/schedule';
+import type { ServerDependencies } from '@zkl/server/testing';
+import { expect } from 'vitest';
+import { fileWith, POLICY, tokenOf } from '../auth/support.js';
+import { OwnNetwork, stop, whyNoNetwork } from '../start/own-network.js';
+import { planCluster } from '../support/cluster.js';
+import { ProcessCluster } from '../support/process-cluster.js';
+import { NODE_ARGS } from '../support/server-process.js';
+import { RARELY, storeJob } from '../support/stored-job.js';
+import { until } from '../support/until.js';
+import { newAuthority, renew } from '../tls/support.js';
+import type { DrillSite } from './drill-site.js';
+
+/** A problem that has been caused. */
+export interface Incident {
+  /** What `zkl status` must report, besides the name. */
+  readonly expected: Partial<Pick<Problem, 'servers' | 'paths'>> & { readonly message: RegExp };
+  /** Does what the remedy says. */
+  readonly repair: (problem: Problem) => Promise<unknown>;
+}
+
+const MIB = 1024 * 1024;
+/** A shell would misread it without quotes. */
+const ODD = "/it's $(a) b";
+
+/** Why a drill cannot run on this machine. */
+export const OBSTACLES: Partial<Record<ProblemName, string | false>> = {
+  ZklDiskFillsUp:
+    (process.getuid?.() !== 0 || spawnSync('unshare', ['--mount', 'true']).status !== 0) && 'it must mount a tmpfs',
+  ZklOpenToEverybody: whyNoNetwork() ?? false,
+};
+
+async function stopFollower(site: DrillSite): Promise<Incident> {
+  await site.serve(3);
+  const id = await site.follower();
+  await site.cluster.stop([id], 'SIGKILL');
+  return { expected: { servers: [id], message: new RegExp(`server ${id}`) }, repair: () => site.restart(id) };
+}
+
+async function guard(site: DrillSite): Promise<void> {
+  site.flags = ['--token-file', await fileWith(site.cleanup, tokenOf('ops'))];
+}
+
+/** One drill for each problem: a problem without one is a type error, and fails its test. */
+export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>> = {
+  ZklServerAway: stopFollower,
+  ZklNextLossStops: stopFollower,
+
+  async ZklNoLeader(site) {
+    await site.serve(3);
+    await site.cluster.stop([2, 3], 'SIGKILL');
+    return {
+      expected: { servers: [2, 3], message: new RegExp(`no leader.* server 2 at ${site.cluster.members[2]}`) },
+      repair: () => Promise.all([2, 3].map((id) => site.restart(id))),
+    };
+  },
+
+  async ZklNotServing(site) {
+    await site.serve(3, '--peer-secret-file', await fileWith(site.cleanup, 'the secret of this cluster'));
+    const id = await site.follower();
+    expect((await site.zkl('members', 'remove', String(id))).code).toBe(0);
+    return { expected: { servers: [id], message: /is not a member/ }, repair: () => site.cluster.stop([id]) };
+  },
+
+  async ZklSeparateClusters(site) {
+    await site.plan(3);
+    for (const id of [1, 2]) site.start(id);
+    // A third server that was started without the member list.
+    const other = await ProcessCluster.of(site.cleanup, 1);
+    await other.serve([1]);
+    site.endpoints = other.endpoints;
+    return {
+      expected: { message: /separate clusters: servers 1, 2; server 1/ },
+      repair: async () => {
+        await other.wipe([1]);
+        site.start(3, '--initial-cluster-state', 'existing');
+      },
+    };
+  },
+
+  async ZklStateDiverged(site) {
+    const cluster = await planCluster(site.cleanup, 3);
+    let isFaulty = false;
+    const aroundState: ServerDependencies['aroundState'] = (machine) => ({
+      snapshot: () => machine.snapshot(),
+      restore: (chunks) => machine.restore(chunks),
+      apply: (block, resultsWanted) => {
+        const payload = Buffer.from(block.payload);
+        if (isFaulty && payload.includes('right')) payload.write('wrong', payload.indexOf('right'));
+        return machine.apply({ ...block, payload }, resultsWanted);
+      },
+    });
+    await cluster.start(2, { dependencies: { aroundState } });
+    await cluster.serve([1, 3]);
+    await cluster.untilUp();
+    site.endpoints = cluster.endpoints;
+    await cluster.stop([3]);
+    isFaulty = true;
+    await cluster.client().put('/a', 'right');
+    return {
+      expected: { servers: [1, 2], message: /the replicas differ/ },
+      repair: () => {
+        isFaulty = false;
+        return cluster.start(3);
+      },
+    };
+  },
+
+  async ZklWritesRefused(site) {
+    await site.serve(1, '--limits-log-segment-bytes', String(MIB));
+    await site.inject(1, { disk: { full: true } });
+    const client = site.client();
+    const put = (): Promise<boolean> =>
+      client.put('/a', new Uint8Array(MIB / 2), { timeoutMs: 1_000 }).then(
+        () => false,
+        () => true,
+      );
+    await until('a write to fail', put);
+    return { expected: { servers: [1], message: /the disk is full/ }, repair: () => site.inject(1, {}) };
+  },
+
+  async ZklDiskHangs(site) {
+    await site.serve(1);
+    await site.inject(1, { disk: { stallMs: 600_000 } });
+    const client = site.client();
+    await until('a write to hang', () =>
+      client.put('/a', 'x', { timeoutMs: 500 }).then(
+        () => false,
+        () => true,
+      ),
+    );
+    return { expected: { servers: [1], message: /pending for \d+ s/ }, repair: () => site.inject(1, {}) };
+  },
+
+  async ZklDiskFillsUp(site) {
+    await site.plan(1);
+    const disk = site.cluster.path(1);
+    await mkdir(disk);
+    execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=128m', 'tmpfs', disk]);
+    site.cleanup.add(() => void execFileSync('umount', ['--lazy', disk]));
+    site.start(1, '--limits-log-segment-bytes', String(MIB));
+    await site.wait();
+    await writeFile(join(disk, 'other'), new Uint8Array(110 * MIB));
+    return { expected: { servers: [1], message: /is [89]\d % full/ }, repair: () => rm(join(disk, 'other')) };
+  },
+
+  async ZklMemoryFillsUp(site) {
+    await site.serve(1, '--limits-data-bytes-max', String(4 * MIB));
+    const client = site.client();
+    for (let at = 0; at < 35; at++) await client.put(`/large/${at}`, new Uint8Array(100_000));
+    return {
+      expected: { servers: [1], message: /the data takes 3\.\d MB of 4\.2 MB/ },
+      repair: async (problem) => {
+        expect(await site.paste(problem, 'zkl du')).toContain('/large');
+        await client.deleteRecursive('/large');
+      },
+    };
+  },
+
+  async ZklFollowerLags(site) {
+    await site.serve(3);
+    const id = await site.follower();
+    await site.inject(id, { disk: { stallMs: 600_000 } });
+    const client = site.cluster.client(...site.cluster.ids.filter((other) => other !== id));
+    for (let at = 0; at < 24; at++) await client.put('/a', new Uint8Array(MIB / 2));
+    return { expected: { servers: [id], message: /lags \d+\.\d MB behind/ }, repair: () => site.inject(id, {}) };
+  },
+
+  async ZklClockSkew(site) {
+    await site.serve(3);
+    await site.inject(2, { clock: { wallOffsetMs: 600_000 } });
+    return { expected: { servers: [2], message: /10 minutes ahead/ }, repair: () => site.inject(2, { clock: {} }) };
+  },
+
+  async ZklCertificateEnds(site) {
+    const authority = await newAuthority(site.cleanup);
+    const files = await authority.server(undefined, 3);
+    site.flags = ['--ca-file', authority.caFile];
+    await site.serve(1, '--tls-mode', 'required', '--tls-cert-file', files.certFile, '--tls-key-file', files.keyFile);
+    return {
+      expected: { servers: [1], message: /its certificate expires at/ },
+      repair: async (problem) => {
+        expect(await site.paste(problem, 'zkl help')).toContain('--days');
+        await renew(files, await authority.server());
+      },
+    };
+  },
+
+  async ZklReloadFailed(site) {
+    const file = await fileWith(site.cleanup, POLICY);
+    await guard(site);
+    await site.serve(1, '--auth-policy-file', file);
+    await writeFile(file, 'grants: [');
+    return { expected: { servers: [1], message: /policy is NOT in force/ }, repair: () => writeFile(file, POLICY) };
+  },
+
+  async ZklPoliciesDiffer(site) {
+    const [file, other] = [await fileWith(site.cleanup, POLICY), await fileWith(site.cleanup, POLICY)];
+    await guard(site);
+    await site.plan(3);
+    for (const id of site.cluster.ids) site.start(id, '--auth-policy-file', id === 3 ? other : file);
+    await site.wait();
+    await writeFile(other, `${POLICY}  - { to: idle, path: /idle, allow: [read] }\n`);
+    return { expected: { message: /the policies differ/ }, repair: () => writeFile(other, POLICY) };
+  },
+
+  async ZklOpenToEverybody(site) {
+    const network = (site.network = await OwnNetwork.make(site.cleanup, NODE_ARGS[0]!));
+    site.endpoints = ['127.0.0.1:7001'];
+    const start = (host: string) =>
+      network.start(1, '--server-id', '1', '--members', '1=127.0.0.1:7001', '--host', host);
+    const server = start('0.0.0.0');
+    await server.event('serving');
+    return {
+      expected: { servers: [1], message: /open to everybody/ },
+      repair: async () => {
+        await stop(server);
+        start('127.0.0.1');
+      },
+    };
+  },
+
+  async ZklMayBootstrap(site) {
+    await site.serve(3, '--initial-cluster-state', 'unanimous');
+    expect((await site.zkl('status')).stdout).not.toContain('ZklMayBootstrap');
+    // A lock leaves no znode behind.
+    expect((await site.zkl('lock', '/lock', '--', 'true')).code).toBe(0);
+    expect((await site.zkl('members')).stdout).toContain('ZklMayBootstrap');
+    return {
+      expected: { servers: [1, 2, 3], message: /still unanimous/ },
+      repair: async (problem) => {
+        for (const id of problem.servers) {
+          await site.paste(problem, 'zkl status --wait');
+          await site.restart(id, '--initial-cluster-state', 'existing');
+        }
+      },
+    };
+  },
+
+  async ZklLevelBehind(site) {
+    const cluster = await planCluster(site.cleanup, 1);
+    site.endpoints = cluster.endpoints;
+    await cluster.start(1, { dependencies: { levelMax: 6 } });
+    await cluster.untilUp([1], 6);
+    await cluster.client().put('/a', 'x');
+    expect((await site.zkl('level', '--hold')).code).toBe(0);
+    await cluster.start(1);
+    return { expected: { message: /held at 6/ }, repair: (problem) => site.paste(problem, 'zkl level') };
+  },
+
+  async ZklClientLimited(site) {
+    await site.serve(1, '--limits-watches-max', '10');
+    const client = site.client();
+    for (let at = 0; at < 20; at++)
+      client
+        .watch(`/${at}`)
+        [Symbol.asyncIterator]()
+        .next()
+        .catch(() => undefined);
+    return {
+      expected: { servers: [1], message: /refuses address 127\.0\.0\.1, having reached limits\.watchesMax/ },
+      repair: async (problem) => {
+        expect(await site.paste(problem, 'zkl clients')).toContain('127.0.0.1');
+        await client.close();
+      },
+    };
+  },
+
+  async ZklQuotaFull(site) {
+    await site.serve(1);
+    const client = site.client();
+    await client.put(`${ODD}/a`, 'x');
+    await client.setQuota(ODD, { countHard: 2, bytesSoft: 500 });
+    return {
+      expected: { paths: [ODD], message: /2 of 2 znodes/ },
+      repair: async (problem) => {
+        await site.paste(problem, 'zkl du');
+        await site.paste(problem, 'zkl quota set');
+        expect((await client.quota(ODD)).quota).toEqual({ countHard: 4, bytesSoft: 500 });
+      },
+    };
+  },
+
+  async ZklDeadlock(site) {
+    await site.serve(1);
+    const sessions = [await site.client().session(), await site.client().session()];
+    const paths = [`${ODD}/a`, `${ODD}/b`];
+    await Promise.all(sessions.map((session, at) => new Lock(session, paths[at]!).acquire()));
+    for (const [at, session] of sessions.entries()) new Lock(session, paths[1 - at]!).acquire().catch(() => undefined);
+    return {
+      expected: { paths, message: /possible deadlock/ },
+      repair: async (problem) => {
+        await site.paste(problem, 'zkl locks');
+        await site.paste(problem, 'zkl sessions end');
+      },
+    };
+  },
+
+  async ZklJobFailed(site) {
+    await site.serve(1);
+    const client = site.client();
+    let isBroken = true;
+    const run = (): Promise<void> =>
+      isBroken ? Promise.reject(new Error('no \u001b[2J database')) : Promise.resolve();
+    await schedule(client, 'invoices', { cron: RARELY, attempts: 1 }, run).ready;
+    await new Schedules(client).runNow('invoices');
+    return {
+      expected: { paths: ['/schedules/invoices'], message: /^[ -~]*database/ },
+      repair: async (problem) => {
+        expect(await site.paste(problem, 'zkl schedules /')).toContain('database');
+        isBroken = false;
+        await site.paste(problem, 'zkl schedules retry');
+      },
+    };
+  },
+
+  async ZklJobUnhealthy(site) {
+    await site.serve(1);
+    await site.client().create(ODD);
+    await storeJob(site.client(), `${ODD}/export`);
+    return {
+      expected: { paths: [`${ODD}/export`], message: /No running process/ },
+      repair: (problem) => site.paste(problem, 'zkl schedules remove'),
+    };
+  },
+};

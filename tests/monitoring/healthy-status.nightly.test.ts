@@ -1,0 +1,126 @@
+// `zkl status` must stay quiet on a healthy cluster, and pace its restart safely.
+import { readFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import { withLock, type Client } from '@zkl/client-sdk';
+import { describe, expect, it } from 'vitest';
+import { temporaryFolder, zkl } from '../cli/run-zkl.js';
+import { Cleanup } from '../support/cleanup.js';
+import { until } from '../support/until.js';
+import { BuiltRelease } from '../upgrade/programs.js';
+import { isInHistory, type Release } from '../upgrade/release-source.js';
+import { DrillSite, IGNORE_HOST_DISK } from './drill-site.js';
+
+/** Repeats each step until the returned function is called, which reports how many have run. */
+function keepBusy(cleanup: Cleanup, ...steps: (() => Promise<unknown>)[]): () => Promise<number> {
+  let [isStopped, count] = [false, 0];
+  const running = Promise.all(
+    steps.map(async (step) => {
+      for (; !isStopped; count++) await step();
+    }),
+  );
+  running.catch(() => undefined);
+  cleanup.add(() => void (isStopped = true));
+  return async () => {
+    isStopped = true;
+    await running;
+    return count;
+  };
+}
+
+const writers = (client: Client, bytes: number): (() => Promise<unknown>)[] =>
+  [1, 2, 3, 4].map((at) => () => client.put(`/load/${at}`, new Uint8Array(bytes)));
+
+it('finds no problem after an election, under load, and while snapshots are written', async () => {
+  await using cleanup = new Cleanup();
+  const site = new DrillSite(cleanup);
+  await site.serve(3, '--limits-snapshot-every-bytes', String(4 << 20));
+  const { leaderId } = await site.client().cluster.members();
+  await site.cluster.stop([leaderId], 'SIGKILL');
+  site.start(leaderId);
+  await site.wait();
+
+  // The tasks of two clients contend for two locks, so their sessions often wait for each other.
+  const clients = [site.client(), site.client()];
+  const lockers = clients.flatMap((client) =>
+    ['/a', '/b'].map((path) => () => withLock(client, path, () => client.put('/c', 'x'))),
+  );
+  const stop = keepBusy(cleanup, ...writers(site.client(), 64 << 10), ...lockers);
+  const snapshots = new Set<bigint>();
+  for (let looks = 0; looks < 10 || snapshots.size < 4; looks++) {
+    expect(looks).toBeLessThan(200);
+    expect(await site.check(...IGNORE_HOST_DISK)).toMatchObject({ code: 0, problems: [] });
+    snapshots.add((await clients[0]!.cluster.status()).snapshotZxid);
+  }
+  expect(await stop()).toBeGreaterThan(100);
+});
+
+it('a local cluster is quiet, and in its shell also about a stopped server', async () => {
+  await using folder = await temporaryFolder();
+  const at = ['--data-dir', folder.path];
+  expect((await zkl(['cluster', 'start', ...at])).code).toBe(0);
+  const { stdout } = await zkl(at, { stdin: 'put /a x\nstatus\nmembers\ncluster kill 3\nstatus\n' });
+  expect(stdout).toContain('no answer');
+  expect(stdout).not.toContain('Zkl');
+  expect(await readFile(join(folder.path, 'server-1.log'), 'utf8')).not.toContain('bootstrap_enabled');
+  await until(async () => (await zkl(['status', ...at])).stdout.includes('Start it with `zkl cluster restart 3`'));
+  await zkl(['cluster', 'restart', '3', ...at]);
+  expect((await zkl(['status', '--wait', '--check', '--timeout', '60000', ...at])).code).toBe(0);
+});
+
+/** Restarts each server twice under load, the second time without its data. */
+async function expectSafeRestart(site: DrillSite, start: (id: number) => unknown): Promise<void> {
+  const { cluster, cleanup } = site;
+  const stop = keepBusy(cleanup, ...writers(site.client(), 4 << 10));
+  for (const isWiped of [false, true]) {
+    for (const id of cluster.ids) {
+      await (isWiped ? cluster.wipe([id]) : cluster.stop([id]));
+      // This needs both others, so it shows that the previous wait did not end early.
+      await cluster.client(...cluster.ids.filter((other) => other !== id)).put('/probe', String(id));
+      start(id);
+      await site.wait();
+    }
+  }
+  expect(await stop()).toBeGreaterThan(100);
+}
+
+it('a rolling restart that `--wait` paces keeps the quorum, and it does not end without a member', async () => {
+  await using cleanup = new Cleanup();
+  const site = new DrillSite(cleanup);
+  await site.serve(3);
+  await expectSafeRestart(site, (id) => site.start(id));
+  await site.cluster.stop([3]);
+  const { code, stderr } = await zkl([
+    'status',
+    '--wait',
+    '--timeout',
+    '8000',
+    '--endpoints',
+    site.cluster.members[1]!,
+  ]);
+  expect([code, stderr]).toEqual([1, expect.stringContaining('still waiting for server 3 to respond')]);
+});
+
+const WITHOUT_DIAGNOSTICS: Release = { name: '0.10', commit: '3f5d72fd' };
+
+describe.skipIf(!isInHistory(WITHOUT_DIAGNOSTICS.commit))('with the servers of an earlier release', () => {
+  it('`--wait` paces a restart, and `--check` lists what they do not report', async () => {
+    await using cleanup = new Cleanup();
+    const built = await BuiltRelease.build(WITHOUT_DIAGNOSTICS);
+    cleanup.add(() => built.remove());
+    const site = new DrillSite(cleanup);
+    await site.plan(3);
+    const start = (id: number): unknown => site.cluster.startProgram(id, built.server.file);
+    site.cluster.ids.forEach(start);
+    await site.wait();
+    await expectSafeRestart(site, start);
+    await expect
+      .poll(() => site.check())
+      .toMatchObject({
+        code: 0,
+        notChecked: [
+          { names: expect.arrayContaining(['ZklDiskFillsUp']), reason: 'release 0.10 or earlier on servers 1, 2, 3' },
+          { names: expect.arrayContaining(['ZklJobFailed']), reason: expect.stringContaining('release 0.10') },
+        ],
+      });
+  });
+});

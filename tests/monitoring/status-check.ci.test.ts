@@ -1,0 +1,60 @@
+import { createClient } from '@zkl/client-sdk';
+import { readDataFacts } from '@zkl/client-sdk/internal/problems';
+import { expect, it } from 'vitest';
+import { fileWith, POLICY, startGuarded, tokenOf } from '../auth/support.js';
+import { zkl } from '../cli/run-zkl.js';
+import { Cleanup } from '../support/cleanup.js';
+import { planCluster } from '../support/cluster.js';
+import { freePort } from '../support/ports.js';
+import { storeJob } from '../support/stored-job.js';
+
+it('shows paths only with `read`, and counts only with `observe`', async () => {
+  await using cleanup = new Cleanup();
+  const policy = POLICY.replace('cluster:\n', 'cluster:\n  - { to: app, allow: [observe] }\n');
+  const { baseUrl } = await startGuarded(cleanup, {}, policy);
+  const as = (name: string) =>
+    cleanup.use(createClient({ endpoints: [baseUrl], credentials: { token: tokenOf(name) } }));
+  for (const path of ['/top/app', '/top/apple']) {
+    await storeJob(as('ops'), `${path}/job`);
+    await as('ops').setQuota(path, { countHard: 2 });
+  }
+  const seenBy = (name: string) => readDataFacts(as(name), 10_000, {});
+
+  const own = { unhealthyJobs: [{ path: '/top/app/job' }], fullQuotas: [{ path: '/top/app' }] };
+  expect(await seenBy('app')).toMatchObject({ ...own, unhealthyJobCount: 2, isPartial: true });
+  expect(await seenBy('reader')).toBe('the request failed with NO_AUTH');
+  const token = await fileWith(cleanup, tokenOf('monitor'));
+  const { code, stdout } = await zkl(['status', '--check', '--endpoints', baseUrl, '--token-file', token]);
+  expect([code, stdout.includes('/top')]).toEqual([1, false]);
+  expect(stdout).toContain('2 scheduled jobs have a problem');
+  expect(stdout).toContain('not checked (this caller may not read all paths): ZklQuotaFull, ZklDeadlock');
+});
+
+it('fails without a server whatever is ignored, and rejects an unknown name', async () => {
+  const status = ['status', '--endpoints', `127.0.0.1:${await freePort()}`];
+  const [check, wait, unknown] = await Promise.all([
+    zkl([...status, '--check', '--ignore', 'ZklNoLeader,ZklServerAway', '--json']),
+    zkl([...status, '--wait', '--timeout', '500']),
+    zkl([...status, '--check', '--ignore', 'ZklNoLeader,toString']),
+  ]);
+  expect([check.code, wait.code, unknown.code]).toEqual([1, 1, 2]);
+  expect(check.json()[1]).toMatchObject({ ignored: ['ZklNoLeader'], notChecked: [{ reason: 'no server responds' }] });
+  expect(wait.stderr).toContain('after 500 ms, still waiting for');
+  expect(unknown.stderr).toContain('no problem named "toString"');
+});
+
+it.each([
+  ['unanimous', 1],
+  ['always', 1],
+  ['auto', 0],
+] as const)('with %s, a server logs %i warning for each run with data', async (initialClusterState, count) => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 1, { initialClusterState });
+  const warnings = (): number => cluster.log.events('bootstrap_enabled').length;
+  await cluster.serve([1]);
+  expect(warnings()).toBe(0);
+  for (const path of ['/a', '/b']) await cluster.client().create(path);
+  expect(warnings()).toBe(count);
+  await cluster.serve([1]);
+  expect(warnings()).toBe(2 * count);
+});
