@@ -82,7 +82,9 @@ export async function readStatus(client: Client, options: ReadStatusOptions): Pr
   );
   const isForeign = statuses.some(({ history }) => history !== undefined && history !== anyOverview?.history);
   const overview = isForeign ? undefined : anyOverview;
-  const rows = kept.map((row) => withReportedStatus(row, overview));
+  // A server reuses its overview for a moment, so that may still include a server that has died.
+  const isRunning = (row: ServerRow): boolean => running.some(({ serverId }) => serverId === row.id);
+  const rows = kept.map((row) => (isRunning(row) ? withReportedStatus(row, overview) : row));
   const { isChanging, ...quorum } = quorumOf(rows, overview);
   const groups = groupByHistory(rows).map((group) => statusesOf(group.rows).map(({ serverId }) => serverId));
   const facts: ClusterFacts = {
