@@ -21,7 +21,9 @@ it.for(Object.keys(PROBLEMS) as ProblemName[])('%s is named, and its remedy ends
   const problem = await until(name, find, NAMED_WITHIN_MS).catch((cause: unknown) => {
     throw new Error(`${name} is not in ${JSON.stringify(last)}`, { cause });
   });
-  expect(problem).toMatchObject({ ...expected, message: expect.stringMatching(expected.message) });
+  const { message, ...subjects } = expected;
+  expect(problem.message).toMatch(message);
+  expect(problem).toMatchObject(subjects);
   expect(last.code).toBe(1);
   const plain = await site.zkl('status');
   expect([plain.code, plain.stdout]).toEqual([

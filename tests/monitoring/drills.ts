@@ -257,12 +257,10 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
   async ZklClientLimited(site) {
     await site.serve(1, '--limits-watches-max', '10');
     const client = site.client();
-    for (let at = 0; at < 20; at++)
-      client
-        .watch(`/${at}`)
-        [Symbol.asyncIterator]()
-        .next()
-        .catch(() => undefined);
+    for (let at = 0; at < 20; at++) {
+      const events = client.watch(`/${at}`)[Symbol.asyncIterator]();
+      events.next().catch(() => undefined);
+    }
     return {
       expected: { servers: [1], message: /refuses address 127\.0\.0\.1, having reached limits\.watchesMax/ },
       repair: async (problem) => {

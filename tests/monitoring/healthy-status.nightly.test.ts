@@ -113,14 +113,12 @@ describe.skipIf(!isInHistory(WITHOUT_DIAGNOSTICS.commit))('with the servers of a
     site.cluster.ids.forEach(start);
     await site.wait();
     await expectSafeRestart(site, start);
+    const gaps = async (): Promise<string> => {
+      const { code, notChecked } = await site.check();
+      return [code, ...notChecked.map(({ names, reason }) => `${reason}: ${names.join()}`)].join('\n');
+    };
     await expect
-      .poll(() => site.check())
-      .toMatchObject({
-        code: 0,
-        notChecked: [
-          { names: expect.arrayContaining(['ZklDiskFillsUp']), reason: 'release 0.10 or earlier on servers 1, 2, 3' },
-          { names: expect.arrayContaining(['ZklJobFailed']), reason: expect.stringContaining('release 0.10') },
-        ],
-      });
+      .poll(gaps)
+      .toMatch(/^0\nrelease 0.10 .* 1, 2, 3: .*ZklDiskFillsUp.*\n.*release 0.10 .*ZklJobFailed.*$/);
   });
 });

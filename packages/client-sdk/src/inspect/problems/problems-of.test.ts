@@ -23,7 +23,7 @@ function down(serverId: number, role?: MemberFacts['role']): MemberFacts {
 }
 
 function reportsOf(fields: MessageInitShape<typeof DiagnosticsSchema> = {}): ClusterFacts['reports'] {
-  const diagnostics = create(DiagnosticsSchema, { diskFreeBytes: GIB, diskSizeBytes: GIB, ...fields } as typeof fields);
+  const diagnostics = create(DiagnosticsSchema, { diskFreeBytes: GIB, diskSizeBytes: GIB, ...fields });
   return [{ serverId: 1, dataBytes: 1, dataBytesMax: 0, diagnostics }];
 }
 
@@ -35,7 +35,7 @@ function levelOf(maxima: readonly number[], plan = 'wait'): ClusterLevel {
 function dataOf(
   fields: Omit<MessageInitShape<typeof CheckDataResponseSchema>, '$typeName'> = {},
 ): ClusterFacts['data'] {
-  return create(CheckDataResponseSchema, { jobsChecked: true, locksChecked: true, ...fields } as never);
+  return create(CheckDataResponseSchema, { jobsChecked: true, locksChecked: true, ...fields });
 }
 
 function factsOf(fields: Partial<ClusterFacts> = {}): ClusterFacts {

@@ -1,5 +1,11 @@
 import { Inspector, type Overview } from '@zkl/client-sdk/inspect';
-import { problemsOf, readDataFacts, readOverview, type ProblemName } from '@zkl/client-sdk/internal/problems';
+import {
+  problemsOf,
+  readDataFacts,
+  readOverview,
+  type Problem,
+  type ProblemName,
+} from '@zkl/client-sdk/internal/problems';
 import { Info, TriangleAlert } from 'lucide';
 import { escapeControls, messageOf, plural } from '../format.js';
 import { usePolled } from '../frame/activity.js';
@@ -24,17 +30,21 @@ function listPaths(paths: readonly string[]): string {
   return paths.length > PATHS_SHOWN_MAX ? `${shown} and ${paths.length - PATHS_SHOWN_MAX} more` : shown;
 }
 
-/** What needs an operator: in the cluster, its locks and its scheduled jobs. */
-export function Warnings({ overview }: { readonly overview: Overview }) {
+function useProblems(overview: Overview): Problem[] {
   const { value: full } = usePolled((client, signal) => readOverview(client, { signal }), REPORTS_INTERVAL_MS, []);
   const { value: data = '' } = usePolled(
     (client, signal) => readDataFacts(client, 0, { signal }),
     DATA_INTERVAL_MS,
     [],
   );
-  const found = problemsOf({ ...overview, reports: full?.reports ?? [], data }).filter(
+  return problemsOf({ ...overview, reports: full?.reports ?? [], data }).filter(
     ({ name }) => !WITH_OWN_VIEW.includes(name),
   );
+}
+
+/** What needs an operator: in the cluster, its locks and its scheduled jobs. */
+export function Warnings({ overview }: { readonly overview: Overview }) {
+  const found = useProblems(overview);
   const warnings = notesOf(overview, found);
   const roots = readableRoots.value;
   const { value: locks } = usePolled(
