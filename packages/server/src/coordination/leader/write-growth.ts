@@ -8,6 +8,7 @@ export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'isImplicitContaine
 const ZNODE_BYTES = 164;
 
 type Step = Exclude<Command, { kind: 'transaction' }> | TransactionOperation;
+type Paths = Pick<ReadonlySet<string>, 'has'>;
 
 /** What a write does to the size of the data. */
 export interface Growth {
@@ -23,8 +24,12 @@ export interface Growth {
  * @param spent - Give it if pending writes precede this one. Any znode may then appear or vanish
  *   first, and the values at these paths count as empty, because their space is used already.
  */
-export function growthOf(command: Command, state: GrowthState, spent?: Pick<ReadonlySet<string>, 'has'>): Growth {
+export function growthOf(command: Command, state: GrowthState, spent?: Paths): Growth {
   const freed: string[] = [];
+  if (command.kind !== 'transaction') {
+    const length = lengthOf(command, state, spent);
+    return { bytes: growthOfStep(command, state, length, spent === undefined), freed };
+  }
   const growthOfBranch = (steps: readonly Step[]): number => {
     const written = new Map<string, number | undefined>();
     let isCertain = spent === undefined;
@@ -37,25 +42,23 @@ export function growthOf(command: Command, state: GrowthState, spent?: Pick<Read
         continue;
       }
       const { path } = step;
-      const stored = written.has(path) ? written.get(path) : lengthAt(path, state);
-      const length = stored !== undefined && !written.has(path) && spent?.has(path) === true ? 0 : stored;
+      const length = written.has(path) ? written.get(path) : lengthOf(step, state, spent);
       const bytes = growthOfStep(step, state, length, isCertain);
       sum += bytes;
-      if (steps.length === 1) break;
-      if (bytes < 0) freed.push(path);
+      if (bytes < 0 && steps.length > 1) freed.push(path);
       if (step.kind === 'delete') written.set(path, undefined);
       else if (length === undefined || step.kind === 'set') written.set(path, step.data?.length ?? 0);
       else written.set(path, step.kind === 'create' && step.ifAbsent === true ? length + bytes : length);
     }
     return sum;
   };
-  return { bytes: Math.max(...branchesOf(command).map(growthOfBranch)), freed };
+  return { bytes: Math.max(growthOfBranch(command.then), growthOfBranch(command.else)), freed };
 }
 
 /** The most that a write can add beyond its own size, whatever is stored when it is applied. */
 export function overheadOf(command: Command): number {
   let bytes = 0;
-  for (const step of branchesOf(command).flat()) {
+  for (const step of stepsOf(command)) {
     if (step.kind === 'create') bytes += ZNODE_BYTES;
     if (step.kind === 'put' || step.kind === 'createWithParents')
       for (let at = step.path.indexOf('/'); at >= 0; at = step.path.indexOf('/', at + 1)) bytes += ZNODE_BYTES;
@@ -66,9 +69,8 @@ export function overheadOf(command: Command): number {
 
 /** What a write adds if that is only ephemeral znodes and containers, as for a lock. */
 export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' | 'container' | undefined {
-  const modes = branchesOf(command)
-    .flat()
-    .filter((step) => growthOfStep(step, state, writesValue(step) ? lengthAt(step.path, state) : undefined, true) > 0)
+  const modes = stepsOf(command)
+    .filter((step) => growthOfStep(step, state, lengthOf(step, state), true) > 0)
     .map((step) => {
       const isOne = step.kind === 'create' || (step.kind === 'createWithParents' && !growthOfParents(step.path, state));
       return isOne ? step.mode : '';
@@ -78,8 +80,15 @@ export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' 
   return others.length > 0 ? 'ephemeral' : 'container';
 }
 
-function branchesOf(command: Command): (readonly Step[])[] {
-  return command.kind === 'transaction' ? [command.then, command.else] : [[command]];
+function stepsOf(command: Command): readonly Step[] {
+  return command.kind === 'transaction' ? [...command.then, ...command.else] : [command];
+}
+
+/** The length of the value that a step would replace, or undefined if there is none. */
+function lengthOf(step: Step, state: GrowthState, spent?: Paths): number | undefined {
+  if (!writesValue(step) || isSequential(step)) return undefined;
+  const length = lengthAt(step.path, state);
+  return length !== undefined && spent?.has(step.path) === true ? 0 : length;
 }
 
 function writesValue(step: Step): step is Extract<Step, { kind: `create${string}` | 'put' | 'set' | 'delete' }> {
