@@ -94,7 +94,7 @@ export class RecipeZnodes {
     return this.#counters.get(path) ?? 0;
   }
 
-  /** Whether a name ends in a number that its parent has issued, unlike a time or a phone number. */
+  /** Whether a name ends in a number that its parent has issued, unlike a Unix time. */
   hasIssuedNumber(path: string): boolean {
     return Number(SUFFIX.exec(path)?.[0]) < this.counterOf(parentOf(path) || '/');
   }

@@ -4,7 +4,7 @@ import type { TreeReader } from './tree-reader.js';
 import { walkSubtree } from './walk-subtree.js';
 
 /** The properties of a znode that its stat does not show. */
-export interface Attributes {
+interface Attributes {
   readonly path: string;
   readonly czxid: Zxid;
   readonly container: boolean;
