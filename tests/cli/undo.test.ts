@@ -397,3 +397,13 @@ test('an interrupted undo that has evicted the mistake from the change history i
   expect((await short.run(words)).code).toBe(0);
   expect(await short.dump(root)).toEqual(before);
 });
+
+test('an undo that evicts the mistake from the change history still knows which znodes were containers', async () => {
+  const short = await startSite(cleanup, { limits: { historyChangesMax: 1_000 } });
+  const root = await short.tree(numbered(900));
+  const before = await short.dump(root);
+  await short.client.create(`${root}/z`, null, { mode: 'container' });
+  await short.client.deleteRecursive(root);
+  expect((await undoLast(root, short)).code).toBe(0);
+  expect(await short.dump(root)).toEqual(before);
+});

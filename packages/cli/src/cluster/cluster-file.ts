@@ -1,7 +1,7 @@
 import { open, readFile, rm, stat } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 import type { z } from 'zod';
-import { renameFile } from '@zkl/client-sdk/backup';
+import { renameFile } from '../base/rename-file.js';
 import { decodeText } from '../base/decode-text.js';
 import { ClusterError } from './errors.js';
 import type * as schemas from './cluster-schema.js';

@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { rm, writeFile } from 'node:fs/promises';
 import { resolve } from 'node:path';
-import { renameFile } from '@zkl/client-sdk/backup';
+import { renameFile } from '../base/rename-file.js';
 import type { ClusterFile } from './cluster-file.js';
 import { readConfigText } from './config-file.js';
 

@@ -1,6 +1,6 @@
 import { open } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
-import { renameFile } from '@zkl/client-sdk/backup';
+import { renameFile } from '../base/rename-file.js';
 import { SERVER_NODE_FLAGS } from '@zkl/server/internal/launch';
 import { ClusterError } from './errors.js';
 import { sizeOf } from './exit-meaning.js';

@@ -9,7 +9,6 @@ import { once } from 'node:events';
 import type { IncomingMessage, ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { Client } from '@zkl/client-sdk';
-import { Relay, unauthorizedError } from '@zkl/client-sdk/channels';
 import { relayCall, respond, respondWithError } from './relay-call.js';
 
 /** Not `localhost`, for which another user could listen on the IPv6 address. */
@@ -28,6 +27,7 @@ export async function startConsoleProxy(
   { port, onLink }: ConsoleProxyOptions,
 ): Promise<AsyncDisposable> {
   const { serveConsole } = await import('@zkl/console');
+  const { Relay, unauthorizedError } = await import('@zkl/client-sdk/channels');
   // Importing node:http also loads Node.js's fetch, which would slow down every command.
   const { createServer } = await import('node:http');
   const relay = new Relay(client);

@@ -2,7 +2,7 @@ import { chmod, readFile, rm, writeFile } from 'node:fs/promises';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
 import { TextDecoder } from 'node:util';
-import { renameFile } from '@zkl/client-sdk/backup';
+import { renameFile } from '../base/rename-file.js';
 import { decodeText } from '../base/decode-text.js';
 
 /** The number of lines that the history file keeps, and the maximum length of a line. */

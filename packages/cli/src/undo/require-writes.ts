@@ -1,6 +1,10 @@
+/**
+ * A transaction guards only the znodes that it writes, so it would miss any other change of the
+ * subtree. These checks plan the undo again, and compare the writes that it then needs.
+ */
 import type { Context } from '../framework/context.js';
-import { forEachItem } from '../transfer/entry.js';
-import { isWrite, type Step } from '../transfer/plan.js';
+import { forEachItem, toAbsolute } from '../transfer/entry.js';
+import { isWrite, plan, type Step } from '../transfer/plan.js';
 import { readSubtree } from '../transfer/read-source.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import { changed } from '../transfer/write-changes.js';
@@ -8,41 +12,50 @@ import { RecentChanges } from './recent-changes.js';
 import { targetOf } from './target.js';
 import { undoSteps } from './undo-steps.js';
 
-/**
- * Plans the undo again, and checks that it needs exactly the expected writes. A transaction guards
- * only the znodes that it writes, so it would miss any other change of the subtree.
- *
- * @param since - The zxid of the state for which `expected` was planned.
- * @param written - The zxid of the undo's last write, if it is done. Only the application's data is
- *   compared then, because recipes may already have used the restored znodes.
- * @throws CommandError CHANGED
- */
-export async function requireWrites(
+/** Locks raise the counters of their parents, which is no change of the data. */
+const isChange = (step: Step): boolean => isWrite(step) && step.kind !== 'advance';
+
+/** Checks that the steps which were shown are still right. @throws CommandError CHANGED */
+export async function requireSameWrites(
   context: Context,
   past: Snapshot,
   since: bigint,
-  expected: Iterable<Step>,
-  written?: bigint,
+  shown: Iterable<Step>,
 ): Promise<void> {
-  using later = await readSubtree(context, past.root, { at: written, withAttributes: true });
-  const recent = await RecentChanges.read(
-    context,
-    later,
-    ({ rememberedAfter }) => written !== undefined || rememberedAfter <= past.zxid,
-  );
+  using later = await readSubtree(context, past.root, { withAttributes: true });
+  const recent = await RecentChanges.read(context, later, ({ rememberedAfter }) => rememberedAfter <= past.zxid);
   using target = await targetOf(past, later, recent);
-  const { recipes } = recent;
-  const isCompared = (step: Step): boolean =>
-    isWrite(step) &&
-    step.kind !== 'advance' &&
-    (written === undefined || (recipes.roleOf(step.path) === undefined && !recipes.wasBareContainer(step.path)));
   const unseen = new Map<string, Step>();
-  for (const step of expected) if (isCompared(step)) unseen.set(step.path, step);
-  await forEachItem(undoSteps(target, later, recipes)(), context.signal, (step) => {
-    if (!isCompared(step)) return;
+  for (const step of shown) if (isChange(step)) unseen.set(step.path, step);
+  await forEachItem(undoSteps(target, later, recent.recipes)(), context.signal, (step) => {
+    if (!isChange(step)) return;
     if (unseen.get(step.path)?.kind !== step.kind) throw changed({ ...step, since }, 'has changed');
     unseen.delete(step.path);
   });
   const [missing] = unseen.values();
   if (missing !== undefined) throw changed(missing, 'has changed');
+}
+
+/**
+ * Checks that the application's data needs no further write. Recipes may already have used their
+ * restored znodes, so those are not compared.
+ *
+ * @param recent - As read before the writes, which may have evicted it from the change history.
+ * @throws CommandError CHANGED
+ */
+export async function requireRestored(
+  context: Context,
+  past: Snapshot,
+  recent: RecentChanges,
+  zxids: { readonly since: bigint; readonly written: bigint },
+): Promise<void> {
+  const { root } = past;
+  const { recipes } = recent;
+  using later = await readSubtree(context, root, { at: zxids.written, withAttributes: true });
+  for (const entry of later) recipes.observe(toAbsolute(root, entry.path), entry);
+  using target = await targetOf(past, later, recent);
+  await forEachItem(plan(target, later, { prune: true }), context.signal, (step) => {
+    if (isChange(step) && recipes.roleOf(step.path) === undefined && !recipes.wasBareContainer(step.path))
+      throw changed({ ...step, since: zxids.since }, 'has changed');
+  });
 }

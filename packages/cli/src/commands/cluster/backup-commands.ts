@@ -1,4 +1,4 @@
-import { backupSource, saveBackup, type SavedBackup } from '@zkl/client-sdk/backup';
+import type { SavedBackup } from '@zkl/client-sdk/backup';
 import type { FollowEvent, VerifiedRange } from '@zkl/server/backup';
 import { showLines } from '../../output/bytes.js';
 import { CommandError, EXIT_FAILED, UsageError } from '../../output/explain-error.js';
@@ -102,6 +102,7 @@ async function save(context: Context, target: string, given: OptionValues<typeof
     throw new UsageError('--keep requires a directory as the target', 'For example: backups/');
   const client = await connection.client();
   const options = { ...given, ...callOptions(context) };
+  const { saveBackup } = await import('@zkl/client-sdk/backup');
   const saved = await (target === '-'
     ? failingAtExit(saveBackup(client, process.stdout, options))
     : saveBackup(client, target, options));
@@ -172,6 +173,7 @@ async function follow(
     const zxid = 'zxid' in event ? hexZxid(event.zxid) : undefined;
     output.answer({ command: 'backup follow', time, ...event, zxid }, () => showLines(`${time}  ${wordsOf(event)}`));
   };
+  const { backupSource } = await import('@zkl/client-sdk/backup');
   await followCluster(backupSource(client), folder, { signal, keep, everyMs: every, everyBytes, onEvent });
 }
 

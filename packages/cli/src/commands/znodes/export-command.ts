@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { open, realpath, rm, stat, writeFile } from 'node:fs/promises';
-import { renameFile } from '@zkl/client-sdk/backup';
+import { renameFile } from '../../base/rename-file.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, type Context } from '../../framework/context.js';
