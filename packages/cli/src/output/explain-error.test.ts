@@ -1,6 +1,6 @@
 import { ZklError } from '@zkl/client-sdk';
 import type { partsOf } from '@zkl/client-sdk/internal';
-import { describe, expect, test } from 'vitest';
+import { describe, expect, onTestFinished, test, vi } from 'vitest';
 import { ClusterError } from '../cluster/errors.js';
 import { explainError, formatExplanation, UsageError } from './explain-error.js';
 import { createStyle } from './style.js';
@@ -25,6 +25,13 @@ describe('an error tells what happened, whether the write took effect, and what 
         ...{ path: '/a', zxid: '0x100000009', hint: explanation.hint },
       },
     });
+  });
+
+  test('under npx, the commands in a message get that prefix, and the path stays as it is', () => {
+    vi.stubEnv('npm_lifecycle_script', 'zkl').stubEnv('npm_config_user_agent', 'npm/11.0.0');
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const { happened } = explainError(zklError({ message: 'see "zkl whoami"', path: '/todo: zkl upgrade' }), true);
+    expect(happened).toBe('see "npx --no-install zkl whoami" (/todo: zkl upgrade).');
   });
 
   test('a write whose outcome is unknown has an exit code of its own, and is not to be repeated blindly', () => {

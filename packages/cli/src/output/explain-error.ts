@@ -149,8 +149,9 @@ function explainZklError(
       hint,
     },
   };
-  // The messages of the servers and the SDK include their advice.
-  const happened = pasteable(message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message);
+  // The messages of the servers and the SDK include their advice, but also the user's path.
+  const text = message.startsWith(`${code}: `) ? message.slice(code.length + 2) : message;
+  const happened = (path ? text.split(path) : [text]).map((part) => pasteable(part)).join(path);
   return { code, happened, effect, hint, exitCode, json };
 }
 

@@ -19,6 +19,12 @@ it.each(['zkl', '"zkl"', "'zkl-server'", 'zkl cluster start', 'node tools/bootst
   },
 );
 
+it("changes a command in parentheses, but not a part of a user's path", () => {
+  const text = 'config = /Backups (zkl prod)/a.yaml: cannot be read';
+  expect(pasteable(text, startedBy('zkl'))).toBe(text);
+  expect(pasteable('(zkl-server run --help)', startedBy('zkl'))).toBe('(npx --no-install zkl-server run --help)');
+});
+
 it.each([{}, startedBy('zkl-tools'), startedBy('node tools/bootstrap.mjs test'), startedBy('zkl', 'yarn/4.0.0 npm/?')])(
   'changes nothing in the environment %j',
   (environment) => expect(pasteable(HINT, environment)).toBe(HINT),

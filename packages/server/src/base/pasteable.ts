@@ -1,7 +1,7 @@
 /** What npm runs for `npx zkl`, for a script that calls zkl, and for the scripts of a clone. */
 const SCRIPT_OF_ZKL = /^(?:["']?zkl(?:-server)?["']?|node tools\/bootstrap\.mjs (?:start|demo|course))(?: |$)/;
-/** The start of a command in a hint: after an opening quote or parenthesis, or a colon. */
-const COMMAND_START = /(?<=[`"(]|: )(?=zkl(?:-server)? [a-z-])/g;
+/** The start of a command in a hint: after an opening quote, a colon, or a leading parenthesis. */
+const COMMAND_START = /(?<=[`"]|: |^\()(?=zkl(?:-server)? [a-z-])/g;
 
 /**
  * Rewrites the `zkl` and `zkl-server` commands in a hint, so that they work in the shell that
