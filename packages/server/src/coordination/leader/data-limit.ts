@@ -4,7 +4,7 @@ import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire'
 import type { Logger } from '../../base/logger.js';
 import type { Propose } from '../session/session-endings.js';
 import { ReserveShares } from './reserve-shares.js';
-import { growthOf, lockZnodesOf, overheadOf, type GrowthState } from './write-growth.js';
+import { changesNothing, growthOf, lockZnodesOf, overheadOf, type GrowthState } from './write-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {
@@ -59,8 +59,13 @@ export class DataLimit {
   #projectedBytes = Infinity;
   /** The values whose space pending transactions use, and how many of them do. */
   readonly #spent = new Map<string, number>();
-  /** What to add to these three fields for the write that was checked last. */
-  readonly #last = { overhead: 0, projectedBytes: 0, freed: NO_PATHS };
+  /**
+   * The size of the pending writes, if they are all known to change nothing. They do not count
+   * then. Otherwise a flood of failing writes would be `unsure` one by one, and take a round each.
+   */
+  #inertBytes = 0;
+  /** How to update these four fields for the write that was checked last. */
+  readonly #last = { overhead: 0, projectedBytes: 0, freed: NO_PATHS, inertBytes: 0 };
   #refusing = false;
   #isAboveOwn = false;
 
@@ -102,19 +107,24 @@ export class DataLimit {
     const { dataBytes } = state;
     const { length } = operation;
     const last = this.#last;
-    const pending = isDrained ? 0 : pendingBytes() + this.#pendingOverhead;
+    const allPending = pendingBytes() + this.#pendingOverhead;
+    const isSettled = allPending === 0 || allPending === this.#inertBytes;
+    const pending = isDrained || isSettled ? 0 : allPending;
     const heldBytes = Math.max(dataBytes, Math.min(dataBytes + pending, this.#projectedBytes));
     const bound = (tagOf(operation) & KIND_MASK) === KIND_SET ? 0 : GROWTH_FACTOR_MAX * length;
     last.overhead = bound;
     last.projectedBytes = heldBytes + length + bound;
     last.freed = NO_PATHS;
+    last.inertBytes = 0;
     if (length + bound + this.#pendingOverhead <= UNDECODED_FRACTION * (max - dataBytes - pending)) return 'fits';
     const decoded = decodeCommand(operation);
     if (decoded === undefined) return 'fits';
     const { command, writeId, session } = decoded;
     const { bytes: growth, freed } = growthOf(command, state, pending === 0 ? undefined : this.#spent);
-    last.overhead = overheadOf(command);
-    last.projectedBytes = heldBytes + Math.max(0, growth);
+    const isInert = isSettled && changesNothing(command, state);
+    last.overhead = isInert ? 0 : overheadOf(command);
+    last.projectedBytes = heldBytes + (isInert ? 0 : Math.max(0, growth));
+    last.inertBytes = isInert ? allPending + length : 0;
     last.freed = freed;
     if (growth <= 0 || heldBytes + growth <= max) return 'fits';
     // Znodes have no owner, so the reserve is for locks, and is shared out by their sessions.
@@ -135,8 +145,9 @@ export class DataLimit {
 
   /** Counts the write that `check` has just accepted, until it has its outcome. */
   whilePending(done: Parameters<Propose>[1]): Parameters<Propose>[1] {
-    const { overhead, projectedBytes, freed } = this.#last;
+    const { overhead, projectedBytes, freed, inertBytes } = this.#last;
     this.#projectedBytes = projectedBytes;
+    this.#inertBytes = inertBytes;
     if (overhead === 0 && freed.length === 0) return done;
     this.#count(overhead, freed, 1);
     return (reply) => {
@@ -161,6 +172,7 @@ export class DataLimit {
   onApplied(): void {
     const { state, ownMax, logger } = this.#dependencies;
     const { dataBytes } = state;
+    this.#inertBytes = 0;
     if (this.#refusing && dataBytes < (1 - RECOVERY_FRACTION) * this.max)
       this.#logTransition(false, dataBytes, this.max);
     const max = ownMax();

@@ -97,6 +97,18 @@ describe('a burst that fits is accepted', () => {
     expect(new Leader(5_000).finish(commands)).toEqual([...times(3, () => 'BAD_VERSION'), 'ok']);
   });
 
+  it.each<[string, number, Command, string]>([
+    ['creates of an existing znode', 5_000, create('/0', 4_000), 'NODE_EXISTS'],
+    ['the same with ifAbsent, in a full cluster', 0, create('/0', 14_000, true), 'ok'],
+    ['sets of a missing znode, in a full cluster', 0, set('/missing', 4_000), 'NO_NODE'],
+    ['sets of another version', 5_000, set('/0', 14_000, 99), 'BAD_VERSION'],
+  ])('and writes that change nothing do not take a round each: %s', (_, freeBytes, command, outcome) => {
+    const leader = new Leader(freeBytes);
+    const commands = [set('/1', 10_000), ...times(50, () => command)];
+    expect(leader.finish(commands, ordered)).toEqual(['ok', ...times(50, () => outcome)]);
+    expect(leader.rounds).toBeLessThanOrEqual(2);
+  });
+
   it('in a full cluster, if it adds nothing', () => {
     const commands = [set('/0', 10_000), set('/missing', 5_000), create('/1', 20_000, true)];
     expect(new Leader(0).finish(commands)).toEqual(['ok', 'NO_NODE', 'ok']);
@@ -136,6 +148,7 @@ describe('the data stay within the limit', () => {
     ['a set of a znode whose create is pending', [create('/new', 0), set('/new', 9_000)]],
     ['the same in one transaction', [transaction(create('/new', 0), set('/new', 9_000))]],
     ['a create with ifAbsent behind a delete', [remove('/0'), create('/0', 19_000, true)]],
+    ['a set whose version is pending', [set('/0', 10_000), set('/0', 14_000, 1), create('/new', 4_000)]],
     ['a value that is freed twice', [1, 2].map((at) => transaction(set('/0', 0), set(`/${at}`, 20_000)))],
     ['the same in one transaction', [transaction(set('/0', 0), set('/0', 0), create('/new', 20_000))]],
     ['a put of a value that has been moved', [transaction(remove('/0'), create('/new', 10_000)), put('/0', 10_000)]],

@@ -67,6 +67,15 @@ export function overheadOf(command: Command): number {
   return bytes;
 }
 
+/** Whether a single write is certain to leave the znodes as they are, if it is applied next. */
+export function changesNothing(command: Command, state: GrowthState): boolean {
+  if (command.kind !== 'set' && command.kind !== 'create' && command.kind !== 'createWithParents') return false;
+  const answer = state.exists(command.path);
+  const stat = answer.kind === 'exists' ? answer.stat : undefined;
+  if (command.kind === 'set') return stat === undefined || ![-1, stat.version].includes(command.expectedVersion);
+  return stat !== undefined && !isSequential(command) && !state.isImplicitContainer(command.path);
+}
+
 /** What a write adds if that is only ephemeral znodes and containers, as for a lock. */
 export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' | 'container' | undefined {
   const modes = stepsOf(command)
