@@ -30,7 +30,7 @@ describe.skipIf(!hasChromium)('the cluster page', () => {
     await page.getByText(`A quorum needs 2 of 3 voters, and server ${own} can reach 1`).waitFor();
     await page.getByRole('alert').getByText('writes fail').waitFor();
     await page.getByText('The quorum was lost').waitFor();
-    await page.getByText(/start server \d, \d again/i).waitFor();
+    await page.getByText(/no response from server \d at .*, server \d at .*Start the servers that are down/).waitFor();
     await expectAccessible(page);
     await screenshot(page, 'no-quorum');
 

@@ -1,5 +1,4 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
-import { problemsOf, readOverview } from '@zkl/client-sdk/internal/problems';
 import { pasteable } from '@zkl/server/internal/launch';
 import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
@@ -61,6 +60,7 @@ async function listMembers(context: Context): Promise<void> {
   await showMembers(context, 'members', list);
   const { connection, output, signal } = context;
   if (list.leaderId === 0 || output.json) return;
+  const { problemsOf, readOverview } = await import('@zkl/client-sdk/internal/problems');
   // Unlike the member list, the overview needs the right `observe` and release 0.3.
   const overview = await readOverview(await connection.client(), { signal, timeoutMs: LEADER_TIMEOUT_MS }).catch(
     () => undefined,

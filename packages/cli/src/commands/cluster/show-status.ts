@@ -1,0 +1,117 @@
+import { setTimeout as delay } from 'node:timers/promises';
+import type { Client } from '@zkl/client-sdk';
+import { notCheckedOf, PROBLEMS, problemsOf, type ProblemName } from '@zkl/client-sdk/internal/problems';
+import { onAbort } from '@zkl/client-sdk/signals';
+import { pasteable } from '@zkl/server/internal/launch';
+import { CatchUpWait } from '../../status/catch-up-wait.js';
+import { readStatus } from '../../status/read-status.js';
+import type { Context } from '../../framework/context.js';
+import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
+import { formatVerdict } from '../../output/problem-list.js';
+import { showRows } from './session-commands.js';
+
+/** How long the leader may scan a large tree before it responds with its previous result. */
+const SCAN_WAIT_MS = 1_000;
+const CHECK_SCAN_WAIT_MS = 10_000;
+const POLL_MS = 250;
+
+/** In the shell of a local cluster, servers are stopped on purpose, as the table shows. */
+const OF_STOPPED_SERVERS: readonly ProblemName[] = [
+  'ZklNoLeader',
+  'ZklNextLossStops',
+  'ZklServerAway',
+  'ZklNotServing',
+];
+
+/** The flags of `zkl status`. */
+export interface StatusFlags {
+  readonly check?: boolean;
+  readonly wait?: boolean;
+  /** Lists of names, each separated by commas. */
+  readonly ignore?: readonly string[];
+}
+
+function problemNames(lists: readonly string[]): readonly string[] {
+  const names = lists.flatMap((list) => list.split(',')).map((name) => name.trim());
+  const unknown = names.find((name) => !Object.hasOwn(PROBLEMS, name));
+  if (unknown === undefined) return names;
+  throw new UsageError(
+    `\`status\` has no problem named ${JSON.stringify(unknown)}`,
+    `The names are ${Object.keys(PROBLEMS).join(', ')}.`,
+  );
+}
+
+/** Runs `zkl status`, and resolves with its exit code. */
+export async function showStatus(context: Context, flags: StatusFlags): Promise<number> {
+  const { check: isCheck = false, wait: isWait = false } = flags;
+  const ignore = problemNames(flags.ignore ?? []);
+  const { connection, output, signal, shell } = context;
+  // A closed standard output ends the process with this code. The result of `main` replaces it.
+  if (isCheck && shell === undefined) process.exitCode ??= EXIT_FAILED;
+  if (isWait) await waitUntilCaughtUp(context);
+  const hasDefaultEndpoints = connection.settings.endpoints === undefined;
+  const { rows, facts, failure } = await readStatus(await connection.client(), {
+    signal,
+    timeoutMs: isWait ? undefined : context.timeoutMs,
+    scanWaitMs: isCheck ? CHECK_SCAN_WAIT_MS : output.json ? undefined : SCAN_WAIT_MS,
+    hasDefaultEndpoints,
+  });
+  const isLocal = hasDefaultEndpoints && (await connection.isLocal());
+  const hidden = [...ignore, ...(isLocal && shell && !isCheck ? OF_STOPPED_SERVERS : [])];
+  const found = problemsOf({ ...facts, isLocal }, pasteable);
+  const problems = found.filter(({ name }) => !hidden.includes(name));
+  showRows(output, 'status', rows, problems);
+  if (isCheck) {
+    const ignored = [...new Set(found.map(({ name }) => name).filter((name) => ignore.includes(name)))];
+    const notChecked = notCheckedOf(facts);
+    const lists = {
+      problems: problems.map((each) => ({ ...each })),
+      notChecked: notChecked.map((each) => ({ ...each })),
+    };
+    output.answer({ command: 'status', ...lists, ignored }, () =>
+      formatVerdict(problems, ignored, notChecked, output.style),
+    );
+  }
+  if (failure) throw failure;
+  return isCheck && problems.length > 0 ? EXIT_FAILED : EXIT_OK;
+}
+
+async function waitUntilCaughtUp({ connection, signal: interrupt, timeoutMs: own }: Context): Promise<void> {
+  const timeoutMs = own ?? connection.settings.timeoutMs;
+  const hasDefaultEndpoints = connection.settings.endpoints === undefined;
+  const end = new AbortController();
+  const { signal } = end;
+  const timer = setTimeout(() => end.abort(), timeoutMs);
+  const stopListening = onAbort(interrupt, () => end.abort(interrupt.reason));
+  const wait = new CatchUpWait();
+  let awaited = 'all servers to respond';
+  // Without endpoints, there is no client until a server of the local cluster or the default runs.
+  const connect = (): Promise<Client | undefined> =>
+    connection.client().catch((error: unknown) => {
+      if (!hasDefaultEndpoints || !(error instanceof CommandError || error instanceof UsageError)) throw error;
+      awaited = `a server: ${error.message}`;
+      return undefined;
+    });
+  try {
+    for (; ; await delay(POLL_MS, undefined, { signal })) {
+      const startedMs = performance.now();
+      const client = await connect();
+      if (client === undefined) continue;
+      const look = await readStatus(client, { signal, hasDefaultEndpoints });
+      signal.throwIfAborted();
+      const next = wait.onLook(look, startedMs, performance.now());
+      if (next === undefined) return;
+      awaited = next;
+    }
+  } catch (error) {
+    if (!signal.aborted || interrupt.aborted) throw error;
+    throw new CommandError(
+      'DEADLINE_EXCEEDED',
+      `after ${timeoutMs} ms, still waiting for ${awaited}`,
+      'Do not stop another server. `zkl status` shows what is wrong, and --timeout allows more time.',
+    );
+  } finally {
+    clearTimeout(timer);
+    stopListening();
+  }
+}
