@@ -38,3 +38,4 @@ export { Schedules } from './recipes/schedule/schedules.js';
 export { partsOf } from './transport/errors/parts-of.js';
 export { checkArguments, checkSetupArguments, setupProblem } from './base/options/call-arguments.js';
 export { shellWord } from './inspect/shell-word.js';
+export { majorityOf, witnessOfLeader } from './inspect/problems/quorum.js';

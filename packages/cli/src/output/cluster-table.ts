@@ -7,7 +7,7 @@ import {
   servingNotes,
   type Note,
 } from '@zkl/client-sdk/inspect';
-import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal/health';
+import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
 import { pasteable } from '@zkl/server/internal/launch';
 import { changedList, newestList, voterIdsOf } from '../cluster/member-list.js';

@@ -1,6 +1,5 @@
 import type { Client, ClusterMembers, ZklError } from '@zkl/client-sdk';
-import { partsOf } from '@zkl/client-sdk/internal';
-import { witnessOfLeader } from '@zkl/client-sdk/internal/health';
+import { partsOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import {
   readDataFacts,
   readOverview,
