@@ -124,9 +124,14 @@ describe('the data of an application', () => {
     await site.client.set(`${root}/flags`, 'off');
     expect((await site.run(['undo', root, '--dry-run', '--json'])).lines()).toMatchObject([
       { change: 'update', path: `${root}/flags` },
-      { command: 'undo', at, dryRun: true, updated: 1, notRestored: 0 },
+      { command: 'undo', at, dryRun: true, updated: 1, notRestored: [] },
     ]);
     expect(await text(`${root}/flags`)).toBe('off');
+  });
+
+  test('is not taken from the end of a followed directory, which includes the mistake', async () => {
+    const result = await site.run(['undo', '/app', '--from', site.directory, '--dry-run']);
+    expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') });
   });
 
   test('is not restored without its ACL, unless the user agrees', async () => {
@@ -213,6 +218,28 @@ describe('fencing tokens', () => {
     },
   );
 
+  test.for(['set', 'deleteRecursive'] as const)(
+    'after a wrong %s, a fenced value is the last that a holder wrote',
+    async (mistake) => {
+      const root = await site.tree({ ...CONFIG, progress: '0' });
+      const at = await now();
+      await fenced(`${root}/progress`, '1');
+      await (mistake === 'set' ? site.client.set(`${root}/progress`, 'oops') : site.client.deleteRecursive(root));
+      expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
+      expect(await site.dump(root)).toMatchObject({ ...CONFIG, progress: '1' });
+    },
+  );
+
+  test('a holder that keeps writing neither counts as the last change, nor fails the command', async () => {
+    const root = await site.tree({ ...CONFIG, progress: '0' });
+    await site.client.set(`${root}/flags`, 'oops');
+    await fenced(`${root}/progress`, '1');
+    const ask = async () => (await fenced(`${root}/progress`, '2'), 'y');
+    const beforeCommit = () => fenced(`${root}/progress`, '3');
+    expect((await site.run(['undo', root], { ask, beforeCommit })).code).toBe(0);
+    expect(await site.dump(root)).toMatchObject({ ...CONFIG, progress: '3' });
+  });
+
   test('no transaction leaves a znode without its token, or a queue without its counter', async () => {
     const root = await site.tree({ ...numbered(1_021), r: 'x' });
     await Promise.all(Object.keys(numbered(1_100)).map((name) => site.client.create(`${root}/r/${name}`)));
@@ -284,18 +311,27 @@ describe('locks, queues and jobs', () => {
     expect(await takeAll(root)).toEqual([]);
   });
 
-  test('a new item is not deleted, and an old item with its name makes the exit code 4', async () => {
+  test('an item returns once, although a new item has taken its name', async () => {
     const root = site.newPath();
     for (const item of ['a', 'b']) await enqueue(site.client, root, item);
+    const at = await now();
     await site.client.deleteRecursive(root);
-    await enqueue(site.client, root, 'new');
-    const result = await undoLast(root);
-    expect(result).toMatchObject({
-      code: 4,
-      stderr: expect.stringContaining(`1 znode (${root}/items/item-0000000000)`),
-    });
+    await enqueue(site.client, root, 'a');
+    for (let round = 0; round < 2; round++) expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
+    await site.client.deleteRecursive(root);
+    expect((await undoLast(root)).code).toBe(0);
+    expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
+    expect((await takeAll(root)).sort()).toEqual(['a', 'a', 'b']);
+  });
+
+  test('a sequential znode that may have been consumed is not restored, and the exit code is 4', async () => {
+    const root = await site.tree({});
+    const { path } = await site.client.create(`${root}/task-`, 'a', { sequential: true });
+    const at = await now();
+    await site.client.delete(path);
+    const result = await site.run(['undo', root, '--at', at]);
+    expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining(`1 znode (${path})`) });
     expect((await site.run(printed(result.stderr, 'export'))).stdout).toContain('"a"');
-    expect(await takeAll(root)).toEqual(['new', 'b']);
   });
 
   test('a slot of runOnce stays done, and is done again after a deletion', async () => {

@@ -63,6 +63,10 @@ export function toRelative(root: string, absolute: string): string {
   return absolute === root ? '' : root === '/' ? absolute : absolute.slice(root.length);
 }
 
+export function isSameData({ data: a }: Entry, { data: b }: Entry): boolean {
+  return a && b ? Buffer.compare(a, b) === 0 : !a && !b;
+}
+
 /** How many items a loop handles before it lets the event loop run. */
 const ITEMS_PER_TURN = 4_096;
 

@@ -1,4 +1,4 @@
-import { comparePaths, type Entry, isBelow, toAbsolute } from './entry.js';
+import { comparePaths, type Entry, isBelow, isSameData, toAbsolute } from './entry.js';
 import { refused } from './errors.js';
 
 /** The state that a plan changes. */
@@ -78,9 +78,7 @@ function kindOf(path: string, wanted: Entry, current: Entry, { prune }: PlanOpti
     throw refused('EPHEMERAL_ZNODE', `${path} is an ephemeral znode, which belongs to a session`, hint);
   }
   if (wanted.data === undefined && !prune) return 'unchanged';
-  const isSame =
-    wanted.data && current.data ? Buffer.compare(wanted.data, current.data) === 0 : !wanted.data && !current.data;
-  return isSame ? 'unchanged' : 'update';
+  return isSameData(wanted, current) ? 'unchanged' : 'update';
 }
 
 /** Yields the entries of both trees for each path that either has. */

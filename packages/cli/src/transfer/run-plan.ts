@@ -78,7 +78,6 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   });
   const notes = [...reviewed, ...(await check.finish(context, destination.root))];
   if (!check.canAdvance) ({ totals, transactions } = await survey(steps(), signal));
-  showNotes(output, notes);
   const count = totals.create.count + totals.update.count + totals.delete.count + totals.advance.count;
   const dryRun = options.dryRun === true || options.check === true;
   const exitCode = options.check === true && count > 0 ? EXIT_DIFFERENT : EXIT_OK;
@@ -88,11 +87,13 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   if (count > 0 && !dryRun && job.confirm) {
     using _unconfirmed = exitCodeOnClosedPipe(context, EXIT_FAILED);
     await printDiff();
+    // A long diff would scroll the notes out of sight.
+    showNotes(output, notes);
     output.note(describePlan(totals, transactions));
     await job.confirm().catch((error: unknown) => {
       throw explainFailure(error, job, 0, 0);
     });
-  }
+  } else showNotes(output, notes);
   if (count > 0 && !dryRun) written = await write(context, job, writes(), count, transactions);
   using _exit = exitCodeOnClosedPipe(context, exitCode);
   if (count > 0 && dryRun) await printDiff();

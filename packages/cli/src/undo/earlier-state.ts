@@ -1,9 +1,11 @@
 /** Finds the state that `undo` goes back to. */
+import { stat } from 'node:fs/promises';
 import type { ChangeListing } from '@zkl/client-sdk/internal';
 import type { Until } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../base/zxid.js';
 import type { Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
+import { commandLine } from '../output/command-line.js';
 import { type CommandError, UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
 import { toBigint } from '../transfer/read-backup.js';
@@ -11,7 +13,7 @@ import type { Operation, RecentChanges } from './recent-changes.js';
 import { undoLine } from './undo-line.js';
 
 const OPERATIONS_SHOWN = 5;
-const USE_BACKUP = 'Pass --from with a backup file, or with a directory of `backup follow`.';
+const USE_BACKUP = 'Pass --from with a backup file, or with a directory of `backup follow` and --at.';
 
 /** Whether a change history has every change after that moment. */
 export function reaches({ rememberedAfter, sinceMs }: ChangeListing, until: Until): boolean {
@@ -43,7 +45,12 @@ export function earlierZxid(
     throw refused('NO_CHANGE', `${root} has no change that can be undone`, 'Check the path with `history <path>`.');
   }
   if (!reaches(listing, until)) throw historyGone(`no longer has all changes of ${root} since then`, listing);
-  if ('zxid' in until) return toBigint(until.zxid);
+  if ('zxid' in until) {
+    const at = toBigint(until.zxid);
+    if (at <= presentZxid) return at;
+    const what = `zxid ${formatZxid(at)} is after the last write, ${formatZxid(presentZxid)}`;
+    throw new UsageError(what, 'Check the zxid. A time needs its date and zone, such as 2026-03-14T09:30Z.');
+  }
   const next = listing.changes.find(({ timeMs }) => timeMs > until.timeMs);
   return next === undefined ? presentZxid : next.zxid - 1n;
 }
@@ -76,5 +83,15 @@ export function atRequired(context: Context, root: string, at: bigint, options: 
   return new UsageError(
     'without a terminal to ask on, undo requires --at; nothing was changed',
     `Review the differences with --dry-run, then run ${undoLine(context, root, at, ...options)}.`,
+  );
+}
+
+/** The end of a followed directory already includes the mistake. @throws UsageError */
+export async function requireFile({ shell }: Context, root: string, from: string): Promise<void> {
+  if ((await stat(from).catch(() => undefined))?.isDirectory() !== true) return;
+  const history = commandLine(['history', root, '-R', '--from', from], shell !== undefined);
+  throw new UsageError(
+    'with a directory, --from requires --at; nothing was changed',
+    `Pass a time before the mistake. ${history} lists the changes with their times.`,
   );
 }

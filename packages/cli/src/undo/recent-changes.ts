@@ -35,6 +35,9 @@ export class RecentChanges {
   readonly listing: ChangeListing | undefined;
   /** By absolute path, oldest first. */
   readonly #deletions = new Map<string, Deletion[]>();
+  readonly #changes = new Map<string, PastChange[]>();
+  /** The sets by `fencedSet`, except those of the root, which the user has named. */
+  readonly #fenced = new Set<PastChange>();
 
   private constructor(present: Snapshot, listing: ChangeListing | undefined) {
     const { root } = present;
@@ -43,9 +46,12 @@ export class RecentChanges {
     this.recipes = new RecipeZnodes(root);
     for (const entry of present) this.recipes.observe(toAbsolute(root, entry.path), entry);
     const deleted = new Set(changes.filter(({ type }) => type === 'deleted').map(({ zxid, path }) => `${zxid}${path}`));
-    for (const { path, zxid, deleted: znode } of changes) {
+    for (const [at, change] of changes.entries()) {
+      const { path, zxid, previousData: data, deleted: znode } = change;
+      if (this.#changes.get(path)?.push(change) === undefined) this.#changes.set(path, [change]);
+      if (path !== root && isFencedSet(changes, at)) this.#fenced.add(change);
       if (znode === undefined) continue;
-      const { data = null, sequence, container, ttlMs, hasAcl, hasQuota, expired, afterEphemeral } = znode;
+      const { sequence, container, ttlMs, hasAcl, hasQuota, expired, afterEphemeral } = znode;
       const isBulk = deleted.has(`${zxid}${parentOf(path)}`);
       const cause = expired || (afterEphemeral && !isBulk) ? 'consumed' : isBulk ? 'bulk' : 'single';
       const attributes = { sequence, container, ttlMs: Number(ttlMs) || undefined, hasAcl, hasQuota };
@@ -81,12 +87,46 @@ export class RecentChanges {
     for (const deletions of this.#deletions.values()) yield* deletions.filter((each) => each.zxid > zxid);
   }
 
+  firstDeletionAfter(path: string, zxid: bigint): Deletion | undefined {
+    return this.#deletions.get(path)?.find((each) => each.zxid > zxid);
+  }
+
+  /**
+   * The persistent znodes at a zxid, in no particular order. `export --at` gets them from a watch,
+   * but that sends a large deletion as one batch, which delays the server's heartbeats.
+   */
+  *rewind(present: Snapshot, zxid: bigint): Generator<Entry> {
+    const firstChangeOf = (path: string): PastChange | undefined =>
+      this.#changes.get(path)?.find((each) => each.zxid > zxid);
+    for (const entry of present) {
+      const path = toAbsolute(present.root, entry.path);
+      const change = firstChangeOf(path);
+      if (change === undefined) yield entry;
+      else if (change.type === 'set' && !this.firstDeletionAfter(path, zxid))
+        yield { ...entry, data: change.previousData };
+    }
+    for (const path of this.#deletions.keys()) {
+      const [change, deletion] = [firstChangeOf(path), this.firstDeletionAfter(path, zxid)];
+      if (change && deletion && change.type !== 'created') yield { ...deletion, data: change.previousData };
+    }
+  }
+
+  /**
+   * Undefined unless `fencedSet` has written the znode after the zxid. `replacedBy` is the change
+   * that followed the last such write.
+   */
+  lastFencedSet(path: string, zxid: bigint): { readonly replacedBy: PastChange | undefined } | undefined {
+    const changes = this.#changes.get(path) ?? [];
+    const at = changes.findLastIndex((each) => each.zxid > zxid && this.#fenced.has(each));
+    return at < 0 ? undefined : { replacedBy: changes[at + 1] };
+  }
+
   /** The operations that `undo` can take back, oldest first. The routine of recipes is left out. */
   operations(): Operation[] {
     const operations: Operation[] = [];
     let write = { zxid: 0n, timeMs: 0, caller: '', changes: 0, bytes: 0 };
     for (const change of this.listing?.changes ?? []) {
-      if (!this.#canUndo(change)) continue;
+      if (this.#fenced.has(change) || !this.#canUndo(change)) continue;
       const { zxid, timeMs, caller, path } = change;
       if (zxid !== write.zxid) {
         const isLarge = write.changes >= LARGE_CHANGES || write.bytes >= LARGE_BYTES;
@@ -95,7 +135,7 @@ export class RecentChanges {
         write = { zxid, timeMs, caller, changes: 0, bytes: 0 };
       }
       write.changes += 1;
-      write.bytes += change.dataLength + (change.deleted?.data?.length ?? 0);
+      write.bytes += change.dataLength + (change.previousData?.length ?? 0);
       operations.at(-1)!.counts[change.type] += 1;
     }
     return operations;
@@ -109,4 +149,12 @@ export class RecentChanges {
     const cause = this.#deletions.get(path)?.findLast((each) => each.zxid === zxid)?.cause;
     return role === 'token' || role === 'job' || cause === 'bulk' || (role === 'item' && cause === 'single');
   }
+}
+
+/** Whether a change is the set in a write that also stores the znode's token, and nothing else. */
+function isFencedSet(changes: readonly PastChange[], at: number): boolean {
+  const { type, path, zxid } = changes[at]!;
+  const [before, token, after] = [changes[at - 1], changes[at + 1], changes[at + 2]];
+  const storesToken = token?.zxid === zxid && token.type !== 'deleted' && token.path === `${path}/token`;
+  return type === 'set' && storesToken && before?.zxid !== zxid && after?.zxid !== zxid;
 }

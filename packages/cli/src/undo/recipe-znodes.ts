@@ -15,7 +15,7 @@ import { type Entry, nameOf, parentOf } from '../transfer/entry.js';
  */
 export type Role = 'token' | 'job' | 'jobChild' | 'item' | 'sequential' | 'ttl' | 'transient';
 
-const QUEUE_ITEM = /\/items\/item-\d{10}$/;
+const QUEUE_ITEM = /\/items\/(?:0x[0-9a-f]+-)*item-\d{10}$/;
 const REDLOCK = /\/redlock\/(?:lock|hash)-[^/]*$/;
 const SUFFIX = /\d{10}$/;
 /** The value by which the path of an election is recognized. */
@@ -82,6 +82,11 @@ export class RecipeZnodes {
     if (name === 'open' && this.#containers.has(`${parent}/members`)) return 'transient';
     if (QUEUE_ITEM.test(path)) return 'item';
     return this.#roles.get(path) ?? (this.#isSequential(path) ? 'sequential' : undefined);
+  }
+
+  /** Whether lock holders write the znode with `fencedSet`. */
+  isFenced(path: string): boolean {
+    return path !== this.#root && this.#roles.get(`${path}/token`) === 'token';
   }
 
   /** Whether some version of the znode was a bare container. */

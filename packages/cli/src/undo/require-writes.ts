@@ -6,8 +6,8 @@ import type { Context } from '../framework/context.js';
 import { forEachItem, toAbsolute } from '../transfer/entry.js';
 import { isWrite, plan, type Step } from '../transfer/plan.js';
 import { readSubtree } from '../transfer/read-source.js';
-import type { Snapshot } from '../transfer/snapshot.js';
 import { changed } from '../transfer/write-changes.js';
+import type { EarlierTree } from './earlier-tree.js';
 import { RecentChanges } from './recent-changes.js';
 import { targetOf } from './target.js';
 import { undoSteps } from './undo-steps.js';
@@ -18,7 +18,7 @@ const isChange = (step: Step): boolean => isWrite(step) && step.kind !== 'advanc
 /** Checks that the steps which were shown are still right. @throws CommandError CHANGED */
 export async function requireSameWrites(
   context: Context,
-  past: Snapshot,
+  past: EarlierTree,
   since: bigint,
   shown: Iterable<Step>,
 ): Promise<void> {
@@ -45,7 +45,7 @@ export async function requireSameWrites(
  */
 export async function requireRestored(
   context: Context,
-  past: Snapshot,
+  past: EarlierTree,
   recent: RecentChanges,
   zxids: { readonly since: bigint; readonly written: bigint },
 ): Promise<void> {
@@ -55,7 +55,8 @@ export async function requireRestored(
   for (const entry of later) recipes.observe(toAbsolute(root, entry.path), entry);
   using target = await targetOf(past, later, recent);
   await forEachItem(plan(target, later, { prune: true }), context.signal, (step) => {
-    if (isChange(step) && recipes.roleOf(step.path) === undefined && !recipes.wasBareContainer(step.path))
-      throw changed({ ...step, since: zxids.since }, 'has changed');
+    const { path } = step;
+    const isOfRecipe = recipes.roleOf(path) !== undefined || recipes.wasBareContainer(path) || recipes.isFenced(path);
+    if (isChange(step) && !isOfRecipe) throw changed({ ...step, since: zxids.since }, 'has changed');
   });
 }

@@ -6,9 +6,11 @@ import { commandLine } from '../output/command-line.js';
 import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
 import { parseMoment, pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';
+import { Examples } from '../transfer/report.js';
 import { EXIT_DIFFERENT, runPlan } from '../transfer/run-plan.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
-import { atRequired, earlierZxid, reaches, showOperations } from './earlier-state.js';
+import { atRequired, earlierZxid, reaches, requireFile, showOperations } from './earlier-state.js';
+import { earlierTree } from './earlier-tree.js';
 import { RecentChanges } from './recent-changes.js';
 import { requireRestored, requireSameWrites } from './require-writes.js';
 import { RescueFile } from './rescue-file.js';
@@ -31,6 +33,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const kept = [...fromWords, ...(options.dropAcls ? ['--drop-acls'] : [])];
   requirePath(root);
   const until = options.at === undefined ? undefined : await parseMoment('--at', options.at);
+  if (from !== undefined && until === undefined) await requireFile(context, root, from);
   // Loading a backup takes long, so it comes before the present state is read.
   const backup = from === undefined ? undefined : await readBackupSubtree(from, pathInBackup(context, root), until);
   using present = await readSubtree(context, root, { withAttributes: true });
@@ -40,13 +43,14 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const at = backup?.zxid ?? earlierZxid(root, recent, until, present.zxid);
   if (until === undefined && backup === undefined) showOperations(context, recent.operations());
   if (until === undefined && dryRun !== true && !canConfirm(context)) throw atRequired(context, root, at, kept);
-  using past = backup ? { ...backup, root } : await readSubtree(context, root, { at, withAttributes: true });
+  const past = earlierTree(present, recent, at, backup);
   output.note(`going back to ${showName(root)} at zxid ${formatZxid(at)}`);
   using target = await targetOf(past, present, recent);
   const steps = undoSteps(target, present, recent.recipes);
-  const { notRestored } = target;
+  const notRestored = new Examples();
+  for (const path of target.notRestored) notRestored.add(path);
   const source = commandLine(['export', root, '--at', hexZxid(at), ...fromWords], context.shell !== undefined);
-  const missing = `Not restored: ${notRestored.describe('znode')}, because that could repeat work or replace a newer znode. ${source} prints them.`;
+  const missing = `Not restored: ${notRestored.describe('znode')}, because that could repeat work or replace a newer znode. --json lists them all, and ${source} has their values.`;
   const again = undoLine(context, root, at, ...kept);
   const rescue = new RescueFile(context, root);
   let isWritten = false;
@@ -57,7 +61,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
         path: root,
         at: hexZxid(at),
         undoAt: hexZxid(present.zxid),
-        notRestored: notRestored.count,
+        notRestored: target.notRestored,
       },
       destination: present,
       options,
@@ -82,7 +86,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
         return `Run ${again} to finish.${rescue.hint}`;
       },
       changedHint: () =>
-        `Review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`,
+        `Stop the client that writes there, or undo a smaller subtree. Then review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`,
     });
     await rescue.remove();
     if (isWritten) output.note(`${undoLine(context, root, present.zxid)} undoes this`);

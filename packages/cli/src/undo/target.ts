@@ -3,18 +3,19 @@
  * znodes of recipes never do, because an old fencing token admits a stale holder, and an old job
  * record or queue item repeats work. If such a znode was deleted, it returns with its last value.
  */
-import { type Entry, isBelow, parentOf, toAbsolute, type Tree } from '../transfer/entry.js';
+import { type Entry, isBelow, isSameData, parentOf, toAbsolute, type Tree } from '../transfer/entry.js';
 import { Examples } from '../transfer/report.js';
 import { findSkippedSequences } from '../transfer/sequences.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import { spooled } from '../transfer/spool.js';
+import type { EarlierEntry, EarlierTree } from './earlier-tree.js';
 import type { Deletion, RecentChanges } from './recent-changes.js';
 import { isBareContainer, jobRecordOf, type Role, tokenOf } from './recipe-znodes.js';
 
 /** The subtree that `undo` writes, and how it differs from the earlier state. */
 export interface Target extends Tree {
   /** Znodes of the earlier state that are missing for another reason than a recipe's routine. */
-  readonly notRestored: Examples;
+  readonly notRestored: readonly string[];
   readonly notes: readonly string[];
 }
 
@@ -22,7 +23,7 @@ export interface Target extends Tree {
 interface Versions {
   /** Absolute. */
   readonly path: string;
-  past?: Entry;
+  past?: EarlierEntry;
   now?: Entry;
   /** Those since the earlier state, oldest first. */
   readonly deletions: Deletion[];
@@ -41,13 +42,12 @@ interface Outcome {
 const ZXID_MIN = 2n ** 32n;
 
 /** Merges the earlier state, the present one and the deletions in between. */
-export async function targetOf(past: Snapshot, present: Snapshot, recent: RecentChanges): Promise<Target> {
+export async function targetOf(past: EarlierTree, present: Snapshot, recent: RecentChanges): Promise<Target> {
   const { root } = present;
   const rules = new Rules(past, present, recent);
   using facts = await spooled<Fact, Versions>(
     async (spool) => {
       for (const entry of past) {
-        if (entry.ephemeral) continue;
         recent.recipes.observe(toAbsolute(root, entry.path), entry);
         spool.add({ ...entry, of: 'past' });
       }
@@ -94,13 +94,15 @@ function* byPath(root: string, facts: Iterable<Fact>): Generator<Versions> {
 
 /** Decides about each path. It must be given all of them, in tree order. */
 class Rules {
-  readonly notRestored = new Examples();
+  readonly notRestored: string[] = [];
+  readonly #fenced = new Examples();
   readonly #left = new Examples();
   readonly #counters = new Examples();
   readonly #quotas = new Examples();
   readonly #raisedTokens = new Examples();
   readonly #droppedRuns = new Examples();
   readonly #recent: RecentChanges;
+  readonly #pastZxid: bigint;
   readonly #zxid: bigint;
   /** The change history lacks some of the changes since the earlier state. */
   readonly #hasGap: boolean;
@@ -109,8 +111,9 @@ class Rules {
   #position = -1;
   readonly #deletedJobs = new Set<string>();
 
-  constructor(past: Snapshot, present: Snapshot, recent: RecentChanges) {
+  constructor(past: EarlierTree, present: Snapshot, recent: RecentChanges) {
     this.#recent = recent;
+    this.#pastZxid = past.zxid;
     this.#zxid = present.zxid;
     this.#hasGap = recent.listing === undefined || recent.listing.rememberedAfter > past.zxid;
     this.#skippedSequences = findSkippedSequences(present);
@@ -121,7 +124,7 @@ class Rules {
     if (now !== undefined && !now.ephemeral) this.#position += 1;
     const role = this.#recent.recipes.roleOf(path);
     if (now?.ephemeral || !canHaveParent) {
-      if (past !== undefined) (role === 'sequential' ? this.#left : this.notRestored).add(path);
+      if (past !== undefined && role !== 'sequential') this.notRestored.push(path);
       return {};
     }
     if (role === 'job' && deletions.length > 0) this.#deletedJobs.add(path);
@@ -137,10 +140,11 @@ class Rules {
     const note = (examples: Examples, noun: string, text: (what: string) => string): string[] =>
       examples.count === 0 ? [] : [text(examples.describe(noun))];
     return [
+      ...note(this.#left, 'znode', (what) => `Kept the newer state of ${what} of jobs, queues or locks.`),
       ...note(
-        this.#left,
-        'znode',
-        (what) => `Left ${what} of jobs, queues or locks alone: these never go back in time.`,
+        this.#fenced,
+        'fenced value',
+        (what) => `Kept what a lock holder has last written to ${what}. To go back further, undo that znode alone.`,
       ),
       ...note(this.#counters, 'znode', (what) => `Kept ${what}, whose sequence counter a deletion would reset.`),
       ...note(
@@ -158,9 +162,9 @@ class Rules {
     ];
   }
 
-  #ofApplication({ path, past: snapshot, now, deletions }: Versions): Outcome {
-    // Only the deletion says of which kind a deleted znode was.
-    const past = snapshot && { ...snapshot, ...(!this.#hasGap && deletions[0]), data: snapshot.data };
+  #ofApplication(versions: Versions): Outcome {
+    const { path, now, deletions } = versions;
+    const past = versions.past && this.#withLastFencedValue(versions.past, versions);
     if (past !== undefined && !isBareContainer(past)) {
       // The cleanup would delete a container again, and its value with it.
       if (now === undefined) return { entry: { ...past, container: false } };
@@ -174,6 +178,16 @@ class Rules {
     return { entry: now };
   }
 
+  /** What lock holders write is their progress, and going back would repeat their work. */
+  #withLastFencedValue(past: Entry, { path, now }: Versions): Entry {
+    if (!this.#recent.recipes.isFenced(path)) return past;
+    const last = this.#recent.lastFencedSet(path, this.#pastZxid);
+    if (last === undefined && (!this.#hasGap || now === undefined)) return past;
+    const entry = { ...past, data: last?.replacedBy ? last.replacedBy.previousData : now?.data };
+    if (!isSameData(entry, past)) this.#fenced.add(path);
+    return entry;
+  }
+
   #ofRecipe(role: Role, versions: Versions): Outcome {
     const { path, past, now, deletions } = versions;
     if (role === 'token') return { entry: this.#token(versions) };
@@ -184,30 +198,29 @@ class Rules {
       const preventsRun = role === 'ttl' || role === 'jobChild';
       return preventsRun && last?.cause === 'bulk' ? { entry: last } : {};
     }
-    if (role === 'transient' || (deletions[0]?.cause === 'consumed' && role !== 'job' && role !== 'jobChild'))
-      return {};
-    // A queue that was deleted starts its numbers again, so the last item may be another one.
-    const isDisplaced = (role === 'item' || role === 'sequential') && deletions.length > 1 && !isSameData(past, last!);
-    if (!isDisplaced && last?.cause === 'consumed' && (role === 'item' || role === 'ttl')) return {};
-    if (role === 'ttl' && (last === undefined || last.cause === 'bulk')) return { entry: last ?? past };
+    if (past.isLostItem) return last === undefined ? { entry: past } : {};
+    if (role === 'transient' || (role === 'ttl' && last?.cause === 'consumed')) return {};
+    if (role === 'sequential' && deletions[0]?.cause === 'consumed') return {};
+    if (role === 'ttl' && last === undefined) return { entry: past };
+    // A parent that was deleted issues its numbers again, so the last znode may be another one.
+    const isDisplaced = role === 'item' || (role === 'sequential' && deletions.length > 1 && !isSameData(past, last!));
     if (last !== undefined && !isDisplaced) {
       if (role === 'job') return { entry: this.#withoutRunInProgress(path, last) };
-      if (role === 'item' || last.cause === 'bulk' || this.#deletedJobs.has(parentOf(path))) return { entry: last };
+      if (last.cause === 'bulk' || this.#deletedJobs.has(parentOf(path))) return { entry: last };
       // An operator has resumed the job, or its runner has recorded that.
       if (role === 'jobChild') return {};
     }
-    this.notRestored.add(path);
+    this.notRestored.push(path);
     // An empty value starts a new record.
     return role === 'job' ? { entry: { ...past, data: null }, isOptional: true } : {};
   }
 
   #existing(role: Role, { path, past, deletions }: Versions, now: Entry): Entry {
     if (past !== undefined && isSameData(past, now)) return now;
-    const isSameZnode = past !== undefined && deletions.length === 0 && !this.#hasGap;
-    if (role === 'sequential' && isSameZnode) return { ...now, data: past.data };
-    const isLost =
-      past !== undefined && (role === 'item' || role === 'sequential') && deletions[0]?.cause !== 'consumed';
-    if (role !== 'transient') (isLost ? this.notRestored : this.#left).add(path);
+    if (past !== undefined && (role === 'item' || role === 'sequential')) {
+      if (deletions.length === 0 && !this.#hasGap) return { ...now, data: past.data };
+      if (deletions[0]?.cause !== 'consumed') this.notRestored.push(path);
+    } else if (role !== 'transient') this.#left.add(path);
     return now;
   }
 
@@ -235,10 +248,6 @@ class Rules {
     this.#droppedRuns.add(path);
     return { ...job, data: Buffer.from(JSON.stringify(record)) };
   }
-}
-
-function isSameData({ data: a }: Entry, { data: b }: Entry): boolean {
-  return a && b ? Buffer.compare(a, b) === 0 : !a && !b;
 }
 
 function textOf(entry: Entry | undefined): string {

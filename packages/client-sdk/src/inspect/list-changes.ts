@@ -20,6 +20,7 @@ const OTHER_TIMEOUT_MS = 2_000;
 /** One change of a znode that is not ephemeral. */
 export interface PastChange extends Pick<ProtoChange, 'path' | 'zxid' | 'timeMs' | 'caller' | 'dataLength'> {
   readonly type: ChangeType;
+  readonly previousData: Uint8Array | null;
   readonly deleted: DeletedZnode | undefined;
 }
 
@@ -90,13 +91,14 @@ async function allPages(
   } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
   const changes = found
     .filter(({ zxid }) => zxid > rememberedAfter && zxid <= until)
-    .map(({ type, path, zxid, timeMs, caller: name, dataLength, deleted }): PastChange => ({
+    .map(({ type, path, zxid, timeMs, caller: name, dataLength, previousData = null, deleted }): PastChange => ({
       type: type === ProtoType.CREATED ? 'created' : type === ProtoType.SET ? 'set' : 'deleted',
       path: caller.unrooted(path),
       caller: name,
       zxid,
       timeMs,
       dataLength,
+      previousData,
       deleted,
     }));
   return { changes, rememberedAfter, sinceMs };

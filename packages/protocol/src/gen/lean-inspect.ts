@@ -244,6 +244,7 @@ const registry = /*@__PURE__*/ describeOutline({
       caller: 9,
       dataLength: 13,
       deleted: "DeletedZnode",
+      previousData: [8,12,"optional"],
     },
     Member: {
       serverId: 13,
@@ -342,7 +343,6 @@ const registry = /*@__PURE__*/ describeOutline({
       data: [6,12,"optional"],
     },
     DeletedZnode: {
-      data: [1,12,"optional"],
       sequence: 13,
       container: 8,
       ttlMs: 4,

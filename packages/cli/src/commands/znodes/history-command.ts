@@ -82,7 +82,9 @@ async function showVersions(
     return output.style.quiet(`${none}${older}the change history has ${since}`);
   });
   // The znode's own previous version can be much older than those of its descendants.
-  const deletedAt = versions.find(({ stat }) => stat === undefined)?.zxid;
+  // A lock may already have created the path again, without a value.
+  const [newest, earlier] = versions;
+  const deletedAt = [newest, newest?.data ? undefined : earlier].find((each) => each && !each.stat)?.zxid;
   if (deletedAt !== undefined)
     output.note(`${undoLine(context, path, deletedAt - 1n)} restores the subtree as it was just before the deletion`);
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))

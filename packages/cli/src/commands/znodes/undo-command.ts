@@ -4,7 +4,7 @@ import { dropAcls } from '../../transfer/transfer-options.js';
 const undoOptions = [
   {
     flags: '--at <zxid|time>',
-    summary: 'go back to this zxid or time; default: to just before the last change, or with --from to its end',
+    summary: 'go back to this zxid or time; default: to just before the last change, or to the state in a backup file',
   },
   {
     flags: '--from <backup>',
@@ -25,7 +25,8 @@ export const undoCommand: CommandSpec = defineCommand({
   teaches:
     'On a terminal, it shows the differences and asks first. Elsewhere it requires --at. It fails ' +
     'if the subtree changes meanwhile, and prints the command that undoes it. Locks, fencing ' +
-    'tokens, sequence counters, jobs and queues never go back in time: if they were deleted, they ' +
+    'tokens, what lock holders have written with them, sequence counters, jobs and queues never go ' +
+    'back in time: if they were deleted, they ' +
     'return in their last state. It exits with 4 if some znodes could not be restored safely.',
   examples: ['undo /app', 'undo /app --at 1:42 --dry-run', 'undo /app --from followed --at 2026-03-14T09:30Z'],
   isWrite: true,

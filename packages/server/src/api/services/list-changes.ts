@@ -7,7 +7,7 @@ import type { ChangeSource } from '../../coordination/watch/change-source.js';
 
 /** These limits keep a page within a few milliseconds of the event loop. */
 const VISITS_MAX = 10_000;
-const PAGE_CHANGES_MAX = 1_000;
+const PAGE_CHANGES_MAX = 500;
 /** A page ends with the change that reaches this size. */
 const PAGE_BYTES_MAX = 512 * 1024;
 const TYPES = { created: p.ChangeType.CREATED, set: p.ChangeType.SET, deleted: p.ChangeType.DELETED };
@@ -38,7 +38,7 @@ export function listChanges(
     const change = toMessage(view, path, showsCallers);
     if (change.deleted) change.deleted.afterEphemeral = view.index > 0 && isEphemeralDeletion(history, position - 1);
     page.changes.push(change);
-    bytes += view.pathBytes.length + (change.deleted?.data?.length ?? 0);
+    bytes += view.pathBytes.length + (change.previousData?.length ?? 0);
   }
   return page;
 }
@@ -66,12 +66,12 @@ function toMessage(view: ChangeView, path: string, showsCaller: boolean): p.Past
     caller: showsCaller ? view.caller : '',
     dataLength: view.data?.length ?? 0,
   });
+  // The response is encoded later, when the history may have reused these bytes.
+  if (view.previousData !== null) change.previousData = new Uint8Array(view.previousData);
   const attributes = view.deletedAttributes;
   if (attributes === undefined) return change;
   const { ttlMs } = attributes;
   const expired = ttlMs > 0 && view.timeMs - view.stat.mtimeMs >= ttlMs;
   change.deleted = create(p.DeletedZnodeSchema, { ...attributes, ttlMs: BigInt(ttlMs), expired });
-  // The response is encoded later, when the history may have reused these bytes.
-  if (view.previousData !== null) change.deleted.data = new Uint8Array(view.previousData);
   return change;
 }
