@@ -260,4 +260,18 @@ describe('with both Secrets installed', () => {
     await expect(run).rejects.not.toThrow('hunter2');
     expect(store.requests.filter((line) => line === request)).toHaveLength(10);
   });
+
+  it("quotes a webhook's refusal, without the parts of the Secret that it repeats", async () => {
+    const data = dataOf(SERVERS);
+    const secrets = ['ops.token', 'peer.secret', 'server.key'].map((key) => atob(data[key]!));
+    const reason = 'admission webhook "labels.example" denied the request: the label team is required';
+    for (const secret of secrets) {
+      store.faults.set(`PUT ${SERVERS}`, [400, { kind: 'Status', message: `${reason} in ${secret} ${btoa(secret)}` }]);
+      const error = (await upgrade('newer').catch((thrown: unknown) => thrown)) as { message: string; hint: string };
+      expect(error.message).toContain(reason);
+      for (const line of secret.split('\n').filter((text) => /^\S{8,}$/.test(text)))
+        expect(error.message).not.toContain(line);
+      expect(error.hint).toContain('admission rule');
+    }
+  });
 });

@@ -9,7 +9,7 @@ import { CommandError, EXIT_FAILED, EXIT_UNKNOWN, NO_EFFECT, UsageError } from '
 import type { KubernetesApi } from '../kubernetes-api.js';
 import { completePolicy } from './complete-policy.js';
 import { CREDENTIAL_KEYS, newAuthority, renewIfDue } from './issue-credentials.js';
-import { RequestFailed, SecretsApi, toBase64, type SecretData, type StoredObject } from './secrets-api.js';
+import { NotAdmitted, RequestFailed, SecretsApi, toBase64, type SecretData, type StoredObject } from './secrets-api.js';
 
 const ATTEMPTS_MAX = 10;
 const PAUSE_MS = 1_000;
@@ -158,7 +158,11 @@ function failure(message: string, hint: string): CommandError {
 }
 
 function withEffect(cause: unknown, { written, hasUnknownWrite }: SecretsApi): unknown {
-  const hint = "Check the Job's Role, its NetworkPolicy and the namespace's quota. It is safe to run the Job again.";
+  const remedy =
+    cause instanceof NotAdmitted
+      ? 'Have that admission rule allow this Secret, or create it yourself and set existingSecret.'
+      : "Check the Job's Role, its NetworkPolicy and the namespace's quota.";
+  const hint = `${remedy} It is safe to run the Job again.`;
   const error = cause instanceof RequestFailed ? failure(cause.message, hint) : cause;
   if (!(error instanceof CommandError)) return error;
   const known = written.length > 0 ? `wrote ${written.join(', ')}` : NO_EFFECT;

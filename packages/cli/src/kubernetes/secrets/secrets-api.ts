@@ -1,4 +1,7 @@
-/** The requests of `zkl kubernetes secrets`. No error quotes a response, which may be secret. */
+/**
+ * The requests of `zkl kubernetes secrets`. A response may be secret, so an error quotes only the
+ * reason of an admission rule.
+ */
 import type { z } from 'zod';
 import { fetchText, type KubernetesApi } from '../kubernetes-api.js';
 import type * as Schemas from './schemas.js';
@@ -14,6 +17,25 @@ export const fromBase64 = (value = ''): string => Buffer.from(value, 'base64').t
 /** A request has failed. Another attempt must begin by reading again. */
 export class RequestFailed extends Error {
   override readonly name = 'RequestFailed';
+}
+
+/** An admission webhook or policy has refused a write. */
+export class NotAdmitted extends RequestFailed {}
+
+const ADMISSION = /admission webhook "|failed calling webhook "|ValidatingAdmissionPolicy '/;
+/** A rule may quote the Secret. This matches its PEM, its tokens, and their base64. */
+const POSSIBLE_SECRET = /-----BEGIN.*|[\w+/=-]{32,}/gs;
+const REASON_LENGTH_MAX = 1_000;
+
+/** The message of an admission rule in the body of a refusal, if there is one. */
+function admissionReasonIn(body: string): string | undefined {
+  try {
+    const { message } = JSON.parse(body) as { message: string };
+    if (!ADMISSION.test(message)) return undefined;
+    return message.replaceAll(POSSIBLE_SECRET, '[hidden]').replaceAll(/\s+/g, ' ').slice(0, REASON_LENGTH_MAX);
+  } catch {
+    return undefined;
+  }
 }
 
 /** All methods throw {@link RequestFailed}. */
@@ -80,11 +102,15 @@ export class SecretsApi {
 
   async #write(method: 'POST' | 'PUT', resource: string, object: object): Promise<void> {
     const path = `${this.#prefix}/${resource}`;
-    const { status = 0 } = await fetchText(this.#api, path, this.#signal, { method, object }).catch((error: Error) => {
-      this.hasUnknownWrite = true;
-      throw new RequestFailed(`${method} ${path}: ${error.message}`);
-    });
+    const { status = 0, body } = await fetchText(this.#api, path, this.#signal, { method, object }).catch(
+      (error: Error) => {
+        this.hasUnknownWrite = true;
+        throw new RequestFailed(`${method} ${path}: ${error.message}`);
+      },
+    );
     if (status >= 500) this.hasUnknownWrite = true;
-    if (status !== 200 && status !== 201) throw new RequestFailed(`${method} ${path}: HTTP ${status}`);
+    if (status === 200 || status === 201) return;
+    const [failure, reason] = [`${method} ${path}: HTTP ${status}`, admissionReasonIn(body)];
+    throw reason === undefined ? new RequestFailed(failure) : new NotAdmitted(`${failure}: ${reason}`);
   }
 }
