@@ -20,5 +20,6 @@ export {
 export type { LogPosition } from './log/segment-file.js';
 export { finishGitIgnore, prepareGitIgnore } from './directory/git-ignore.js';
 export { lockFolder, type FolderLock } from './directory/directory-lock.js';
+export { moveDataAside } from './move-data-aside.js';
 export { isDataFolder, RestoreTarget, type RestoredData } from './restore-target.js';
 export { readStoppedFolder, type StoppedFolder } from './directory/stopped-directory.js';

@@ -17,6 +17,7 @@ import { finishGitIgnore } from './directory/git-ignore.js';
 import { readHardState } from './directory/hard-state-file.js';
 import { type FolderIdentity, refuseInvalidIdentity, writeIdentity } from './directory/identity.js';
 import { nodeDisk } from './disk/node-disk.js';
+import { movedCopiesOf } from './move-data-aside.js';
 import { readableIdentity, readStoppedFolder } from './directory/stopped-directory.js';
 import { swapData, rollBackInterruptedSwap } from './directory/swap-data.js';
 
@@ -75,13 +76,26 @@ export class RestoreTarget {
    */
   async past(): Promise<{ readonly history: string | undefined; readonly epochMax: number }> {
     const found = await readStoppedFolder(this.folder);
-    let { epochMax } = found;
-    for (const name of await readdir(this.folder)) {
-      const path = join(this.folder, name);
-      if (!EARLIER_DATA.test(name) || !(await readdir(path)).includes(HARD_STATE_FILE)) continue;
-      epochMax = Math.max(epochMax, (await readHardState(this.#disk, path)).newest?.acceptedEpoch ?? 0);
+    let epochMax = Math.max(found.epochMax, await this.#earlierEpochIn(this.folder));
+    for (const copy of await movedCopiesOf(this.folder)) {
+      // A copy may have been moved because it is damaged, which must not prevent a restore.
+      const epochs = [this.#epochOf(copy), this.#earlierEpochIn(copy)].map((epoch) => epoch.catch(() => 0));
+      epochMax = Math.max(epochMax, ...(await Promise.all(epochs)));
     }
     return { history: found.notes.get('history'), epochMax };
+  }
+
+  /** The highest epoch in the subdirectories with earlier data. */
+  async #earlierEpochIn(directory: string): Promise<number> {
+    let epoch = 0;
+    for (const name of await readdir(directory))
+      if (EARLIER_DATA.test(name)) epoch = Math.max(epoch, await this.#epochOf(join(directory, name)));
+    return epoch;
+  }
+
+  async #epochOf(directory: string): Promise<number> {
+    if (!(await readdir(directory)).includes(HARD_STATE_FILE)) return 0;
+    return (await readHardState(this.#disk, directory)).newest?.acceptedEpoch ?? 0;
   }
 
   /** Durably writes the new data next to the old data, and reads it back to verify it. */

@@ -59,7 +59,7 @@ export function importZooKeeper(
   request: ImportRequest & Omit<RestoreRequest, 'from' | 'until'>,
 ): Promise<RestoreReport> {
   const found = { read: () => readZooKeeperSource(request, options) };
-  return restore(options, { ...request, from: request.directories[0]! }, () => Promise.resolve(found));
+  return restore(options, { ...request, from: request.directories[0]! }, () => Promise.resolve(found), 'imported');
 }
 
 /** Like {@link restoreServer}, but takes resolved options. */
@@ -67,12 +67,13 @@ export async function restore(
   options: ServerOptions,
   request: RestoreRequest,
   find = findSource,
+  verb: 'restored' | 'imported' = 'restored',
 ): Promise<RestoreReport> {
   requireNode({ disk: true, network: true });
   using _ = nudgeThreadPool();
   let found: FoundSource | undefined;
   let target: RestoreTarget | undefined;
-  let outcome = `Nothing was ${find === findSource ? 'restored' : 'imported'}, and no data was changed`;
+  let outcome = `Nothing was ${verb}, and no data was changed`;
   try {
     checkRequest(request);
     await checkMembership(options);

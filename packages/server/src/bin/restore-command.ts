@@ -1,15 +1,17 @@
 import { basename } from 'node:path';
-import type { Command } from 'commander';
+import { Option, type Command } from 'commander';
 import { pasteable } from '../base/pasteable.js';
 import { idsOf } from '../options/members.js';
 import type { ServerOptions } from '../options/resolve-options.js';
 import { importZooKeeper, restore } from '../restore-server.js';
 import { STANDARD_INPUT } from '../backup/frames.js';
+import { findSourceVia } from '../backup/restore/remote/fetch-source.js';
 import type { RestoreReport, RestoreRequest } from '../backup/restore/restore-types.js';
 import { addOptionFlags, loadOptionsAndWarn } from './option-flags.js';
 
 interface Flags {
   readonly until?: string;
+  readonly via?: string;
   readonly afterToken?: string;
   readonly afterEpoch?: number;
   readonly wait: boolean;
@@ -33,10 +35,13 @@ export function addRestoreCommand(program: Command): void {
       '<source>',
       'a backup file or - (standard input), a directory of backups, a directory written by "zkl backup follow", or a data directory',
     )
-    .option('--until <time|zxid>', 'the last write to keep: 2026-03-14T09:30:00Z, or 0x100000002');
+    .option('--until <time|zxid>', 'the last write to keep: 2026-03-14T09:30:00Z, or 0x100000002')
+    .addOption(new Option('--via <host:port>', 'the "serve-backups" that reads the source').hideHelp());
   addAction(command, (options, request) => {
     const [source] = command.args as [string];
-    return restore(options, { ...request, from: source === '-' ? STANDARD_INPUT : source });
+    const { via } = command.opts<Flags>();
+    const find = via === undefined ? undefined : findSourceVia(via);
+    return restore(options, { ...request, from: source === '-' ? STANDARD_INPUT : source }, find);
   });
 }
 

@@ -10,6 +10,7 @@ import { pasteable } from '../base/pasteable.js';
 import { requireNode } from '../base/require-node.js';
 import { VERSION } from '../base/version.js';
 import { tuneV8 } from './tune-v8.js';
+import { addChartCommands } from './chart-commands.js';
 import { addConfigCommands } from './config-command.js';
 import { addInspectCommand } from './inspect-command.js';
 import { addPolicyCommands } from './policy-command.js';
@@ -32,6 +33,7 @@ addRunCommand(program);
 addInspectCommand(program);
 addRestoreCommand(program);
 addImportCommand(program);
+addChartCommands(program);
 addConfigCommands(program);
 addPolicyCommands(program);
 

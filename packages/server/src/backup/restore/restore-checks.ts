@@ -164,7 +164,8 @@ export function restoreError(cause: unknown, outcome: string): ServerError {
   return new ServerError(code, `${message}\n${outcome}`, { cause });
 }
 
-function reasonOf(error: unknown): Pick<ServerError, 'code' | 'message'> {
+/** The code and the message with which a restore reports a failure. */
+export function reasonOf(error: unknown): Pick<ServerError, 'code' | 'message'> {
   if (!(error instanceof Error)) return toServerError(error);
   const { code = '', syscall, message } = error as NodeJS.ErrnoException;
   if (error instanceof BackupError) return { code: code === 'BACKUP_DAMAGED' ? 'DAMAGE' : 'CONFIGURATION', message };

@@ -1,0 +1,36 @@
+import { createHmac } from 'node:crypto';
+import type { SecureContext } from 'node:tls';
+import { silentLogger } from '../../../base/logger.js';
+import { ServerError } from '../../../base/server-error.js';
+import { WatchedFiles } from '../../../base/watched-files.js';
+import type { ServerOptions } from '../../../options/resolve-options.js';
+import { watchSecrets } from '../../../peer/connection/peer-security.js';
+import { ServerTls } from '../../../security/tls/server-tls.js';
+
+export interface SourceCredentials {
+  readonly secureContext: SecureContext;
+  /** The valid values of the header `authorization`. A client sends the first. */
+  readonly authorizations: readonly string[];
+}
+
+/**
+ * Reads the credentials of both sides from a server's options. The peer secret grants access,
+ * because its holder can already fetch all data from a running cluster.
+ *
+ * @throws {@link ServerError} `CONFIGURATION`.
+ */
+export function sourceCredentialsOf(options: ServerOptions): SourceCredentials {
+  const { tls, peerSecretFile } = options;
+  if (tls.certFile === undefined || tls.caFile === undefined || peerSecretFile === undefined)
+    throw new ServerError('CONFIGURATION', 'a transfer of backups needs tls.certFile, tls.caFile and peerSecretFile');
+  const files = new WatchedFiles(silentLogger);
+  try {
+    const secrets = watchSecrets(peerSecretFile, files)();
+    return {
+      secureContext: new ServerTls(options, silentLogger, files).material.context,
+      authorizations: secrets.map((key) => `Bearer ${createHmac('sha256', key).update('serve-backups').digest('hex')}`),
+    };
+  } finally {
+    files.stop();
+  }
+}
