@@ -77,7 +77,7 @@ jobs:
       - uses: actions/checkout@v6
       - name: Package the chart, with this release's image as its default
         run: |
-          sed -i "s|^image: .*|image: ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}|" deploy/helm/zkl/values.yaml
+          echo "annotations: { image: 'ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}' }" >>deploy/helm/zkl/Chart.yaml
           helm package deploy/helm/zkl
       - run: helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:

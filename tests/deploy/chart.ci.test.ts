@@ -46,8 +46,12 @@ describe.skipIf(!hasHelm())('the chart (needs helm)', () => {
   it('renders no Secret, and nothing that depends on chance or on the cluster', async () => {
     expect(find([...plain, ...full, ...restoring], 'Secret')).toBeUndefined();
     expect(await render(FULL)).toEqual(full);
-    for (const file of readdirSync(join(CHART, 'templates')))
-      expect(readSource(`deploy/helm/zkl/templates/${file}`)).not.toMatch(/\blookup\b|Release\.(Is|Revision)/);
+    const uses = readdirSync(join(CHART, 'templates')).flatMap((file) => {
+      const found = readSource(`deploy/helm/zkl/templates/${file}`).match(/\blookup\b|Release\.(Is|Revision)/g);
+      return found?.map((word) => `${file}: ${word}`) ?? [];
+    });
+    // That file has only hooks, which GitOps tools do not compare.
+    expect(uses).toEqual(['restore-set-aside.yaml: lookup']);
   });
 
   it.each([

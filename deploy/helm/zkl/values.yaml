@@ -1,5 +1,7 @@
-# Such as registry.example/zkl:TAG. A published chart has the image of its release here.
+# Such as registry.example/zkl:TAG. A published chart defaults to the image of its release.
+# global.imageRegistry replaces the registry of default images, and of those from Docker Hub.
 image: ''
+# Use an odd number. 1 needs initialMembers: 1.
 replicas: 3
 # Set this to false once the cluster runs. Servers that have lost all their volumes then wait for a
 # restore. Otherwise they start an empty cluster, whose fencing tokens begin again.
@@ -8,18 +10,20 @@ bootstrap: true
 cpu: 500m
 # Limits the size of the data.
 memory: 1Gi
-# 1 for a trial on one node.
+# 1 if all pods are to run on one node.
 minNodes: 3
 # Further variables of the servers, such as ZKL_LOG_LEVEL.
 env: {}
-# For every pod: imagePullSecrets, nodeSelector, tolerations, affinity, priorityClassName,
-# runtimeClassName and dnsConfig.
+# For every pod: labels, annotations, imagePullSecrets, nodeSelector, tolerations, affinity,
+# priorityClassName, runtimeClassName and dnsConfig. global.imagePullSecrets are added.
 pod: {}
 # The user and group of every pod. On OpenShift, which assigns them, set null.
 userId: 10001
 clusterDomain: cluster.local
 
-# The next four cannot change later. To get more space, resize the claims themselves.
+# The next five cannot change later. To get more space, resize the claims themselves.
+# 3, or 1 for a cluster that starts with one replica. It can grow later.
+initialMembers: 3
 # Default: the release's name, with the suffix -zkl unless it contains zkl.
 name: ''
 # Default: NAMESPACE.NAME, or NAMESPACE if the name is zkl.
@@ -29,7 +33,11 @@ storageClass: ''
 
 # The policy, without the callers ops and backup. A service account is a caller with the subject
 # system:serviceaccount:NAMESPACE:ACCOUNT. Adding the first one restarts the servers.
+# With `helm upgrade --reuse-values`, a caller that you set to null keeps its rights.
 policy: {}
+# Serves ZooKeeper's protocol, and admits clients without TLS. They have only the rights that the
+# policy grants to `anyone`. Connections between servers stay encrypted.
+zookeeperWithoutTls: false
 # A Secret with the files of `zkl cert cluster`. You then maintain its policy and certificate.
 existingSecret: ''
 tls:
@@ -45,8 +53,11 @@ backup:
   storage: 10Gi
   # An rclone path for this cluster alone, such as ':s3:bucket/zkl'. Each backup is copied there.
   remote: ''
-  # A Secret with rclone's variables, such as RCLONE_S3_ACCESS_KEY_ID.
+  # A Secret with rclone's variables, such as RCLONE_S3_ACCESS_KEY_ID. Its keys are also files in
+  # /rclone, so a private CA is the key ca.crt, with RCLONE_CA_CERT=/rclone/ca.crt.
   rcloneSecret: ''
+  # Your service account for uploads and downloads, if the cloud grants access to that.
+  serviceAccount: ''
   rcloneImage: docker.io/rclone/rclone:1.71.0
 
 restore:
@@ -56,14 +67,17 @@ restore:
   #             latest epoch, unless you give file and one of --after-token and --after-epoch
   #   survivor: the data of the pod below
   from: ''
-  # The backup's file name. Default: the newest.
+  # A new name for each restore, such as its date. The other pods' data moves to
+  # /data/zkl.before-NAME. Without a name, you must delete their claims before you start the servers.
+  setAside: ''
+  # The backup's file name. Default: the newest. For survivor, the old data of an earlier restore:
+  # zkl.before-NAME or zkl/before-restore-N.
   file: ''
-  # The pod that gets the data. If volumes are tied to zones, choose the backup volume's zone.
-  # A pod above 2 must also be in env.ZKL_MEMBERS.
+  # The pod that gets the data. Unless it is an initial member, it must be in env.ZKL_MEMBERS.
   pod: 0
   # Flags of `zkl-server restore`, such as [--after-token, '281492156579847'].
   flags: []
-  # Stops the Job. Keep this a minute below Helm's --timeout.
+  # Stops each Job. Keep this a minute below Helm's --timeout.
   timeoutSeconds: 840
 
 networkPolicy:

@@ -38,8 +38,12 @@ export type Events = (kind: 'flag' | 'migration' | 'acquired' | 'lost') => strin
  * Starts a pod in the namespace `shop` with the settings in the release's notes, until the end of
  * the test. Resolves once it holds the lock `/billing/NAME/lock`.
  */
-export async function startApplication({ api, runner, type }: TestKubernetes, name: string): Promise<Events> {
-  const notes = await type('helm get notes zkl -n coordination');
+export async function startApplication(
+  { api, runner, type }: TestKubernetes,
+  name: string,
+  release = 'zkl',
+): Promise<Events> {
+  const notes = await type(`helm get notes ${release} -n coordination`);
   const settings = parse(/^ +containers:.*?\n\n/ms.exec(notes)![0]) as IPodSpec;
   const container = {
     ...settings.containers[0],

@@ -19,6 +19,7 @@ export type Api = <Result>(method: string, path: string, body?: object) => Promi
 const CONTROLLERS = [
   ...['statefulset', 'job', 'deployment', 'replicaset', 'disruption', 'ttl-after-finished'],
   ...['namespace', 'serviceaccount', 'root-ca-cert-publisher', 'garbagecollector', 'pvc-protection'],
+  'persistentvolume-binder',
 ];
 
 /** Every namespace enforces the restricted pod security standard. */
@@ -54,13 +55,13 @@ function apiAt(socketPath: string): Api {
   };
 }
 
-/** Starts etcd, an API server with RBAC, and its controllers, on the bridge of `network`. */
+/** Starts etcd, an API server with RBAC, its controllers and its scheduler, in `network`. */
 export async function startControlPlane(
   cleanup: Cleanup,
   folder: string,
   network: Network,
 ): Promise<{ shell: Shell; api: Api }> {
-  need('etcd', 'kube-apiserver', 'kube-controller-manager', 'kubectl');
+  need('etcd', 'kube-apiserver', 'kube-controller-manager', 'kube-scheduler', 'kubectl');
   const token = randomUUID();
   const { privateKey } = generateKeyPairSync('rsa', { modulusLength: 2048 });
   writeFileSync(join(folder, 'accounts.key'), privateKey.export({ type: 'pkcs1', format: 'pem' }));
@@ -88,6 +89,7 @@ export async function startControlPlane(
   await vi.waitFor(health, { ...PATIENTLY, interval: 1000 });
   serve(`kube-controller-manager --kubeconfig=kubeconfig --leader-elect=false --secure-port=0
     --root-ca-file=tls/apiserver.crt --controllers=${CONTROLLERS.join()}`);
+  serve('kube-scheduler --kubeconfig=kubeconfig --leader-elect=false --secure-port=0');
   serve('kubectl proxy --unix-socket=api.socket');
   const api = apiAt(join(folder, 'api.socket'));
   await vi.waitFor(() => api('GET', '/api/v1/namespaces/default/serviceaccounts/default'), PATIENTLY);

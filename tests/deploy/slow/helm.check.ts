@@ -5,14 +5,16 @@
 import { X509Certificate } from 'node:crypto';
 import { appendFileSync, mkdirSync, readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { ISecret } from 'kubernetes-models/v1';
-import { afterAll, beforeAll, beforeEach, expect, it } from 'vitest';
+import type { IPersistentVolumeClaim, ISecret } from 'kubernetes-models/v1';
+import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { BRIDGE_ADDRESS } from '../network.js';
-import { blocksOf, kill, PATIENTLY, start } from '../support.js';
+import { CHART_0_10 } from '../render-chart.js';
+import { blocksOf, kill, PATIENTLY, ROOT, start } from '../support.js';
 import { startApplication, type Events } from './application.js';
 import { need, PATH } from './prepare.js';
 import { NAMESPACE, startKubernetes, type TestKubernetes } from './test-kubernetes.js';
+import { SELECTED_NODE } from './zones.js';
 
 const SECRETS = `/api/v1/namespaces/${NAMESPACE}/secrets`;
 const RCLONE_ENV = `RCLONE_S3_PROVIDER=Rclone
@@ -26,6 +28,27 @@ const [install = ''] = manual('Install');
 const [protect = '', backUp = ''] = manual('Protect the data');
 const [restore = '', restart = ''] = manual('Restore');
 const upgrade = /^helm upgrade .*/m.exec(protect)![0];
+
+/** The second step of a restore without `restore.setAside`, as the manual of 0.10 has it. */
+const DELETE_AND_START = `pod=$(kubectl get jobs -n coordination -o 'jsonpath={..hostname}' \\
+  --field-selector metadata.name=zkl-restore,status.successful=1)
+kubectl delete pvc -n coordination -l app.kubernetes.io/name=zkl \\
+  --field-selector "metadata.name!=data-\${pod:?no restore has succeeded}" \\
+  && kubectl delete job zkl-restore -n coordination \\
+  && helm upgrade zkl deploy/helm/zkl -f values.yaml --wait -n coordination`;
+
+/** Prints what a client without TLS can do. Its argument is a server's address. */
+const KAZOO = `import sys
+from kazoo.client import KazooClient
+client = KazooClient(sys.argv[1])
+client.start(60)
+def attempt(call, *arguments):
+    try: print(call(*arguments))
+    except Exception as error: print(type(error).__name__)
+attempt(client.create, '/kafka')
+attempt(client.get_children, '/billing')
+attempt(client.create, '/other')
+client.stop()`;
 
 const cleanup = new Cleanup();
 let cluster: TestKubernetes;
@@ -76,6 +99,39 @@ async function expectResumed(events: Events): Promise<void> {
   const [before, after] = events('acquired').map(BigInt);
   expect(after).toBeGreaterThan(before!);
   expect([events('flag'), events('migration')]).toEqual([['on'], ['v1']]);
+}
+
+const nodeOf = (pod: string) => cluster.type(`kubectl get pod ${pod} -o jsonpath={.spec.nodeName}`);
+const dataClaims = () => cluster.type('kubectl get pvc -l app.kubernetes.io/name=zkl -o jsonpath={..metadata.uid}');
+
+/** Replaces the backup volume by an empty one in the zone of a node. */
+async function moveBackupsTo(node: string): Promise<void> {
+  const claims = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims`;
+  const { metadata, spec } = await cluster.api<IPersistentVolumeClaim>('GET', `${claims}/zkl-backups`);
+  await cluster.type('kubectl delete pod -l app.kubernetes.io/name=zkl-bind', 'kubectl delete pvc zkl-backups');
+  const kept = Object.entries(metadata!.annotations!).filter(([key]) => !key.includes('kubernetes.io/'));
+  const annotations = { ...Object.fromEntries(kept), [SELECTED_NODE]: node };
+  await cluster.api('POST', claims, {
+    metadata: { name: 'zkl-backups', labels: metadata!.labels, annotations },
+    spec: { accessModes: spec!.accessModes, resources: spec!.resources },
+  });
+}
+
+/** Runs a restore from the backup volume, which is in the zone of `pod`, and checks its result. */
+async function expectRestoreInZoneOf(pod: string, steps: () => Promise<unknown>): Promise<void> {
+  const events = await startApplication(cluster, `beside-${pod}`);
+  expect(new Set(await Promise.all(['zkl-0', 'zkl-1', 'zkl-2'].map(nodeOf))).size).toBe(3);
+  await moveBackupsTo(await nodeOf(pod));
+  await cluster.type(backUp);
+  await cluster.zkl('zkl-0', 'create /not-saved');
+  await steps();
+  await cluster.expectVoters(3);
+  expect(await cluster.zkl('zkl-2', 'ls /')).not.toContain('not-saved');
+  await expectResumed(events);
+}
+
+function uninstallAfterwards(release: string): void {
+  onTestFinished(() => cluster.type(`helm uninstall ${release}`).then(() => undefined));
 }
 
 beforeAll(async () => {
@@ -170,6 +226,81 @@ it('upgrade, 3 to 5 to 3 pods, rollback and renewal, with one lock held througho
   await cluster.type(upgrade);
 });
 
+it('drain: a node with two of five servers is drained, and a lock is held throughout', async () => {
+  const [drain = '', uncordon = ''] = manual('Node maintenance');
+  await cluster.type(`${upgrade} --set replicas=5`);
+  await cluster.expectVoters(5);
+  const nodes = await Promise.all([0, 1, 2, 3, 4].map((ordinal) => nodeOf(`zkl-${ordinal}`)));
+  const node = nodes.find((one, at) => nodes.indexOf(one) < at)!;
+  // No controller would replace the application's pod, so it must run elsewhere.
+  await cluster.type(`kubectl cordon ${node}`);
+  const events = await startApplication(cluster, 'drained');
+  await cluster.type(`${drain.replace('NODE', node)} --timeout=3m`);
+  const ready = () => cluster.type('kubectl get statefulset zkl -o jsonpath={.status.readyReplicas}');
+  await expect.poll(ready, PATIENTLY).toBe('3');
+  await cluster.type(`kubectl wait pdb/zkl --for=jsonpath='{.status.disruptionsAllowed}'=0`);
+  await cluster.type('kubectl exec -n shop drained -- zkl create /billing/drained/meanwhile');
+  await cluster.type(uncordon.replace('NODE', node));
+  await cluster.expectVoters(5);
+  await cluster.type(upgrade, 'kubectl wait pod/zkl-3 pod/zkl-4 --for=delete --timeout=2m');
+  await cluster.expectVoters(3);
+  expect([events('acquired').length, events('lost')]).toEqual([1, []]);
+});
+
+it('one replica: it grows to three with a lock held, is restored, and admits kazoo without TLS', async () => {
+  const ofSolo = (command: string) =>
+    command.replaceAll(/(?<=(?:install|upgrade) )zkl/g, 'solo').replace('values.yaml', 'solo.yaml');
+  const values = ['Install', 'One replica'].map((heading) => manual(heading, 'yaml')[0]);
+  writeFileSync(join(cluster.folder, 'solo.yaml'), values.join('\n'));
+  await cluster.type(ofSolo(install).replace('secret zkl', 'secret solo-zkl').replace('zkl-ca', 'solo-zkl-ca'));
+  uninstallAfterwards('solo');
+  const events = await startApplication(cluster, 'alone', 'solo');
+  await cluster.type(backUp.replace('zkl-backup', 'solo-zkl-backup'));
+
+  const first = cluster.pod('solo-zkl-0');
+  const grown = (command: string) => `${ofSolo(command)} --set replicas=3,bootstrap=false`;
+  await cluster.type(grown(upgrade));
+  await cluster.expectVoters(3, 'solo-zkl');
+  expect(cluster.pod('solo-zkl-0')).toBe(first);
+  expect([events('acquired').length, events('lost')]).toEqual([1, []]);
+  await expect(cluster.type(`${grown(upgrade)},initialMembers=3`)).rejects.toThrow('are forbidden');
+
+  // The backup is from before the growth, so it does not list the other two servers.
+  await cluster.zkl('solo-zkl-0', 'create /not-saved');
+  await cluster.type(grown(restore), grown(restart));
+  await cluster.expectVoters(3, 'solo-zkl');
+  expect(await cluster.zkl('solo-zkl-2', 'ls /')).not.toContain('not-saved');
+  await expectResumed(events);
+
+  writeFileSync(join(cluster.folder, 'zookeeper.yaml'), manual("ZooKeeper's clients", 'yaml')[0]!);
+  await cluster.type(`${grown(upgrade)} -f zookeeper.yaml`);
+  const { address } = cluster.pod('solo-zkl-1')!;
+  writeFileSync(join(cluster.folder, 'client.py'), KAZOO);
+  expect(await cluster.type(`/usr/bin/python3 client.py ${address}:7001`)).toBe('/kafka\nNoAuthError\nNoAuthError');
+  const token = atob((await secret('solo-zkl'))['ops.token']!).trim();
+  const url = `http://${address}:7001/zkl.v1.AuthService/WhoAmI`;
+  const withToken = `curl --noproxy '*' -s -H 'authorization: Bearer ${token}' --json '{}' ${url}`;
+  expect(await cluster.type(withToken)).toContain('sent in plaintext');
+  expect(await cluster.type('kubectl exec solo-zkl-1 -- printenv ZKL_TLS_PEERS')).toBe('required');
+});
+
+it("from 0.10: --reuse-values moves the servers to the new chart's image", async () => {
+  await cluster.type(
+    `git -C '${ROOT}' archive --prefix=earlier/ ${CHART_0_10} deploy/helm | tar -x`,
+    // As the release workflows of then and now publish the charts.
+    `sed -i 's|^image: .*|image: registry.example/zkl:0.10.0|' earlier/deploy/helm/zkl/values.yaml`,
+    'cp -r deploy/helm/zkl published',
+    `echo "annotations: { image: 'registry.example/zkl:next' }" >>published/Chart.yaml`,
+    'helm install old earlier/deploy/helm/zkl --wait',
+  );
+  uninstallAfterwards('old');
+  await cluster.zkl('old-zkl-0', 'create /kept');
+  await cluster.type('helm upgrade old ./published --reuse-values --wait');
+  const images = await cluster.type('kubectl get pods -l app.kubernetes.io/name=old-zkl -o jsonpath={..image}');
+  expect(images.split(' ')).toEqual(Array(3).fill('registry.example/zkl:next'));
+  expect(await cluster.zkl('old-zkl-2', 'ls /')).toContain('kept');
+});
+
 it('invalid policy: Helm fails, the log says why, and the Secret is unchanged', async () => {
   const before = await secret('zkl');
   await expect(cluster.type(`${upgrade} --set policy.grants[0].to=misspelt`)).rejects.toThrow('zkl-setup');
@@ -189,22 +320,57 @@ it('reinstall: the data, the backup volume and the credentials are kept', async 
   expect(await kept()).toEqual(before);
 });
 
-it('restore over existing data: later writes are gone, and the application resumes', async () => {
-  const events = await startApplication(cluster, 'restored');
-  await cluster.type(backUp);
-  await cluster.zkl('zkl-0', 'create /not-saved');
-  await expect(cluster.type(restart)).rejects.toThrow('no restore has succeeded');
-  await cluster.type(restore);
-  expect(await cluster.type('kubectl get pods -l app.kubernetes.io/name=zkl -o name')).toBe('');
-  await cluster.type(restart);
-  await cluster.expectVoters(3);
-  expect(await cluster.zkl('zkl-2', 'ls /')).not.toContain('not-saved');
-  await expectResumed(events);
+it("restore with the backups in zkl-0's zone: Helm times out, and both commands are repeated", async () => {
+  const claims = await dataClaims();
+  await expectRestoreInZoneOf('zkl-0', async () => {
+    // The restore waits 20 s for the old sessions.
+    await expect(cluster.type(restore.replace('15m', '19s'))).rejects.toThrow('UPGRADE FAILED');
+    await cluster.type(restore);
+    expect(await cluster.type('kubectl get pods -l app.kubernetes.io/name=zkl -o name')).toBe('');
+    await cluster.type(restart, restart);
+  });
+  expect(await dataClaims()).toBe(claims);
+  const oldData = () => cluster.type('kubectl exec zkl-1 -- ls /data');
+  expect(await oldData()).toMatch(/^zkl\.before-2/m);
+  await cluster.type(manual('The old data')[0]!.replace('zkl-0', 'zkl-1'));
+  expect(await oldData()).toBe('lost+found\nzkl');
+});
+
+it("restore with the backups in zkl-1's zone: the steps of 0.10 still work", async () => {
+  await expectRestoreInZoneOf('zkl-1', async () => {
+    await cluster.type('kubectl delete job zkl-restore --ignore-not-found');
+    await expect(cluster.type(DELETE_AND_START)).rejects.toThrow('no restore has succeeded');
+    await cluster.type(restore.replace(/,restore.setAside=.*/, ''), DELETE_AND_START);
+  });
+});
+
+it("restore with the backups in zkl-2's zone: it stops after one pod was set aside, and is repeated", async () => {
+  // As with GitOps, the name stays the same.
+  const named = restore.replace(/setAside=.*/, 'setAside=same');
+  await expectRestoreInZoneOf('zkl-2', async () => {
+    const node = await nodeOf('zkl-1');
+    await cluster.type(`kubectl cordon ${node}`);
+    await expect(cluster.type(named.replace('15m', '75s'))).rejects.toThrow('zkl-set-aside-1');
+    await cluster.type(`kubectl uncordon ${node}`, named, restart);
+  });
+  for (const pod of ['zkl-1', 'zkl-2'])
+    expect(await cluster.type(`kubectl exec ${pod} -- ls /data/zkl.before-same`)).toContain('meta');
 });
 
 it('restore from a survivor other than the first pod keeps its latest write', async () => {
   await cluster.zkl('zkl-1', 'create /survived');
-  await cluster.type(restore.replace('=volume', '=survivor,restore.pod=1'), restart);
+  // One volume is lost, and a scale-down has left another.
+  await cluster.type(
+    `${upgrade} --set replicas=4`,
+    `${upgrade} --set replicas=0`,
+    'kubectl delete job zkl-restore --ignore-not-found',
+    'kubectl delete pvc data-zkl-0',
+    'kubectl delete pvc data-zkl-4 --ignore-not-found',
+  );
+  await cluster.type(restore.replace('=volume', '=survivor,restore.pod=1'));
+  const jobs = (await cluster.type('helm get hooks zkl')).match(/(?<=name: zkl-)set-aside-\d+/g);
+  expect(jobs).toEqual(['set-aside-2', 'set-aside-3']);
+  await cluster.type(restart);
   await cluster.expectVoters(3);
   expect(await cluster.zkl('zkl-0', 'ls /')).toContain('survived');
 });
@@ -217,18 +383,16 @@ it('lost namespace: the application waits for the data from S3, keeps its flag, 
   // The recovery may happen on another machine.
   await cluster.type('kubectl config set-context --current --namespace default');
 
-  const steps = manual('Recover a lost namespace')[0]!.split('\n');
-  expect(steps).toHaveLength(5);
-  await cluster.type(...steps.slice(0, 3));
+  await cluster.type(...manual('Recover a lost namespace'));
   // Give the empty servers the chance to bootstrap, as a slow operator would.
   for (const name of ['zkl-0', 'zkl-1', 'zkl-2'])
     await expect.poll(() => cluster.pod(name)?.log(), PATIENTLY).toContain('not_ready');
   const empty = cluster.servers();
-  await cluster.type(steps[3]!);
+  await cluster.type(restore.replace('=volume', '=remote'));
   for (const { log } of empty) expect(log()).not.toContain('"event":"serving"');
   expect([events('acquired').length, events('lost').length]).toEqual([1, 1]);
 
-  await cluster.type(steps[4]!);
+  await cluster.type(restart);
   await cluster.type(`kubectl config set-context --current --namespace ${NAMESPACE}`);
   await cluster.expectVoters(3);
   await expectResumed(events);

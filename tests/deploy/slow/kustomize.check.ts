@@ -5,6 +5,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { blocksOf, PATIENTLY, ROOT } from '../support.js';
 import { startKubernetes, type TestKubernetes } from './test-kubernetes.js';
+import { SELECTED_NODE } from './zones.js';
 
 /** The commit of 0.9, the last release whose manifests were not generated from the chart. */
 const BEFORE_THE_CHART = 'cc16e62d';
@@ -69,6 +70,8 @@ describe('current manifests', () => {
 
   it('restore from a backup', async () => {
     const listed = await cluster.type(
+      // The Job mounts both volumes, so the manual asks for a pod in the backups' zone.
+      `kubectl annotate pvc zkl-backups ${SELECTED_NODE}=$(kubectl get pod zkl-0 -o jsonpath={.spec.nodeName})`,
       backUp,
       'kubectl scale deployment/zkl-backups --replicas=1',
       'kubectl rollout status deployment/zkl-backups',

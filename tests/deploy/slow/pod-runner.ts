@@ -3,10 +3,11 @@ import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import type { IConfigMap, IPersistentVolumeClaim, IPod, ISecret, IService } from 'kubernetes-models/v1';
 import type { NameServer } from '../../sdk/name-server.js';
-import { missing, MissingInput, type Namespace } from '../pod-inputs.js';
+import { MissingInput, type Namespace } from '../pod-inputs.js';
 import { Pods, type Pod, type PodsOptions } from '../pods.js';
 import { report } from '../support.js';
 import type { Api } from './control-plane.js';
+import { provision } from './zones.js';
 
 const ROUND_MS = 1000;
 
@@ -23,9 +24,8 @@ const pathOf = ({ metadata }: Pick<IPod, 'metadata'>, resource = 'pods', name = 
   `/api/v1/namespaces/${metadata?.namespace}/${resource}/${name}`;
 
 /**
- * A substitute for the scheduler, the kubelet, storage and DNS. It runs the pods that the
- * controllers create, reports their probes and exits, and runs their hooks. It never restarts a
- * container.
+ * A substitute for the kubelet, storage and DNS. It runs the pods that the scheduler has placed,
+ * reports their probes and exits, and runs their hooks. It never restarts a container.
  */
 export class PodRunner {
   /** The pods that have started and are not deleted, by `namespace/name`. */
@@ -73,6 +73,7 @@ export class PodRunner {
         this.#seen.add(object.metadata?.uid);
         this.#runPod(object).catch(this.#warn);
       }
+      for (const claim of this.#objects.claims) await provision(this.#api, claim).catch(this.#warn);
       this.#publishServices();
       await delay(ROUND_MS);
     }
@@ -106,9 +107,11 @@ export class PodRunner {
       const current = this.#objects.pods.find(({ metadata }) => metadata?.uid === uid);
       if (current === undefined || current.metadata?.deletionTimestamp !== undefined) return this.#end(object, pod);
       try {
-        pod ??= await this.#start(current);
-        await this.#reportStatus(current, pod);
-        pod.refresh();
+        if (current.spec?.nodeName !== undefined) {
+          pod ??= await this.#start(current);
+          await this.#reportStatus(current, pod);
+          pod.refresh();
+        }
       } catch (error) {
         if (!(error instanceof MissingInput)) this.#warn(error);
         else if (pod === undefined && lastWait !== error.message) {
@@ -121,7 +124,6 @@ export class PodRunner {
   }
 
   async #start(object: IPod): Promise<Pod> {
-    if (object.spec?.nodeName === undefined) await this.#schedule(object);
     const pod = await this.#pods.start(await this.#namespaceOf(object), object.spec!, object.metadata?.name);
     this.running.set(keyOf(object), pod);
     // For kubectl.bash.
@@ -132,17 +134,6 @@ export class PodRunner {
     for (const stream of [pod.child.stdout, pod.child.stderr])
       stream?.on('data', (text: Buffer) => appendFileSync(join(folder, 'log'), text));
     return pod;
-  }
-
-  /** Binds a pod and its claims. As in most clouds, a claim stays pending until a pod uses it. */
-  async #schedule(object: IPod): Promise<void> {
-    const { name, namespace, uid } = object.metadata!;
-    for (const claimName of object.spec?.volumes?.flatMap((one) => one.persistentVolumeClaim?.claimName ?? []) ?? []) {
-      const claim = this.#objects.claims.find((one) => keyOf(one) === `${namespace}/${claimName}`);
-      if (claim === undefined || claim.metadata?.deletionTimestamp !== undefined) missing(`the claim ${claimName}`);
-      await this.#api('PATCH', `${pathOf(claim, 'persistentvolumeclaims')}/status`, { status: { phase: 'Bound' } });
-    }
-    await this.#api('POST', `${pathOf(object)}/binding`, { metadata: { name, uid }, target: { name: 'node' } });
   }
 
   async #namespaceOf(object: IPod): Promise<Namespace> {

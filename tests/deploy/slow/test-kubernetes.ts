@@ -12,6 +12,7 @@ import { kill, PATIENTLY, report, ROOT, run, start } from '../support.js';
 import { startControlPlane, type Api } from './control-plane.js';
 import { PodRunner } from './pod-runner.js';
 import { need, PACKED } from './prepare.js';
+import { createZones } from './zones.js';
 
 /** The namespace of the manual's commands. */
 export const NAMESPACE = 'coordination';
@@ -62,6 +63,7 @@ export async function startKubernetes(cleanup: Cleanup): Promise<TestKubernetes>
     cpSync(join(ROOT, path), join(folder, path), { recursive: true });
   const network = await createNetwork(cleanup);
   const { shell, api } = await startControlPlane(cleanup, folder, network);
+  await createZones(api);
   const tools = { rclone: await run(['sh', '-c', 'command -v rclone']) };
   const options = { cleanup, folder, network, programs: PACKED, tools, variables: VARIABLES };
   const runner = new PodRunner(api, await startDns(cleanup, network), options);

@@ -24,10 +24,14 @@
   {{- with .Values.env.ZKL_MEMBERS }}
   value: {{ quote . }}
   {{- else }}
+  {{- if include "zkl.hasOneMember" . }}
+  value: 1={{ $name }}-0.{{ $name }}.$(NAMESPACE).svc:7001
+  {{- else }}
   value: >-
     1={{ $name }}-0.{{ $name }}.$(NAMESPACE).svc:7001,
     2={{ $name }}-1.{{ $name }}.$(NAMESPACE).svc:7001,
     3={{ $name }}-2.{{ $name }}.$(NAMESPACE).svc:7001
+  {{- end }}
   {{- end }}
 # For an initial member, this must equal its address in ZKL_MEMBERS.
 - name: ZKL_ADVERTISE
@@ -36,7 +40,12 @@
 - { name: ZKL_SERVER_ID, value: hostname }
 - { name: ZKL_ADMIN_ADDRESS, value: '*:7070' }
 - { name: ZKL_PEER_SECRET_FILE, value: /secrets/peer.secret }
+{{- if .Values.zookeeperWithoutTls }}
+- { name: ZKL_ZOOKEEPER_ENABLED, value: 'true' }
+- { name: ZKL_TLS_MODE, value: optional }
+{{- else }}
 - { name: ZKL_TLS_MODE, value: required }
+{{- end }}
 - { name: ZKL_TLS_PEERS, value: required }
 - { name: ZKL_TLS_CERT_FILE, value: /secrets/server.pem }
 - { name: ZKL_TLS_KEY_FILE, value: /secrets/server.key }

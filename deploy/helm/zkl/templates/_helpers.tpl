@@ -45,8 +45,32 @@ securityContext:
   {{- end }}
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
-{{- with .Values.pod }}
+{{- $pod := omit (default dict .Values.pod) "labels" "annotations" }}
+{{- range (.Values.global).imagePullSecrets }}
+{{- $secret := kindIs "string" . | ternary (dict "name" .) . }}
+{{- $_ := set $pod "imagePullSecrets" (append (default list $pod.imagePullSecrets) $secret | uniq) }}
+{{- end }}
+{{- with $pod }}
 {{ toYaml . }}
+{{- end }}
+{{- end }}
+
+{{/* Takes a list of the chart's context, and the name by which the pod is selected. */}}
+{{- define "zkl.podMetadata" -}}
+{{- $pod := default dict (first .).Values.pod -}}
+labels: { app.kubernetes.io/name: {{ last . }}
+{{- range $key, $value := $pod.labels }}, {{ quote $key }}: {{ quote $value }}{{ end }} }
+{{- with $pod.annotations }}
+annotations: {{ toJson . }}
+{{- end }}
+{{- end }}
+
+{{/* Whether the cluster starts, or is restored, with one member, which then needs no other. */}}
+{{- define "zkl.hasOneMember" -}}
+{{- with .Values.env.ZKL_MEMBERS }}
+{{- if not (contains "," (toString .)) }}true{{ end }}
+{{- else }}
+{{- if eq (int .Values.initialMembers) 1 }}true{{ end }}
 {{- end }}
 {{- end }}
 
@@ -83,17 +107,19 @@ secret: { secretName: {{ include "zkl.secret" . }} }
 
 {{/*
 A container that copies complete backups from .from to .to. It neither replaces nor deletes a file,
-so a damaged or empty volume cannot harm the remote copies. .only is a pattern of file names.
+so a damaged or empty volume cannot harm the remote copies. .only is a pattern of file names,
+and .root is the chart's context.
 */}}
 {{- define "zkl.rclone" -}}
+{{- $backup := .root.Values.backup -}}
 - name: rclone
-  image: {{ quote .backup.rcloneImage }}
+  image: {{ include "zkl.mirrored" (list .root $backup.rcloneImage) | quote }}
   command: [rclone, copy, --ignore-existing, --include, {{ print "/" (.only | default "*.zklb") | quote }}, --verbose]
   args: [{{ quote .from }}, {{ quote .to }}]
   env:
     # Keeps the configuration in memory, because the user has no home directory.
     - { name: RCLONE_CONFIG, value: /dev/null }
-  {{- with .backup.rcloneSecret }}
+  {{- with $backup.rcloneSecret }}
   envFrom:
     - secretRef: { name: {{ quote . }} }
   {{- end }}
@@ -103,4 +129,7 @@ so a damaged or empty volume cannot harm the remote copies. .only is a pattern o
   {{- include "zkl.restricted" . | nindent 2 }}
   volumeMounts:
     - { name: backups, mountPath: /backups }
+    {{- if $backup.rcloneSecret }}
+    - { name: rclone, mountPath: /rclone, readOnly: true }
+    {{- end }}
 {{- end }}

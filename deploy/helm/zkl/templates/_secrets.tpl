@@ -46,7 +46,7 @@ backoffLimit: 1
 activeDeadlineSeconds: 240
 template:
   metadata:
-    labels: { app.kubernetes.io/name: {{ .name }} }
+    {{- include "zkl.podMetadata" (list .root .name) | nindent 4 }}
   spec:
     restartPolicy: Never
     enableServiceLinks: false
@@ -55,7 +55,7 @@ template:
     {{- include "zkl.pod" .root | nindent 4 }}
     containers:
       - name: secrets
-        image: {{ .root.Values.image }}
+        image: {{ include "zkl.image" .root }}
         command: [zkl, kubernetes, secrets, {{ include "zkl.name" .root }}]
         args:
           - --cluster-domain

@@ -30,7 +30,7 @@ spec:
       activeDeadlineSeconds: 3600
       template:
         metadata:
-          labels: { app.kubernetes.io/name: {{ $name }}-backup }
+          {{- include "zkl.podMetadata" (list . (print $name "-backup")) | nindent 10 }}
         spec:
           {{- if .Values.backup.remote }}
           # Retries only the upload. A new pod would save again, and so delete an older backup.
@@ -40,17 +40,20 @@ spec:
           {{- end }}
           enableServiceLinks: false
           automountServiceAccountToken: false
+          {{- with .Values.backup.serviceAccount }}
+          serviceAccountName: {{ quote . }}
+          {{- end }}
           {{- include "zkl.pod" . | nindent 10 }}
           {{- if .Values.backup.remote }}
           # The upload starts only after the backup has succeeded.
           containers:
-            {{- include "zkl.rclone" (dict "backup" .Values.backup "from" "/backups" "to" .Values.backup.remote) | nindent 12 }}
+            {{- include "zkl.rclone" (dict "root" . "from" "/backups" "to" .Values.backup.remote) | nindent 12 }}
           initContainers:
           {{- else }}
           containers:
           {{- end }}
             - name: backup
-              image: {{ .Values.image }}
+              image: {{ include "zkl.image" . }}
               command: [zkl, backup, save, /backups/, --keep, '7']
               env:
                 - name: NAMESPACE
@@ -85,6 +88,9 @@ spec:
                   - { key: ca.pem, path: ca.pem }
                   - { key: backup.token, path: backup.token }
               {{- end }}
+            {{- if and .Values.backup.remote .Values.backup.rcloneSecret }}
+            - { name: rclone, secret: { secretName: {{ quote .Values.backup.rcloneSecret }} } }
+            {{- end }}
 {{- end }}
 ---
 # Scale this to 1 to list backups or copy one in or out. Then scale it back to 0: while it runs, no
@@ -99,14 +105,14 @@ spec:
     matchLabels: { app.kubernetes.io/name: {{ $name }}-backups }
   template:
     metadata:
-      labels: { app.kubernetes.io/name: {{ $name }}-backups }
+      {{- include "zkl.podMetadata" (list . (print $name "-backups")) | nindent 6 }}
     spec:
       automountServiceAccountToken: false
       terminationGracePeriodSeconds: 1
       {{- include "zkl.pod" . | nindent 6 }}
       containers:
         - name: shell
-          image: {{ .Values.image }}
+          image: {{ include "zkl.image" . }}
           command: [sleep, infinity]
           resources:
             requests: { cpu: 10m, memory: 64Mi }

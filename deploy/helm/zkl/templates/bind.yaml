@@ -1,13 +1,13 @@
 {{- define "zkl.bindPod" -}}
 metadata:
-  labels: { app.kubernetes.io/name: {{ include "zkl.name" . }}-bind }
+  {{- include "zkl.podMetadata" (list . (print (include "zkl.name" .) "-bind")) | nindent 2 }}
 spec:
   restartPolicy: Never
   automountServiceAccountToken: false
   {{- include "zkl.pod" . | nindent 2 }}
   containers:
     - name: bind
-      image: {{ .Values.image }}
+      image: {{ include "zkl.image" . }}
       command: ['true']
       resources:
         requests: { cpu: 10m, memory: 64Mi }

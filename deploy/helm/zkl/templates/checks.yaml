@@ -1,5 +1,5 @@
 {{- /* Rules between values, which the schema could not explain. This file renders nothing. */ -}}
-{{- if not .Values.image }}
+{{- if not (include "zkl.image" .) }}
 {{- fail "Set image to the image that you have built and pushed." }}
 {{- end }}
 {{- if not (regexMatch "^[a-z]([a-z0-9-]{0,42}[a-z0-9])?$" (include "zkl.name" .)) }}
@@ -23,12 +23,32 @@
 {{- range $key, $_ := pick .Values.env "ZKL_DATA_DIR" "ZKL_DATA_FOLDER" }}
 {{- fail (printf "Remove env.%s: the data must stay in /data/zkl, on the volume." $key) }}
 {{- end }}
+{{- if hasKey (default dict (.Values.pod).labels) "app.kubernetes.io/name" }}
+{{- fail "Remove app.kubernetes.io/name from pod.labels: the chart selects its pods by this label." }}
+{{- end }}
 {{- /* The schema's message would print the token. */}}
 {{- range $name, $caller := .Values.policy.callers }}
 {{- range kindIs "slice" $caller.token | ternary $caller.token (compact (list $caller.token)) }}
 {{- if not (regexMatch "^sha256:[0-9a-f]{64}$" (toString .)) }}
 {{- fail (printf "Set policy.callers.%s.token to the hash that `zkl auth token` prints." $name) }}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{- $startsAlone := eq (int .Values.initialMembers) 1 }}
+{{- if and (eq (int .Values.replicas) 1) (not $startsAlone) }}
+{{- fail "replicas: 1 needs initialMembers: 1, which is for a new cluster only. A cluster that began with three pods keeps at least three." }}
+{{- end }}
+{{- if and $startsAlone (gt (int .Values.replicas) 1) .Values.bootstrap }}
+{{- fail "With initialMembers: 1, install one replica, and add the others with bootstrap: false. The first pod would otherwise start a second cluster after losing its volume." }}
+{{- end }}
+
+{{- if .Values.zookeeperWithoutTls }}
+{{- if eq (toString .Values.policy.enforce) "false" }}
+{{- fail "zookeeperWithoutTls with policy.enforce: false would give clients without TLS all rights. Enforce the policy, with grants to anyone." }}
+{{- end }}
+{{- if eq (toString .Values.env.ZKL_TLS_CLIENT_CERTIFICATES | trim | lower) "required" }}
+{{- fail "zookeeperWithoutTls admits clients without a certificate. Remove it, or env.ZKL_TLS_CLIENT_CERTIFICATES." }}
 {{- end }}
 {{- end }}
 
@@ -42,8 +62,20 @@
 {{- if and (eq .from "remote") (not $.Values.backup.remote) }}
 {{- fail "restore.from: remote needs backup.remote." }}
 {{- end }}
-{{- if and (eq .from "survivor") .file }}
-{{- fail "restore.from: survivor reads no backup. Remove restore.file." }}
+{{- if and (eq .from "survivor") .file (not (regexMatch "^zkl(\\.before-[\\w.-]+|/before-restore-[0-9]+)$" .file)) }}
+{{- fail "restore.from: survivor reads no backup. Remove restore.file, or name old data: zkl.before-NAME or zkl/before-restore-N." }}
+{{- end }}
+{{- if and (ne .from "survivor") (contains "/" (toString .file)) }}
+{{- fail "Set restore.file to the name of a backup, without a directory." }}
+{{- end }}
+{{- if and .from .setAside (include "zkl.lacksRestoreCommands" $) }}
+{{- fail "restore.setAside needs an image of release 0.11 or later." }}
+{{- end }}
+{{- if and .from $startsAlone (not .setAside) }}
+{{- fail "With initialMembers: 1, set restore.setAside. The restored pod serves at once, so other pods with old data would be a second cluster." }}
+{{- end }}
+{{- if and .from $startsAlone (gt (int .pod) 0) (not $.Values.env.ZKL_MEMBERS) }}
+{{- fail "With initialMembers: 1, restore.pod must be 0, or be listed in env.ZKL_MEMBERS." }}
 {{- end }}
 {{- end }}
 

@@ -1,6 +1,7 @@
 {{- $name := include "zkl.name" . -}}
 {{- $pod := print $name "-" .Values.restore.pod -}}
 {{- $from := .Values.restore.from -}}
+{{- $isServed := and (eq $from "volume") (not (include "zkl.lacksRestoreCommands" .)) -}}
 {{- if or $from .Values.kustomize }}
 apiVersion: batch/v1
 kind: Job
@@ -15,6 +16,7 @@ spec:
   annotations:
     helm.sh/hook: post-install,post-upgrade
     helm.sh/hook-delete-policy: before-hook-creation
+    helm.sh/hook-output-log-policy: hook-failed
 spec:
   # The restore is refused until the last server has stopped.
   backoffLimit: 4
@@ -25,7 +27,7 @@ spec:
 {{- end }}
   template:
     metadata:
-      labels: { app.kubernetes.io/name: {{ $name }}-restore }
+      {{- include "zkl.podMetadata" (list . (print $name "-restore")) | nindent 6 }}
     spec:
       # The pod whose volume receives the restored data.
       hostname: {{ $pod }}
@@ -34,11 +36,14 @@ spec:
       automountServiceAccountToken: false
       {{- include "zkl.pod" . | nindent 6 }}
       {{- if eq $from "remote" }}
+      {{- with .Values.backup.serviceAccount }}
+      serviceAccountName: {{ quote . }}
+      {{- end }}
       {{- $hasEpoch := regexMatch "--after-(epoch|token)" (toJson .Values.restore.flags) }}
       {{- $only := ternary (regexQuoteMeta .Values.restore.file) "" $hasEpoch }}
       # Without an --after flag, all backups are needed: the new epoch must exceed each of theirs.
       initContainers:
-        {{- include "zkl.rclone" (dict "backup" .Values.backup "from" .Values.backup.remote "to" "/backups" "only" $only) | nindent 8 }}
+        {{- include "zkl.rclone" (dict "root" . "from" .Values.backup.remote "to" "/backups" "only" $only) | nindent 8 }}
       {{- end }}
       containers:
         - name: restore
@@ -46,17 +51,20 @@ spec:
           # A directory selects its newest backup. To restore an older one, give its file name.
           args: [restore, /backups/]
           # kustomize copies image, env and resources from the servers' StatefulSet.
-          image: {{ .Values.image }}
+          image: {{ include "zkl.image" . }}
           env: []
           resources: {}
           {{- else }}
           args:
             - restore
-            - {{ eq $from "survivor" | ternary "/data/zkl" (print "/backups/" .Values.restore.file) | quote }}
+            - {{ eq $from "survivor" | ternary (print "/data/" (default "zkl" .Values.restore.file)) (print "/backups/" .Values.restore.file) | quote }}
+            {{- if $isServed }}
+            - --via={{ $pod }}.{{ $name }}-source.$(NAMESPACE).svc:7001
+            {{- end }}
             {{- range .Values.restore.flags }}
             - {{ include "zkl.string" . }}
             {{- end }}
-          image: {{ .Values.image }}
+          image: {{ include "zkl.image" . }}
           env:
             {{- include "zkl.env" . | replace "$(POD_NAME)" $pod | nindent 12 }}
           resources:
@@ -75,11 +83,14 @@ spec:
         - name: secrets
           {{- include "zkl.secrets" . | nindent 10 }}
         - name: backups
-          {{- if has $from (list "remote" "survivor") }}
+          {{- if or $isServed (has $from (list "remote" "survivor")) }}
           emptyDir: {}
           {{- else }}
           persistentVolumeClaim: { claimName: {{ $name }}-backups }
           {{- end }}
+        {{- if and (eq $from "remote") .Values.backup.rcloneSecret }}
+        - { name: rclone, secret: { secretName: {{ quote .Values.backup.rcloneSecret }} } }
+        {{- end }}
 {{- end }}
 {{- if or .Values.kustomize (not .Values.bootstrap) }}
 ---

@@ -14,13 +14,19 @@ spec:
     - { name: zkl, port: 7001 }
     - { name: admin, port: 7070 }
 ---
+{{- $isLarge := ge (int .Values.replicas) 5 }}
+{{- if $isLarge }}
+# A node may have two servers, so a drain may evict any minority. A percentage follows the actual
+# size, even after `kubectl scale`.
+{{- else }}
 # A node drain evicts one server at a time, and only while the others are ready.
+{{- end }}
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
 spec:
-  maxUnavailable: 1
+  {{ if $isLarge }}minAvailable: 51%{{ else }}maxUnavailable: 1{{ end }}
   selector:
     matchLabels: { app.kubernetes.io/name: {{ $name }} }
 ---
@@ -63,7 +69,7 @@ spec:
     matchLabels: { app.kubernetes.io/name: {{ $name }} }
   template:
     metadata:
-      labels: { app.kubernetes.io/name: {{ $name }} }
+      {{- include "zkl.podMetadata" (list . $name) | nindent 6 }}
     spec:
       # Service variables would start with ZKL_, like the server's options.
       enableServiceLinks: false
@@ -88,7 +94,7 @@ spec:
             matchLabels: { app.kubernetes.io/name: {{ $name }} }
       containers:
         - name: {{ $name }}
-          image: {{ .Values.image }}
+          image: {{ include "zkl.image" . }}
           envFrom:
             - configMapRef: { name: {{ $name }}-defaults }
             # This ConfigMap is created after the first start, and overrides the first. It
@@ -131,6 +137,11 @@ spec:
       kind: PersistentVolumeClaim
       metadata:
         name: data
+        {{- if eq (int .Values.initialMembers) 1 }}
+        # Kubernetes refuses any change here, and so a change of the initial members, with which a
+        # pod could start a second cluster.
+        annotations: { zkl/initial-members: '1' }
+        {{- end }}
       spec:
         accessModes: [ReadWriteOnce]
         resources:

@@ -33,6 +33,10 @@ metadata:
     helm.sh/hook: {{ $events }}
     helm.sh/hook-weight: '1'
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    {{- if or .Values.policy (not .Values.bootstrap) }}
+    # The Job may refuse the policy, or miss its Secrets. Helm then prints the reason.
+    helm.sh/hook-output-log-policy: hook-failed
+    {{- end }}
 spec:
   # A failed Job stays for a day, for its log.
   ttlSecondsAfterFinished: 86400

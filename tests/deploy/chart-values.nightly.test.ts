@@ -1,0 +1,173 @@
+/** Checks what the chart's optional values render, and that it renders as 0.10 without them. */
+import { appendFileSync, cpSync } from 'node:fs';
+import { join } from 'node:path';
+import { describe, expect, it } from 'vitest';
+import { parse, parseAllDocuments } from 'yaml';
+import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { isInHistory } from '../upgrade/release-source.js';
+import { find, parseManifests, type Manifest } from './manifests.js';
+import { CHART, CHART_0_10, hasHelm, helm, podsOf, render } from './render-chart.js';
+import { mistakesIn } from './schema-mistakes.js';
+import { blocksOf, ROOT, run } from './support.js';
+
+const documented = (heading: string): object => parse(blocksOf('kubernetes', heading, 'yaml')[0]!) as object;
+const restoring = (restore: object, more = {}): object => ({
+  bootstrap: false,
+  restore: { from: 'volume', setAside: 'a', ...restore },
+  ...more,
+});
+const podOf = (objects: Manifest[], name: string) =>
+  podsOf(objects.filter(({ metadata }) => metadata!.name === name))[0]!;
+const claimsOf = ({ volumes = [] }: ReturnType<typeof podOf>): string[] =>
+  volumes.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []);
+const imagesOf = (objects: Manifest[]): Set<string> => new Set(JSON.stringify(objects).match(/(?<="image":")[^"]+/g));
+
+/** The Jobs of a restore, in the order in which Helm runs them. */
+function stepsOf(objects: Manifest[]): string[] {
+  const weightOf = ({ metadata }: Manifest): number => Number(metadata!.annotations!['helm.sh/hook-weight'] ?? 0);
+  return objects
+    .filter(({ metadata }) => metadata!.annotations?.['helm.sh/hook']?.includes('post-upgrade'))
+    .sort((a, b) => weightOf(a) - weightOf(b))
+    .map(({ metadata }) => metadata!.name!.replace('zkl-', ''));
+}
+
+/** Renders the chart as the release workflow publishes it for 0.12.0. */
+async function renderPublished(values: object): Promise<Manifest[]> {
+  await using cleanup = new Cleanup();
+  const cwd = await temporaryDirectory(cleanup);
+  cpSync(CHART, join(cwd, 'zkl'), { recursive: true });
+  appendFileSync(join(cwd, 'zkl/Chart.yaml'), "annotations: { image: 'ghcr.io/a/zkl:0.12.0' }\n");
+  await run(['helm', 'package', 'zkl', '--version', '0.12.0', '--app-version', '0.12.0'], { cwd });
+  return parseManifests(await helm(['template', 'zkl', join(cwd, 'zkl-0.12.0.tgz')], values));
+}
+
+describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
+  it.skipIf(!isInHistory(CHART_0_10))('leave the defaults, and the servers of any values, as in 0.10', async () => {
+    await using cleanup = new Cleanup();
+    const cwd = await temporaryDirectory(cleanup);
+    await run(['sh', '-ec', `git -C "$0" archive ${CHART_0_10} deploy/helm | tar -x`, ROOT], { cwd });
+    const earlier = (values: object) => helm(['template', 'zkl', join(cwd, 'deploy/helm/zkl')], values);
+    expect(await helm(['template', 'zkl', CHART], { image: 'zkl' })).toBe(await earlier({ image: 'zkl' }));
+
+    const pod = { imagePullSecrets: [{ name: 'a' }], nodeSelector: { a: 'b' } };
+    const values = { ...documented('Install'), ...documented('Protect the data'), replicas: 5, pod };
+    // With `--reuse-values`, the values that 0.10 lacks are missing.
+    const reused = { ...values, initialMembers: null, zookeeperWithoutTls: null, restore: { setAside: null } };
+    const before = find(parseManifests(await earlier(values)), 'StatefulSet');
+    for (const one of [values, reused]) expect(find(await render(one), 'StatefulSet')).toEqual(before);
+  });
+
+  it.each([
+    [{ replicas: 1 }, 'needs initialMembers: 1'],
+    [{ initialMembers: 1 }, 'add the others with bootstrap: false'],
+    [restoring({ setAside: '' }, { initialMembers: 1 }), 'set restore.setAside'],
+    [restoring({ pod: 1 }, { initialMembers: 1 }), 'restore.pod must be 0'],
+    [restoring({ setAside: true }), 'setAside'],
+    [restoring({ setAside: '../a' }), 'setAside'],
+    [restoring({ file: 'zkl/a.zklb' }), 'without a directory'],
+    [restoring({ from: 'survivor', file: '..' }), 'name old data'],
+    [restoring({}, { image: 'zkl:0.9.1' }), 'release 0.11 or later'],
+    [{ pod: { labels: { 'app.kubernetes.io/name': 'a' } } }, 'selects its pods'],
+    [{ zookeeperWithoutTls: true, policy: { enforce: false } }, 'all rights'],
+    [{ zookeeperWithoutTls: true, env: { ZKL_TLS_CLIENT_CERTIFICATES: 'required' } }, 'without a certificate'],
+    [{ zookeeperWithoutTls: true, env: { ZKL_ZOOKEEPER_ENABLED: false } }, 'Remove env.ZKL_ZOOKEEPER_ENABLED'],
+    [{ zookeeperWithoutTls: true, env: { ZKL_TLS_PEERS: 'optional' } }, 'Remove env.ZKL_TLS_PEERS'],
+  ])('refuse %j', async (values, message) => {
+    await expect(render(values)).rejects.toThrow(message);
+  });
+
+  it('restore from the backup volume with one claim in each pod, and open only that connection', async () => {
+    const networkPolicy = { enabled: true, apiServer: [{ ports: [{ port: 443 }] }] };
+    const objects = await render(restoring({ pod: 1 }, { networkPolicy }));
+    expect(mistakesIn(objects)).toEqual([]);
+    const claims = ['zkl-source', 'zkl-restore', 'zkl-set-aside-0'].map((name) => claimsOf(podOf(objects, name)));
+    expect(claims).toEqual([['zkl-backups'], ['data-zkl-1'], ['data-zkl-0']]);
+    const peer = (name: string) => [{ podSelector: { matchLabels: { 'app.kubernetes.io/name': name } } }];
+    expect(find(objects, 'NetworkPolicy', 'zkl-source')!.spec!.ingress).toMatchObject([{ from: peer('zkl-restore') }]);
+    expect(find(objects, 'NetworkPolicy', 'zkl-restore')!.spec!.egress).toMatchObject([{ to: peer('zkl-source') }]);
+  });
+
+  it('let an image of 0.10, which cannot serve backups, mount them as before', async () => {
+    const objects = await renderPublished(restoring({ setAside: '' }, { image: 'zkl:0.10.0' }));
+    expect(claimsOf(podOf(objects, 'zkl-restore'))).toEqual(['data-zkl-0', 'zkl-backups']);
+    expect(JSON.stringify(objects)).not.toMatch(/serve-backups|--via/);
+  });
+
+  it.each([
+    [restoring({ pod: 1 }, { replicas: 5 }), 'restore set-aside-4 set-aside-3 set-aside-2 set-aside-0'],
+    [restoring({}, { initialMembers: 1 }), 'set-aside-2 set-aside-1 restore'],
+    [restoring({ pod: 2 }, { env: { ZKL_MEMBERS: '3=zkl-2.zkl:7001' } }), 'set-aside-1 set-aside-0 restore'],
+    [restoring({ setAside: '' }), 'restore'],
+    [restoring({ from: '' }), ''],
+  ])('order the Jobs of %j so that two clusters can never start', async (values, steps) => {
+    expect(stepsOf(await render(values)).join(' ')).toBe(steps);
+  });
+
+  it.each(['zkl.before-2027-01-02T1200', 'zkl/before-restore-1'])('undo a restore from %s', async (file) => {
+    const objects = await render(restoring({ from: 'survivor', file }));
+    expect(podOf(objects, 'zkl-restore').containers[0]!.args).toEqual(['restore', `/data/${file}`]);
+  });
+
+  it.each([
+    [4, { maxUnavailable: 1 }],
+    [5, { minAvailable: '51%' }],
+  ])('give %d replicas the budget %j', async (replicas, budget) => {
+    const { selector: _, ...spec } = find(await render({ replicas }), 'PodDisruptionBudget')!.spec!;
+    expect(spec).toEqual(budget);
+  });
+
+  it('reach every pod with labels, annotations and pull secrets, and rclone with its identity', async () => {
+    const mesh = (documented('Service meshes') as { pod: object }).pod;
+    const values = {
+      pod: { ...mesh, imagePullSecrets: [{ name: 'a' }] },
+      global: { imagePullSecrets: ['a', 'b', { name: 'c' }] },
+      backup: { remote: ':s3:a', rcloneSecret: 'keys', serviceAccount: 'uploader' },
+    };
+    const all = [values, restoring({}, values), restoring({ from: 'remote' }, values)];
+    const objects = (await Promise.all(all.map((one) => render(one)))).flat();
+    expect(mistakesIn(objects)).toEqual([]);
+    for (const one of objects) {
+      const [pod] = podsOf([one]);
+      if (pod === undefined) continue;
+      const { spec } = one.kind === 'CronJob' ? one.spec!.jobTemplate : (one as { spec: object });
+      expect(spec).toMatchObject({ template: { metadata: mesh } });
+      expect(pod.imagePullSecrets).toEqual([{ name: 'a' }, { name: 'b' }, { name: 'c' }]);
+      const rclone = [...pod.containers, ...(pod.initContainers ?? [])].find(({ name }) => name === 'rclone');
+      expect(pod.serviceAccountName === 'uploader').toBe(rclone !== undefined);
+      if (rclone === undefined) continue;
+      expect(rclone.volumeMounts).toContainEqual({ name: 'rclone', mountPath: '/rclone', readOnly: true });
+      expect(pod.volumes).toContainEqual({ name: 'rclone', secret: { secretName: 'keys' } });
+    }
+  });
+
+  it.each([
+    [{}, 'mirror.example/a/zkl:0.12.0'],
+    [{ image: 'team/zkl:1' }, 'mirror.example/team/zkl:1'],
+    [{ image: 'own.example:5000/zkl:1' }, 'own.example:5000/zkl:1'],
+    // What `--reuse-values` keeps of the published chart of 0.10.
+    [{ image: 'ghcr.io/a/zkl:0.10.0', initialMembers: null }, 'mirror.example/a/zkl:0.12.0'],
+    [{ image: 'ghcr.io/a/zkl:0.10.0' }, 'ghcr.io/a/zkl:0.10.0'],
+  ])('with global.imageRegistry and %j, pull %s', async (values, image) => {
+    const common = { global: { imageRegistry: 'mirror.example' }, backup: { remote: ':s3:a' } };
+    const rclone: unknown = expect.stringMatching(/^mirror.example\/rclone\/rclone:/);
+    expect(imagesOf(await renderPublished({ ...common, ...values }))).toEqual(new Set([image, rclone]));
+  });
+
+  it("admit ZooKeeper's clients without TLS, but no server, and warn of a missing grant", async () => {
+    const values = { image: 'zkl', ...documented("ZooKeeper's clients") };
+    const { env } = podOf(await render(values), 'zkl').containers[0]!;
+    expect(env).toContainEqual({ name: 'ZKL_TLS_MODE', value: 'optional' });
+    expect(env).toContainEqual({ name: 'ZKL_TLS_PEERS', value: 'required' });
+    const install = ['install', 'zkl', CHART, '--dry-run=client'];
+    expect(await helm(install, values)).not.toContain('nothing yet');
+    expect(await helm(install, { ...values, policy: {} })).toContain('nothing yet');
+  });
+
+  it("fit the manual's sample for cert-manager, whose CA outlasts its copies", () => {
+    const sample = parseAllDocuments(blocksOf('kubernetes', 'cert-manager', 'yaml')[0]!);
+    const [, root, , leaf] = sample.map((one) => (one.toJS() as { spec: Record<string, unknown> }).spec);
+    expect(root).toMatchObject({ isCA: true, duration: '87600h', privateKey: { rotationPolicy: 'Never' } });
+    const [makeSecrets = ''] = blocksOf('kubernetes', 'Without Helm')[0]!.split('\n');
+    for (const name of leaf!['dnsNames'] as string[]) expect(makeSecrets).toContain(name);
+  });
+});
