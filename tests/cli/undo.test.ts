@@ -118,6 +118,22 @@ describe('the data of an application', () => {
     expect(held.signal.aborted).toBe(false);
   });
 
+  test('returns below a container named `workers`, as that of withPartitions is', async () => {
+    const root = await site.tree({});
+    await site.client.create(`${root}/workers`, 'pool', { mode: 'container' });
+    await site.client.create(`${root}/workers/count`, '5');
+    await site.client.deleteRecursive(root);
+    expect((await undoLast(root)).code).toBe(0);
+    expect(await site.dump(root)).toEqual({ '.': null, workers: 'pool', 'workers/count': '5' });
+  });
+
+  test('is named in a note if it stays because it looks like a fencing token', async () => {
+    const root = await site.tree({ token: '1234' });
+    const at = await now();
+    await site.client.set(`${root}/token`, '9999');
+    expect((await site.run(['undo', root, '--at', at])).stderr).toContain(`newer state of 1 znode (${root}/token)`);
+  });
+
   test('is not changed by a dry run, which shows the differences and the zxid', async () => {
     const root = await site.tree(CONFIG);
     const at = await now();
@@ -346,8 +362,9 @@ describe('locks, queues and jobs', () => {
     expect(await run()).toBe(false);
   });
 
-  test('a redlock, and the round of a DoubleBarrier, do not return', async () => {
+  test('a redlock, an assignment of partitions, and the round of a DoubleBarrier do not return', async () => {
     const root = await site.tree({ redlock: null });
+    await site.client.create(`${root}/workers`, '{"assignment":{"a":["0"]}}', { mode: 'container' });
     await site.client.create(`${root}/redlock/lock-a`, '60000 id', { ttlMs: 60_000 });
     await using session = await site.client.session();
     await new DoubleBarrier(session, `${root}/barrier`, 1).enter();
@@ -417,6 +434,20 @@ describe('locks, queues and jobs', () => {
     expect(await short.dump(root)).toEqual({ ...CONFIG, token: expect.any(String) });
     await expect(fencedSet(short.client, root, 'stale', later)).rejects.toMatchObject({ code: 'BAD_VERSION' });
   });
+});
+
+test('a deleted fenced value does not go back to the backup, although its writes are forgotten', async () => {
+  const short = await startSite(cleanup, { limits: { historyChangesMax: 1_000 } });
+  const root = await short.tree({ progress: '0' });
+  const from = join(short.directory, 'saved.zklb');
+  await fencedSet(short.client, `${root}/progress`, '1', BigInt(await now(short)));
+  const at = await now(short);
+  await short.run(['backup', 'save', from]);
+  await fencedSet(short.client, `${root}/progress`, '2', BigInt(await now(short)));
+  await short.tree(numbered(1_000));
+  await short.client.deleteRecursive(root);
+  expect((await short.run(['undo', root, '--at', at, '--from', from])).code).toBe(0);
+  expect(await short.dump(root)).toMatchObject({ progress: '2' });
 });
 
 test('an interrupted undo that has evicted the mistake from the change history is finished from its file', async () => {

@@ -87,6 +87,10 @@ export class RecentChanges {
     for (const deletions of this.#deletions.values()) yield* deletions.filter((each) => each.zxid > zxid);
   }
 
+  firstChangeAfter(path: string, zxid: bigint): PastChange | undefined {
+    return this.#changes.get(path)?.find((each) => each.zxid > zxid);
+  }
+
   firstDeletionAfter(path: string, zxid: bigint): Deletion | undefined {
     return this.#deletions.get(path)?.find((each) => each.zxid > zxid);
   }
@@ -96,17 +100,15 @@ export class RecentChanges {
    * but that sends a large deletion as one batch, which delays the server's heartbeats.
    */
   *rewind(present: Snapshot, zxid: bigint): Generator<Entry> {
-    const firstChangeOf = (path: string): PastChange | undefined =>
-      this.#changes.get(path)?.find((each) => each.zxid > zxid);
     for (const entry of present) {
       const path = toAbsolute(present.root, entry.path);
-      const change = firstChangeOf(path);
+      const change = this.firstChangeAfter(path, zxid);
       if (change === undefined) yield entry;
       else if (change.type === 'set' && !this.firstDeletionAfter(path, zxid))
         yield { ...entry, data: change.previousData };
     }
     for (const path of this.#deletions.keys()) {
-      const [change, deletion] = [firstChangeOf(path), this.firstDeletionAfter(path, zxid)];
+      const [change, deletion] = [this.firstChangeAfter(path, zxid), this.firstDeletionAfter(path, zxid)];
       if (change && deletion && change.type !== 'created') yield { ...deletion, data: change.previousData };
     }
   }

@@ -44,6 +44,11 @@ export function isBareContainer({ container, data }: Entry): boolean {
   return container === true && (!data?.length || (data.length === ELECTION.length && asText(data) === ELECTION));
 }
 
+/** Whether a znode holds the assignment of `withPartitions`. */
+function isAssignment(name: string, { container, data }: Entry): boolean {
+  return container === true && name === 'workers' && !!data && asText(data)?.startsWith('{"assignment":') === true;
+}
+
 /**
  * Recognizes the znodes of recipes. No znode is marked as one, so this goes by the names and values
  * of all versions that it is shown. All paths are absolute.
@@ -68,8 +73,7 @@ export class RecipeZnodes {
     if (jobRecordOf(data) !== undefined) this.#jobs.add(path);
     else if (name === RUNNERS && data && asText(data) === RUNNERS_DATA) this.#jobs.add(parentOf(path));
     else if (name === 'token' && tokenOf(data) !== undefined) this.#roles.set(path, 'token');
-    // The value of `workers` is the assignment of `withPartitions`.
-    else if ((container && name === 'workers') || REDLOCK.test(path)) this.#roles.set(path, 'transient');
+    else if (isAssignment(name, entry) || REDLOCK.test(path)) this.#roles.set(path, 'transient');
     else if (ttlMs !== undefined) this.#roles.set(path, 'ttl');
   }
 

@@ -182,8 +182,12 @@ class Rules {
   #withLastFencedValue(past: Entry, { path, now }: Versions): Entry {
     if (!this.#recent.recipes.isFenced(path)) return past;
     const last = this.#recent.lastFencedSet(path, this.#pastZxid);
-    if (last === undefined && (!this.#hasGap || now === undefined)) return past;
-    const entry = { ...past, data: last?.replacedBy ? last.replacedBy.previousData : now?.data };
+    if (last === undefined && !this.#hasGap) return past;
+    // A holder may have written during the gap, so the oldest value after it counts as theirs.
+    const next = last === undefined ? this.#recent.firstChangeAfter(path, this.#pastZxid) : last.replacedBy;
+    const latest = next === undefined || next.type === 'created' ? now : { data: next.previousData };
+    if (latest === undefined) return past;
+    const entry = { ...past, data: latest.data };
     if (!isSameData(entry, past)) this.#fenced.add(path);
     return entry;
   }
@@ -232,7 +236,11 @@ class Rules {
       if (token !== undefined && token >= (tokenOf(highest?.data) ?? token)) highest = version;
     }
     // A leading 0 says that a higher token, which was copied from another cluster, is obsolete.
-    if (highest === undefined || highest === now || /^0\d/.test(textOf(now))) return now;
+    if (highest === undefined || highest === now || /^0\d/.test(textOf(now))) {
+      // The znode may be the application's own, and only look like a token.
+      if (now !== undefined && !(past && isSameData(past, now))) this.#left.add(path);
+      return now;
+    }
     if (now === undefined && past === undefined && deletions.at(-1)?.cause !== 'bulk') return undefined;
     const token = tokenOf(highest.data)!;
     const isIssuedHere = token > ZXID_MIN && token <= this.#zxid && !textOf(highest).startsWith('+');
