@@ -231,7 +231,7 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
     expect((await site.zkl('status')).stdout).not.toContain('ZklMayBootstrap');
     // A lock leaves no znode behind.
     expect((await site.zkl('lock', '/lock', '--', 'true')).code).toBe(0);
-    expect((await site.zkl('members')).stdout).toContain('ZklMayBootstrap');
+    expect((await site.zkl('members')).stderr).toContain('ZklMayBootstrap');
     return {
       expected: { servers: [1, 2, 3], message: /still unanimous/ },
       repair: async (problem) => {

@@ -30,6 +30,17 @@ it('shows paths only with `read`, and counts only with `observe`', async () => {
   expect(stdout).toContain('not checked (this caller may not read all paths): ZklQuotaFull, ZklDeadlock');
 });
 
+it('`members` keeps problems off its standard output, and asks for them only with `observe`', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl, log } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+  const membersAs = async (name: string) =>
+    zkl(['members', '--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf(name))]);
+  const [reader, ops] = await Promise.all([membersAs('reader'), membersAs('ops')]);
+  expect(reader).toMatchObject({ code: 0, stderr: '' });
+  expect.soft(log.filter((line) => JSON.stringify(line).includes('NO_AUTH'))).toEqual([]);
+  expect(ops).toMatchObject({ code: 0, stdout: reader.stdout, stderr: expect.stringContaining('ZklMayBootstrap') });
+});
+
 it('fails without a server whatever is ignored, and rejects an unknown name', async () => {
   const status = ['status', '--endpoints', `127.0.0.1:${await freePort()}`];
   const [check, wait, unknown] = await Promise.all([

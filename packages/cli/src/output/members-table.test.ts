@@ -1,4 +1,5 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
+import { problemsOf } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, test } from 'vitest';
 import { formatCluster, jsonServer } from './cluster-table.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from './members-table.js';
@@ -61,10 +62,16 @@ describe('the table of members', () => {
 });
 
 test("warns if a member lacks the others' policy", () => {
-  const warnings = (...digests: string[]): string[] =>
-    policyWarnings(
-      digests.map((policyDigest, at) => ({ serverId: at + 1, security: { policyDigest } }) as ServerStatus),
-    );
+  const warnings = (...digests: string[]): string[] => {
+    const members = digests.map((policyDigest, at) => {
+      const security = { policyDigest, reloadsFailed: [], tlsMode: 'off' };
+      const status = { serverId: at + 1, security, digests: [] } as unknown as ServerStatus;
+      return { ...member(at + 1), status, absence: undefined, joining: false };
+    });
+    const facts = { members, leaderId: 1, failuresTolerated: 1, nowMs: 0, reports: [], level: undefined, data: '' };
+    const statuses = members.map(({ status }) => status);
+    return policyWarnings(statuses, problemsOf(facts));
+  };
   expect(warnings('aa', 'aa', '')).toEqual([expect.stringContaining('no policy on server 3,')]);
   expect(warnings('aa', 'bb')).toEqual([expect.stringContaining('different policies')]);
   expect([...warnings('aa', 'aa'), ...warnings('', '')]).toEqual([]);

@@ -1,4 +1,5 @@
 import type { ClusterMembers, Member, ServerStatus } from '@zkl/client-sdk';
+import type { Problem } from '@zkl/client-sdk/internal/problems';
 import { voterIdsOf } from '../cluster/member-list.js';
 import type { JsonObject } from './output.js';
 import type { Style } from './style.js';
@@ -54,8 +55,11 @@ export function removalWarnings(removed: readonly Member[], after: ClusterMember
 }
 
 /** Each server checks only its own policy, so one server with another policy exposes the data. */
-export function policyWarnings(servers: readonly Pick<ServerStatus, 'serverId' | 'security'>[]): string[] {
-  if (new Set(servers.map(({ security }) => security?.policyDigest ?? '')).size < 2) return [];
+export function policyWarnings(
+  servers: readonly Pick<ServerStatus, 'serverId' | 'security'>[],
+  problems: readonly Problem[],
+): string[] {
+  if (problems.every(({ name }) => name !== 'ZklPoliciesDiffer')) return [];
   const open = servers.filter(({ security }) => !security?.policyDigest).map(({ serverId }) => serverId);
   return [
     open.length === 0

@@ -60,18 +60,22 @@ async function listMembers(context: Context): Promise<void> {
   await showMembers(context, 'members', list);
   const { connection, output, signal } = context;
   if (list.leaderId === 0 || output.json) return;
+  const client = await connection.client();
+  const call = { signal, timeoutMs: LEADER_TIMEOUT_MS };
+  // Unlike the member list, the overview needs release 0.3 and `observe`. A refusal is audited.
+  const identity = await client.cluster.whoami(call).catch(() => undefined);
+  if (identity?.policyEnforced && !identity.clusterRights.includes('observe')) return;
   const { problemsOf, readOverview } = await import('@zkl/client-sdk/internal/problems');
-  // Unlike the member list, the overview needs the right `observe` and release 0.3.
-  const overview = await readOverview(await connection.client(), { signal, timeoutMs: LEADER_TIMEOUT_MS }).catch(
-    () => undefined,
-  );
+  const overview = await readOverview(client, call).catch(() => undefined);
   if (overview === undefined) return;
   const statuses = overview.members.flatMap(({ status }) => status ?? []);
-  for (const warning of policyWarnings(statuses)) output.note(`warning: ${warning}`);
   const facts = { ...overview, data: 'it is not about the members', isLocal: await connection.isLocal() };
+  const problems = problemsOf(facts, pasteable);
+  for (const warning of policyWarnings(statuses, problems)) output.note(`warning: ${warning}`);
   // The overview of a server that is cut off contradicts the leader's list above.
-  const problems = overview.leaderId === 0 ? [] : problemsOf(facts, pasteable);
-  if (problems.length > 0) output.answer({}, () => formatProblems(problems, output.style, output.columns).join('\n'));
+  if (overview.leaderId === 0) return;
+  // Scripts count and search the lines of the list, and a problem also names servers and roles.
+  if (problems.length > 0) output.note(formatProblems(problems, output.style, output.columns).join('\n'));
 }
 
 /** Prints the member list, with these fields added to its JSON form. */
