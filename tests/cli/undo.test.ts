@@ -24,7 +24,7 @@ const printed = (output: string, name = 'undo') =>
 /** Follows the advice that `undo` without --at gives to a script. */
 async function undoLast(root: string, at = site) {
   const refused = await at.run(['undo', root]);
-  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') });
+  expect(refused).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') as unknown });
   return at.run(printed(refused.stderr));
 }
 
@@ -56,7 +56,7 @@ describe('the data of an application', () => {
     await site.client.set(`${root}/db/host`, 'oops');
     await runOnce(site.client, 'job', 'slot', () => undefined, { path: `${root}/once` });
     expect((await undoLast(root)).code).toBe(0);
-    expect(await site.dump(root)).toMatchObject({ ...CONFIG, 'once/job/done/slot': expect.any(String) });
+    expect(await site.dump(root)).toMatchObject({ ...CONFIG, 'once/job/done/slot': expect.any(String) as unknown });
   });
 
   test('returns after an `apply --prune` of several transactions, which is one change', async () => {
@@ -147,7 +147,7 @@ describe('the data of an application', () => {
 
   test('is not taken from the end of a followed directory, which includes the mistake', async () => {
     const result = await site.run(['undo', '/app', '--from', site.directory, '--dry-run']);
-    expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') });
+    expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') as unknown });
   });
 
   test('is not restored without its ACL, unless the user agrees', async () => {
@@ -159,7 +159,7 @@ describe('the data of an application', () => {
     await site.client.deleteRecursive(root);
     expect(await site.run(['undo', root, '--at', at])).toMatchObject({
       code: 1,
-      stderr: expect.stringContaining('HAS_ACL'),
+      stderr: expect.stringContaining('HAS_ACL') as unknown,
     });
     expect((await site.run(['undo', root, '--at', at, '--drop-acls'])).code).toBe(0);
   });
@@ -175,7 +175,7 @@ describe('a change during the command', () => {
     await site.client.set(`${root}/flags`, 'off');
     const beforeCommit = () => site.client.set(`${root}/${name}`, 'theirs');
     const result = await site.run(['undo', root, '--at', at], { beforeCommit });
-    expect(result).toMatchObject({ code, stderr: expect.stringContaining('CHANGED') });
+    expect(result).toMatchObject({ code, stderr: expect.stringContaining('CHANGED') as unknown });
     expect(await text(`${root}/${name}`)).toBe('theirs');
   });
 
@@ -193,8 +193,8 @@ describe('a change during the command', () => {
       const result = await site.run(['undo', root], { ask });
       expect(result).toMatchObject({
         code: 1,
-        stdout: expect.stringContaining('+"on"'),
-        stderr: expect.stringContaining(code),
+        stdout: expect.stringContaining('+"on"') as unknown,
+        stderr: expect.stringContaining(code) as unknown,
       });
       expect(await text(root)).toBe('oops');
     },
@@ -346,7 +346,7 @@ describe('locks, queues and jobs', () => {
     const at = await now();
     await site.client.delete(path);
     const result = await site.run(['undo', root, '--at', at]);
-    expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining(`1 znode (${path})`) });
+    expect(result).toMatchObject({ code: 4, stderr: expect.stringContaining(`1 znode (${path})`) as unknown });
     expect((await site.run(printed(result.stderr, 'export'))).stdout).toContain('"a"');
   });
 
@@ -428,10 +428,10 @@ describe('locks, queues and jobs', () => {
     await short.tree(numbered(1_000));
     for (const options of [[], ['--at', at], ['--at', new Date(0).toISOString()]]) {
       const gone = await short.run(['undo', root, ...options]);
-      expect(gone).toMatchObject({ code: 1, stderr: expect.stringMatching(/HISTORY_GONE[^]*Pass --from/) });
+      expect(gone).toMatchObject({ code: 1, stderr: expect.stringMatching(/HISTORY_GONE[^]*Pass --from/) as unknown });
     }
     expect((await short.run(['undo', root, '--at', at, '--from', from])).code).toBe(4);
-    expect(await short.dump(root)).toEqual({ ...CONFIG, token: expect.any(String) });
+    expect(await short.dump(root)).toEqual({ ...CONFIG, token: expect.any(String) as unknown });
     await expect(fencedSet(short.client, root, 'stale', later)).rejects.toMatchObject({ code: 'BAD_VERSION' });
   });
 });

@@ -38,7 +38,11 @@ it('`members` keeps problems off its standard output, and asks for them only wit
   const [reader, ops] = await Promise.all([membersAs('reader'), membersAs('ops')]);
   expect(reader).toMatchObject({ code: 0, stderr: '' });
   expect.soft(log.filter((line) => JSON.stringify(line).includes('NO_AUTH'))).toEqual([]);
-  expect(ops).toMatchObject({ code: 0, stdout: reader.stdout, stderr: expect.stringContaining('ZklMayBootstrap') });
+  expect(ops).toMatchObject({
+    code: 0,
+    stdout: reader.stdout,
+    stderr: expect.stringContaining('ZklMayBootstrap') as unknown,
+  });
 });
 
 it('fails without a server whatever is ignored, and rejects an unknown name', async () => {

@@ -66,7 +66,7 @@ export class RecipeZnodes {
   }
 
   observe(path: string, entry: Entry): void {
-    const { data, container, ttlMs, sequence = 0 } = entry;
+    const { data, ttlMs, sequence = 0 } = entry;
     const name = nameOf(path);
     if (sequence > (this.#counters.get(path) ?? 0)) this.#counters.set(path, sequence);
     if (isBareContainer(entry)) this.#containers.add(path);
