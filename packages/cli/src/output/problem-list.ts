@@ -21,10 +21,13 @@ export function formatVerdict(
   style: Style,
 ): string {
   const count = `${problems.length} ${problems.length === 1 ? 'problem' : 'problems'}`;
+  const none = notChecked.some(({ failed }) => failed)
+    ? style.bad('the check is incomplete: run it again')
+    : style.good('no problem found');
   return [
     '',
     ...notChecked.map(({ names, reason }) => style.warn(`not checked (${reason}): ${names.join(', ')}`)),
     ...(ignored.length > 0 ? [`ignored: ${ignored.join(', ')}`] : []),
-    problems.length === 0 ? style.good('no problem found') : style.bad(count),
+    problems.length === 0 ? none : style.bad(count),
   ].join('\n');
 }

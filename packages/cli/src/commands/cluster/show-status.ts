@@ -61,9 +61,9 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   const found = problemsOf({ ...facts, isLocal }, pasteable);
   const problems = found.filter(({ name }) => !hidden.includes(name));
   showRows(output, 'status', rows, problems);
+  const notChecked = notCheckedOf(facts);
   if (isCheck) {
     const ignored = [...new Set(found.map(({ name }) => name).filter((name) => ignore.includes(name)))];
-    const notChecked = notCheckedOf(facts);
     const lists = {
       problems: problems.map((each) => ({ ...each })),
       notChecked: notChecked.map((each) => ({ ...each })),
@@ -73,7 +73,8 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
     );
   }
   if (failure) throw failure;
-  return isCheck && problems.length > 0 ? EXIT_FAILED : EXIT_OK;
+  const isIncomplete = notChecked.some(({ failed }) => failed);
+  return isCheck && (problems.length > 0 || isIncomplete) ? EXIT_FAILED : EXIT_OK;
 }
 
 async function waitUntilCaughtUp({ connection, signal: interrupt, timeoutMs: own }: Context): Promise<void> {

@@ -5,7 +5,12 @@ import type { ClusterFacts } from './facts.js';
 export interface NotChecked {
   readonly names: readonly ProblemName[];
   readonly reason: string;
+  /** True if a request has failed or timed out, so that the check is incomplete. */
+  readonly failed?: boolean;
 }
+
+/** The start of `ClusterFacts.data` if the request for it has failed. */
+export const REQUEST_FAILED = 'the request failed with';
 
 const OF_STATUS: readonly ProblemName[] = [
   'ZklStateDiverged',
@@ -65,9 +70,17 @@ export function notCheckedOf({ members, reports, level, data, separateClusters }
     'no disk space from',
     idsOf(({ serverId }) => reportOf(serverId)?.diagnostics?.diskSizeBytes === 0),
   );
+  // Servers of release 0.2 and earlier have no overview.
+  const hasOverview = members.every(({ status }) => !/^0\.[12]\./.test(status?.version ?? ''));
+  if (reports.length === 0 && hasOverview)
+    gaps.push({ names: OF_DIAGNOSTICS, reason: 'the request for the overview has failed', failed: true });
   if (level === undefined) gaps.push({ names: ['ZklLevelBehind'], reason: 'no server reported the feature level' });
-  if (typeof data === 'string') return [...gaps, { names: ['ZklQuotaFull', 'ZklDeadlock', ...OF_JOBS], reason: data }];
-  if (!data.jobsChecked) gaps.push({ names: OF_JOBS, reason: 'the server has not finished its scan of the jobs' });
+  if (typeof data === 'string') {
+    const failed = data.startsWith(REQUEST_FAILED);
+    return [...gaps, { names: ['ZklQuotaFull', 'ZklDeadlock', ...OF_JOBS], reason: data, ...(failed && { failed }) }];
+  }
+  if (!data.jobsChecked)
+    gaps.push({ names: OF_JOBS, reason: 'the server has not finished its scan of the jobs', failed: true });
   if (!data.locksChecked)
     gaps.push({ names: ['ZklDeadlock'], reason: 'the scan of the locks has not finished, or there are too many' });
   if (data.isPartial)

@@ -88,3 +88,19 @@ it('says what it could not check', () => {
   ]);
   expect(reasonsOf({ data: dataOf({ jobsChecked: false, locksChecked: false, isPartial: true }) })).toHaveLength(3);
 });
+
+it('tells a check that has failed from one that a release or a right prevents', () => {
+  const hasFailed = (fields: Partial<ClusterFacts>): boolean =>
+    notCheckedOf(factsOf(fields)).some(({ failed }) => failed);
+  const failures = [
+    { reports: [] },
+    { data: 'the request failed with THROTTLED' },
+    { data: dataOf({ jobsChecked: false }) },
+  ];
+  expect(failures.map(hasFailed)).toEqual([true, true, true]);
+  const hidden = [
+    { data: 'the server that was asked runs release 0.10 or earlier' },
+    { data: dataOf({ isPartial: true }) },
+  ];
+  expect(hidden.map(hasFailed)).toEqual([false, false]);
+});

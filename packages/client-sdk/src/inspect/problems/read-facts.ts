@@ -6,6 +6,7 @@ import type { Caller } from '../../engine/caller.js';
 import type { Overview } from '../overview-types.js';
 import { toOverview } from '../overview.js';
 import type { DataFacts, ServerReport } from './facts.js';
+import { REQUEST_FAILED } from './not-checked.js';
 
 const { overview, checkData } = InspectService.method;
 
@@ -64,7 +65,7 @@ export async function readDataFacts(
     if (!isZklError(error) || error.code === 'ABORTED') throw error;
     return error.code === 'UNIMPLEMENTED'
       ? 'the server that was asked runs release 0.10 or earlier'
-      : `the request failed with ${error.code}`;
+      : `${REQUEST_FAILED} ${error.code}`;
   }
 }
 
