@@ -44,7 +44,7 @@ describe('the data of an application', () => {
     await site.client.set(`${root}/db/host`, 'new');
     const before = await site.dump(root);
     await site.client.deleteRecursive(root);
-    const undone = await site.run(printed((await site.run(['history', root])).stderr));
+    const undone = await site.run(printed((await site.run(['history', `${root}/db/host`])).stderr));
     expect(undone.code).toBe(0);
     expect(await site.dump(root)).toEqual(before);
     expect((await site.run(printed(undone.stderr))).code).toBe(0);

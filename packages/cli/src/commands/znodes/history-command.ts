@@ -8,6 +8,7 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
+import { parentOf } from '../../transfer/entry.js';
 import { undoLine } from '../../undo/undo-line.js';
 import { showBackupHistory } from './backup-history.js';
 import { readOptions, toReadOptions } from './register-commands.js';
@@ -85,10 +86,22 @@ async function showVersions(
   // A lock may already have created the path again, without a value.
   const [newest, earlier] = versions;
   const deletedAt = [newest, newest?.data ? undefined : earlier].find((each) => each && !each.stat)?.zxid;
-  if (deletedAt !== undefined)
-    output.note(`${undoLine(context, path, deletedAt - 1n)} restores the subtree as it was just before the deletion`);
+  if (deletedAt !== undefined && !output.json) {
+    const top = await topOfDeletion(context, path, deletedAt);
+    output.note(`${undoLine(context, top, deletedAt - 1n)} restores the subtree as it was just before the deletion`);
+  }
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
     output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));
+}
+
+/** The highest readable ancestor that was deleted in the same write, or else the path itself. */
+async function topOfDeletion(context: Context, path: string, zxid: bigint): Promise<string> {
+  const parent = parentOf(path);
+  if (parent === '') return path;
+  const client = await context.connection.client();
+  const found = await client.history(parent, { until: zxid, limit: 1, ...callOptions(context) }).catch(() => undefined);
+  const [version] = found?.versions ?? [];
+  return version?.zxid === zxid && version.stat === undefined ? topOfDeletion(context, parent, zxid) : path;
 }
 
 function formatVersion(
