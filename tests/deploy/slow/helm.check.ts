@@ -17,6 +17,7 @@ import { NAMESPACE, startKubernetes, type TestKubernetes } from './test-kubernet
 import { SELECTED_NODE } from './zones.js';
 
 const SECRETS = `/api/v1/namespaces/${NAMESPACE}/secrets`;
+const CLAIMS = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims`;
 const RCLONE_ENV = `RCLONE_S3_PROVIDER=Rclone
 RCLONE_S3_ENDPOINT=http://${BRIDGE_ADDRESS}:9000
 RCLONE_S3_ACCESS_KEY_ID=test
@@ -106,12 +107,11 @@ const dataClaims = () => cluster.type('kubectl get pvc -l app.kubernetes.io/name
 
 /** Replaces the backup volume by an empty one in the zone of a node. */
 async function moveBackupsTo(node: string): Promise<void> {
-  const claims = `/api/v1/namespaces/${NAMESPACE}/persistentvolumeclaims`;
-  const { metadata, spec } = await cluster.api<IPersistentVolumeClaim>('GET', `${claims}/zkl-backups`);
+  const { metadata, spec } = await cluster.api<IPersistentVolumeClaim>('GET', `${CLAIMS}/zkl-backups`);
   await cluster.type('kubectl delete pod -l app.kubernetes.io/name=zkl-bind', 'kubectl delete pvc zkl-backups');
   const kept = Object.entries(metadata!.annotations!).filter(([key]) => !key.includes('kubernetes.io/'));
   const annotations = { ...Object.fromEntries(kept), [SELECTED_NODE]: node };
-  await cluster.api('POST', claims, {
+  await cluster.api('POST', CLAIMS, {
     metadata: { name: 'zkl-backups', labels: metadata!.labels, annotations },
     spec: { accessModes: spec!.accessModes, resources: spec!.resources },
   });
@@ -359,6 +359,7 @@ it("restore with the backups in zkl-2's zone: it stops after one pod was set asi
 
 it('restore from a survivor other than the first pod keeps its latest write', async () => {
   await cluster.zkl('zkl-1', 'create /survived');
+  const node = await nodeOf('zkl-0');
   // One volume is lost, and a scale-down has left another.
   await cluster.type(
     `${upgrade} --set replicas=4`,
@@ -370,6 +371,15 @@ it('restore from a survivor other than the first pod keeps its latest write', as
   await cluster.type(restore.replace('=volume', '=survivor,restore.pod=1'));
   const jobs = (await cluster.type('helm get hooks zkl')).match(/(?<=name: zkl-)set-aside-\d+/g);
   expect(jobs).toEqual(['set-aside-2', 'set-aside-3']);
+  // The scheduler could put the new volume on the only node that another pod can use.
+  await cluster.api('POST', CLAIMS, {
+    metadata: {
+      name: 'data-zkl-0',
+      labels: { 'app.kubernetes.io/name': 'zkl' },
+      annotations: { [SELECTED_NODE]: node },
+    },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '10Gi' } } },
+  });
   await cluster.type(restart);
   await cluster.expectVoters(3);
   expect(await cluster.zkl('zkl-0', 'ls /')).toContain('survived');
