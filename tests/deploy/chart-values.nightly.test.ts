@@ -87,11 +87,15 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
     expect(find(objects, 'NetworkPolicy', 'zkl-restore')!.spec!.egress).toMatchObject([{ to: peer('zkl-source') }]);
   });
 
-  it('let an image of 0.10, which cannot serve backups, mount them as before', async () => {
-    const objects = await renderPublished(restoring({ setAside: '' }, { image: 'zkl:0.10.0' }));
-    expect(claimsOf(podOf(objects, 'zkl-restore'))).toEqual(['data-zkl-0', 'zkl-backups']);
-    expect(JSON.stringify(objects)).not.toMatch(/serve-backups|--via/);
-  });
+  // The chart cannot tell an image's release from its tag, nor see the user's own NetworkPolicies.
+  it.each(['zkl:0.10.0', 'zkl:stable', ''])(
+    'restore as 0.10 does without restore.setAside, with image %j',
+    async (image) => {
+      const objects = await renderPublished(restoring({ setAside: '' }, { image }));
+      expect(claimsOf(podOf(objects, 'zkl-restore'))).toEqual(['data-zkl-0', 'zkl-backups']);
+      expect(JSON.stringify(objects)).not.toMatch(/zkl-source|--via/);
+    },
+  );
 
   it.each([
     [restoring({ pod: 1 }, { replicas: 5 }), 'restore set-aside-4 set-aside-3 set-aside-2 set-aside-0'],
@@ -140,17 +144,23 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
     }
   });
 
+  it('take a pull secret that an umbrella chart gives without a list', async () => {
+    const objects = await render({ global: { imagePullSecrets: 'a' } });
+    expect(podOf(objects, 'zkl').imagePullSecrets).toEqual([{ name: 'a' }]);
+  });
+
   it.each([
-    [{}, 'mirror.example/a/zkl:0.12.0'],
-    [{ image: 'team/zkl:1' }, 'mirror.example/team/zkl:1'],
-    [{ image: 'own.example:5000/zkl:1' }, 'own.example:5000/zkl:1'],
-    // What `--reuse-values` keeps of the published chart of 0.10.
-    [{ image: 'ghcr.io/a/zkl:0.10.0', initialMembers: null }, 'mirror.example/a/zkl:0.12.0'],
-    [{ image: 'ghcr.io/a/zkl:0.10.0' }, 'ghcr.io/a/zkl:0.10.0'],
-  ])('with global.imageRegistry and %j, pull %s', async (values, image) => {
+    [{}, 'mirror.example/a/zkl:0.12.0', 'mirror.example/rclone/rclone'],
+    [{ backup: { remote: ':s3:a', rcloneImage: 'team/rclone:1' } }, 'mirror.example/a/zkl:0.12.0', 'team/rclone'],
+    // These run with 0.10, which ignores the registry, so the mirror may not have their images.
+    [{ image: 'team/zkl:1' }, 'team/zkl:1', 'docker.io/rclone/rclone'],
+    [{ image: 'mirror.example/zkl:1' }, 'mirror.example/zkl:1', 'docker.io/rclone/rclone'],
+    // After `--reuse-values` from 0.10, an image that the user has pinned looks like the default.
+    [{ image: 'ghcr.io/a/zkl:0.10.0', initialMembers: null }, 'ghcr.io/a/zkl:0.10.0', 'docker.io/rclone/rclone'],
+  ])('with global.imageRegistry and %j, pull %s and %s', async (values, image, rclone) => {
     const common = { global: { imageRegistry: 'mirror.example' }, backup: { remote: ':s3:a' } };
-    const rclone: unknown = expect.stringMatching(/^mirror.example\/rclone\/rclone:/);
-    expect(imagesOf(await renderPublished({ ...common, ...values }))).toEqual(new Set([image, rclone]));
+    const images = imagesOf(await renderPublished({ ...common, ...values }));
+    expect(images).toEqual(new Set([image, expect.stringMatching(`^${rclone}:`)]));
   });
 
   it("admit ZooKeeper's clients without TLS, but no server, and warn of a missing grant", async () => {

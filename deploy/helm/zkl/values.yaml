@@ -1,5 +1,5 @@
 # Such as registry.example/zkl:TAG. A published chart defaults to the image of its release.
-# global.imageRegistry replaces the registry of default images, and of those from Docker Hub.
+# While this is empty, global.imageRegistry replaces the registry of that image, and of rclone's.
 image: ''
 # Use an odd number. 1 needs initialMembers: 1.
 replicas: 3
@@ -74,6 +74,7 @@ restore:
   # zkl.before-NAME or zkl/before-restore-N.
   file: ''
   # The pod that gets the data. Unless it is an initial member, it must be in env.ZKL_MEMBERS.
+  # From volume without setAside, choose a pod in the backup volume's zone.
   pod: 0
   # Flags of `zkl-server restore`, such as [--after-token, '281492156579847'].
   flags: []

@@ -284,7 +284,7 @@ it('one replica: it grows to three with a lock held, is restored, and admits kaz
   expect(await cluster.type('kubectl exec solo-zkl-1 -- printenv ZKL_TLS_PEERS')).toBe('required');
 });
 
-it("from 0.10: --reuse-values moves the servers to the new chart's image", async () => {
+it("from 0.10: --reuse-values keeps the image, and follows the chart's once that value is empty", async () => {
   await cluster.type(
     `git -C '${ROOT}' archive --prefix=earlier/ ${CHART_0_10} deploy/helm | tar -x`,
     // As the release workflows of then and now publish the charts.
@@ -295,9 +295,12 @@ it("from 0.10: --reuse-values moves the servers to the new chart's image", async
   );
   uninstallAfterwards('old');
   await cluster.zkl('old-zkl-0', 'create /kept');
-  await cluster.type('helm upgrade old ./published --reuse-values --wait');
-  const images = await cluster.type('kubectl get pods -l app.kubernetes.io/name=old-zkl -o jsonpath={..image}');
-  expect(images.split(' ')).toEqual(Array(3).fill('registry.example/zkl:next'));
+  const imagesAfter = async (flags: string) => {
+    await cluster.type(`helm upgrade old ./published --reuse-values --wait ${flags}`);
+    return (await cluster.type('kubectl get pods -l app.kubernetes.io/name=old-zkl -o jsonpath={..image}')).split(' ');
+  };
+  expect(await imagesAfter('')).toEqual(Array(3).fill('registry.example/zkl:0.10.0'));
+  expect(await imagesAfter('--set image=')).toEqual(Array(3).fill('registry.example/zkl:next'));
   expect(await cluster.zkl('old-zkl-2', 'ls /')).toContain('kept');
 });
 
@@ -340,7 +343,7 @@ it("restore with the backups in zkl-1's zone: the steps of 0.10 still work", asy
   await expectRestoreInZoneOf('zkl-1', async () => {
     await cluster.type('kubectl delete job zkl-restore --ignore-not-found');
     await expect(cluster.type(DELETE_AND_START)).rejects.toThrow('no restore has succeeded');
-    await cluster.type(restore.replace(/,restore.setAside=.*/, ''), DELETE_AND_START);
+    await cluster.type(restore.replace(/setAside=.*/, 'pod=1'), DELETE_AND_START);
   });
 });
 

@@ -46,7 +46,8 @@ securityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 {{- $pod := omit (default dict .Values.pod) "labels" "annotations" }}
-{{- range (.Values.global).imagePullSecrets }}
+{{- $secrets := (.Values.global).imagePullSecrets }}
+{{- range kindIs "slice" $secrets | ternary $secrets (compact (list $secrets)) }}
 {{- $secret := kindIs "string" . | ternary (dict "name" .) . }}
 {{- $_ := set $pod "imagePullSecrets" (append (default list $pod.imagePullSecrets) $secret | uniq) }}
 {{- end }}
@@ -72,6 +73,15 @@ annotations: {{ toJson . }}
 {{- else }}
 {{- if eq (int .Values.initialMembers) 1 }}true{{ end }}
 {{- end }}
+{{- end }}
+
+{{/*
+Whether a pod of its own reads the backup volume for the restore. That works in any zone, but needs
+an image of 0.11, a valid certificate and a connection between two pods, none of which the chart can
+check. A restore without restore.setAside is that of 0.10, and must work without them.
+*/}}
+{{- define "zkl.servesBackups" -}}
+{{- if and (eq (toString .Values.restore.from) "volume") .Values.restore.setAside }}true{{ end -}}
 {{- end }}
 
 {{- define "zkl.ca" -}}
@@ -113,7 +123,7 @@ and .root is the chart's context.
 {{- define "zkl.rclone" -}}
 {{- $backup := .root.Values.backup -}}
 - name: rclone
-  image: {{ include "zkl.mirrored" (list .root $backup.rcloneImage) | quote }}
+  image: {{ include "zkl.rcloneImage" .root | quote }}
   command: [rclone, copy, --ignore-existing, --include, {{ print "/" (.only | default "*.zklb") | quote }}, --verbose]
   args: [{{ quote .from }}, {{ quote .to }}]
   env:

@@ -1,31 +1,26 @@
 {{/*
 The image of zkl. A published chart's default is in Chart.yaml, because `--reuse-values` keeps the
-old chart's values. The chart of 0.10 had its default among them, and no initialMembers.
+old chart's values.
 */}}
 {{- define "zkl.image" -}}
-{{- $default := index .Chart.Annotations "image" -}}
-{{- $image := .Values.image | default "" -}}
-{{- if and $default (not .Values.initialMembers) (eq $image (regexReplaceAll ":[^:]*$" $default ":0.10.0")) }}
-{{- $image = "" }}
+{{- .Values.image | default (include "zkl.mirrored" (list . (index .Chart.Annotations "image"))) -}}
 {{- end }}
-{{- if $image }}
-{{- include "zkl.mirrored" (list . $image) }}
-{{- else if and $default (.Values.global).imageRegistry }}
-{{- include "zkl.mirrored" (list . (regexReplaceAll "^[^/]*/" $default "")) }}
-{{- else }}
-{{- $default }}
-{{- end }}
+
+{{- define "zkl.rcloneImage" -}}
+{{- $image := .Values.backup.rcloneImage -}}
+{{- if hasPrefix "docker.io/rclone/rclone:" $image }}{{ include "zkl.mirrored" (list . $image) }}{{ else }}{{ $image }}{{ end -}}
 {{- end }}
 
 {{/*
-Applies global.imageRegistry. Takes a list of the chart's context and an image. An image that names
-a registry other than Docker Hub stays there, because a mirror may not have it.
+Applies global.imageRegistry. Takes a list of the chart's context and a default image. An umbrella
+chart may set the registry for its other charts, so it is ignored once the user has chosen `image`.
+A mirror without rclone would otherwise stop the uploads, long after the upgrade has succeeded.
 */}}
 {{- define "zkl.mirrored" -}}
-{{- $registry := ((first .).Values.global).imageRegistry -}}
-{{- $path := trimPrefix "docker.io/" (last .) -}}
-{{- if and $registry (not (regexMatch "^([^/]*[.:][^/]*|localhost)/" $path)) }}
-{{- print (trimSuffix "/" $registry) "/" $path }}
+{{- $values := (first .).Values -}}
+{{- $registry := ($values.global).imageRegistry -}}
+{{- if and $registry (last .) (not $values.image) }}
+{{- print (trimSuffix "/" $registry) (regexReplaceAll "^[^/]*" (last .) "") }}
 {{- else }}
 {{- last . }}
 {{- end }}

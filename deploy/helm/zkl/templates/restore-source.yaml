@@ -1,4 +1,4 @@
-{{- if and (eq (toString .Values.restore.from) "volume") (not (include "zkl.lacksRestoreCommands" .)) }}
+{{- if include "zkl.servesBackups" . }}
 {{- $name := include "zkl.name" . }}
 {{- $pod := print $name "-" .Values.restore.pod }}
 # The backup volume may be in another zone than the restored one, so no pod mounts both. This pod

@@ -1,7 +1,7 @@
 {{- $name := include "zkl.name" . -}}
 {{- $pod := print $name "-" .Values.restore.pod -}}
 {{- $from := .Values.restore.from -}}
-{{- $isServed := and (eq $from "volume") (not (include "zkl.lacksRestoreCommands" .)) -}}
+{{- $isServed := include "zkl.servesBackups" . -}}
 {{- if or $from .Values.kustomize }}
 apiVersion: batch/v1
 kind: Job
