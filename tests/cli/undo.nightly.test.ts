@@ -96,7 +96,7 @@ describe.skipIf(spawnSync('script', ['--version']).status !== 0)('on a terminal'
     if (where === 'shell') await type(/> /, `undo ${root}\ny\n`);
     await type(/"good"[^]*\[y\/N\]/, keys);
     if (where === 'shell') await type(/(undoes this|CANCELLED)[^]*> /, 'exit\n');
-    const [code] = await closed;
+    const [code] = (await closed) as [number | null];
     expect(code === 0, screen).toBe(where === 'shell' || value === 'good');
     expect((await site.client.get(root)).text()).toBe(value);
   });

@@ -22,7 +22,7 @@ it('counts the writes of each of the last 60 seconds, without those of a catch-u
   expect(activity.seconds).toHaveLength(60);
 });
 
-it('dates the start of the change history by its oldest change that has a time', () => {
+it('dates the start of the change history by its oldest change, also if that is a deletion', () => {
   const server = new TestCoordination({ limits: { historyChangesMax: 1 } });
   const { activity } = server.coordination.inspection;
   server.create('/a');
@@ -31,7 +31,7 @@ it('dates the start of the change history by its oldest change that has a time',
   expect(activity.changesSinceMs).toBe(server.replica.state.timeMs);
   const { zxid } = server.apply({ kind: 'delete', path: '/a', expectedVersion: -1 });
   vi.advanceTimersByTime(5);
-  expect(activity.changesSinceMs).toBe(Date.now());
+  expect(activity.changesSinceMs).toBe(server.replica.state.timeMs);
   server.replica.history.reset(zxid);
   activity.afterRestore();
   vi.advanceTimersByTime(5);
