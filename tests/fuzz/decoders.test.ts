@@ -28,6 +28,11 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/cli/src/kubernetes/pod-address.ts': 'one anchored pattern, which returns undefined for any other text',
   'packages/cli/src/output/bytes.ts': 'shows data; invalid UTF-8 is shown as such, which its test tries',
   'packages/cli/src/transfer/read-backup.ts': "passes an option's text to the parser of zxids or of --until",
+  'packages/cli/src/undo/recipe-znodes.ts': 'JSON.parse of a value; any failure means that it is no job record',
+  'packages/server/src/backup/restore/remote/serve-sources.ts':
+    'JSON.parse of a request that has proved the peer secret; any failure becomes one error',
+  'packages/server/src/backup/restore/remote/source-stream.ts':
+    'JSON from a verified sender of the same release, then a snapshot, which has a target',
   'packages/cli/src/child-process/init-process.ts': 'JSON that it has passed to itself',
   'packages/server/src/metrics/count-jobs.ts': "TextDecoder, which takes any bytes; the job's record has a target",
   'packages/cli/src/demo/write-load.ts': 'reads what the demo wrote',
