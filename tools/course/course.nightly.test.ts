@@ -48,7 +48,7 @@ describe('a copy of a whole source file, as releases up to 0.9 gave it to studen
   });
 });
 
-it('a right checker that misnames its violation is told about the name, not about majorities', async () => {
+it('a right checker that misnames its violation gets a message on the name, not on majorities', async () => {
   const failure = await failureOf(referenceOf(EXERCISES[0]!), 'new Violation(name', "new Violation('too-early'");
   expect(failure).toMatch(/Yours: .* of too-early.\nWhy: .*by its name: throw new Violation\('durable-on-quorum'/);
 });

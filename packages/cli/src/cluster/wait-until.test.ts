@@ -33,6 +33,6 @@ it('a poll that ends soon after the deadline counts, and leaves no timer', async
   expect(vi.getTimerCount()).toBe(0);
 });
 
-it('polls that find nothing are told from one that hangs', async () => {
+it('polls that find nothing are not taken for one that hangs', async () => {
   expect(await waitUntil(() => undefined, { what: 'a leader', timeoutMs: 0 }).catch(isUnmetInTime)).toBe(true);
 });
