@@ -1,6 +1,6 @@
-import type { SessionInfo } from '@zkl/client-sdk/inspect';
+import type { LockEntry, SessionInfo } from '@zkl/client-sdk/inspect';
 import { expect, test } from 'vitest';
-import { formatSessions } from './session-tables.js';
+import { formatLocks, formatSessions } from './session-tables.js';
 import { createStyle } from './style.js';
 
 test('a client that lost its stream is disconnected, but a lease can only be silent', () => {
@@ -11,4 +11,22 @@ test('a client that lost its stream is disconnected, but a lease can only be sil
   expect(table('billing', false)).toContain('disconnected');
   expect(table('', false)).not.toContain('disconnected');
   expect(table('', true)).toContain('silent');
+});
+
+test.each<[shown: string, fields: Partial<LockEntry>]>([
+  ['"10.0.0.1:80"', { data: Buffer.from('10.0.0.1:80') }],
+  ['2 bytes 0xff1b', { data: Uint8Array.of(0xff, 0x1b) }],
+  ['(5000 bytes)', { longData: { bytes: 5_000, start: new Uint8Array() } }],
+])("a narrow table of locks keeps a holder's data: %s", (shown, fields) => {
+  const session = { client: { name: 'billing-1#4711', address: '10.0.0.1:50000', connected: true } };
+  const holder = {
+    mode: 'exclusive',
+    sessionId: 1n,
+    token: 1n << 32n,
+    createdAtMs: 0,
+    session,
+    ...fields,
+  } as LockEntry;
+  const lock = { path: '/rooms/lobby', holders: [holder], waiters: [], holderCount: 1, waiterCount: 0 };
+  expect(formatLocks([lock], createStyle(false), 80, 0)).toContain(shown);
 });

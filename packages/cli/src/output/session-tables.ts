@@ -32,13 +32,13 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
   const head = ['lock', 'role', 'mode', 'session', 'client', 'caller', 'address', 'queued', 'token', 'data', 'state'];
   const rows = locks.flatMap((lock) => {
     const rowsOf = (entries: readonly LockEntry[], count: number, role: 'holder' | 'waiter'): string[][] => [
-      ...entries.map(({ mode, sessionId, session, createdAtMs, token, data }) => {
+      ...entries.map(({ mode, sessionId, session, createdAtMs, token, data, longData }) => {
         return [
           ...[role, mode === 'exclusive' ? '' : mode],
           ...(sessionId === 0n ? ['', '(redlock)'] : [hexZxid(sessionId), session ? nameOf(session.client) : '']),
           ...[showName(session?.client?.caller ?? ''), showName(session?.client?.address ?? '')],
           ...[`${formatSpan(Math.max(0, nowMs - createdAtMs))} ago`, role === 'holder' ? String(token) : ''],
-          ...[showData(data), session ? stateOf(session, style) : ''],
+          ...[showData(longData?.start ?? data, longData?.bytes), session ? stateOf(session, style) : ''],
         ];
       }),
       ...(count > entries.length ? [[`${count - entries.length} more ${role}s`, ...head.slice(2).fill('')]] : []),
@@ -49,10 +49,8 @@ export function formatLocks(locks: readonly LockInfo[], style: Style, columns?: 
     ];
     return all.map((cells, at) => [at === 0 ? showName(lock.path) : '', ...cells]);
   });
-  // A lease has no client name, so only its data say who has it.
-  const needsData = locks.some(({ holders }) =>
-    holders.some(({ data, session }) => data?.length && !session?.client?.name),
-  );
+  // The data is how a holder identifies itself, and a lease has no client name.
+  const needsData = locks.some(({ holders }) => holders.some(({ data, longData }) => data?.length || longData));
   const optional = needsData ? ['token', 'queued', 'address', 'data'] : ['data', 'token', 'queued', 'address'];
   return formatTable(head, rows, style, { columns, optional });
 }
@@ -62,8 +60,18 @@ export function jsonSession({ sessionId, client, ...session }: SessionInfo): Jso
 }
 
 export function jsonLock({ holders, waiters, ...lock }: LockInfo): JsonObject {
-  const jsonEntry = ({ path, mode, sessionId, token, createdAtMs, data, session }: LockEntry): JsonObject => ({
+  const jsonEntry = ({
+    path,
+    mode,
+    sessionId,
+    token,
+    createdAtMs,
+    data,
+    longData,
+    session,
+  }: LockEntry): JsonObject => ({
     ...{ path, mode, session: hexZxid(sessionId), token: String(token), createdAtMs, ...(data && jsonValue(data)) },
+    ...(longData && { valueBytes: longData.bytes }),
     ...{ client: session?.client ? { ...session.client } : null, expiresInMs: session?.expiresInMs },
     ...{ silent: session?.silent, ending: session?.ending },
   });
@@ -87,9 +95,10 @@ function stateOf({ ending, silent, client }: SessionInfo, style: Style): string 
   return state && style.warn(state);
 }
 
-function showData(data: Uint8Array | undefined): string {
-  if (data === undefined || data.length === 0) return '';
-  return data.length > DATA_BYTES_SHOWN ? `${showValue(beginningOf(data))}… (${data.length} bytes)` : showValue(data);
+/** @param bytes - The whole length, if `data` is only the beginning. */
+function showData(data: Uint8Array = new Uint8Array(), bytes = data.length): string {
+  if (data.length === 0) return bytes === 0 ? '' : `(${bytes} bytes)`;
+  return bytes > DATA_BYTES_SHOWN ? `${showValue(beginningOf(data))}… (${bytes} bytes)` : showValue(data);
 }
 
 /** Cuts between two UTF-8 characters, so that text is still shown as text. */

@@ -271,13 +271,14 @@ export class Inspector {
 
   #toLockPage({ locks, sessions, nextCursor }: ListLocksResponse): LockPage {
     const byId = new Map(sessions.map((session) => [session.sessionId, this.#toSession(session)]));
-    const toEntry = ({ path, mode, sessionId, czxid, createdAtMs, data }: ProtoEntry): LockEntry => ({
+    const toEntry = ({ path, mode, sessionId, czxid, createdAtMs, data, ...entry }: ProtoEntry): LockEntry => ({
       path: this.#relative(path) ?? path,
       mode: MODES.get(mode) ?? 'exclusive',
       sessionId,
       token: czxid,
       createdAtMs,
       data,
+      ...(entry.longDataBytes > 0 && { longData: { bytes: entry.longDataBytes, start: entry.longDataStart } }),
       session: byId.get(sessionId),
     });
     return {

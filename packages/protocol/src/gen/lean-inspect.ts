@@ -341,6 +341,8 @@ const registry = /*@__PURE__*/ describeOutline({
       czxid: 4,
       createdAtMs: 1,
       data: [6,12,"optional"],
+      longDataBytes: 13,
+      longDataStart: 12,
     },
     DeletedZnode: {
       sequence: 13,

@@ -10,6 +10,7 @@ import { clientLabel } from '../sessions/client-label.js';
 import { SessionState } from '../sessions/session-state.js';
 import { Icon } from '../ui/icon.js';
 import { PathLink } from '../ui/path-link.js';
+import { describeData } from './describe-data.js';
 import { groupOf, type GroupRow, type LockRow } from './read-locks.js';
 
 const SHOWN_MAX = 3;
@@ -163,15 +164,13 @@ const More = ({ lock, total }: { readonly lock: LockInfo; readonly total: number
     </li>
   );
 
-const DATA_CHARS_SHOWN = 60;
-
-function EntryData({ entry: { data } }: { readonly entry: LockEntry }) {
-  if (data === undefined || data.length === 0) return null;
-  const text = escapeControls(new TextDecoder().decode(data));
+function EntryData({ entry }: { readonly entry: LockEntry }) {
+  const { text, title } = describeData(entry);
+  if (text === '') return null;
   return (
-    <span class="entry-data" title={text}>
+    <span class="entry-data" title={title}>
       {' · '}
-      {text.length > DATA_CHARS_SHOWN ? `${text.slice(0, DATA_CHARS_SHOWN)}…` : text}
+      {text}
     </span>
   );
 }

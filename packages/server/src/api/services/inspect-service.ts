@@ -32,6 +32,8 @@ const SESSIONS_MAX = 500;
 /** The paths of ephemeral znodes in one response. */
 const EPHEMERALS_MAX = 1_000;
 const ENTRY_DATA_BYTES_MAX = 256;
+/** Reading data copies all of it, so longer data is described by its length alone. */
+const ENTRY_READ_BYTES_MAX = 4_096;
 /** The lock index is freed when no call has used it for this long. */
 const INDEX_IDLE_MS = 60_000;
 const MODES = {
@@ -301,9 +303,13 @@ class Inspector {
     });
     const found = state.exists(path);
     const stat = found.kind === 'exists' ? found.stat : undefined;
-    const node =
-      stat && sameZxid(stat.czxid, czxid) && stat.dataLength <= ENTRY_DATA_BYTES_MAX ? state.get(path) : undefined;
-    if (node?.kind === 'node' && node.data !== null) entry.data = node.data;
+    if (stat === undefined || !sameZxid(stat.czxid, czxid)) return entry;
+    const node = stat.dataLength <= ENTRY_READ_BYTES_MAX ? state.get(path) : undefined;
+    const data = node?.kind === 'node' ? node.data : null;
+    if (stat.dataLength > ENTRY_DATA_BYTES_MAX) {
+      entry.longDataBytes = stat.dataLength;
+      if (data !== null) entry.longDataStart = utf8Start(data, ENTRY_DATA_BYTES_MAX);
+    } else if (data !== null) entry.data = data;
     return entry;
   };
 
@@ -314,4 +320,10 @@ class Inspector {
 
 function aboveLimit(name: string, value: number, max: number): Failure | undefined {
   return value > max ? badArguments(`${name} must be in 0 .. ${max}.`) : undefined;
+}
+
+/** At most `bytesMax` bytes of longer data, without a part of a UTF-8 character at the end. */
+function utf8Start(data: Uint8Array, bytesMax: number): Uint8Array {
+  const end = data.subarray(0, bytesMax + 1).findLastIndex((byte) => (byte & 0xc0) !== 0x80);
+  return data.subarray(0, end > bytesMax - 4 ? end : bytesMax);
 }
