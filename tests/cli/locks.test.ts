@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { acquireLease, createClient } from '@zkl/client-sdk';
+import { acquireLease, createClient, lockHolder, withLock } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
@@ -105,8 +105,9 @@ describe('lock', () => {
     expect([taken.code, taken.stderr.startsWith('LOCK_TAKEN')]).toEqual([1, true]);
     await using waiting = start(['lock', '/l/b']);
     await held.release();
-    await waiting.line(({ event }) => event === 'acquired');
+    const { fencingToken } = await waiting.line(({ event }) => event === 'acquired');
     expect(await new Lock(session, '/l/b').tryAcquire()).toBeUndefined();
+    expect(await lockHolder(writer, '/l/b')).toEqual({ data: '', token: BigInt(String(fencingToken)) });
     expect(await waiting.stop()).toBe(0);
     await using again = await new Lock(session, '/l/b').acquire({ timeoutMs: 20_000 });
     expect(again.token).toBeGreaterThan(held.token);
@@ -223,4 +224,20 @@ test("`locks` shows a lease's data, redlock's locks, and kinds that ignore each 
   expect(stdout).toContain('upload éé');
   expect(stdout).toMatch(/lock-stock .* holder .*\(redlock\)/);
   expect(stdout).toMatch(/\/kinds\/a: .*second holder: kazoo lock, zkl lock.*extra_lock_patterns/);
+});
+
+test('`locks` shows the data of `withLock` as text, and the beginning of long data', async () => {
+  await using own = client();
+  const [control, long] = ['\u001b[2J\n<b>', `a${'é'.repeat(200)}`];
+  const list = () => Promise.all([one(['locks', '/data']), one(['locks', '/data', '--json'])]);
+  const [table, json] = await withLock(own, '/data/a', () => withLock(own, '/data/b', list, { data: long }), {
+    data: control,
+  });
+  expect(table.stdout).toContain(String.raw`"\u{1b}[2J\n<b>"`);
+  expect(table.stdout).toMatch(/"aé+"… \(401 bytes\)/);
+  expect(json.json().slice(0, 2)).toMatchObject([
+    { holders: [{ value: control }] },
+    { holders: [{ valueBytes: 401 }] },
+  ]);
+  expect(json.json()[1]).not.toHaveProperty('holders.0.value');
 });

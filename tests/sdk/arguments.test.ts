@@ -80,7 +80,7 @@ const CALLS: [owner: string, names: string, ...args: unknown[]][] = [
   ['transaction', 'when', '/a', { exists: true }],
   ['watch', 'ready', OPTIONS],
   ['live', 'set update', work, OPTIONS],
-  ['sdk', 'acquireLease releaseLease renewLease claim leaderTerms liveValue', client, '/a', OPTIONS],
+  ['sdk', 'acquireLease releaseLease renewLease claim leaderTerms liveValue lockHolder', client, '/a', OPTIONS],
   ['sdk', 'schedule scheduleEach onlyOne', client, 'job', OPTIONS, work],
   ['sdk', 'withLock', client, '/a', work, OPTIONS],
   ['sdk', 'withPartitions runOnce', client, '/a', 1, work, OPTIONS],

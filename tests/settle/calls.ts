@@ -157,6 +157,7 @@ export const CALLS: Readonly<Record<string, Call>> = {
     fencedSet: ({ client, path }) => zkl.fencedSet(client, path, 'x', 1n),
     leaderTerms: ({ client, path }) => first(zkl.leaderTerms(client, path)),
     liveValue: withLive(() => Promise.resolve()),
+    lockHolder: ({ client, path }) => zkl.lockHolder(client, path),
     onlyOne: ({ client, name }) => zkl.onlyOne(client, name, { quietMs: 1 }, nothing)(),
     runOnce: ({ client, name }) => zkl.runOnce(client, name, 1, nothing),
     schedule: ({ client, name }) => whenReady(zkl.schedule(client, name, RARELY, nothing)),

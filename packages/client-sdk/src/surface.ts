@@ -139,4 +139,11 @@ export type { JobExpression } from './recipes/schedule/disagreement.js';
 export type { JobProblem, JobRun, JobStatus } from './recipes/schedule/status.js';
 export { Semaphore } from './recipes/semaphore.js';
 export { ServiceDirectory, type Instance, type ServiceView } from './recipes/service-discovery.js';
-export { withLock, type Held, type TryLockOptions, type WithLockOptions } from './recipes/with-lock.js';
+export {
+  lockHolder,
+  withLock,
+  type Held,
+  type LockHolder,
+  type TryLockOptions,
+  type WithLockOptions,
+} from './recipes/with-lock.js';

@@ -119,12 +119,13 @@ async function keepBriefly(znode: zkl.PersistentEphemeral): Promise<void> {
 
 /** The further columns of {@link TABLE}. */
 export const WORK_TABLE: Readonly<Record<keyof typeof TABLE, WorkRow>> = {
-  'with-lock': runs([zkl.withLock], HOLDS.withLock, ({ client, signal }, name) =>
-    Promise.allSettled(
-      [{}, { signal }, BRIEFLY, { ifAvailable: true }].map((options) =>
+  'with-lock': runs([zkl.withLock, zkl.lockHolder], HOLDS.withLock, ({ client, signal }, name) =>
+    Promise.allSettled([
+      ...[{}, { signal }, BRIEFLY, { ifAvailable: true }].map((options) =>
         zkl.withLock(client, `/${name}`, fail, options),
       ),
-    ),
+      zkl.lockHolder(client, `/${name}`, { signal }),
+    ]),
   ),
   'run-once': runs([zkl.runOnce], HOLDS.runOnce, ({ client, signal }, name) =>
     Promise.allSettled([{}, { signal }, BRIEFLY].map((options) => zkl.runOnce(client, name, 2, fail, options))),

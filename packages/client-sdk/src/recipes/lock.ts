@@ -23,7 +23,7 @@ export interface LockOptions {
    * is freed once every acquisition has been released. Default: false.
    */
   readonly reentrant?: boolean | undefined;
-  /** The data of this contender's queue entry, such as a host name. Default: none. */
+  /** What `lockHolder` and `zkl locks` show of this holder, such as its address. Default: none. */
   readonly data?: string | undefined;
 }
 
@@ -40,6 +40,10 @@ export interface LockOptions {
  * (see `fencedSet`). The lock is lost when its session expires or is closed. If another client
  * deletes the holder's znode, or a proxy cuts the connection of a session with
  * `endsWithConnection`, the next holder can start before the `signal` is aborted.
+ *
+ * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next holder
+ * can start while this one is still saving its work. `withLock` keeps its lock until its function
+ * has returned.
  *
  * @example
  * ```ts

@@ -16,7 +16,7 @@ import { Queue } from './queue.js';
 import { ReadWriteLock } from './read-write-lock.js';
 import { runOnce } from './run-once.js';
 import { Semaphore } from './semaphore.js';
-import { withLock } from './with-lock.js';
+import { lockHolder, withLock } from './with-lock.js';
 
 const client = createClientOver(new StreamServer().open, { endpoints: ['127.0.0.1:1'], discover: false });
 /** Nothing here comes as far as to need more of it than its signal. */
@@ -36,6 +36,7 @@ describe('a recipe refuses options that it does not have', () => {
     ['acquire', both, () => new MultiLock(session, ['/a']).acquire(wrong)],
     ['acquire', both, () => new Semaphore(session, '/a', 1).acquire(wrong)],
     ['withLock', both, () => withLock(client, '/a', work, wrong)],
+    ['lockHolder', both, () => lockHolder(client, '/a', wrong)],
     ['LeaderElection', 'data', () => new LeaderElection(session, '/a', wrong)],
     ['lead', both, () => new LeaderElection(session, '/a').lead(wrong)],
     ['leaders', 'signal', () => new LeaderElection(session, '/a').leaders(wrong).next()],
@@ -76,6 +77,8 @@ describe('a recipe names the argument that is wrong', () => {
     ['client', 'missing', () => call(renewLease, undefined, 'secret')],
     ['lease', 'an object', () => call(releaseLease, client, { lease: 'secret' })],
     ['timeoutMs', 'negative', () => call(withLock, client, '/a', work, { timeoutMs: -1 })],
+    ['data', 'bytes', () => call(withLock, client, '/a', work, { data: new Uint8Array(1) })],
+    ['timeoutMs', 'zero', () => lockHolder(client, '/a', { timeoutMs: 0 })],
     ['timeoutMs', 'text', () => call(withLock, client, '/a', work, { timeoutMs: '1' })],
     ['sessionTimeoutMs', 'given with a session', () => runOnce(session, 'a', 1, work, { sessionTimeoutMs: 1 })],
     ['onLeader', 'text', () => call(leaderTerms, client, '/a', { onLeader: 'log' })],

@@ -50,7 +50,7 @@ export interface PartitionsOptions<P> {
    * other reports go to the client's logger.
    */
   readonly onError?: ((error: unknown, partition: P) => unknown) | undefined;
-  /** Identifies this worker in `zkl locks`, for example by its host name. Default: none. */
+  /** What `lockHolder` and `zkl locks` show of this worker, such as its address. Default: none. */
   readonly data?: string | undefined;
   /**
    * The timeout of the worker's sessions in milliseconds, and so how long the partitions of a

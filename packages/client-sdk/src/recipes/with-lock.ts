@@ -13,6 +13,7 @@ import { Work } from '../engine/work/work.js';
 import { makeError, type ZklError } from '../base/api/zkl-error.js';
 
 export type { AcquireOptions } from './internal/holding.js';
+export { lockHolder, type LockHolder } from './lock-queue/lock-holder.js';
 
 /** Options of {@link withLock}. */
 export interface WithLockOptions extends AcquireOptions {
@@ -26,6 +27,8 @@ export interface WithLockOptions extends AcquireOptions {
    * timeout. For the trade-off see the session option `endsWithConnection`. Default: false.
    */
   readonly endsWithConnection?: boolean | undefined;
+  /** What `lockHolder` and `zkl locks` show of this holder, such as its address. Default: none. */
+  readonly data?: string | undefined;
 }
 
 /** Options of a {@link withLock} call that may skip the function. */
@@ -100,16 +103,19 @@ export async function withLock<T>(
   checkClient('withLock', client, 'session');
   checkArguments('withLock(client, path, fn, options)', options, arguments[4]);
   requirePath(path);
-  checkCallOptions('withLock', options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs']);
+  checkCallOptions('withLock', options, ['endsWithConnection', 'ifAvailable', 'sessionTimeoutMs', 'data']);
   if (typeof fn !== 'function')
     throw badArguments(`Invalid callback: ${show(fn)}`, 'Pass a function after the path of the lock', path);
   const ifAvailable = flag('ifAvailable', options.ifAvailable, false);
+  const { data } = options;
+  if (data !== undefined && typeof data !== 'string')
+    throw badArguments(`Invalid data: ${show(data)}`, 'Pass a string', path);
   if (!ifAvailable && options.timeoutMs === undefined) refuseNestedLock(client, path);
   const requestMs = diagnosticsOf(client).timeoutMs;
   const { signal, timeoutMs = ifAvailable ? requestMs : undefined } = options;
   const use = new SessionUse(client, options);
   try {
-    const held = await acquire(use, path, ifAvailable, { signal, timeoutMs });
+    const held = await acquire(use, path, data, ifAvailable, { signal, timeoutMs });
     if (held === undefined) return undefined;
     const blocks = (via: object, at: string): boolean => via === client && at === path && held.ended === undefined;
     const work = new Work(drainOf(use.session!), { name: `The function of withLock for ${path}`, path, blocks }, held);
@@ -129,12 +135,13 @@ export async function withLock<T>(
 async function acquire(
   use: SessionUse,
   path: string,
+  data: string | undefined,
   ifAvailable: boolean,
   options: AcquireOptions,
 ): Promise<SessionHolding | undefined> {
   using limit = limitOf('withLock', path, options, use);
   const { signal } = limit;
-  const terms = { folder: path, prefix: 'lock-', holder: 'function' } as const;
+  const terms = { folder: path, prefix: 'lock-', data, holder: 'function' } as const;
   return await use.retry(signal, async (session) => {
     const held = ifAvailable
       ? await holdIfFree(session, terms, signal)

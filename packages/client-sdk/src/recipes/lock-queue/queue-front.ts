@@ -17,6 +17,8 @@ export interface Front {
   readonly first: Entry | undefined;
   /** The parent znode when the listing began. Undefined if it is missing. */
   readonly parent: Stat | undefined;
+  /** The listing took one read, and so shows the queue at one moment. */
+  readonly isOnePage: boolean;
 }
 
 /**
@@ -25,7 +27,7 @@ export interface Front {
  * @param counts - Whether to consider entries with this name prefix. Default: all.
  */
 export async function readFront(
-  session: Session,
+  session: Pick<Session, 'listChildren'>,
   folder: string,
   options: ChildrenOptions,
   counts: (prefix: string) => boolean = () => true,
@@ -33,7 +35,7 @@ export async function readFront(
   let first: Entry | undefined;
   let parent: Stat | undefined;
   try {
-    for (let next: ChildrenOptions = { pageSize: LOOK }; ;) {
+    for (let next: ChildrenOptions = { pageSize: options.pageSize ?? LOOK }; ;) {
       const { children, more, stat } = await session.listChildren(folder, { ...options, ...next, withStat: true });
       parent ??= stat;
       const issued = nextEntryNumber(stat);
@@ -43,14 +45,14 @@ export async function readFront(
         if (place !== undefined && place.number < (first?.number ?? issued) && counts(place.prefix))
           first = { ...child, ...place, stat: child.stat! };
       }
-      if (!more) return { first, parent };
+      if (!more) return { first, parent, isOnePage: next.startAfter === undefined };
       next =
         place !== undefined && canSkip(place)
           ? { startAfter: place.prefix + AFTER_DIGITS, pageSize: LOOK }
           : { startAfter: children.at(-1)?.name };
     }
   } catch (error) {
-    if (isZklError(error, 'NO_NODE')) return { first: undefined, parent: undefined };
+    if (isZklError(error, 'NO_NODE')) return { first: undefined, parent: undefined, isOnePage: true };
     throw error;
   }
 }
