@@ -5,7 +5,7 @@
 export type { Checker, CoreView } from './core/checker.js';
 export { ALL_CHECKERS } from './core/checkers/all-checkers.js';
 export { CoreCluster, type CheckerFactory } from './core/cluster.js';
-export { runSeed } from './core/run-seed.js';
+export { runSeedUntilLoss as runSeed } from './core/run-seed.js';
 export { PLANTED_BUGS } from './core/planted-bugs.js';
 export type { CoreServer } from './core/server.js';
 export { drawSettings, NO_FAULTS, serverCount, type Settings } from './core/settings.js';

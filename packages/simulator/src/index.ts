@@ -1,5 +1,5 @@
-export { runMany, type RunManyOptions, type Totals } from './core/level.js';
-export { runSeed, type RunOptions, type RunResult } from './core/run-seed.js';
+export { runMany, runSeed, type RunManyOptions, type Totals } from './core/level.js';
+export type { RunOptions, RunResult } from './core/run-seed.js';
 export {
   runManyNodes,
   runNodeSeed,

@@ -1,6 +1,6 @@
 /**
  * Runs a seed of the core. This is separate from `CORE_LEVEL` so that the lab's bundle omits what
- * only `vopr` needs: the table of planted bugs, and the minimiser's settings.
+ * only `vopr` needs: the table of planted bugs, the minimiser's settings and one checker.
  */
 import { ALL_CHECKERS } from './checkers/all-checkers.js';
 import { CoreCluster } from './cluster.js';
@@ -28,8 +28,9 @@ export const CORE_RUNNER: SeedRunner<Settings, CoreCluster, CoreOutcome> = {
 };
 
 /**
- * Simulates the consensus core with one seed, until the simulation ends or a property is violated.
+ * Simulates the consensus core with one seed, for the lab and the course. They show a loss itself,
+ * so this omits `electableHasCommits`, which would end the run as soon as a loss is possible.
  */
-export function runSeed(seed: number, options?: RunOptions): RunResult {
+export function runSeedUntilLoss(seed: number, options?: RunOptions): RunResult {
   return runSeedAtOnce(CORE_RUNNER, seed, options);
 }

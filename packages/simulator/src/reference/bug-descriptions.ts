@@ -38,6 +38,7 @@ export const CORE_DESCRIPTIONS: BugDescriptions = {
   'snapshot-progress-misread': 'A learner ignores the progress of a slow snapshot transfer and restarts it.',
   'leader-counts-undurable': 'A leader counts its own copy of a block before it is durable.',
   'commit-without-quorum': 'A single copy is enough to commit.',
+  'unsynced-acks-count': 'The acks of a learner count before it has adopted the epoch.',
   'serve-without-quorum': 'A leader serves before a quorum has its history.',
   'read-without-quorum': 'A leader serves reads without confirming its leadership.',
   'promise-before-durable': 'A server sends its promise before the promise is durable.',

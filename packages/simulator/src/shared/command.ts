@@ -125,8 +125,10 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
     process.exitCode = 1;
     print(`${this.#level.name} seed ${seed}: ${failure.name}: ${failure.message}`);
     print(`  to replay it with a trace: ${describeAgain(this.#level.name, seed, this.#flags)}`);
-    if (this.#level.name === 'core' && !this.#flags.liveness)
-      print(`  to watch, while npm run lab runs: ${LAB_URL}${stormFragment(seed, this.#flags)}`);
+    if (this.#level.name !== 'core' || this.#flags.liveness) return;
+    print(`  to watch, while npm run lab runs: ${LAB_URL}${stormFragment(seed, this.#flags)}`);
+    if (failure.message.startsWith('electable-has-commits'))
+      print('  the lab omits this checker: its run continues, and may lose nothing');
   }
 }
 

@@ -1,6 +1,7 @@
 import type { NodeCheckerFactory } from '../checker.js';
 import { durableIsFound } from './durable-is-found.js';
 import { durableOnQuorum } from './durable-on-quorum.js';
+import { electableHasCommits } from './electable-has-commits.js';
 import { exactlyOnce } from './exactly-once.js';
 import { linearizableHistory } from './linearizable-history.js';
 import { memberListsMatchLog } from './member-lists-match-log.js';
@@ -21,6 +22,7 @@ export const ALL_NODE_CHECKERS: readonly NodeCheckerFactory[] = [
   oneHistory,
   durableOnQuorum,
   durableIsFound,
+  electableHasCommits,
   memberListsMatchLog,
   votersChangeJointly,
   exactlyOnce,
