@@ -109,7 +109,8 @@ export interface NodeOptions<R> {
   readonly limits?: Partial<NodeLimits> | undefined;
   /**
    * Whether a server with an empty data directory may vote. With `auto` (the default), it votes
-   * only in a cluster in which no server has data.
+   * only for a candidate without data. It cannot know that no unreachable server has data, so set
+   * `joinsExisting` once the cluster has started.
    */
   readonly emptyFolderVotes?: 'auto' | 'always' | undefined;
   /** @deprecated It has no effect: a restore writes a member list with one voter instead. */
