@@ -17,7 +17,14 @@ export class Cleanup implements AsyncDisposable {
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    for (const step of this.#steps.splice(0).reverse()) await step();
+    const step = this.#steps.pop();
+    if (step === undefined) return;
+    try {
+      await step();
+    } finally {
+      // A step that fails must not leave the servers of an earlier one running.
+      await this[Symbol.asyncDispose]();
+    }
   }
 }
 

@@ -2,6 +2,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { temporaryDirectory, type Cleanup } from './cleanup.js';
+import { throwIfAssertionFailed } from './failed-assertion.js';
 import { membersOf } from './ports.js';
 import { ServerProcess } from './server-process.js';
 import { PATIENCE_MS, until } from './until.js';
@@ -17,6 +18,7 @@ export class ProcessCluster {
   readonly #adminAddresses: Addresses;
   readonly #cleanup: Cleanup;
   readonly #directory: string;
+  readonly #started: ServerProcess[] = [];
   readonly #running = new Map<number, ServerProcess>();
 
   private constructor(cleanup: Cleanup, directory: string, members: Addresses, adminAddresses: Addresses) {
@@ -24,6 +26,7 @@ export class ProcessCluster {
     this.#directory = directory;
     this.#adminAddresses = adminAddresses;
     this.members = members;
+    cleanup.add(() => throwIfAssertionFailed(this.#started.map(({ stderr }) => stderr)));
   }
 
   /** Reserves ports and a directory, and starts no server. */
@@ -57,6 +60,7 @@ export class ProcessCluster {
     const own = ['--server-id', `${id}`, '--data-folder', this.path(id)];
     const command = [process.execPath, program, ...own, ...list, ...this.sharedFlags, ...flags];
     const server = new ServerProcess(this.#cleanup, command, { ZKL_SERVER_PROGRAM: undefined });
+    this.#started.push(server);
     this.#running.set(id, server);
     return server;
   }

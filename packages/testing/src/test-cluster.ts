@@ -193,7 +193,7 @@ export class TestCluster implements AsyncDisposable {
 
   /** Waits for a leader other than the server `except`, and resolves with it. */
   leader(except?: ServerId): Promise<TestServer> {
-    return waitUntil('a leader', this.#timeoutMs, () =>
+    return this.#waitUntil('a leader', () =>
       // If two servers both believe that they are the leader, the one with the higher epoch is.
       this.servers
         .filter(({ isLeader, id }) => isLeader && id !== except)
@@ -207,7 +207,7 @@ export class TestCluster implements AsyncDisposable {
    * empty disk becomes a voter shortly after it starts serving.
    */
   async whenServing(): Promise<void> {
-    await waitUntil('all servers to serve', this.#timeoutMs, () => {
+    await this.#waitUntil('all servers to serve', () => {
       const running = this.servers.filter(({ state }) => state === 'running');
       return running.every(({ isServing, status }) => isServing && status?.standing === 'voter') || undefined;
     });
@@ -242,7 +242,7 @@ export class TestCluster implements AsyncDisposable {
   async restart(id: ServerId): Promise<TestServer> {
     const server = this.server(id);
     await server.start();
-    await waitUntil(`server ${id} to serve`, this.#timeoutMs, () => server.isServing || undefined);
+    await this.#waitUntil(`server ${id} to serve`, () => server.isServing || undefined);
     return server;
   }
 
@@ -307,7 +307,12 @@ export class TestCluster implements AsyncDisposable {
     return this.close();
   }
 
-  /** Closes the cluster's clients and stops its servers. `await using` calls this. */
+  /**
+   * Closes the cluster's clients and stops its servers. `await using` calls this.
+   *
+   * @throws {@link TestClusterError} `SERVER_FAILED` if an assertion of the consensus protocol has
+   *   stopped a server, which is a bug in zkl. The methods that wait for servers throw it too.
+   */
   async close(): Promise<void> {
     this.#stopWarning();
     this.heal();
@@ -317,6 +322,19 @@ export class TestCluster implements AsyncDisposable {
     this.#relays.close();
     this.#network.close();
     await this.#certificates?.remove();
+    this.#throwIfBug();
+  }
+
+  /** The other servers keep serving, so a test could otherwise pass without noticing. */
+  #throwIfBug(): void {
+    for (const { bug } of this.servers) if (bug !== undefined) throw bug;
+  }
+
+  #waitUntil<T>(what: string, condition: () => T | undefined): Promise<T> {
+    return waitUntil(what, this.#timeoutMs, () => {
+      this.#throwIfBug();
+      return condition();
+    });
   }
 
   #own(client: Client): TestClient {

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net';
-import type { ServerId } from '@zkl/consensus';
+import { ConsensusFault, type ServerId } from '@zkl/consensus';
 import { FileLogStore, MemoryDisk } from '@zkl/log-store';
 import type { CreateServerOptions, ServerStatus, ZklServer } from '@zkl/server';
 import { createServerIn, type OtherListener, type ServerDependencies } from '@zkl/server/testing';
@@ -25,6 +25,8 @@ export class TestServer {
   readonly endpoint: string;
   /** @internal How far the server's wall clock is ahead, in milliseconds. It outlasts a restart. */
   clockOffsetMs = 0;
+  /** @internal Set once a bug in zkl's consensus has ended this server. It outlasts a restart. */
+  bug: TestClusterError | undefined;
   readonly #options: CreateServerOptions;
   readonly #network: MemoryNetwork;
   readonly #surroundings: ServerDependencies;
@@ -99,7 +101,11 @@ export class TestServer {
     this.#clock = clock;
     this.#server = server;
     this.#state = 'running';
-    void server.failed.then(() => this.#onGone(server));
+    void server.failed.then((cause) => {
+      if (cause.code === 'INTERNAL' && cause.cause instanceof ConsensusFault)
+        this.bug ??= new TestClusterError('SERVER_FAILED', `server ${this.id} stopped: ${cause.message}`, { cause });
+      this.#onGone(server);
+    });
     // Callers poll the status instead of awaiting `ready`.
     server.ready.catch(() => undefined);
   }

@@ -1,10 +1,11 @@
-import { mkdtemp, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { pathToFileURL } from 'node:url';
 import { compareDigests, type MemberStatus, type ProcessCluster } from '@zkl/cli/cluster';
 import { formatZxidNumber } from '@zkl/simulator/history';
 import { buildFile, buildProgram } from '../../build/build-program.js';
+import { throwIfAssertionFailed } from '../../support/failed-assertion.js';
 import { startLocalCluster } from '../../support/local-cluster.js';
 import { Network } from '../network/network.js';
 import { PATIENCE_MS, until } from '../../support/until.js';
@@ -57,8 +58,9 @@ export async function startTrialCluster(options: TrialClusterOptions): Promise<T
         await cluster.stop({ force: true });
         await cluster.close();
         await network?.[Symbol.asyncDispose]();
-        if (!keep) await rm(folder, { recursive: true, force: true });
         await server.remove();
+        await checkServerLogs(cluster);
+        if (!keep) await rm(folder, { recursive: true, force: true });
       },
     };
   } catch (error) {
@@ -66,6 +68,11 @@ export async function startTrialCluster(options: TrialClusterOptions): Promise<T
     await server.remove();
     throw error;
   }
+}
+
+/** @throws Error if an assertion has ever stopped a server, although a fault then restarted it. */
+export async function checkServerLogs({ members }: ProcessCluster): Promise<void> {
+  throwIfAssertionFailed(await Promise.all(members.map(({ logFile }) => readFile(logFile, 'utf8'))));
 }
 
 /** Builds the fault injection module, and returns the Node.js option that preloads it. */

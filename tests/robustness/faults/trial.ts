@@ -13,7 +13,7 @@ import {
 import { HistoryRecorder } from '../history/history-recorder.js';
 import { FEW_PARTS } from '../workload/workload-parts.js';
 import { Workload, type WorkloadOptions } from '../workload/workload.js';
-import { equalDigests, type TrialCluster } from './trial-cluster.js';
+import { checkServerLogs, equalDigests, type TrialCluster } from './trial-cluster.js';
 import { PATIENCE_MS } from '../../support/until.js';
 import { within } from './within.js';
 
@@ -175,6 +175,7 @@ export class Trial implements AsyncDisposable {
    */
   async conclude(options: CheckOptions = {}): Promise<HistoryReport> {
     await this.workload.stop();
+    await checkServerLogs(this.cluster);
     const { zxid, digests } = await equalDigests(this.cluster, this.acknowledged);
     for (const [server, digest] of digests) this.#recorder.record({ kind: 'digest', server, zxid, digest });
     await this.#recorder.close();

@@ -1,5 +1,5 @@
 import { assert, ConsensusFault } from './assert.js';
-import { chainFault, endOf, endsAfter, weightOf, type Block } from './block.js';
+import { chainFault, endOf, endsAfter, follows, weightOf, type Block } from './block.js';
 import type { HistoryResult } from './core-io.js';
 import { compareZxid, formatZxid, sameZxid, type Zxid } from './zxid.js';
 
@@ -124,6 +124,8 @@ export class BlockWindow {
   #indexAfter(zxid: Zxid): number {
     let low = this.#head;
     let high = this.#blocks.length;
+    // Most reads are for the newest block, and a search would touch old ones that no CPU cache has.
+    if (low < high && follows(this.#blocks[high - 1]!, zxid)) return high - 1;
     while (low < high) {
       const middle = (low + high) >>> 1;
       if (endsAfter(this.#blocks[middle]!, zxid)) high = middle;

@@ -111,6 +111,12 @@ describe('in synchronization, a leader', () => {
     expect(leader.serving).toBe(false);
   });
 
+  it.each([10, 12])('drops a learner that acknowledges %i entries of a history of 11', (counter) => {
+    const { leader } = synchronizing();
+    leader.onMessage(1, { kind: 'ackNewLeader', attempt, epoch, zxid: zxidOf(4, counter) });
+    expect([leader.serving, leader.learners.has(1)]).toEqual([false, false]);
+  });
+
   it('accepts no read and no transfer', () => {
     const { ctx, leader, adopt } = synchronizing();
     leader.onRead(1);
@@ -137,9 +143,11 @@ describe('a serving leader', () => {
     expect(ctx.memory.of(1)).toEqual({ epoch, durable: ctx.last });
   });
 
-  it('fails on an ack for a zxid that it never sent', () => {
-    const { leader } = serving();
-    expect(() => leader.onMessage(1, { kind: 'ack', attempt, zxid: zxidOf(epoch, 1) })).toThrow('never sent');
+  it.each(['ack', 'ackNewLeader'] as const)('drops a learner whose %s has a zxid that it never sent', (kind) => {
+    const { ctx, leader } = serving();
+    leader.onMessage(1, { kind, attempt, epoch, zxid: zxidOf(epoch, 1) });
+    expect(leader.learners.has(1)).toBe(false);
+    expect(takeSent(ctx, 'refuse')).toHaveLength(1);
   });
 
   it('steps down before its counter overflows', () => {

@@ -35,7 +35,8 @@ export class LearnerProgress {
   readonly standing: Standing;
   readonly acceptedEpoch: number;
   stage: 'info' | 'promised' | 'sending' | 'history' | 'snapshot' = 'info';
-  /** The last zxid in the learner's log when it acknowledged the epoch. */
+  /** The learner's last adopted epoch and last zxid when it acknowledged the new epoch. */
+  currentEpoch = 0;
   lastZxid: Zxid = ZXID_ZERO;
   /** The last zxid that the leader has sent to the learner. */
   sent: Zxid = ZXID_ZERO;
@@ -108,7 +109,7 @@ export class LearnerProgress {
   /** A learner with a stopped disk may stay for days, so no blocks are cached for it. */
   get isAckOverdue(): boolean {
     const { now, ticks } = this.#clock;
-    return now - (this.#inflight[0]?.at ?? now) > roundTripTicksMaxOf(ticks);
+    return this.#inflight.length > 0 && now - this.#inflight[0]!.at > roundTripTicksMaxOf(ticks);
   }
 
   report(window: BlockWindow): PeerProgress {
@@ -134,12 +135,10 @@ export class LearnerProgress {
     if (compareZxid(zxid, this.durable) <= 0) return;
     this.durable = zxid;
     this.link.onAck(zxid);
-    let done = 0;
-    while (done < this.#inflight.length && compareZxid(this.#inflight[done]!.end, zxid) <= 0) {
-      this.#inflightBytes -= this.#inflight[done]!.bytes;
-      this.ackTicks = this.#clock.now - this.#inflight[done]!.at;
-      done++;
+    while (this.#inflight.length > 0 && compareZxid(this.#inflight[0]!.end, zxid) <= 0) {
+      const { bytes, at } = this.#inflight.shift()!;
+      this.#inflightBytes -= bytes;
+      this.ackTicks = this.#clock.now - at;
     }
-    if (done > 0) this.#inflight.splice(0, done);
   }
 }

@@ -12,6 +12,19 @@ const SYNC: Step = { kind: 'sync', mode: 'diff', zxid: last };
 const NEW_LEADER: Step = { kind: 'newLeader', epoch: 5, zxid: last };
 const UP_TO_DATE: Step = { kind: 'upToDate', committed: last };
 const JOIN = [INFO, SYNC, NEW_LEADER, UP_TO_DATE];
+const BLOCK = {
+  epoch: 4,
+  leader: 1,
+  firstCounter: 12,
+  count: 1,
+  prevEpoch: 4,
+  prevCounter: 11,
+  committedEpoch: 4,
+  committedCounter: 11,
+  timeMs: 0,
+  payload: new Uint8Array(1),
+  record: undefined,
+};
 
 /** A learner that has received these messages from its leader, server 1. */
 function after(steps: Step[], ctx = createContext()) {
@@ -49,22 +62,30 @@ describe('a learner', () => {
   });
 
   it('appends no block before its log was matched', () => {
-    const block = {
-      epoch: 4,
-      leader: 1,
-      firstCounter: 12,
-      count: 1,
-      prevEpoch: 4,
-      prevCounter: 11,
-      committedEpoch: 4,
-      committedCounter: 11,
-      timeMs: 0,
-      payload: new Uint8Array(1),
-      record: undefined,
-    };
-    const append: Step = { kind: 'append', blocks: [block], committed: last };
+    const append: Step = { kind: 'append', blocks: [BLOCK], committed: last };
     expect(after([INFO, append]).ctx.last).toEqual(last);
     expect(after([INFO, SYNC, append]).ctx.last).toEqual(zxidOf(4, 12));
+  });
+
+  it.each([{ firstCounter: 13 }, { epoch: 5 }])('leaves a leader that sends a block with %j', (change) => {
+    const { ctx } = after([INFO, SYNC, { kind: 'append', blocks: [{ ...BLOCK, ...change }], committed: last }]);
+    expect(ctx).toMatchObject({ last, transition: { to: 'looking' } });
+  });
+
+  it.each([12, 15])('leaves a leader that truncates at entry %i, where no block ends', (counter) => {
+    const ctx = createContext();
+    ctx.append({ ...BLOCK, count: 3 });
+    after([INFO, { kind: 'sync', mode: 'trunc', zxid: zxidOf(4, counter) }], ctx);
+    expect(ctx).toMatchObject({ last: zxidOf(4, 14), transition: { to: 'looking' } });
+  });
+
+  it('adopts no epoch while a stalled disk delays its promise', () => {
+    const ctx = createContext();
+    ctx.append(BLOCK);
+    ctx.disk.onWrite(ctx.outbox.takePersist()!);
+    ctx.now += ctx.ticks.election;
+    after([INFO, { ...SYNC, zxid: ctx.last }, NEW_LEADER], ctx);
+    expect([ctx.acceptedEpoch, ctx.currentEpoch]).toEqual([4, 4]);
   });
 
   it('starts again if the snapshot of an earlier attempt has replaced its log', () => {

@@ -714,6 +714,7 @@ export class ConsensusNode<R> {
     return new SnapshotReceiver({
       logStore: this.#options.logStore,
       wanted: (from, attempt) => this.#core?.awaitsSnapshot(from, attempt) === true,
+      committed: () => this.#core!.committed,
       holdWrites: async () => {
         await this.#snapshots.abandon();
         await this.#persister.hold();

@@ -10,9 +10,11 @@ function setUp() {
   const events: string[] = [];
   const record = (event: string) => () => void events.push(event);
   const [logStore, chunks, core] = [new MemoryLogStore(), new PassThrough({ objectMode: true }), { attempt: 1 }];
+  const committed = { ...ZXID };
   const receiver = new SnapshotReceiver({
     logStore,
     wanted: (_, attempt) => attempt === core.attempt,
+    committed: () => committed,
     holdWrites: () => nextTurn().then(record('hold')),
     resumeWrites: record('resume'),
     freeze: record('freeze'),
@@ -23,7 +25,7 @@ function setUp() {
   });
   chunks.write(Uint8Array.of(1));
   const receive = (attempt = 1, source = chunks) => receiver.receive(2, attempt, ZXID, source);
-  return { receiver, receive, events, logStore, chunks, core };
+  return { receiver, receive, events, logStore, chunks, core, committed };
 }
 
 it('installs one expected snapshot at a time, and suspends the core only once it is complete', async () => {
@@ -39,6 +41,13 @@ it('installs one expected snapshot at a time, and suspends the core only once it
   await receiving;
   expect(events).toEqual(['progress', 'freeze', 'installed', 'resume']);
   expect(await logStore.openSnapshot()).toMatchObject({ zxid: ZXID, sizeBytes: 5 });
+});
+
+it('refuses a snapshot that lacks committed writes, before it touches the log', async () => {
+  const { receive, events, committed } = setUp();
+  committed.counter++;
+  await expect(receive()).rejects.toThrow('lacks writes that this server has committed');
+  expect(events).toEqual([]);
 });
 
 it.each(['before its first chunk', 'while its sender is silent'])(

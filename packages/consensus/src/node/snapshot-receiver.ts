@@ -1,6 +1,6 @@
 import type { LoggedMemberList } from '../core/member-list.js';
 import type { ServerId } from '../core/server-id.js';
-import type { Zxid } from '../core/zxid.js';
+import { compareZxid, type Zxid } from '../core/zxid.js';
 import type { LogStore } from './ports.js';
 import { observePrefix } from './snapshot-prefix.js';
 import { reportingProgress } from './snapshots.js';
@@ -9,6 +9,8 @@ export interface SnapshotReceiverOptions {
   readonly logStore: LogStore;
   /** Whether the core is still waiting for a snapshot from this leader in this sync attempt. */
   readonly wanted: (from: ServerId, attempt: number) => boolean;
+  /** The core's commit point. It does not move while the core waits for a snapshot. */
+  readonly committed: () => Zxid;
   /** Suspends log writes, and resolves when none is in progress. */
   readonly holdWrites: () => Promise<void>;
   readonly resumeWrites: () => void;
@@ -60,6 +62,9 @@ export class SnapshotReceiver {
   async receive(from: ServerId, attempt: number, zxid: Zxid, chunks: AsyncIterable<Uint8Array>): Promise<void> {
     if (this.#current !== undefined || !this.#options.wanted(from, attempt)) {
       throw new SnapshotRefused(`this server is not expecting a snapshot from server ${from}`);
+    }
+    if (compareZxid(zxid, this.#options.committed()) < 0) {
+      throw new SnapshotRefused(`the snapshot from server ${from} lacks writes that this server has committed`);
     }
     const abort = new AbortController();
     const cancel = (): void =>

@@ -172,6 +172,8 @@ export class Run {
   #switchBugs(bugs: string): void {
     this.#bugs = bugs;
     this.#switches.clear();
+    // What a bug leaves behind must show its loss, also after the bug has been switched off.
+    this.#switches.add('no-assertions');
     for (const name of switchesOf(bugs)) this.#switches.add(name);
   }
 

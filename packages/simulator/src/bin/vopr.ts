@@ -50,8 +50,8 @@ async function main(): Promise<void> {
     .option('--trace', 'print the trace of the seed', false)
     .option('--minimise', 'find milder settings with which the seed still fails, and print that trace', false)
     .option('--history <file>', 'write what the clients of the seed (of nodes or a world) saw, as JSON lines')
-    .option('--bugs <names>', 'planted bugs to switch on, joined by +')
-    .option('--planted', 'count how many seeds it takes to detect each planted bug', false)
+    .option('--bugs <names>', 'planted bugs to switch on, joined by +; add +assertions to keep those of the core on')
+    .option('--planted', 'count how many seeds it takes to detect each planted bug, without and with assertions', false)
     .parse();
   const flags = program.opts<Flags>();
   const commands = {

@@ -3,6 +3,7 @@ import { formatHistory } from '../history/json-lines.js';
 import { LAB_URL, stormFragment } from './lab-link.js';
 import type { CommonSettings, DrawOptions, Level, LevelName, Outcome, Run } from './level.js';
 import { minimise } from './minimise.js';
+import { searchFor, type PlantedBug } from './planted-bug.js';
 import {
   cpuSeconds,
   describeAgain,
@@ -110,13 +111,18 @@ export class LevelCommand<S extends CommonSettings, R extends Run<S>, O extends 
   }
 
   async #runPlanted(): Promise<void> {
-    for (const bug of this.#level.plantedBugs) {
-      const { from, within, override, switches, liveness, members = false, zookeeper = false } = bug;
-      if (this.#flags.liveness && liveness !== true) continue;
-      const options = { from, seeds: within, plantedBugs: new Set(switches), override, liveness, members, zookeeper };
-      const { failures } = await runMany(this.#level, options);
-      if (failures.length === 0) process.exitCode = 1;
-      print(describePlanted(this.#level.name, bug, failures[0]));
+    const { name, plantedBugs } = this.#level;
+    const firstFailure = async (bug: PlantedBug<S>, hasAssertions: boolean): Promise<RunResult<S, O> | undefined> =>
+      (await runMany(this.#level, searchFor(bug, hasAssertions))).failures[0];
+    print(
+      `| level | bug | known as | seeds | found by |${name === 'core' ? ' seeds with assertions | found by |' : ''}`,
+    );
+    for (const bug of plantedBugs) {
+      if (this.#flags.liveness && bug.liveness !== true) continue;
+      const searches = [await firstFailure(bug, false)];
+      if (name === 'core') searches.push(await firstFailure(bug, true));
+      if (searches[bug.needsAssertions === true ? 1 : 0] === undefined) process.exitCode = 1;
+      print(describePlanted(name, bug, searches));
     }
   }
 

@@ -1,3 +1,5 @@
+import type { RunManyOptions } from './run-many.js';
+
 /** A deliberate bug, which proves that the simulator detects the violation of a rule. */
 export interface PlantedBug<S = object> {
   /** The switches that enable the bug. There are several if one rule backs up another. */
@@ -16,6 +18,15 @@ export interface PlantedBug<S = object> {
   readonly zookeeper?: boolean;
   /** Whether the simulations that look for this bug run in the liveness mode. Default false. */
   readonly liveness?: boolean;
+  /** Whether only the core's assertions detect the bug. They are off for all other bugs. */
+  readonly needsAssertions?: boolean;
   /** The properties whose violation counts as detecting the bug. Default: any. */
   readonly by?: readonly string[];
+}
+
+/** The options of `runMany` that look for a bug, with or without the assertions of the core. */
+export function searchFor<S>(bug: PlantedBug<S>, hasAssertions = bug.needsAssertions === true): RunManyOptions<S> {
+  const { switches, from, within, override, liveness, members = false, zookeeper = false } = bug;
+  const plantedBugs = new Set(hasAssertions ? [...switches, 'assertions'] : switches);
+  return { from, seeds: within, plantedBugs, override, liveness, members, zookeeper };
 }

@@ -42,13 +42,14 @@ export function describeAgain(
 export function describePlanted(
   level: LevelName,
   { switches, knownAs, from, within }: PlantedBug,
-  first: { readonly seed: number; readonly failure: Error | undefined } | undefined,
+  firstFailures: readonly ({ readonly seed: number; readonly failure: Error | undefined } | undefined)[],
 ): string {
-  const found =
+  const found = firstFailures.map((first) =>
     first === undefined
-      ? `NOT noticed in ${within} seeds from ${from}`
-      : `${first.seed - from + 1} of ${within} seeds from ${from} | ${first.failure?.message.split(/[:\n]/)[0] ?? ''}`;
-  return `| ${level} | ${switches.join(' + ')} | ${knownAs} | ${found} |`;
+      ? `NOT noticed in ${within} seeds from ${from} | `
+      : `${first.seed - from + 1} of ${within} seeds from ${from} | ${first.failure?.message.split(/[:\n]/)[0] ?? ''}`,
+  );
+  return `| ${level} | ${switches.join(' + ')} | ${knownAs} | ${found.join(' | ')} |`;
 }
 
 export function describeSettings(settings: CommonSettings): string {

@@ -1,6 +1,7 @@
 import { describe, expect, inject, it } from 'vitest';
 import { seedBase } from './seed-base.js';
 import type { CommonSettings, Level, Outcome, Run } from '../shared/level.js';
+import { searchFor } from '../shared/planted-bug.js';
 import { describeAgain } from '../shared/report.js';
 import { runMany } from '../shared/run-many.js';
 import { runSeed } from '../shared/run-seed.js';
@@ -73,20 +74,10 @@ export function testPlantedBugs<S extends CommonSettings, R extends Run<S>, O ex
 ): void {
   describe(`the simulation at the ${level.name} level detects the planted bug`, () => {
     it.each(level.plantedBugs)('$switches', async (bug) => {
-      const { switches, from, within, override, by, liveness, members = false, zookeeper = false } = bug;
-      const plantedBugs = new Set(switches);
-      const { failures } = await runMany(level, {
-        from,
-        seeds: within,
-        plantedBugs,
-        override,
-        liveness,
-        members,
-        zookeeper,
-      });
+      const { failures } = await runMany(level, searchFor(bug));
       expect(failures.length).toBe(1);
       const property = failures[0]!.failure!.message.split(':')[0]!;
-      if (by !== undefined) expect(by).toContain(property);
+      if (bug.by !== undefined) expect(bug.by).toContain(property);
     });
   });
 }
