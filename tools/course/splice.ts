@@ -5,7 +5,7 @@
 import type { BuildFailure, OnLoadResult, Plugin } from 'esbuild';
 import { readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
-import { ROOT } from '../lab/bundle.js';
+import { noAssertions, ROOT } from '../lab/bundle.js';
 import { plant } from '../planted/plant.mjs';
 import { applyCut, CUTS } from './cuts.js';
 import { BadSolution, isWholeCopy, placeOf, pointAt, type Solution } from './solution.js';
@@ -33,7 +33,7 @@ export async function buildWith<T>(
     setup: (bundler) => bundler.onLoad({ filter }, ({ path }) => files.get(path)),
   };
   try {
-    return await build([plugin]);
+    return await build([plugin, noAssertions]);
   } catch (error) {
     for (const { text, location } of (error as Partial<BuildFailure>).errors ?? []) {
       const solution = solutions.find((each) => placeOf(each) === location?.file);

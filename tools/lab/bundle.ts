@@ -17,6 +17,20 @@ const plantedBugs: Plugin = {
   },
 };
 
+/**
+ * Replaces the core's assertions with empty methods. A planted bug or a student's wrong rule must
+ * run until it does harm, because the lab and the course show and explain that harm.
+ */
+export const noAssertions: Plugin = {
+  name: 'no-assertions',
+  setup(bundler) {
+    bundler.onLoad({ filter: /consensus.src.core.assertions\.ts$/ }, async ({ path }) => {
+      const methods = (await readFile(path, 'utf8')).match(/^ {2}(?:on|check)\w+(?=\()/gm) ?? [];
+      return { contents: `export class Assertions {${methods.map((name) => `${name}() {}`).join('')}}` };
+    });
+  },
+};
+
 /** @param entry - A script or a stylesheet, by its path from the root. */
 export async function bundle(entry: string, options: BuildOptions = {}): Promise<string> {
   const { outputFiles } = await build({
@@ -30,7 +44,7 @@ export async function bundle(entry: string, options: BuildOptions = {}): Promise
     external: ['vitest', 'node:*'],
     logLevel: 'silent',
     ...options,
-    plugins: [...(options.plugins ?? []), plantedBugs],
+    plugins: [...(options.plugins ?? []), noAssertions, plantedBugs],
     write: false,
   });
   return outputFiles[0]!.text;

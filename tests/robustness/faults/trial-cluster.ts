@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { mkdtemp, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -71,8 +72,11 @@ export async function startTrialCluster(options: TrialClusterOptions): Promise<T
 }
 
 /** @throws Error if an assertion has ever stopped a server, although a fault then restarted it. */
-export async function checkServerLogs({ members }: ProcessCluster): Promise<void> {
-  throwIfAssertionFailed(await Promise.all(members.map(({ logFile }) => readFile(logFile, 'utf8'))));
+export async function checkServerLogs({ members, folder }: ProcessCluster): Promise<void> {
+  // A large log is renamed when its server starts.
+  const files = members.flatMap(({ logFile }) => [`${logFile}.1`, logFile]).filter(existsSync);
+  const logs = await Promise.all(files.map((file) => readFile(file, 'utf8')));
+  throwIfAssertionFailed(logs, `A server in ${folder}`);
 }
 
 /** Builds the fault injection module, and returns the Node.js option that preloads it. */

@@ -215,6 +215,8 @@ export const PLANTED_BUGS: readonly PlantedBug<Settings>[] = [
   bug('leader-counts-undurable', 1, 200),
   bug('commit-without-quorum', 1, 200),
   { ...bug('unsynced-acks-count', 1, 300), by: ['electable-has-commits'] },
+  { ...bug('serve-before-own-adoption', 1, 100), needsAssertions: true },
+  { ...bug('recovering-pong-counts', 1, 100), needsAssertions: true },
   bug('serve-without-quorum', 1, 200),
   bug('read-without-quorum', 305, 800, 'etcd 3.5'),
   bug('promise-before-durable', 7450, 500, '', SLOW_PROMISES),

@@ -39,6 +39,8 @@ export const CORE_DESCRIPTIONS: BugDescriptions = {
   'leader-counts-undurable': 'A leader counts its own copy of a block before it is durable.',
   'commit-without-quorum': 'A single copy is enough to commit.',
   'unsynced-acks-count': 'The acks of a learner count before it has adopted the epoch.',
+  'serve-before-own-adoption': 'A leader serves before its own adoption of the epoch is durable.',
+  'recovering-pong-counts': 'The pong of a recovering member confirms a read.',
   'serve-without-quorum': 'A leader serves before a quorum has its history.',
   'read-without-quorum': 'A leader serves reads without confirming its leadership.',
   'promise-before-durable': 'A server sends its promise before the promise is durable.',
