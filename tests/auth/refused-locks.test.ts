@@ -1,6 +1,6 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { expectWarning } from '../support/warnings.js';
@@ -44,3 +44,34 @@ it('a lock waiter whose watch is refused removes its queue entry', async () => {
   await expect(new Lock(waiter, PATH).acquire()).rejects.toMatchObject({ code: 'TOO_MANY_WATCHES' });
   await until('the holder to be alone', async () => (await client.exists(PATH))?.numChildren === 1);
 });
+
+it.each([true, false])(
+  'of many locks beyond the limit on watches, only the deleted and the forbidden one are lost (stream: %s)',
+  { tags: 'slow' },
+  async (stream) => {
+    await using cleanup = new Cleanup();
+    // The caller may not watch /top, which is the common ancestor of its locks.
+    const policy = POLICY + APP_GRANT.replace('/top/app', '/top/apple');
+    const { baseUrl, setPolicy } = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } }, policy);
+    await using client = createClient({
+      endpoints: [baseUrl],
+      credentials: { token: tokenOf('app') },
+      logger: false,
+      stream,
+    });
+    const session = await client.session({ timeoutMs: 120_000 });
+    await session.watch('/top/app/a').ready();
+    const reads = vi.spyOn(session, 'multiRead');
+    const paths = ['/top/apple/lock', ...Array.from({ length: 140 }, (_, index) => `/top/app/${index}`)];
+    const held = await Promise.all(paths.map((path) => new Lock(session, path).acquire()));
+    const lost = () => paths.filter((_, index) => held[index]!.signal.aborted);
+    await until('the first round', () => reads.mock.settledResults.length >= 3);
+
+    await setPolicy(POLICY);
+    await client.deleteRecursive('/top/app/70');
+    await until('two losses', () => lost().length >= 2);
+    await session.exists('/top/app');
+    expect(lost()).toEqual(['/top/apple/lock', '/top/app/70']);
+    expect(held[0]!.signal.reason).toMatchObject({ code: 'NO_AUTH' });
+  },
+);

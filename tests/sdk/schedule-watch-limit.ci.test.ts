@@ -23,7 +23,8 @@ async function start(fixture: Fixture, count: number) {
     for (const { name } of some) await records.runNow(name);
     await until(() => work.mock.calls.length === some.length);
   };
-  const warnings = () => fixture.lines.filter(({ message }) => message.includes('limits.watchesPerStreamMax'));
+  const warnings = () =>
+    fixture.lines.filter(({ message }) => /scheduled job.*limits\.watchesPerStreamMax/.test(message));
   return { rows, queues, run, warnings };
 }
 

@@ -122,6 +122,7 @@ export class MemoryQueue {
     const close = (): boolean => this.#watches.delete(emitter);
     return {
       close,
+      ready: () => Promise.resolve(this.#zxid),
       forEach: (callback: () => void) =>
         new Promise((_, reject) => emitter.on('event', callback).on('error', reject)).finally(close),
       async *[Symbol.asyncIterator]() {

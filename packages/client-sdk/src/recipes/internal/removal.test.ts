@@ -54,7 +54,7 @@ it('a refused watch is started again', async () => {
 
 it('a znode that can be neither watched nor read counts as lost', async () => {
   const { queue, path, onLoss } = start();
-  vi.spyOn(queue.session, 'get').mockRejectedValue(DENIED);
+  vi.spyOn(queue.session, 'multiRead').mockRejectedValue(DENIED);
   queue.failWatches(path, BUSY);
   await vi.advanceTimersByTimeAsync(1_000);
   expect(onLoss.mock.calls).toEqual([[DENIED]]);
@@ -66,7 +66,7 @@ it.each([
   ['a read', 1_000, 1],
 ])('nothing more is sent after a release during %s', async (_, afterMs, reads) => {
   const { queue, path, removal } = start();
-  const [get, watch] = [vi.spyOn(queue.session, 'get'), vi.spyOn(queue.session, 'watch')];
+  const [read, watch] = [vi.spyOn(queue.session, 'multiRead'), vi.spyOn(queue.session, 'watch')];
   queue.failWatches(path, BUSY);
   if (afterMs !== undefined) {
     await vi.advanceTimersByTimeAsync(0);
@@ -74,5 +74,5 @@ it.each([
   }
   removal.ignore();
   await vi.advanceTimersByTimeAsync(2_000);
-  expect([get.mock.calls.length, watch.mock.calls.length]).toEqual([reads, 0]);
+  expect([read.mock.calls.length, watch.mock.calls.length]).toEqual([reads, 0]);
 });
