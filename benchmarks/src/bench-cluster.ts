@@ -2,6 +2,7 @@ import { mkdtemp, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { startProcessCluster, type ProcessCluster } from '@zkl/cli/cluster';
+import { freshProgram } from '@zkl/dev-tools/fresh-program';
 import { buildProgram } from '../../tests/build/build-program.js';
 import { ReleaseSource } from '../../tests/upgrade/release-source.js';
 import { cpuTimeMs } from './cpu-time.js';
@@ -68,6 +69,14 @@ export async function startVersion(
   });
   cleanup.defer(() => cluster.destroy());
   return { name: `zkl at ${commit}`, sdk: (await import(module)) as Sdk, cluster };
+}
+
+/** The module of the SDK, for a child process. Default: that of this tree. */
+export async function sdkOf(cleanup: Cleanup, commit: string | undefined): Promise<string> {
+  if (commit === undefined) return await freshProgram('packages/client-sdk/src/index.ts');
+  const source = await ReleaseSource.of(commit);
+  cleanup.defer(() => source.remove());
+  return await source.module('client-sdk', ['@zkl/client-sdk']);
 }
 
 /** The CPU time of each server since it started, by its id. */

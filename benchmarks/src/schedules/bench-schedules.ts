@@ -1,8 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { createClient } from '@zkl/client-sdk';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
-import { ReleaseSource } from '../../../tests/upgrade/release-source.js';
-import { withCluster } from '../bench-cluster.js';
+import { sdkOf, withCluster } from '../bench-cluster.js';
 import { Cleanup } from '../locks/cleanup.js';
 import { equalRows, variedRows } from './job-rows.js';
 import { JobService } from './job-service.js';
@@ -39,13 +38,6 @@ export async function benchSchedules(options: SchedulesOptions, print: (line: st
         if (step.name === options.lastStep) break;
       }
     });
-}
-
-async function sdkOf(cleanup: Cleanup, commit: string | undefined): Promise<string> {
-  if (commit === undefined) return await freshProgram('packages/client-sdk/src/index.ts');
-  const source = await ReleaseSource.of(commit);
-  cleanup.defer(() => source.remove());
-  return await source.module('client-sdk', ['@zkl/client-sdk']);
 }
 
 /** @param previous - The same step with the previous number of jobs. */
