@@ -33,7 +33,7 @@ interface HoldOptions {
   readonly ownWatches?: number;
 }
 
-/** Holds the locks in one session, and resolves between two rounds, once each lock has been read. */
+/** Holds the locks in one session. Resolves between two rounds, once each has been read. */
 async function hold(clients: Clients, { pathOf = roomOf, count = COUNT, ownWatches = 0, ...rest }: HoldOptions = {}) {
   const client = clients.client(rest.client);
   const session = await client.session();
@@ -52,7 +52,7 @@ async function hold(clients: Clients, { pathOf = roomOf, count = COUNT, ownWatch
     lost: () => held.flatMap(({ signal }, index) => (signal.aborted ? [index] : [])),
     entryOf: async (index: number) => `${pathOf(index)}/${(await clients.childrenOf(pathOf(index)))[0]}`,
     /** Calls `step` before each round, and counts the requests of the rounds. */
-    async rounds(roundCount: number, step?: () => Promise<unknown>) {
+    rounds: async (roundCount: number, step?: () => Promise<unknown>) => {
       for (const spy of [reads, watches, queries]) spy.mockClear();
       for (let round = 0; round < roundCount; round++) await Promise.all([step?.(), sleep(ROUND_MS)]);
       const znodesRead = reads.mock.calls.reduce((sum, [items]) => sum + items.length, 0);
@@ -96,6 +96,12 @@ describe('locks beyond the limit on watches', () => {
       expect(own.every((watch) => watch.isCurrent)).toBe(true);
     });
   }
+
+  it('do the same without a stream, where they rarely ask for a watch', async (clients) => {
+    const { rounds, lost } = await hold(clients, { client: { stream: false } });
+    const requests = await rounds(1, () => clients.admin.deleteRecursive(roomOf(LAST)));
+    expect([requests, lost()]).toEqual([{ znodesRead: 2, watches: 0, queries: 1 }, [LAST]]);
+  });
 
   it('notice the deletion of an ancestor of their common parent', async (clients) => {
     const { rounds, lost } = await hold(clients, { pathOf: (index) => `/top/rooms/${index}` });
