@@ -16,6 +16,7 @@ const JOB_PAGES = [
   'live-configuration',
   'service-discovery',
   'partitions',
+  'owners',
   'shutdown',
   'reference/recipes',
 ];
@@ -89,6 +90,11 @@ it("the manual's programs fit the 80 columns that the site shows", async () => {
     );
     expect.soft(wide, page).toEqual([]);
   }
+});
+
+it('docs/owners.md shows the router that examples/rooms runs', async () => {
+  const router = await readFile(join(root, 'examples/rooms/router.ts'), 'utf8');
+  expect(await readFile(join(root, 'docs/owners.md'), 'utf8')).toContain(`// router.ts\n${router}`);
 });
 
 it('the root exports every type that its signatures name', () => {

@@ -1,0 +1,75 @@
+/** One instance of the service. It accepts requests for any room. */
+import { once } from 'node:events';
+import type { AddressInfo } from 'node:net';
+import { createClient } from '@zkl/client-sdk';
+import { WebSocketServer, type WebSocket } from 'ws';
+import { Connections } from './connections.js';
+import { checkRequest, InvalidRequest } from './protocol.js';
+import type { Frame, Reply, Request } from './protocol.js';
+import { Room } from './room.js';
+import { createRouter } from './router.js';
+import { Store } from './store.js';
+
+const { HOST = '127.0.0.1', PORT = 0, CHROOT } = process.env;
+const { IDLE_MS = 30_000, SAVE_MS = 0 } = process.env;
+
+const client = createClient({ chroot: CHROOT });
+const store = new Store(client, Number(SAVE_MS));
+const peers = new Connections();
+const server = new WebSocketServer({
+  host: HOST,
+  port: Number(PORT),
+  maxPayload: 4_096,
+});
+await once(server, 'listening');
+const address = `ws://${HOST}:${(server.address() as AddressInfo).port}`;
+
+const route = createRouter<Room>(client, address, async (name, held, serve) => {
+  const room = new Room(held, await store.load(name, held.token));
+  serve(room);
+  await room.run((all) => store.save(name, all, held.token), Number(IDLE_MS));
+});
+
+async function handle(request: Request): Promise<Reply> {
+  const found = await route(request.room, request.isForwarded === true);
+  if (typeof found === 'string')
+    return await peers.send(found, { ...request, isForwarded: true });
+  const position = await found.post(request);
+  const texts = found.texts(request.after ?? position, position);
+  return { position, texts, owner: address, token: String(found.token) };
+}
+
+async function onFrame(socket: WebSocket, data: Buffer): Promise<void> {
+  const { call, body } = JSON.parse(String(data)) as Frame<unknown>;
+  let reply: Reply;
+  try {
+    reply = await handle(checkRequest(body));
+  } catch (error) {
+    const canRetry = !(error instanceof InvalidRequest);
+    reply = { error: (error as Error).message, canRetry };
+  }
+  socket.send(JSON.stringify({ call, body: reply }));
+}
+
+server.on('connection', (socket) => {
+  socket.on('error', () => undefined); // ws closes the socket
+  socket.on('message', (data: Buffer) => {
+    onFrame(socket, data).catch(() => socket.close(1007, 'invalid JSON'));
+  });
+});
+
+const stopping = new Promise((resolve) => {
+  process.on('SIGTERM', resolve).on('SIGINT', resolve);
+});
+console.log(address);
+await stopping;
+
+server.close();
+// Each room saves and acknowledges what it has accepted, and is then released.
+await client.close();
+peers.close();
+for (const socket of server.clients) socket.close(1001, 'shutting down');
+// A client that has died would delay the exit by 30 s.
+setTimeout(() => {
+  for (const socket of server.clients) socket.terminate();
+}, 1_000).unref();
