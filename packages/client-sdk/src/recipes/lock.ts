@@ -41,9 +41,9 @@ export interface LockOptions {
  * deletes the holder's znode, or a proxy cuts the connection of a session with
  * `endsWithConnection`, the next holder can start before the `signal` is aborted.
  *
- * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next holder
- * can start while this one is still saving its work. `withLock` keeps its lock until its function
- * has returned.
+ * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next
+ * holder can start while this one is still saving its work. `withLock` keeps its lock until its
+ * function has returned.
  *
  * @example
  * ```ts

@@ -18,9 +18,9 @@ const WRITE = 'write-';
  * Not guaranteed: the same as for `Lock`. The lock is not re-entrant, and a read lock cannot be
  * upgraded to a write lock.
  *
- * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next holder
- * can start while this one is still saving its work. `withLock` keeps its lock until its function
- * has returned.
+ * `client.close()` does not wait for the holder of this lock: it is freed at once, and the next
+ * holder can start while this one is still saving its work. `withLock` keeps its lock until its
+ * function has returned.
  */
 export class ReadWriteLock {
   readonly path: string;

@@ -23,9 +23,9 @@ export type { AcquireOptions, Holding } from './internal/holding.js';
  * were granted, but a resource that accepts several holders at once cannot simply reject all tokens
  * below the highest.
  *
- * `client.close()` does not wait for the holder of a permit: it is freed at once, and the next holder
- * can start while this one is still saving its work. `withLock` keeps its lock until its function
- * has returned.
+ * `client.close()` does not wait for the holder of a permit: it is freed at once, and the next
+ * holder can start while this one is still saving its work. `withLock` keeps its lock until its
+ * function has returned.
  */
 export class Semaphore {
   readonly path: string;
