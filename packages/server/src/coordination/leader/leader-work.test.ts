@@ -4,6 +4,7 @@ import type { Zxid } from '@zkl/consensus';
 import {
   decodeCommand,
   encodeCommand,
+  LEVEL_MAX,
   LEVEL_OF_CHECKPOINTS,
   type Command,
   type CommandTags,
@@ -126,6 +127,47 @@ it("the replica's tasks run from a leader's barrier until the end of its term", 
   server.commit();
   server.become('following');
   expect(events).toEqual(['end', 'begin', 'end']);
+});
+
+const remove = (path: string) => ({ kind: 'delete', path, expectedVersion: -1 }) as const;
+
+it.each<[string, Command[]]>([
+  ['is renewed', [{ kind: 'set', path: '/t', data: null, expectedVersion: -1 }]],
+  ['is created again', [remove('/t'), create('/t', 'ttl')]],
+  ['gets a child', [create('/t/child', 'persistent')]],
+])('a TTL znode stays if it %s after its deletion was proposed', async (_, writes) => {
+  lead();
+  server.apply(create('/t', 'ttl'));
+  await pass(300);
+  expect(proposed()).toBe('transaction');
+  for (const write of writes) server.apply(write);
+  server.commit();
+  expect(server.replica.state.ttlCount).toBe(1);
+});
+
+it('an empty container is not deleted by a leader that has stepped down since it was emptied', async () => {
+  lead({ timing: { emptyContainerMs: 0 } });
+  await pass(1);
+  emptyContainer();
+  server.become('following');
+  await pass(1);
+  expect(proposed()).toBe('');
+});
+
+it('a raise of the feature level keeps the limits of a write that was pending when it became due', async () => {
+  lead({ limits: { valueBytesMax: 1_024 } });
+  const { state, levels } = server.replica;
+  const history = { id: Buffer.from('0123456789level\u0005') };
+  server.apply({ kind: 'raiseLevel', level: LEVEL_MAX - 1, limits: state.rules.limits, history });
+  server.apply({ kind: 'planLevel', plan: 'now' });
+  vi.spyOn(levels, 'prepared', 'get').mockReturnValue(LEVEL_MAX);
+  const outcomes = propose({ kind: 'setLimits', sessionsMax: 77 });
+  levels.begin();
+  for (let round = 0; round < 2; round++) {
+    await pass(300);
+    server.commit();
+  }
+  expect([outcomes, state.rules]).toMatchObject([['rulesSet'], { level: LEVEL_MAX, limits: { sessionsMax: 77 } }]);
 });
 
 it('a leader deletes a TTL znode that it has from a snapshot, although no write follows', async () => {

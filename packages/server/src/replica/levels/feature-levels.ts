@@ -3,11 +3,14 @@ import { LogStoreError } from '@zkl/log-store';
 import type { ClusterRules } from '@zkl/state-machine';
 import {
   encodeCommand,
+  KIND_MASK,
+  KIND_SET_LIMITS,
   LEVEL_OF_CHECKPOINTS,
   LEVEL_OF_MEMBERS,
   LEVEL_OF_ZOOKEEPER,
   LEVEL_PLANS,
   LEVEL_RELEASES,
+  tagOf,
   type ClusterLimits,
   type LevelPlan,
 } from '@zkl/wire';
@@ -38,6 +41,8 @@ export class FeatureLevels {
   #bootstrapLevel: number | undefined;
   #isOpen = false;
   #isBusy = false;
+  /** The `setLimits` writes that this server has proposed, and that have no outcome yet. */
+  #pendingLimits = 0;
   #preparing: Promise<void> | undefined;
   #rules: ClusterRules | undefined;
 
@@ -264,6 +269,19 @@ export class FeatureLevels {
     }
   }
 
+  /**
+   * Delays a raise until this proposal has its outcome, if it sets limits. `raiseLevel` carries the
+   * applied limits, so it would undo a change that precedes it in the log.
+   */
+  whilePending<Outcome>(operation: Uint8Array, done: (outcome: Outcome) => void): (outcome: Outcome) => void {
+    if ((tagOf(operation) & KIND_MASK) !== KIND_SET_LIMITS) return done;
+    this.#pendingLimits += 1;
+    return (outcome) => {
+      this.#pendingLimits -= 1;
+      done(outcome);
+    };
+  }
+
   #warnOfOptions(inForce: ClusterLimits): void {
     const { options, logger } = this.#dependencies;
     for (const name of ['valueBytesMax', 'sessionsMax'] as const) {
@@ -339,7 +357,7 @@ export class FeatureLevels {
     const { propose, state } = this.#dependencies;
     const { rules, firstLimits } = state;
     const { historyId: id, parentId: parent, level: before } = rules;
-    if (id === undefined) return;
+    if (id === undefined || this.#pendingLimits > 0) return;
     this.#isBusy = true;
     const limits = before === 0 ? firstLimits : rules.limits;
     propose(encodeCommand({ kind: 'raiseLevel', level, limits, history: { id, parent } }), () => {
