@@ -3,6 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { createServer, Socket, type AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import type { Client } from '@zkl/client-sdk';
 import { expect, onTestFinished, test, vi } from 'vitest';
 import { Connection } from './context.js';
 
@@ -28,4 +29,19 @@ test('without endpoints or a local cluster, zkl uses the default address, or nam
   await connection.reset();
   await once(server.close(), 'close');
   await expect(connection.client()).rejects.toThrow('nothing listens on 127.0.0.1:7001');
+});
+
+test("the late session of an interrupted command does not replace the next command's", async () => {
+  const [late, used] = [1n, 2n].map((id) => ({ id, state: 'connected', close: vi.fn(() => Promise.resolve()) }));
+  let finishOpening!: (session: unknown) => void;
+  const opening = new Promise((resolve) => (finishOpening = resolve));
+  const session = vi.fn().mockReturnValueOnce(opening).mockResolvedValueOnce(used);
+  const connection = new Connection({ timeoutMs: 1 });
+  vi.spyOn(connection, 'client').mockResolvedValue({ session } as unknown as Client);
+  const interrupted = connection.session();
+  expect(await connection.session()).toBe(used);
+  finishOpening(late);
+  await interrupted;
+  expect(connection.lastSession).toBe(used);
+  expect([late!.close.mock.calls.length, used!.close.mock.calls.length]).toEqual([1, 0]);
 });

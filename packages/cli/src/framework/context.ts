@@ -121,7 +121,11 @@ export class Connection implements AsyncDisposable {
     const session = this.#session;
     if (session && !isOver(session)) return session;
     const client = await this.client();
-    this.#session = await client.session({ timeoutMs });
+    const opened = await client.session({ timeoutMs });
+    // An interrupted command leaves its request pending, so two can finish in either order. The
+    // first session stays, because it may already hold a lock.
+    if (this.#session && !isOver(this.#session)) opened.close().catch(() => undefined);
+    else this.#session = opened;
     return this.#session;
   }
 
