@@ -107,6 +107,17 @@ test.each([
   expect(await command.ended).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
 });
 
+test('`elect` does not rejoin the election if it is interrupted and then deposed', { tags: 'slow' }, async () => {
+  const path = site.newPath();
+  const command = start(['elect', path], `trap 'echo ignored >"$0"' INT; echo >"$0"; while :; do sleep 1; done`);
+  await command.hasWritten('\n');
+  void command.interrupt();
+  await command.hasWritten('ignored\n');
+  await site.client.delete(`${path}/${(await entriesOf(path))[0]}`);
+  const { code, stderr } = await command.ended;
+  expect([code, stderr]).toEqual([1, expect.stringMatching(/^elected.*\nHOLD_LOST/)]);
+});
+
 describe('`watch`', { tags: 'slow' }, () => {
   test.each([
     ['text', 'a', '1 0 1'],

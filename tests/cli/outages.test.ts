@@ -1,12 +1,13 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
+import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { TcpProxy } from '@zkl/dev-tools/tcp-proxy';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startCluster } from '../support/cluster.js';
 import { PATIENCE_MS } from '../support/until.js';
 import { startZkl } from './run-zkl.js';
-import { runInProcess, startSite } from './transfer-site.js';
+import { runInProcess, siteAt, startSite } from './transfer-site.js';
 
 const patiently = { timeout: PATIENCE_MS };
 
@@ -30,6 +31,35 @@ it('behind mapped ports each server counts once, and reports mention a lost quor
     const { code, lines } = await run(command, '--json');
     expect([code, lines().at(-1)?.['warning']]).toEqual([0, expect.stringContaining('quorum')]);
   }
+});
+
+it.each([
+  ['lasts', 1, /TIMEOUT.* the cluster is unavailable/],
+  ['ends', 0, /LOCK_TAKEN/],
+])('`lock --wait 1h -E 0` finds the lock taken, and an outage %s: it exits with %i', async (outage, code, printed) => {
+  await using cleanup = new Cleanup();
+  const cluster = await startCluster(cleanup, 1);
+  const { client, run } = await siteAt(cleanup, cluster.endpoints.join());
+  await new Lock(await client.session({ timeoutMs: PATIENCE_MS }), '/lock').acquire();
+  const [timers, acquire] = [vi.spyOn(globalThis, 'setTimeout'), vi.spyOn(Lock.prototype, 'acquire')];
+  onTestFinished(() => void vi.restoreAllMocks());
+  let output = '';
+  const words = 'lock /lock --wait 1h -E 0 --session-timeout 1s -- no-such-program'.split(' ');
+  const waiter = run(words, { onOutput: (text) => (output += text) });
+  await expect.poll(() => acquire.mock.calls.length, patiently).toBeGreaterThan(0);
+  await expect.poll(async () => (await client.exists('/lock'))?.numChildren, patiently).toBe(2);
+  await cluster.kill([1]);
+  await expect.poll(() => output, patiently).toContain('still waiting for the lock');
+  acquire.mockClear();
+  if (outage === 'ends') {
+    await cluster.serve([1]);
+    await expect.poll(() => acquire.mock.calls.length, patiently).toBeGreaterThan(0);
+  }
+  const [endWait] = timers.mock.calls.find(([, delayMs]) => delayMs === 3_600_000)!;
+  endWait();
+  // The clients close their sessions at the end.
+  if (outage === 'lasts') await cluster.serve([1]);
+  expect(await waiter).toMatchObject({ code, stderr: expect.stringMatching(printed) as string });
 });
 
 it('`bench` fails if every measured request does', async () => {

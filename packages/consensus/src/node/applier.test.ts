@@ -102,6 +102,43 @@ it.each([
   expect([read.mock.calls.length, apply.mock.calls.length, failures]).toEqual([reads, blocks, []]);
 });
 
+it('the applier skips the blocks that awaited truncation when its disk read began', async () => {
+  const [logStore, apply, maker] = [new MemoryLogStore(), vi.fn(), new BlockMaker()];
+  const [kept, truncated] = [maker.next(), maker.next()];
+  let memoryStart = endOf(kept);
+  const { applier, turns } = withOneBlock(apply, false, {
+    logStore,
+    fromMemory: () => ({ kind: 'gone' }),
+    memoryStart: () => memoryStart,
+  });
+  vi.spyOn(logStore, 'read').mockResolvedValue({ kind: 'blocks', blocks: [kept, truncated] });
+  applier.commitTo(endOf(truncated));
+  applier.run();
+  turns.shift()!();
+  // The truncation ends during the read, and the new blocks leave the memory.
+  memoryStart = endOf(truncated);
+  await nextTurn();
+  expect(apply.mock.calls).toEqual([[kept]]);
+});
+
+it('the applier that stops while it opens a snapshot neither restores it nor fails', async () => {
+  const [logStore, onRestored] = [new MemoryLogStore(), vi.fn()];
+  await logStore.saveSnapshot({ epoch: 1, counter: 5 }, [new Uint8Array(3)]);
+  vi.spyOn(logStore, 'read').mockResolvedValue({ kind: 'gone' });
+  const beforeRestore = vi.fn((): Promise<void> => Promise.resolve(applier.stop()));
+  const fromMemory = () => ({ kind: 'gone' }) as const;
+  const { applier, turns, failures } = withOneBlock(vi.fn(), false, {
+    logStore,
+    fromMemory,
+    beforeRestore,
+    onRestored,
+  });
+  applier.run();
+  turns.shift()!();
+  await nextTurn();
+  expect([beforeRestore.mock.calls.length, onRestored.mock.calls, failures]).toEqual([1, [], []]);
+});
+
 it('the applier restores only a snapshot that is newer than its state, and always closes it', async () => {
   const [logStore, events] = [new MemoryLogStore(), [] as string[]];
   const later = (event: string) => () => nextTurn().then(() => void events.push(event));

@@ -25,3 +25,12 @@ it('the backup source tells an empty range from one that the log does not cover'
   expect(await sourceWith('blocks').read(zxid, zxid, 1_000)).toEqual([]);
   expect(await sourceWith('gone').read(ZXID_ZERO, zxid, 1_000)).toBeUndefined();
 });
+
+it('the backup source returns no block that is truncated while it is read from disk', async () => {
+  const core = { memoryStart: { epoch: 1, counter: 1 }, blocksAfter: () => ({ kind: 'gone' }) as const };
+  const logStore = { read: () => Promise.resolve({ kind: 'blocks', blocks } as const), openSnapshot: vi.fn() };
+  const applied = { epoch: 2, counter: 5 };
+  const reading = copySourceOf(core, logStore, { takeNow: vi.fn() }, { pay: vi.fn() }).read(ZXID_ZERO, applied, 1_000);
+  core.memoryStart = applied;
+  expect(await reading).toEqual(blocks.slice(0, 1));
+});

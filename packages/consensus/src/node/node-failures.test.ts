@@ -1,9 +1,10 @@
 // Tests what the callers of a node see at its limits and when a port fails, under fake timers.
 import { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { LoopbackNetwork, MemoryLogStore } from '../memory/index.js';
 import { TextList } from '../testing/text-list.js';
+import { Applier } from './applier.js';
 import { ConsensusNode } from './consensus-node.js';
 import { isSameAnnouncement } from './node-status.js';
 import { DEFAULT_TIMING, type NodeOptions } from './options.js';
@@ -40,7 +41,7 @@ async function start(voters: number[], options?: Partial<NodeOptions<number>>) {
   for (const { node } of members) await node.start();
   await pass(200);
   const leader = members.find(({ node }) => node.status.role === 'leading')!;
-  return { leader, follower: members.find((member) => member !== leader)! };
+  return { leader, members, follower: members.find((member) => member !== leader)! };
 }
 
 /** Makes the member's log writes wait until the returned function is called. */
@@ -255,4 +256,45 @@ it.each([
   fail(error);
   expect([await learner.after(3_000), learner.stateMachine.items.length]).toEqual([events, items]);
   expect(learner.node.status.snapshotZxid).toEqual(items > 0 ? leader.node.status.snapshotZxid : undefined);
+});
+
+describe('a leader that is deposed', () => {
+  const limits = { snapshotEveryBytes: 1, windowBytes: 1, recentBytes: 1 };
+
+  async function writeThree(leader: Member): Promise<void> {
+    for (let n = 0; n < 3; n++) {
+      leader.write();
+      await pass(50);
+    }
+  }
+
+  it('while it sends a snapshot aborts the transfer', async () => {
+    const { leader, follower } = await start([1, 2], { limits });
+    await writeThree(leader);
+    const send = vi.spyOn(leader.transport, 'sendSnapshot').mockReturnValue(new Promise(() => undefined));
+    await memberOf(3, []).node.start();
+    await pass(300);
+    const [, , , signal] = send.mock.calls[0]!;
+    expect(signal.aborted).toBe(false);
+    await follower.node.stop({ graceful: false });
+    await pass(1_000);
+    expect(signal.aborted).toBe(true);
+  });
+
+  it('before it applies a committed write ends that write when a snapshot replaces it', async () => {
+    const { leader, members } = await start([1, 2, 3], { limits });
+    // The leader is the first to learn of the commit. From then on, its applier is stuck.
+    const commitTo = vi.spyOn(Applier.prototype, 'commitTo');
+    onTestFinished(() => commitTo.mockRestore());
+    commitTo.mockImplementationOnce(function (this: Applier<number>) {
+      this.stop();
+    });
+    leader.write();
+    await pass(10);
+    network.isolate(leader.node.status.leader!);
+    expect(await leader.after(2_000)).toBe('');
+    await writeThree(members.find(({ node }) => node.status.role === 'leading')!);
+    network.mendAll();
+    expect(await leader.after(2_000)).toBe('unknown');
+  });
 });

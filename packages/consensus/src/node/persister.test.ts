@@ -100,6 +100,15 @@ describe('Persister', () => {
     expect(store.writes.length).toBe(3);
   });
 
+  it('retries a write after DISK_FULL ahead of the batches that arrived while it ran', async () => {
+    const { store, persister } = setUp();
+    for (const number of [1, 2]) persister.add(batch(number));
+    store.finish(Object.assign(new Error('no room'), { code: 'DISK_FULL' }));
+    await nextTurn();
+    persister.retry();
+    expect(counters(store.writes[1])).toEqual([1, 2]);
+  });
+
   it('starts no log write between hold() and resume()', async () => {
     const { store, persister, persisted } = setUp();
     persister.add(batch(1));

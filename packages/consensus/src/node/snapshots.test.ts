@@ -79,6 +79,17 @@ describe('a snapshot', () => {
     expect(failures).toEqual([]);
   });
 
+  it('has the zxid of its start, although more is applied while it waits for the log', async () => {
+    let applied = at(5);
+    const { snapshots, disk, store } = makeSnapshots(undefined, { applied: () => applied });
+    snapshots.takeIfDue();
+    await turns();
+    [applied, disk.durable] = [at(7), at(5)];
+    snapshots.takeIfDue();
+    await turns();
+    expect([snapshots.newest, (await store.openSnapshot())?.zxid]).toEqual([at(5), at(5)]);
+  });
+
   it('neither continues nor begins while a later one is restored', async () => {
     const { snapshots, disk, failures, store } = makeSnapshots();
     snapshots.takeIfDue();
@@ -418,6 +429,24 @@ describe('a transfer', () => {
     await turns();
     await snapshots.stop();
     expect(events).toEqual(expected);
+  });
+
+  it('reports the snapshot that it has sent, although a newer one was taken meanwhile', async () => {
+    let applied = at(2);
+    let finish!: () => void;
+    const { snapshots, events } = withTransfer(
+      () => new Promise((resolve) => (finish = resolve)),
+      () => applied,
+    );
+    snapshots.send(2, 1);
+    await turns();
+    applied = at(3);
+    // This ends the delay for the learner, which the core has dropped.
+    snapshots.takeIfDue();
+    await snapshots.takeNow(vi.fn());
+    finish();
+    await snapshots.stop();
+    expect([snapshots.newest, events]).toEqual([at(3), ['closed', 'sent 2']]);
   });
 
   it('waits for a snapshot that is being published, which purges the log after the older one', async () => {

@@ -1,5 +1,6 @@
 import { PassThrough } from 'node:stream';
 import { afterEach, expect, test, vi } from 'vitest';
+import { GuardedCommand } from '../../child-process/guarded-command.js';
 import { Output } from '../../output/output.js';
 import { Connection } from '../../framework/context.js';
 import { runHeld } from './held-command.js';
@@ -48,3 +49,23 @@ test.each([
   expect(await Promise.allSettled([running])).toMatchObject([outcome]);
   expect(release).toHaveResolved();
 });
+
+test(
+  'a command that succeeds fails the run if the loss is noticed only after its exit',
+  { tags: 'signals' },
+  async () => {
+    const streams = { out: new PassThrough(), error: new PassThrough() };
+    const output = new Output({ json: false, colors: false, streams });
+    const context = { output, connection: new Connection({ timeoutMs: 1 }), signal: new AbortController().signal };
+    const lost = new AbortController();
+    const wait = vi.spyOn(GuardedCommand.prototype, 'wait').mockImplementation(function (
+      this: GuardedCommand,
+      listener,
+    ) {
+      wait.mockRestore();
+      return this.wait(listener).finally(() => lost.abort());
+    });
+    const running = runHeld(context, ['true'], { token: 1n, signal: lost.signal, release: () => Promise.resolve() });
+    await expect(running).rejects.toThrow('was lost while the command was running');
+  },
+);

@@ -143,6 +143,15 @@ it('a waiting write is decided although other writes are always pending', () => 
   expect(leader.outcomes[1]).toBe('NO_NODE');
 });
 
+it('a write that arrives during a barrier waits for the delete that is pending behind that barrier', () => {
+  const leader = new Leader(0);
+  leader.send(create('/large', 50_000));
+  vi.advanceTimersByTime(0);
+  leader.send(remove('/0'));
+  leader.send(create('/new', 9_000));
+  expect(leader.finish()).toEqual(['memoryFull', 'ok', 'ok']);
+});
+
 describe('the data stay within the limit', () => {
   it.each<[string, Command[]]>([
     ['a set of a znode whose create is pending', [create('/new', 0), set('/new', 9_000)]],

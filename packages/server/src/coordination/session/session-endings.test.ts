@@ -177,6 +177,28 @@ describe('the end of a session', () => {
     expect(leaders.names()).toEqual(['5']);
   });
 
+  it('leaves alone a znode that replaces an ephemeral whose deletion is proposed', async () => {
+    const leaders = new Leaders();
+    leaders.endings.begin();
+    const closed = leaders.send({ kind: 'sessionClose' }, leaders.open(6));
+    // The first turn applies the marker, and the deletions are applied in the second.
+    await turns(1);
+    expect(leaders.names()).toHaveLength(6);
+    leaders.tree.delete('/e/5');
+    leaders.tree.create('/e/5');
+    await closed;
+    expect(leaders.names()).toEqual(['5']);
+  });
+
+  it('proposes nothing more if the leader steps down while its marker is replicated', async () => {
+    const leaders = new Leaders();
+    leaders.endings.begin();
+    const closed = leaders.send({ kind: 'sessionClose' }, leaders.open(6));
+    leaders.endings.end();
+    await turns(4);
+    expect([await closed, leaders.names().length]).toEqual([{ kind: 'refused', reason: 'notLeader' }, 6]);
+  });
+
   it('goes on through refusals of a leader that has no room', async () => {
     const leaders = new Leaders();
     leaders.endings.begin();

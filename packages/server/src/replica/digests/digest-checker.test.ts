@@ -176,6 +176,15 @@ describe('DigestChecker', () => {
     expect(follower.memory.verdict).toBe('agrees');
   });
 
+  it('forgets the digests of its earlier term, also if it is elected again between two steps', () => {
+    const { servers, run } = start();
+    run(3, 1);
+    expect(servers[0].marks.agreeing).toEqual([1, 2, 3]);
+    for (const server of servers) server.epoch = 2;
+    run(1, 1);
+    expect(servers[0].marks.agreeing).toEqual([]);
+  });
+
   it('begins anew on no order without proof, of another epoch, or of one that does not lead', () => {
     const { servers, run } = start();
     run(3, 1);

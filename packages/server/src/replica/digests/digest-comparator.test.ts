@@ -65,6 +65,18 @@ describe('DigestComparator', () => {
     expect(cluster.verdicts()).toEqual({ 1: 'agrees', 2: 'agrees', 3: 'agrees' });
   });
 
+  it('ignores an answer that arrives after its round has ended', () => {
+    const cluster = new Cluster(3, { 1: 'a', 2: 'a', 3: 'a' });
+    cluster.turn();
+    const { zxid } = cluster.judge.point!;
+    cluster.turn();
+    cluster.judge.onAnswer(3, { zxid, digest: 'earlier', isWitness: true });
+    cluster.judge.onAnswer(2, { ...cluster.judge.point!, isWitness: true });
+    const peers = [2, 3].map((id) => ({ id, answers: true, counts: true }));
+    cluster.judge.step(peers, () => undefined);
+    expect(cluster.verdicts()).toEqual({ 1: 'agrees', 2: 'agrees', 3: 'agrees' });
+  });
+
   it('tells one that differs from a majority, once it has differed twice, with the proof', () => {
     const cluster = new Cluster(3, { 1: RIGHT, 2: RIGHT, 3: WRONG });
     expect(cluster.turn()).toBeUndefined();

@@ -68,3 +68,38 @@ it('goes on when a member was away for the moment in which the last one had kept
   expect(proposed).toEqual([expect.objectContaining({ kind: 'nameHistory' })]);
   namer.end();
 });
+
+it.each(['the leader', 'a member'])(
+  'does not count it if %s stores a candidate that was replaced since',
+  async (late) => {
+    const stores: { readonly candidate: Uint8Array; readonly finish: () => void }[] = [];
+    const propose = vi.fn();
+    const assigner = new UuidAssigner({
+      membership: { peers: [2] },
+      hasUuid: () => false,
+      knownElsewhere: () => undefined,
+      peers: () => [{ id: 2, synced: true, counts: true } as never],
+      allSpeak: () => true,
+      connectedSpeak: () => true,
+      send: () => undefined,
+      keep: (candidate) => new Promise((finish) => stores.push({ candidate, finish })),
+      onKept: () => undefined,
+      propose,
+    });
+    for (let term = 0; term < 2; term++) {
+      assigner.end();
+      assigner.begin();
+      vi.advanceTimersByTime(250);
+    }
+    const confirm = (own: number, theirs: number) => {
+      stores[own]!.finish();
+      assigner.onKept(2, stores[theirs]!.candidate);
+      return vi.advanceTimersByTimeAsync(250);
+    };
+    await (late === 'the leader' ? confirm(0, 1) : confirm(1, 0));
+    expect(propose).not.toHaveBeenCalled();
+    await confirm(1, 1);
+    expect(propose).toHaveBeenCalledOnce();
+    assigner.end();
+  },
+);

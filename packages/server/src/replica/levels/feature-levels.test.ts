@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from 'node:timers/promises';
 import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
 import { LogStoreError } from '@zkl/log-store';
 import { ZnodeStateMachine } from '@zkl/state-machine';
@@ -5,7 +6,7 @@ import { decodeCommand } from '@zkl/wire';
 import { afterEach, expect, it, vi } from 'vitest';
 import { silentLogger } from '../../base/logger.js';
 import { FeatureLevels } from './feature-levels.js';
-import type { FeatureLevelsDependencies } from './level-dependencies.js';
+import type { FeatureLevelsDependencies, PeerLevelInfo } from './level-dependencies.js';
 
 const HOUR_MS = 3_600_000;
 
@@ -97,4 +98,28 @@ it.each([
   levels.onAsked(2, 3);
   await vi.waitFor(() => expect(onFatal.mock.calls.length + warn.mock.calls.length).toBe(1));
   expect(onFatal).toHaveBeenCalledTimes(stops);
+});
+
+it.each([
+  ['nothing', [[2, 3]]],
+  ['a hold', []],
+  ['the end of the term', []],
+  ['a refusal', []],
+])('after %s during its read barrier, the leader asks to prepare: %j', async (event, asked) => {
+  const { rules, firstLimits } = new ZnodeStateMachine();
+  const state = { rules: { ...rules, historyId: new Uint8Array(16) }, firstLimits };
+  const [readBarrier, sendPrepare] = [vi.fn<FeatureLevelsDependencies['readBarrier']>(), vi.fn()];
+  const levels = new FeatureLevels({
+    ...{ state, readBarrier, sendPrepare, store: {}, membership: { selfId: 1, peers: [2] } },
+    ...{ levelMax: 3, levelWanted: () => 1, bootstrapLevel: () => Promise.resolve(3) },
+    ...{ isConnected: () => true, isOld: () => false },
+  } as unknown as FeatureLevelsDependencies);
+  levels.onPeerInfo(2, { levelMax: 3, levelPrepared: 0 } as PeerLevelInfo, false);
+  levels.begin();
+  await nextTurn();
+  if (event === 'a hold') state.rules.plan = 'hold';
+  if (event === 'the end of the term') levels.end();
+  readBarrier.mock.calls[0]![0](event === 'a refusal' ? 'noQuorum' : undefined);
+  levels.end();
+  expect(sendPrepare.mock.calls).toEqual(asked);
 });

@@ -23,6 +23,7 @@ function lead(input: object = {}) {
     agreeing: [] as ServerId[],
     silentMs: new Map<ServerId, number>(),
     isDeposed: false,
+    duringBarrier: (): unknown => undefined,
     foreign: { isRestoreAbandoned: false },
     identity: { mismatchWith: () => undefined, hasConflict: false },
     respondsAtAddress: 'joiner',
@@ -36,7 +37,10 @@ function lead(input: object = {}) {
       return { role: 'leading', serving: true, peers: facts.counting.map((id) => ({ id, counts: true })) };
     },
     silentMs: (id: ServerId) => facts.silentMs.get(id) ?? 0,
-    readBarrier: (done: (refusal?: string) => void) => done(facts.isDeposed ? 'noQuorum' : undefined),
+    readBarrier: (done: (refusal?: string) => void) => {
+      facts.duringBarrier();
+      done(facts.isDeposed ? 'noQuorum' : undefined);
+    },
     changeMembers: async (change: MemberChange) => {
       changes.push(change);
       logList(
@@ -240,4 +244,32 @@ it("logging the data incarnations does not log the leader's unchecked new addres
   const { controller, changes } = lead({ serverId: 1, members, advertise: 'localhost:8000' });
   await controller.relog();
   expect(changes[0]?.members[0]?.address).toBe('localhost:7001');
+});
+
+it('does not replace a silent voter that responds during the read barrier', async () => {
+  const { membership, facts, votersAfter } = lead();
+  logList(membership, memberListOf([[1, 2, 3]], [4]));
+  Object.assign(facts, { counting: [2, 4], agreeing: [1, 2, 4] });
+  facts.silentMs.set(3, 60_000);
+  facts.duringBarrier = () => facts.silentMs.clear();
+  expect([await votersAfter(1_000), facts.silentMs.size]).toEqual([[1, 2, 3], 0]);
+});
+
+it.each<[string, (leader: ReturnType<typeof lead>) => unknown, string]>([
+  ['its term ends', ({ controller }) => controller.end(), 'retry'],
+  ['another cluster lists it', ({ facts }) => (facts.identity.hasConflict = true), 'retry'],
+  ['the other voter falls silent', ({ facts }) => facts.silentMs.set(2, 5_000), 'refused'],
+  ['the voter has been removed', ({ membership }) => logList(membership, memberListOf([[1, 2]])), 'done'],
+])('logs no removal if, during the read barrier, %s', async (_, event, kind) => {
+  const leader = lead();
+  logList(leader.membership, memberListOf([[1, 2, 3]]));
+  leader.facts.duringBarrier = () => event(leader);
+  expect([await leader.controller.handle({ kind: 'remove', ids: [3] }), leader.changes]).toMatchObject([{ kind }, []]);
+});
+
+it('does not admit a server if the limit on values outgrows it while its address is checked', async () => {
+  const { controller, facts, changes } = lead();
+  const reply = controller.handle(ANNOUNCE, JOINER);
+  facts.limits.valueBytesMax = 101;
+  expect([await reply, changes]).toMatchObject([{ kind: 'refused' }, []]);
 });
