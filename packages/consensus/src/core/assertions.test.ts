@@ -1,4 +1,4 @@
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { createContext, zxidOf } from '../testing/test-context.js';
 import { ConsensusFault } from './assert.js';
 import type { Block } from './block.js';
@@ -8,6 +8,7 @@ import type { PersistBatch, Status } from './core-io.js';
 import { LearnerProgress } from './learner-progress.js';
 import type { MemberList } from './member-list.js';
 import type { AckEpoch, Message } from './messages.js';
+import { Quorums } from './quorum.js';
 import { ZXID_ZERO } from './zxid.js';
 
 // These tests take the place of a role with a bug. They act on the context of server 2, whose log
@@ -268,6 +269,20 @@ describe('a failed assertion', () => {
       'this message. The server stopped before it sent or stored the result, so it is safe to restart it';
     expect(() => ctx.commitTo(next)).toThrow(new ConsensusFault(message));
     for (let turn = 0; turn < 2; turn++) expect(() => endTurn(ctx)).toThrow(message);
+  });
+
+  it('keeps a whole core from handing out any more work, even once the bug is gone', () => {
+    const disk = { acceptedEpoch: 4, currentEpoch: 4, lastZxid: last, committed: last, damaged: false };
+    const core = new ConsensusCore({ ...createContext().options, voters: [2] }, disk);
+    for (let turn = 0; turn < 2; turn++) core.step({ kind: 'persisted', batch: core.takeReady().persist!.batch });
+    core.step({ kind: 'propose', ticket: 1, count: 1, payload: new Uint8Array(1), timeMs: 0 });
+    const bug = vi.spyOn(Quorums.prototype, 'reachedByQuorum').mockReturnValue(next);
+    try {
+      expectFailure('a leader commits what a quorum has stored', () => core.takeReady());
+    } finally {
+      bug.mockRestore();
+    }
+    expectFailure('a leader commits what a quorum has stored', () => core.takeReady());
   });
 
   it('cannot come from what the disk holds, because a restart would not clear it', () => {

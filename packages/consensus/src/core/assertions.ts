@@ -12,7 +12,6 @@
 
 import { ConsensusFault } from './assert.js';
 import type { Block } from './block.js';
-import type { CoreContext } from './core-context.js';
 import type { PersistBatch, Ready, Role, Status } from './core-io.js';
 import type { FromLeader, Message } from './messages.js';
 import {
@@ -22,6 +21,7 @@ import {
   isNotAhead,
   isOneStep,
   isQuorum,
+  type ServerState,
   type VoterSets,
 } from './recount.js';
 import type { ServerId } from './server-id.js';
@@ -40,7 +40,7 @@ function isAtMost(a: Zxid, b: Zxid): boolean {
  * @throws ConsensusFault
  */
 export class Assertions {
-  readonly #ctx: CoreContext;
+  readonly #ctx: ServerState;
   readonly #configured: VoterSets;
   #fault: ConsensusFault | undefined;
   #role: Role = 'looking';
@@ -58,9 +58,9 @@ export class Assertions {
   #readPings: number[] = [];
 
   /** What `ctx` has recovered from disk is accepted as it is. */
-  constructor(ctx: CoreContext) {
+  constructor(ctx: ServerState, configuredVoters: readonly ServerId[]) {
     this.#ctx = ctx;
-    this.#configured = [[...ctx.options.voters]];
+    this.#configured = [[...configuredVoters]];
     this.#committed = ctx.committed;
     this.#stored = { acceptedEpoch: ctx.acceptedEpoch, currentEpoch: ctx.currentEpoch };
   }

@@ -4,17 +4,32 @@
  * nothing.
  */
 
-import type { CoreContext } from './core-context.js';
 import type { LearnerProgress } from './learner-progress.js';
+import type { MemberLists } from './member-lists.js';
+import type { Standing } from './messages.js';
 import type { ServerId } from './server-id.js';
 import { compareZxid, type Zxid } from './zxid.js';
+
+/** The part of `CoreContext` that the assertions read. They change none of it. */
+export interface ServerState {
+  readonly id: ServerId;
+  readonly standing: Standing;
+  readonly acceptedEpoch: number;
+  readonly currentEpoch: number;
+  readonly last: Zxid;
+  readonly durable: Zxid;
+  readonly committed: Zxid;
+  readonly lastNumber: number;
+  readonly memberLists: Pick<MemberLists, 'latest' | 'zxid'>;
+  readonly learners: ReadonlyMap<ServerId, LearnerProgress>;
+}
 
 /** One voter set or, during joint consensus, the old set and the new set. */
 export type VoterSets = readonly (readonly ServerId[])[];
 
 /** Whether a majority of every set passes `test`. `hasSelf` is the result for the leader itself. */
 export function isQuorum<T>(
-  { id, learners }: CoreContext,
+  { id, learners }: ServerState,
   sets: VoterSets,
   hasSelf: boolean,
   test: (learner: LearnerProgress, value: T) => boolean,
@@ -42,7 +57,7 @@ export function hasPromised(learner: LearnerProgress): boolean {
 }
 
 /** Whether the learner made that promise with a history that is not ahead of the leader's. */
-export function isNotAhead(learner: LearnerProgress, { currentEpoch, last }: CoreContext): boolean {
+export function isNotAhead(learner: LearnerProgress, { currentEpoch, last }: ServerState): boolean {
   return learner.promiseCounts && (learner.currentEpoch - currentEpoch || compareZxid(learner.lastZxid, last)) <= 0;
 }
 

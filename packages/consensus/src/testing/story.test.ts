@@ -24,6 +24,7 @@ describe('the scripted protocol scenarios', () => {
     const tags = DISABLED_RULES.test(text) ? ['planted-bug'] : [];
     it(`the scenario script ${name} produces its recorded output`, { tags }, () => {
       const played = runStory(text);
+      expect(played).not.toContain('consensus assertion failed');
       if (isRewriting) writeFileSync(url, played);
       else expect(played).toBe(text);
     });

@@ -3,7 +3,7 @@ import { formatHistory } from '../history/json-lines.js';
 import { LAB_URL, stormFragment } from './lab-link.js';
 import type { CommonSettings, DrawOptions, Level, LevelName, Outcome, Run } from './level.js';
 import { minimise } from './minimise.js';
-import { searchFor, type PlantedBug } from './planted-bug.js';
+import type { PlantedBug } from './planted-bug.js';
 import {
   cpuSeconds,
   describeAgain,
@@ -12,7 +12,7 @@ import {
   describeSettings,
   describeUndecided,
 } from './report.js';
-import { runMany } from './run-many.js';
+import { runMany, searchFor } from './run-many.js';
 import { runSeed, type RunResult } from './run-seed.js';
 
 /** The command-line options of `npm run vopr`, which runs the simulator. */

@@ -1,5 +1,3 @@
-import type { RunManyOptions } from './run-many.js';
-
 /** A deliberate bug, which proves that the simulator detects the violation of a rule. */
 export interface PlantedBug<S = object> {
   /** The switches that enable the bug. There are several if one rule backs up another. */
@@ -22,11 +20,4 @@ export interface PlantedBug<S = object> {
   readonly needsAssertions?: boolean;
   /** The properties whose violation counts as detecting the bug. Default: any. */
   readonly by?: readonly string[];
-}
-
-/** The options of `runMany` that look for a bug, with or without the assertions of the core. */
-export function searchFor<S>(bug: PlantedBug<S>, hasAssertions = bug.needsAssertions === true): RunManyOptions<S> {
-  const { switches, from, within, override, liveness, members = false, zookeeper = false } = bug;
-  const plantedBugs = new Set(hasAssertions ? [...switches, 'assertions'] : switches);
-  return { from, seeds: within, plantedBugs, override, liveness, members, zookeeper };
 }

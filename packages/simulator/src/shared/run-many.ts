@@ -1,4 +1,5 @@
 import type { CommonSettings, Level, Outcome, Run } from './level.js';
+import type { PlantedBug } from './planted-bug.js';
 import { runSeed, runSeedAtOnce, type RunOptions, type RunResult } from './run-seed.js';
 
 export interface RunManyOptions<S, O extends Outcome = Outcome> extends RunOptions<S> {
@@ -44,6 +45,13 @@ export function runManyAtOnce<S extends CommonSettings, R extends Run<S>, O exte
     if (!add(totals, runSeedAtOnce(level, seed, options), options)) break;
   }
   return totals;
+}
+
+/** The options of `runMany` that look for a bug, with or without the assertions of the core. */
+export function searchFor<S>(bug: PlantedBug<S>, hasAssertions = bug.needsAssertions === true): RunManyOptions<S> {
+  const { switches, from, within, override, liveness, members = false, zookeeper = false } = bug;
+  const plantedBugs = new Set(hasAssertions ? [...switches, 'assertions'] : switches);
+  return { from, seeds: within, plantedBugs, override, liveness, members, zookeeper };
 }
 
 function noTotals<S, O extends Outcome>(): Totals<S, O> {

@@ -1,9 +1,8 @@
 import { describe, expect, inject, it } from 'vitest';
 import { seedBase } from './seed-base.js';
 import type { CommonSettings, Level, Outcome, Run } from '../shared/level.js';
-import { searchFor } from '../shared/planted-bug.js';
 import { describeAgain } from '../shared/report.js';
-import { runMany } from '../shared/run-many.js';
+import { runMany, searchFor } from '../shared/run-many.js';
 import { runSeed } from '../shared/run-seed.js';
 
 export interface LevelTest {
