@@ -75,6 +75,13 @@ export interface ClientOptions {
    * call. A server that still responds to other requests is considered busy, and the client waits
    * for it until the call's deadline. If the leader is silent for 500 ms, the client asks the other
    * servers who the leader is, and switches as soon as they report a new one.
+   *
+   * If the leader responds to pings only, as one that is cut off from its followers does, the
+   * client starts asking after 1.2 s, or sooner if its session or this timeout is short.
+   *
+   * On a slow link, a part of a message counts as a response, and so do the pings that a server
+   * sends while it receives a large request. A transfer on the client's other connection doubles
+   * this timeout.
    */
   readonly attemptTimeoutMs?: number | undefined;
   /**
@@ -98,14 +105,22 @@ export interface ClientOptions {
    * Discover the cluster's members and send requests directly to the leader. If false, the client
    * uses only `endpoints`, which is what you want behind a load balancer. Default: true in Node.js,
    * false in browsers.
+   *
+   * A client with an open stream receives a new member list before its server stops. In Node.js, an
+   * idle client also asks for the list after 8 s without a response, and asks the other servers if
+   * its own is silent for 2 s or has no leader. If servers are restarted with other `--members`, a
+   * client fetches the list 2 s after it learns of the next election, or at once if it has no
+   * address for the leader.
    */
   readonly discover?: boolean | undefined;
   /**
    * The client stays on any server, which forwards its writes, until it has completed this many
-   * calls within 10 s. Then it moves to the leader. The count restarts with each election. With 0
-   * it always uses the leader, which saves a hop, but needs a new connection after every election.
-   * So does a client that has opened a session or a watch. 0 to 1,000,000. Default: 32 with TLS,
-   * otherwise 0.
+   * calls within 10 s, or until a call times out. Then it uses the leader until the next election,
+   * with which the count restarts. It also leaves a follower that does not respond for 1.2 s.
+   *
+   * With 0 it always uses the leader, which saves a hop, but needs a new connection after every
+   * election. So does a client that has opened a session or a watch. 0 to 1,000,000. Default: 32
+   * with TLS, otherwise 0.
    */
   readonly leaderAfterCalls?: number | undefined;
   /**
@@ -115,12 +130,13 @@ export interface ClientOptions {
   readonly monotonicReads?: boolean | undefined;
   /**
    * The maximum number of writes that have been sent and await a response: 1 to 2,048. Default:
-   * 1,024. Further writes wait in the client's write queue.
+   * 1,024. They may also total at most 2 MiB, and a single larger write is sent on its own. Further
+   * writes wait in the client's write queue.
    */
   readonly writesInFlightMax?: number | undefined;
   /**
-   * The maximum length of the write queue: 0 to 1,048,576. Default: 16,384. Further writes reject
-   * with `CLIENT_OVERLOADED`.
+   * The maximum length of the write queue: 0 to 1,048,576. Default: 16,384. It also holds at most
+   * 256 MiB. Further writes reject with `CLIENT_OVERLOADED`.
    */
   readonly writesQueuedMax?: number | undefined;
   /**

@@ -1,9 +1,10 @@
 /** The bearer token with which a client authenticates. Set either `token` or `tokenFile`. */
 export interface Credentials {
   /**
-   * A static token from `zkl auth token`, a JWT, or a function that returns either. A function is
-   * called before the first request, when 80 % of the token's lifetime has passed, and after the
-   * token is refused. It must return within 5 s.
+   * A static token from `zkl auth token`, a JWT, or a function that returns or resolves with
+   * either. A function is called before the first request, when 80 % of the token's lifetime has
+   * passed, and after the token is refused. It must return within 5 s. A connection string cannot
+   * have this option.
    */
   readonly token?: string | (() => string | Promise<string>) | undefined;
   /**

@@ -8,7 +8,8 @@ const OWN_BYTES = 4_096;
 
 /**
  * Limits the bytes that all sessions of a client have in flight together, because they share a
- * connection on which their heartbeats wait behind these writes. Writers take turns.
+ * connection on which their heartbeats wait behind these writes. Writers take turns, and a write
+ * that is larger than the window is sent on its own.
  */
 export class SharedWindow {
   readonly #waiting = new Set<() => void>();
