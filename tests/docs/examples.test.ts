@@ -18,6 +18,7 @@ const JOB_PAGES = [
   'partitions',
   'owners',
   'shutdown',
+  'reference/client',
   'reference/recipes',
 ];
 /** The part of the package `pg` that an example uses. */

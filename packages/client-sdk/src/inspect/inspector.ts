@@ -51,6 +51,8 @@ const MODES = new Map<ProtoMode, LockMode>([
  * need no quorum, and show that server's state, which may be behind the leader's. Servers of
  * release 0.2 and earlier do not support these calls.
  *
+ * That server asks the others, so an inspector also works in browsers and through a tunnel.
+ *
  * @example
  * ```ts
  * import { createClient } from '@zkl/client-sdk';

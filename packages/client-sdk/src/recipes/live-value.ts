@@ -42,8 +42,11 @@ export interface LiveValueOptions<T> {
 /** The result of {@link liveValue}. It keeps the process alive until it or its client is closed. */
 export interface LiveValue<T> extends AsyncDisposable {
   /**
-   * The last valid value, or the default. Reading it sends no request. An edit of it is undone and
-   * reported: at the next read, or within a second if it has over 500 fields or 1,000 elements.
+   * The last valid value, or the default. Reading it sends no request.
+   *
+   * An edit of it never throws, and is undone and reported at the next read. Comparing takes time,
+   * so a value with over 500 fields or 1,000 elements is checked at most once a second. Instances
+   * of your own classes cannot be copied, so edits of them stay.
    */
   readonly value: T;
   /** Whether changes are being received: see `Mirror.isCurrent`. */
@@ -53,6 +56,9 @@ export interface LiveValue<T> extends AsyncDisposable {
   /**
    * Calls `callback` after each valid change. Returns a function that unsubscribes. An exception of
    * the callback goes to the client's logger, and the value stays up to date.
+   *
+   * Values are compared with `===`, so a repeated string, number or boolean is skipped, but every
+   * valid write of an object is reported.
    */
   onChange(callback: (value: T, previous: T) => void): () => void;
   /**

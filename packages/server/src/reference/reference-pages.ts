@@ -73,7 +73,7 @@ export function errorsPage(): string {
     '- `retryable` is true if the same request may succeed later and is safe to resend unchanged. A',
     '  write with an `unknown` outcome is retryable only if it has a `write_id`.',
     '',
-    'The SDK adds some codes of its own: see [the client](client/errors.md).',
+    'The SDK adds some codes of its own: see [the client](client.md#errors).',
     '',
     ...markdownTable(['code', 'number', 'Connect code', 'outcome', 'retryable', 'what to do'], rows),
     '',

@@ -1,10 +1,10 @@
 import type { CreateMode } from '@zkl/wire';
 
-/** The deadline and cancellation of a call. */
+/** The deadline and cancellation of a call. An `AbortController` can stand for these options. */
 export interface CallOptions {
   /**
-   * Aborts the call, which then rejects with `ABORTED`. A write that was already sent may still be
-   * applied (outcome `unknown`). A write that was not sent yet is never applied (outcome
+   * Aborts the call, which rejects at once with `ABORTED`. A write that was already sent may still
+   * be applied (outcome `unknown`). A write that was not sent yet is never applied (outcome
    * `rejected`).
    */
   readonly signal?: AbortSignal | undefined;

@@ -46,9 +46,15 @@ export interface ErrorParts extends ZklErrorInit {
 }
 
 /**
- * The base class of all errors that this package throws. Distinguish errors by
- * {@link ZklError.code}, with {@link isZklError}, or by subclass. Do not match on the message,
- * which may change.
+ * The base class of the errors of all calls. Distinguish errors by {@link ZklError.code}, with
+ * {@link isZklError}, or by subclass. Do not match on the message, which may change. Both
+ * `isZklError` and `instanceof` also recognise errors from another copy of this package, as when a
+ * bundler loads it twice, or ESM and CommonJS are mixed.
+ *
+ * `cause` is the underlying error, such as a socket error or a signal's reason.
+ *
+ * A recipe's wait that times out or is aborted rejects with a `DOMException` or the signal's reason
+ * instead: see {@link TimeoutError}.
  *
  * @example
  * ```ts

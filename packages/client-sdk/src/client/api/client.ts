@@ -61,8 +61,9 @@ export interface ClusterApi {
    */
   whoami(options?: CallOptions): Promise<Identity>;
   /**
-   * Resolves with the members of the cluster, as reported by one server, which is chosen as in
-   * {@link ClusterApi.status}. Only the leader reports their health: pass its id as `serverId`.
+   * Resolves with the members of the cluster and their roles, as reported by one server, which is
+   * chosen as in {@link ClusterApi.status}. Only the leader reports their `health` and
+   * `failuresTolerated`: pass its id as `serverId`. Any grant allows this call.
    */
   members(options?: StatusOptions): Promise<ClusterMembers>;
   /**
@@ -116,6 +117,9 @@ export interface ClusterApi {
  * that it met: `TIMEOUT` if a server did not respond, `CONNECTION_LOSS` if no server could be
  * reached, or a server's error such as `NO_QUORUM`. Any call can fail with these *common errors*,
  * as well as with `ABORTED` and `CLIENT_CLOSED`.
+ *
+ * *Batching*: all calls of one event loop iteration are sent in one message, and their responses
+ * arrive in the same order.
  */
 export interface Client extends Calls, AsyncDisposable {
   readonly register: RegisterApi;

@@ -52,9 +52,9 @@ export const textCodec: Codec<string> = { encode: (value) => value, decode: deco
 export const bytesCodec: Codec<Uint8Array> = { encode: (value) => value, decode: (data) => data ?? new Uint8Array(0) };
 
 /**
- * Stores values as JSON in UTF-8. It also reads UTF-8 and UTF-16 with a byte-order mark. A promise
- * in a value is refused with `INVALID_VALUE`. So is a `Set` or `Map`, unless the schema strips it
- * or derives its elements again.
+ * Stores values as JSON in UTF-8, without indentation. It also reads UTF-8 and UTF-16 with a
+ * byte-order mark. A promise in a value is refused with `INVALID_VALUE`. So is a `Set` or `Map`,
+ * unless the schema strips it or derives its elements again.
  *
  * @param schema - Validates values on write and on read. A written value is stored as given. A read
  *   returns the schema's output, with its defaults and transformations applied (such as a string to

@@ -38,6 +38,16 @@ export interface UpdateResult<T> extends WriteResult {
  * A znode whose data is a typed value. If a value cannot be encoded or data cannot be decoded, the
  * call rejects with `INVALID_VALUE`.
  *
+ * A znode stores a schema's *input*, and a read returns its *output*. The two differ if the schema
+ * converts values, as from seconds to milliseconds.
+ *
+ * - {@link TypedNode.update} takes the output. Unchanged and unknown fields keep their stored
+ *   value. A change is refused if the schema would ignore it, or convert it again.
+ * - `set` with `mzxid`, and `compareAndSet`, take the input in the changed fields. Unchanged and
+ *   unknown fields keep their stored value. A change is refused if the schema would ignore it.
+ * - `create`, `put`, and `set` without `mzxid` take the input, and replace the whole value. They
+ *   are refused if the schema finds it invalid.
+ *
  * @example
  * ```ts
  * import { createClient, jsonCodec } from '@zkl/client-sdk';
@@ -109,13 +119,32 @@ export class TypedNode<T> {
    * Replaces the value with the result of `fn`, using compare-and-set: it reads the value, calls
    * `fn`, and writes only if the znode has not changed meanwhile. Otherwise it retries, so
    * concurrent updates are never lost. `fn` may be called several times, and should have no side
-   * effects. Concurrent updates of one znode by one client take turns.
+   * effects. `timeoutMs` and `signal` apply to all attempts together.
    *
-   * In JSON, only what `fn` changed is written. Other fields keep their stored value, also those
-   * that the schema transforms or lacks. A change that the schema would convert again when it is
-   * read, as from seconds to milliseconds, is refused with `INVALID_VALUE`.
+   * *Concurrent updates* of one znode by one client or session take turns, so that 100 calls make
+   * 100 attempts. The wait counts towards `timeoutMs`, and no order is guaranteed. If an attempt
+   * takes over 250 ms, others start beside it. So a function that hangs, or awaits another update,
+   * does not stop them.
    *
-   * `timeoutMs` and `signal` apply to all attempts together.
+   * *In JSON*, only what `fn` changed is written. Other fields keep their stored value, also those
+   * that the schema transforms or lacks. Removing an object also removes its unknown fields.
+   *
+   * The client reads the result back through the schema before it sends it. It refuses the edit
+   * with `INVALID_VALUE` if readers would not get what you gave, as when the schema would convert
+   * seconds to milliseconds again, or if data that the schema does not show would be destroyed. The
+   * schema may still normalize what you gave (trim, sort, limit, fill in defaults), and compute
+   * other fields from it. To make a refused edit, use `jsonCodec()` without a schema.
+   *
+   * *Arrays*: an element keeps its unknown fields if you move it, or edit it at its index. The
+   * client recognises it by its `id`, `key` or `name`, or else by its unchanged fields. Where that
+   * leaves doubt, the write is refused, because unknown fields could end up in the wrong element.
+   * Then remove, add and edit elements in separate updates.
+   *
+   * *Older layouts*: a schema may accept both `{ "seconds": 5 }` and a newer `{ "timeoutMs": 5000
+   * }`. If the stored layout has no place for your change, the client stores the object in the new
+   * layout. It drops the renamed field `seconds`, and keeps unknown fields. To tell the two apart,
+   * it validates altered copies of the data, so a schema must have no side effects. After 8 MB of
+   * copies it stops, and keeps the remaining fields.
    */
   async update(
     fn: (value: T, stat: Stat) => T | Promise<T>,
