@@ -11,7 +11,12 @@ import { WireWatch, type StreamWatch } from './wire-watch.js';
  * every 10 s to a watch that has caught up, and a dead connection is noticed after this time too.
  */
 const LAG_MS_MAX = 17_000;
-/** How much faster than a server's clock the client's may run, without that adding up to a lag. */
+/**
+ * How much faster than a server's clock the client's may run, without that adding up to a lag. A
+ * lag that grows more slowly than this is missed until the buffers are full. If the welcome itself
+ * was delayed, the lag is underestimated by that delay. If the server's clock stood still, the lag
+ * is overestimated until this allowance has made up for that.
+ */
 const CLOCK_RATE_MAX = 1.01;
 
 /** What the watches need from their pipeline. */

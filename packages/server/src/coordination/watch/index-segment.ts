@@ -7,6 +7,7 @@ const BUCKETS = 2_048;
 /**
  * A hash table from keys to the positions of up to `SEGMENT_CHANGES_MAX` consecutive changes. It
  * uses typed arrays, because a `Map` of arrays takes longer to fill than the changes take to read.
+ * A full segment takes 16 to 196 KiB, depending on the depth of the paths.
  */
 export class IndexSegment {
   /** The position of the next change to index. Increment it after adding that change's keys. */
