@@ -8,7 +8,7 @@ import { isDone } from './workload/caller.js';
 
 /**
  * The limit for a failover of real processes, which no fake clock can measure. It leaves room for a
- * busy machine. The scenario `leader-kills` checks the real target on a quiet one.
+ * busy machine. `npm run bench -- compare` measures the real time on a quiet one.
  */
 const GAP_MS_MAX = 5_000;
 const FREEZES = 4;

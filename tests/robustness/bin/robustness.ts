@@ -2,32 +2,29 @@
  * `npx nx robustness tests`: injects faults into a cluster of real processes under load, and checks
  * the history of operations. It can also check a saved history.
  *
- * An anomaly ends the run with a non-zero exit code, keeps the history, data directories and logs,
- * and prints the command that repeats the check. The faults are injected from outside the
- * unmodified server, without root:
+ * An anomaly or a failed assertion of a server ends the run with a non-zero exit code, keeps the
+ * history, data directories and logs, and prints the commands that repeat the check and the faults.
+ * A seed fixes the faults and their order, but not the timing of real processes. The faults are
+ * injected from outside the unmodified server, without root:
  *
  * - No fault destroys the data of a majority.
  * - Network faults come from a TCP proxy on every connection, so packet loss is a stall of at least
  *   200 ms. When a partition ends, held bytes arrive late or the connection breaks.
  * - Disk and clock faults come from a preloaded module. A failed write leaves half of its bytes. A
  *   failed write or sync, or a read-only disk, must make the server exit immediately with code 3.
- *
- * A scenario repeats one fault, and checks a target that assumes a quiet machine.
  */
 import { parseArgs } from 'node:util';
 import { checkHistory } from '@zkl/simulator/history';
-import { ALL_FAULTS, faultsNamed } from '../faults/all-faults.js';
+import { ALL_FAULTS } from '../faults/all-faults.js';
 import { FAULT_KINDS } from '../faults/fault.js';
 import { readHistory } from '../history/read-history.js';
 import { runRounds } from './run-rounds.js';
-import { SCENARIOS } from '../scenarios/all-scenarios.js';
 import { describeReport } from './trial-report.js';
 
 const USAGE = `usage:
   npx nx robustness tests                         faults of all kinds for 60 seconds, then the check
   npx nx robustness tests -- --rounds 100         so many faults, one after the other
   npx nx robustness tests -- --minutes 60         for so long
-  npx nx robustness tests -- --scenario NAME      one of ${SCENARIOS.map(({ name }) => name).join(', ')}, or all
   npx nx robustness tests -- --check FILE         check a history that was kept
 
 options:
@@ -37,7 +34,6 @@ options:
   --seed <n>             default 1; the same seed chooses the same faults
   --history <file>       where the history goes; default: a temporary folder, kept when something is wrong
   --rounds-a-history <n> after so many faults the history is checked, and a new cluster begins; default 20
-  --times <n>            how often a scenario repeats what it does; default: its own
   --pause-ms <n>         the longest pause of a client between two calls; default 20
   --server-args "<...>"  more flags for every server
   --keep                 keep data, logs and history also when nothing is wrong
@@ -55,14 +51,12 @@ async function main(): Promise<void> {
       rounds: { type: 'string' },
       minutes: { type: 'string' },
       seconds: { type: 'string', default: '60' },
-      scenario: { type: 'string' },
       check: { type: 'string' },
       servers: { type: 'string', default: '3' },
       seed: { type: 'string', default: '1' },
       faults: { type: 'string', default: FAULT_KINDS.join(',') },
       history: { type: 'string' },
       'rounds-a-history': { type: 'string', default: '20' },
-      times: { type: 'string' },
       'pause-ms': { type: 'string', default: '20' },
       'server-args': { type: 'string', default: '' },
       keep: { type: 'boolean', default: false },
@@ -78,37 +72,15 @@ async function main(): Promise<void> {
     seconds,
     servers: wholeNumber('servers', values.servers, 1, 15),
     seed: wholeNumber('seed', values.seed, 0, 2 ** 32 - 1),
-    faults: faultsNamed(values.faults),
+    faults: values.faults,
     roundsPerHistory: wholeNumber('rounds-a-history', values['rounds-a-history'], 1, 100_000),
-    times: values.times === undefined ? undefined : wholeNumber('times', values.times, 1, 10_000_000),
     pauseMsMax: wholeNumber('pause-ms', values['pause-ms'], 0, 10_000),
     historyFile: values.history,
     keep: values.keep,
     serverArgs: values['server-args'].split(/\s+/).filter((arg) => arg !== ''),
     print: (line: string) => console.log(line),
   };
-  const hasPassed =
-    values.scenario === undefined ? await runRounds(options) : await runScenarios(values.scenario, options);
-  if (!hasPassed) process.exitCode = 1;
-}
-
-type Options = Parameters<typeof runRounds>[0] & { readonly times: number | undefined };
-
-async function runScenarios(name: string, options: Options): Promise<boolean> {
-  const chosen = SCENARIOS.filter((scenario) => name === 'all' || scenario.name === name);
-  if (chosen.length === 0)
-    throw new RangeError(`--scenario is ${name}: there are ${SCENARIOS.map((scenario) => scenario.name).join(', ')}`);
-  let hasPassed = true;
-  for (const scenario of chosen) {
-    options.print(`${scenario.name}: ${scenario.criterion}`);
-    try {
-      for (const line of await scenario.run(options)) options.print(`  ${line}`);
-    } catch (error) {
-      hasPassed = false;
-      options.print(`  FAILED: ${error instanceof Error ? error.message : String(error)}`);
-    }
-  }
-  return hasPassed;
+  if (!(await runRounds(options))) process.exitCode = 1;
 }
 
 async function checkFile(file: string): Promise<void> {

@@ -1,3 +1,4 @@
+import { faultsNamed } from '../faults/all-faults.js';
 import type { Fault } from '../faults/fault.js';
 import { Random } from '../workload/random.js';
 import { runTrial } from './run-trial.js';
@@ -11,7 +12,8 @@ export interface RunOptions {
   /** The total number of faults to inject. If undefined, the run lasts for `seconds`. */
   readonly rounds: number | undefined;
   readonly seconds: number;
-  readonly faults: readonly Fault[];
+  /** A comma-separated list of kinds or names. */
+  readonly faults: string;
   /**
    * The number of faults per cluster. After that its history is checked, and a new cluster starts.
    */
@@ -37,14 +39,15 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
   const unserved: string[] = [];
   const isOver = (): boolean =>
     options.rounds === undefined ? performance.now() >= endMs : injectedFaults.length >= options.rounds;
-  const draw = deckOf(options.faults, new Random(options.seed));
+  const faults = faultsNamed(options.faults);
   for (let number = 0; !isOver() && anomalies === 0; number += 1) {
     const seed = (options.seed + number) >>> 0;
     const before = injectedFaults.length;
     print(`${servers} servers, seed ${seed}`);
     const outcome = await runTrial({
       ...options,
-      draw,
+      // Each cluster has its own deck, so that its seed alone repeats its faults.
+      draw: deckOf(faults, new Random(seed)),
       seed,
       historyFile: numbered(options.historyFile, number),
       isOver: (round) =>
@@ -65,6 +68,8 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
     print(`FAILED: ${outcome.failure.message}`);
     print(`data, logs and history are kept in ${outcome.folder}; the check again:`);
     print(`  npx nx robustness tests -- --check ${outcome.historyFile}`);
+    print('the same faults again:');
+    print(`  ${replayCommand(options, seed, outcome.injectedFaults.length + 1)}`);
   }
   for (const line of [...describeFaults(injectedFaults), ...describeCalls(tally)]) print(line);
   print(`calls of roaming clients not served: ${unserved.length}`);
@@ -72,6 +77,15 @@ export async function runRounds(options: RunOptions): Promise<boolean> {
   print(`histories checked    ${checked}`);
   print(`anomalies            ${anomalies}`);
   return anomalies === 0;
+}
+
+/** The command that injects the first `rounds` faults of one cluster again. */
+function replayCommand({ servers, faults, pauseMsMax, serverArgs }: RunOptions, seed: number, rounds: number): string {
+  return [
+    `npx nx robustness tests -- --seed ${seed} --rounds ${rounds} --rounds-a-history ${rounds}`,
+    `--servers ${servers} --faults ${faults} --pause-ms ${pauseMsMax}`,
+    ...(serverArgs.length === 0 ? [] : [`--server-args='${serverArgs.join(' ').replaceAll("'", "'\\''")}'`]),
+  ].join(' ');
 }
 
 /** Returns a function that draws faults at random, using each once before it repeats any. */

@@ -3,7 +3,7 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { HistoryRecord, HistoryReport } from '@zkl/simulator/history';
 import { FaultInjector } from '../faults/fault-injector.js';
 import type { Fault, FaultContext } from '../faults/fault.js';
-import { startTrialCluster } from '../faults/trial-cluster.js';
+import { checkServerLogs, startTrialCluster } from '../faults/trial-cluster.js';
 import { Trial } from '../faults/trial.js';
 import { nowUs } from '../history/history-recorder.js';
 import { ALL_PARTS } from '../workload/workload-parts.js';
@@ -86,17 +86,27 @@ export async function runTrial(options: TrialRunOptions): Promise<TrialOutcome> 
     for (let round = 0; !options.isOver(round); round += 1) {
       await delay(random.below(FAULT_INTERVAL_MS_MAX));
       injectedFaults.push(await inject(context, options.draw(), print));
+      // Check after every fault, because a restart can rotate a log and drop its oldest part.
+      await checkServerLogs(cluster);
       await cluster.serving(undefined, { timeoutMs: 60_000 });
       await trial.acknowledgedWrites(WRITES_BETWEEN);
     }
     unserved = trial.unserved().map(({ kind, failed, error }) => `${kind} ${failed ?? error ?? ''}`);
     report = await trial.conclude({ searchWorkMax: SEARCH_WORK_MAX });
   } catch (error) {
-    failure = error instanceof Error ? error : new Error(String(error));
-  } finally {
+    failure = toError(error);
+  }
+  try {
     await trialCluster.end({ keep: failure !== undefined || options.keep });
+  } catch (error) {
+    // A failed assertion replaces an earlier failure, such as a timeout, which it probably caused.
+    failure = toError(error);
   }
   return { injectedFaults, report, failure, folder, historyFile, unserved };
+}
+
+function toError(error: unknown): Error {
+  return error instanceof Error ? error : new Error(String(error));
 }
 
 async function inject(context: FaultContext, fault: Fault, print: (line: string) => void): Promise<InjectedFault> {

@@ -65,9 +65,9 @@ export class Tally {
     );
   }
 
-  /** Returns the longest time without an acknowledged write since `sinceUs`, in milliseconds. */
-  longestGapMs(sinceUs = 0): number {
-    const ends = this.#acknowledged.flatMap(({ end }) => (end >= sinceUs ? [end] : [])).sort((a, b) => a - b);
+  /** Returns the longest time without an acknowledged write, in milliseconds. */
+  longestGapMs(): number {
+    const ends = this.#acknowledged.map(({ end }) => end).sort((a, b) => a - b);
     let longest = this.#longestGapMs * 1_000;
     for (let index = 1; index < ends.length; index += 1)
       longest = Math.max(longest, (ends[index] ?? 0) - (ends[index - 1] ?? 0));
