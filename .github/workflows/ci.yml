@@ -21,6 +21,7 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 15
     steps:
+      # `buf breaking` takes the last release from the git history.
       - uses: actions/checkout@v6
         with:
           fetch-depth: 0
@@ -35,6 +36,7 @@ jobs:
       - run: npm run typecheck
       - run: npm run typecheck --prefix examples/service
       - run: npm run tidy
+      - run: npm run check:unused
       - run: npm ls --all --package-lock-only >/dev/null
       - run: npx nx check-proto protocol
       - run: npm run build -- --skip-nx-cache
