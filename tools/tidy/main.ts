@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs';
 import { importsAgainstLayers } from './directory-layers.js';
 import { brokenLinks } from './doc-links.js';
-import { circleFindings, directoryCycleFindings } from './import-circles.js';
+import { directoryCycleFindings } from './directory-cycles.js';
 import { dependenciesOutsideLayers, escapingImports, undeclaredImports } from './import-rules.js';
 import { missingOptionalDependencies, resolvedAddresses, type Lock } from './lock-rules.js';
 import { findWorkspaces, readRepository, type Finding } from './repository.js';
@@ -22,7 +22,6 @@ const findings: Finding[] = [
     ...wideLines(file),
   ]),
   ...brokenLinks(files, existsSync),
-  ...circleFindings(files),
   ...directoryCycleFindings(files),
   ...dependenciesOutsideLayers(workspaces),
   ...lockFiles.flatMap(({ path, text }) => {

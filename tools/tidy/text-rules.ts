@@ -1,31 +1,18 @@
 /** Rules on the text of single files. */
 import { pureFolders } from '../layers.mjs';
-import { findLines, isCode, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.js';
+import { findLines, isGenerated, isTest, isTestHelper, type Finding, type SourceFile } from './repository.js';
 
 const readmeLinesMax = 150;
 
 /** Words are put together here, so that this file does not report itself. */
 const anyOf = (...words: string[]): string => `(?:${words.join('|')})`;
 
-const unfinished = new RegExp(`\\b${anyOf('TO' + 'DO', 'FIX' + 'ME', 'XX' + 'X', 'HA' + 'CK')}\\b`);
-const narrowed = new RegExp(
-  `\\b${anyOf('it', 'test', 'describe', 'suite')}\\.${anyOf('on' + 'ly', 'sk' + 'ip', 'to' + 'do')}\\b`,
-);
 const machinePath = new RegExp(`(?<![\\w.~@-])/${anyOf('wo' + 'rk', 'ro' + 'ot', 'fa' + 'rm', 'Us' + 'ers')}/`);
 const registryHost = new RegExp(`\\bregistry\\.${anyOf('npm', 'yarn')}\\w*\\.\\w+`);
 const impure = /\bDate\.now\b|\bMath\.random\b|\bnew Date\b|\bperformance\.now\b|\bcrypto\.\w/;
 
 export function isPure(path: string): boolean {
   return pureFolders.some((folder) => path.startsWith(`${folder}/`)) && !isTest(path) && !isTestHelper(path);
-}
-
-/** Work left for later belongs to the issues, not to the code. */
-function noUnfinishedWork(file: SourceFile): Finding[] {
-  return isCode(file.path) || file.path.endsWith('.proto') ? findLines(file, unfinished, 'unfinished work') : [];
-}
-
-function noNarrowedTests(file: SourceFile): Finding[] {
-  return isCode(file.path) ? findLines(file, narrowed, 'a test that does not run, or keeps others from it') : [];
 }
 
 /** The README is for a first visit. Details belong in the manual. */
@@ -50,4 +37,4 @@ function noImpureCalls(file: SourceFile): Finding[] {
   return isPure(file.path) ? findLines(file, impure, 'pure code is given time and randomness as inputs') : [];
 }
 
-export const textRules = [noUnfinishedWork, noNarrowedTests, shortReadme, noMachinePaths, noImpureCalls];
+export const textRules = [shortReadme, noMachinePaths, noImpureCalls];

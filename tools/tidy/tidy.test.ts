@@ -14,8 +14,6 @@ describe('text rules', () => {
     [core, 'const now = Date.now();'],
     [core, 'const now = new Date();'],
     ['packages/state-machine/src/tree.ts', 'const n = Math.random();'],
-    ['packages/log-store/src/a.ts', '// TO' + 'DO: later'],
-    ['packages/log-store/src/a.test.ts', 'it.on' + "ly('works', () => {});"],
     ['docs/tour.md', 'cd /wo' + 'rk/main'],
     ['.npmrc', 'registry=https://regis' + 'try.npmjs.org/'],
     ['README.md', 'x\n'.repeat(151)],

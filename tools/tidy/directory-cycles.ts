@@ -1,24 +1,8 @@
-/** The rule on circles: files that import each other can only be understood all at once. */
+/** The rule on import cycles between directories. Oxlint reports those between files. */
 import { posix } from 'node:path';
 import { isCode, isTest, type Finding, type SourceFile } from './repository.js';
 
 const IMPORT = /^(?:import|export)\s(?:[^'"]*?\sfrom\s)?'(\.{1,2}\/[^']+)'/gm;
-
-/** Groups of files of which each reaches each other by imports, those of types included. */
-export function importCircles(files: readonly SourceFile[]): string[][] {
-  const sources = files.filter(({ path }) => isCode(path));
-  const paths = new Set(sources.map(({ path }) => path));
-  const imports = new Map(sources.map(({ path, text }) => [path, importsOf(path, text, paths)]));
-  return strongComponents(imports).filter((circle) => circle.length > 1);
-}
-
-/** One finding for each circle. */
-export function circleFindings(files: readonly SourceFile[]): Finding[] {
-  return importCircles(files).map(([path = '', ...others]) => ({
-    path,
-    message: `imports itself by way of ${others.join(', ')}: move what they share to a file of its own`,
-  }));
-}
 
 /**
  * One finding for each group of sibling directories of a package that import each other. A
