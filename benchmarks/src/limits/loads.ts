@@ -6,7 +6,6 @@ import { toBigint } from '../../../packages/client-sdk/src/base/zxid.js';
 import { internalsOf } from '../../../packages/client-sdk/src/recipes/internal/internals-of.js';
 import { until } from '../../../tests/support/until.js';
 import type { Cleanup } from '../locks/cleanup.js';
-import { times } from '../scale-loads.js';
 import { dialerOf, ZooKeeperSession } from './zookeeper-session.js';
 
 /** What a load of `bench limits` runs on. */
@@ -28,6 +27,7 @@ interface Load {
   check(): Promise<void>;
 }
 
+const IN_FLIGHT = 256;
 const WATCHES_PER_CLIENT = 10_000;
 const EVENTS_WAIT_MS = 120_000;
 
@@ -179,4 +179,13 @@ function ignore(code: 'TOO_MANY_SESSIONS' | 'TOO_MANY_WATCHES'): (error: unknown
   return (error) => {
     if (!isZklError(error, code)) throw error;
   };
+}
+
+/** Makes `count` calls, of which a fixed number run at once. */
+async function times(count: number, call: (index: number) => Promise<unknown>): Promise<void> {
+  let next = 0;
+  const caller = async (): Promise<void> => {
+    while (next < count) await call(next++);
+  };
+  await Promise.all(Array.from({ length: IN_FLIGHT }, caller));
 }
