@@ -22,8 +22,10 @@ export async function benchIdle(
   options: PeerOptions & { readonly seconds: number },
   print: (line: string) => void,
 ): Promise<void> {
-  const [etcd, load] = [options.etcd ?? (await findEtcd(options.install, print)), await buildGrpcLoad(print)];
-  if (etcd === undefined || load === undefined) throw new Error('This benchmark needs etcd, Go and grpc-go');
+  const [etcd, load] = [
+    options.etcd ?? (await findEtcd(options.install, print)),
+    await buildGrpcLoad(options.install, print),
+  ];
   print(`etcd ${etcdVersion(etcd)}; means of ${SERVERS} servers`);
   const ms = options.seconds * 1_000;
   await using cleanup = new Cleanup();

@@ -31,7 +31,6 @@ const SERVERS = 3;
 /** The latency of a write and of a lock in round trips, with slow links between the servers. */
 export async function benchLinks(options: LinksOptions, print: (line: string) => void): Promise<void> {
   const etcd = await findEtcd(options.install, print);
-  if (etcd === undefined) throw new Error('This benchmark needs etcd');
   await using outer = new Cleanup();
   const server = await buildProgram('@zkl/server', 'zkl-server');
   outer.defer(() => server.remove());

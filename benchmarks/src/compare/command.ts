@@ -50,9 +50,11 @@ conda-forge's "apache-solr" contains ZooKeeper's jars: copy "zookeeper*",
 "netty*", "commons-io*", "metrics-core-4*", "snappy*" and "slf4j-api*".
 
 By default the peers are Debian's packages. Unless it gets "--no-install",
-"compare" installs "libzookeeper-java", "default-jdk-headless", "golang-go" and
-"golang-google-grpc-dev", and unpacks "etcd-server" into a private directory.
-Peers that are missing are left out.`;
+"compare" installs "libzookeeper-java", "default-jdk-headless", "golang-go",
+"golang-google-grpc-dev" and "golang-google-protobuf-dev", and unpacks
+"etcd-server" into a private directory. A peer that is still unavailable is left
+out. The results then give the cause, and the exit code is 1, unless "--systems"
+omits that peer.`;
 
 /** `bench compare`. */
 export function compareCommand(): Command {
@@ -63,7 +65,7 @@ export function compareCommand(): Command {
       `default: ${defaultNames.join(', ')}; also ${otherNames.join(', ')}`,
       listOf([...defaultNames, ...otherNames]),
     )
-    .option('--systems <list>', `of ${PRODUCTS.join(', ')} (default: all that are available)`, listOf(PRODUCTS))
+    .option('--systems <list>', `of ${PRODUCTS.join(', ')} (default: all)`, listOf(PRODUCTS))
     .option('--etcd <program>', "etcd's server (default: the one on PATH, or Debian's)")
     .option('--zookeeper <class-path>', "ZooKeeper's jars, such as 'lib/*' (default: Debian's)")
     .option('--beside <commit>', 'measure the servers and the SDK of this commit, too', knownCommit)

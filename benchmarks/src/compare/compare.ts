@@ -33,7 +33,8 @@ export interface CompareOptions extends PeerOptions {
 
 /**
  * Measures zkl and its peers in turns. The JSON file is updated after every turn, so a killed run
- * keeps its measurements. Resolves with false if a turn failed or the run was interrupted.
+ * keeps its measurements. Resolves with false if a chosen peer was left out, a turn failed or the
+ * run was interrupted.
  */
 export async function compare(options: CompareOptions, say: Say): Promise<boolean> {
   const stop = new AbortController();
@@ -48,14 +49,15 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
     await using toolbox = await Toolbox.build(peers, beside);
     await using warm = new Kept<WarmServers>();
     await using filled = new Kept<Cluster>();
-    const systems = toolbox.systems.filter((system) => options.systems?.includes(productOf(system)) ?? true);
+    const isChosen = (system: SystemName): boolean => options.systems?.includes(productOf(system)) ?? true;
+    const systems = toolbox.systems.filter(isChosen);
     const rounds = [...(resumed?.rounds ?? [])];
     const bench: Bench = { toolbox, settings, signal: stop.signal, rounds, warm, filled, say };
     const startedAt = new Date().toISOString();
     const file = join(options.output, `${startedAt.replaceAll(/[:.]/g, '-')}.json`);
     await mkdir(options.output, { recursive: true });
     say(`measurements of ${systems.join(', ')}: ${file}`);
-    const failures: string[] = [];
+    const failures = [...peers.leftOut].flatMap(([peer, line]) => (isChosen(peer) ? [line] : []));
     const finished = { ...resumed?.finished };
     const results = (): Results => ({
       startedAt,
@@ -66,7 +68,7 @@ export async function compare(options: CompareOptions, say: Say): Promise<boolea
       settings,
       rounds,
       finished,
-      failures: [...(resumed?.failures ?? []), ...failures],
+      failures: [...new Set([...(resumed?.failures ?? []), ...failures])],
     });
     for (const turn of planTurns(options.rows, systems, results)) {
       if (stop.signal.aborted) break;

@@ -25,9 +25,7 @@ const ROWS = {
 
 /** Locks a second from grpc-go, on the leaders of three zkl servers and of three etcd servers. */
 export async function benchLockService(options: LockServiceOptions, print: (line: string) => void): Promise<void> {
-  const [etcdProgram, load] = [await findEtcd(options.install, print), await buildGrpcLoad(print)];
-  if (etcdProgram === undefined || load === undefined)
-    throw new Error("This benchmark needs Debian's etcd-server, golang-go and golang-google-grpc-dev");
+  const [etcdProgram, load] = [await findEtcd(options.install, print), await buildGrpcLoad(options.install, print)];
   await using cleanup = new Cleanup();
   const server = await buildProgram('@zkl/server', 'zkl-server');
   cleanup.defer(() => server.remove());

@@ -21,8 +21,10 @@ const SERVERS = 3;
 /** Locks of the client etcd3 on three servers of etcd. It cannot wait for a lock that is held. */
 export async function etcdLocks(surroundings: Surroundings): Promise<Contestant | undefined> {
   const { say, folder, cleanup } = surroundings;
-  const program = await findEtcd(surroundings.mayInstall, say);
-  if (program === undefined) return void say('etcd is not installed: left out');
+  const program = await findEtcd(surroundings.mayInstall, say).catch((error: Error) =>
+    say(`etcd is left out: ${error.message}`),
+  );
+  if (typeof program !== 'string') return undefined;
   const etcd3 = await npmClient<Etcd3>('etcd3', '1.1.2', surroundings);
   if (etcd3 === undefined) return undefined;
   const kind = etcdServers(program);

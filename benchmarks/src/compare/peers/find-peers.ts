@@ -4,15 +4,19 @@ import { mkdir, readdir, readFile } from 'node:fs/promises';
 import { delimiter, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { JavaHome } from '../systems/zookeeper.js';
-import type { Launch } from '../systems/system.js';
-import { findProgram, installPackages, run, unpackPackage, whyNoPackages, type Package, type Say } from './packages.js';
+import type { Launch, SystemName } from '../systems/system.js';
+import { findProgram, installPackages, run, unpackPackage, type Package, type Say } from './packages.js';
+
+type ZooKeeper = JavaHome & { readonly load: Launch; readonly version: string };
 
 /** What is there to compare with; undefined what is not. */
 export interface Peers {
   readonly etcd: { readonly server: string; readonly version: string } | undefined;
-  readonly zookeeper: (JavaHome & { readonly load: Launch; readonly version: string }) | undefined;
+  readonly zookeeper: ZooKeeper | undefined;
   /** The generator on grpc-go, for etcd and for zkl. */
   readonly grpcLoad: Launch | undefined;
+  /** For each peer that is undefined, a sentence that gives the cause. */
+  readonly leftOut: ReadonlyMap<SystemName, string>;
 }
 
 /** Which peers to use. */
@@ -29,29 +33,35 @@ const CACHE = fileURLToPath(new URL('../../../node_modules/.cache/peers/', impor
 const ZOOKEEPER_JAR = '/usr/share/java/zookeeper.jar';
 const NO_LOGGER_JAR = '/usr/share/java/slf4j-nop.jar';
 const GO_SOURCES = '/usr/share/gocode';
-const GRPC_GO = join(GO_SOURCES, 'src/google.golang.org/grpc');
 
 /**
- * Finds the peers and what their generators are built with, and installs from Debian's packages
- * what is missing. What cannot be had is said, and left out.
+ * Finds the peers and builds their generators, and installs from Debian's packages what is missing.
+ * A peer that is still unavailable is left out, with its cause.
  *
- * @throws Error if a peer does not report its version.
+ * @throws Error if a peer that the options name is unavailable.
  */
 export async function findPeers(say: Say, options: PeerOptions): Promise<Peers> {
-  const missing = missingPackages(options);
-  const reason = options.install ? whyNoPackages() : 'it was told not to install anything';
-  const mayInstall = reason === undefined;
-  if (missing.length > 0) attempt(say, mayInstall, reason, missing.join(', '), () => installPackages(missing, say));
-  const etcd = options.etcd ?? (await findEtcd(options.install, say));
-  const grpcLoad = await buildGrpcLoad(say);
-  const zookeeper = await buildZooKeeperLoad(say, options.zookeeper);
-  if (etcd === undefined || grpcLoad === undefined) say('etcd is left out');
-  if (zookeeper === undefined) say('ZooKeeper is left out');
-  return {
-    etcd: etcd === undefined || grpcLoad === undefined ? undefined : { server: etcd, version: etcdVersion(etcd) },
-    zookeeper,
-    grpcLoad,
+  const leftOut = new Map<SystemName, string>();
+  const attempt = async <T>(peer: 'etcd' | 'zookeeper', find: () => Promise<T>): Promise<T | undefined> => {
+    try {
+      return await find();
+    } catch (error) {
+      if (options[peer] !== undefined) throw error;
+      leftOut.set(peer, `${peer} is left out: ${(error as Error).message}`);
+      return undefined;
+    }
   };
+  const grpcLoad = await attempt('etcd', () => buildGrpcLoad(options.install, say));
+  const etcd =
+    grpcLoad &&
+    (await attempt('etcd', async () => {
+      const server = options.etcd ?? (await findEtcd(options.install, say));
+      return { server, version: etcdVersion(server) };
+    }));
+  const zookeeper = await attempt('zookeeper', () => buildZooKeeperLoad(options.install, say, options.zookeeper));
+  for (const line of leftOut.values()) say(line);
+  if (grpcLoad === undefined) say("For the same reason, zkl's rows that use grpc-go are left out.");
+  return { etcd, zookeeper, grpcLoad, leftOut };
 }
 
 /** @throws Error if the program is not etcd's server. */
@@ -67,38 +77,16 @@ function askVersion(program: string, args: readonly string[], pattern: RegExp): 
   return version;
 }
 
-function missingPackages({ zookeeper }: PeerOptions): Package[] {
-  const missing: Package[] = [];
-  if (zookeeper === undefined && !existsSync(ZOOKEEPER_JAR)) missing.push('libzookeeper-java');
-  if (findProgram('java') === undefined || findProgram('javac') === undefined) missing.push('default-jdk-headless');
-  if (findProgram('go') === undefined) missing.push('golang-go');
-  if (!existsSync(GRPC_GO)) missing.push('golang-google-grpc-dev');
-  return missing;
-}
-
-function attempt(say: Say, may: boolean, reason: string | undefined, what: string, install: () => void): void {
-  if (!may) return say(`missing: ${what}; ${reason}`);
-  try {
-    install();
-  } catch (error) {
-    say((error as Error).message);
-  }
-}
-
-/** The server of etcd, which is unpacked from Debian's package where it is missing. */
-export async function findEtcd(install: boolean, say: Say): Promise<string | undefined> {
-  const found = installedEtcd();
-  if (found !== undefined) return found;
-  const reason = install ? whyNoPackages() : 'it was told not to install anything';
-  if (reason === undefined)
-    await unpackPackage('etcd-server', join(CACHE, 'etcd'), say).catch((error: Error) => say(error.message));
-  else say(`etcd-server is missing, and ${reason}`);
-  return installedEtcd();
-}
-
-function installedEtcd(): string | undefined {
+/**
+ * The server of etcd, which is unpacked from Debian's package where it is missing.
+ *
+ * @throws Error that says why it is unavailable.
+ */
+export async function findEtcd(mayInstall: boolean, say: Say): Promise<string> {
   const unpacked = join(CACHE, 'etcd', 'usr', 'bin', 'etcd');
-  return findProgram('etcd') ?? (existsSync(unpacked) ? unpacked : undefined);
+  const program = findProgram('etcd') ?? unpacked;
+  if (!existsSync(program)) await unpackPackage('etcd-server', join(CACHE, 'etcd'), mayInstall, say);
+  return program;
 }
 
 /** Where a build of these sources belongs: another one for other sources. */
@@ -115,29 +103,32 @@ async function buildFolder(
   return { sources, folder, files };
 }
 
-/** Compiles the generator on grpc-go. Undefined without Go or that library. */
-export async function buildGrpcLoad(say: Say): Promise<Launch | undefined> {
-  const go = findProgram('go');
-  if (go === undefined || !existsSync(GRPC_GO)) return undefined;
+/** Compiles the generator on grpc-go. @throws Error that says why it is unavailable. */
+export async function buildGrpcLoad(mayInstall: boolean, say: Say): Promise<Launch> {
   const { sources, folder } = await buildFolder('grpc-load');
   const program = join(folder, 'grpc-load');
   if (!existsSync(program)) {
+    const missing: Package[] = [];
+    if (findProgram('go') === undefined) missing.push('golang-go');
+    for (const library of ['grpc', 'protobuf'] as const) {
+      if (!existsSync(join(GO_SOURCES, 'src/google.golang.org', library))) missing.push(`golang-google-${library}-dev`);
+    }
+    installPackages(missing, mayInstall, say);
     say('building the generator on grpc-go (once)');
     const environment = { GO111MODULE: 'off', GOPATH: GO_SOURCES, GOFLAGS: '', GOCACHE: join(CACHE, 'go') };
-    const built = run(go, ['build', '-o', program, '.'], sources, environment);
-    if (!built.ok) {
-      say(`the generator on grpc-go did not build: ${built.words}`);
-      return undefined;
-    }
+    const built = run('go', ['build', '-o', program, '.'], sources, environment);
+    if (!built.ok) throw new Error(`the generator on grpc-go did not build: ${built.words}`);
   }
   return { command: program, args: [] };
 }
 
-/** Compiles the generator on ZooKeeper's client. Undefined without a JDK or ZooKeeper's jar. */
-export async function buildZooKeeperLoad(say: Say, givenClassPath?: string): Promise<Peers['zookeeper']> {
-  const [java, javac] = [findProgram('java'), findProgram('javac')];
-  if (java === undefined || javac === undefined) return undefined;
-  if (givenClassPath === undefined && !existsSync(ZOOKEEPER_JAR)) return undefined;
+/** Compiles the generator on ZooKeeper's client. @throws Error that says why it is unavailable. */
+export async function buildZooKeeperLoad(mayInstall: boolean, say: Say, givenClassPath?: string): Promise<ZooKeeper> {
+  const missing: Package[] = [];
+  if (givenClassPath === undefined && !existsSync(ZOOKEEPER_JAR)) missing.push('libzookeeper-java');
+  if (findProgram('java') === undefined || findProgram('javac') === undefined) missing.push('default-jdk-headless');
+  installPackages(missing, mayInstall, say);
+  const java = findProgram('java') ?? 'java';
   // Debian's jar names those that it needs. The compiler runs in another directory.
   const jars = givenClassPath?.split(delimiter) ?? [ZOOKEEPER_JAR, NO_LOGGER_JAR];
   const classPath = jars.map((path) => resolve(path)).join(delimiter);
@@ -147,11 +138,8 @@ export async function buildZooKeeperLoad(say: Say, givenClassPath?: string): Pro
   if (!existsSync(join(folder, 'Load.class'))) {
     say('building the generator on the client of ZooKeeper (once)');
     const flags = ['-proc:none', '-implicit:none', '-cp', classPath, '-d', folder];
-    const built = run(javac, [...flags, ...files], sources);
-    if (!built.ok) {
-      say(`the generator on the client of ZooKeeper did not build: ${built.words}`);
-      return undefined;
-    }
+    const built = run('javac', [...flags, ...files], sources);
+    if (!built.ok) throw new Error(`the generator on the client of ZooKeeper did not build: ${built.words}`);
   }
   return { java, classPath, version, load: { command: java, args: ['-cp', `${folder}:${classPath}`, 'Load'] } };
 }

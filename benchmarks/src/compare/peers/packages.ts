@@ -7,7 +7,12 @@ import { join } from 'node:path';
 export type Say = (line: string) => void;
 
 /** Packages of Debian that start nothing when they are installed. */
-export type Package = 'libzookeeper-java' | 'default-jdk-headless' | 'golang-go' | 'golang-google-grpc-dev';
+export type Package =
+  | 'libzookeeper-java'
+  | 'default-jdk-headless'
+  | 'golang-go'
+  | 'golang-google-grpc-dev'
+  | 'golang-google-protobuf-dev';
 
 const INSTALL_TIMEOUT_MS = 600_000;
 
@@ -18,19 +23,27 @@ export function findProgram(name: string): string | undefined {
 }
 
 /** Why packages cannot be installed here; undefined when they can. */
-export function whyNoPackages(): string | undefined {
+function whyNoPackages(mayInstall: boolean): string | undefined {
+  if (!mayInstall) return 'this run installs nothing';
   if (findProgram('apt-get') === undefined) return 'this machine has no apt-get';
   if (process.getuid?.() === 0) return undefined;
   if (run('sudo', ['-n', 'true']).ok) return undefined;
   return 'installing packages needs root, or sudo without a password';
 }
 
+function requireInstaller(missing: readonly string[], mayInstall: boolean): void {
+  const reason = whyNoPackages(mayInstall);
+  if (reason !== undefined) throw new Error(`missing packages of Debian: ${missing.join(', ')}; ${reason}`);
+}
+
 /**
  * Installs packages, without those that they only recommend.
  *
- * @throws Error with what the installer said last.
+ * @throws Error that says why they cannot be installed, or what the installer said last.
  */
-export function installPackages(packages: readonly Package[], say: Say): void {
+export function installPackages(packages: readonly Package[], mayInstall: boolean, say: Say): void {
+  if (packages.length === 0) return;
+  requireInstaller(packages, mayInstall);
   say(`installing ${packages.join(', ')}`);
   asRoot(['apt-get', 'update', '-q']);
   asRoot(['apt-get', 'install', '-y', '-q', '--no-install-recommends', ...packages]);
@@ -42,7 +55,8 @@ export function installPackages(packages: readonly Package[], say: Say): void {
  *
  * @throws Error with what failed.
  */
-export async function unpackPackage(name: string, folder: string, say: Say): Promise<void> {
+export async function unpackPackage(name: string, folder: string, mayInstall: boolean, say: Say): Promise<void> {
+  requireInstaller([name], mayInstall);
   say(`unpacking ${name} into ${folder}`);
   await mkdir(folder, { recursive: true });
   asRoot(['apt-get', 'update', '-q']);
