@@ -1,6 +1,6 @@
 /** Runs `buf breaking` against the previous release. `npx nx check-proto protocol` calls it. */
 import { execFileSync } from 'node:child_process';
-import { sync as spawnSync } from 'cross-spawn';
+import { runProgramSync } from '../../../tools/run-program.js';
 import { isInHistory, PREVIOUS_RELEASE } from '../release-source.js';
 
 const { name, commit } = PREVIOUS_RELEASE;
@@ -14,9 +14,4 @@ if (!isInHistory(commit)) {
 
 console.log(`Comparing the proto files with release ${name} (${commit}).`);
 const input = execFileSync('git', ['archive', commit, 'buf.yaml', 'proto', 'proto-vendor']);
-const { error, status } = spawnSync('buf', ['breaking', '--against', '-#format=tar'], {
-  input,
-  stdio: ['pipe', 'inherit', 'inherit'],
-});
-if (error) throw error;
-process.exitCode = status ?? 1;
+runProgramSync('buf', ['breaking', '--against', '-#format=tar'], { input, stdio: ['pipe', 'inherit', 'inherit'] });
