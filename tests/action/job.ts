@@ -8,7 +8,7 @@ import { fileURLToPath } from 'node:url';
 import { parse } from 'yaml';
 import { runProgramSync } from '../../tools/run-program.js';
 import { nodeBinary } from '../../tools/test-matrix/node-binary.js';
-import { findFiles } from '../../tools/test-tiers.js';
+import { findFiles } from '../../tools/testing/tiers.js';
 
 type Values = Record<string, string>;
 

@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { LESSONS } from '@zkl/lab/words/lessons';
 import type { Page } from 'playwright-core';
 import { beforeAll, describe, expect, it } from 'vitest';
-import { referenceOf } from '../../tools/course/answers.js';
-import { EXERCISES } from '../../tools/course/exercises.js';
-import { WorkFolder } from '../../tools/course/work-folder.js';
+import { referenceOf } from '../../packages/course/src/answers.js';
+import { EXERCISES } from '../../packages/course/src/exercises.js';
+import { WorkFolder } from '../../packages/course/src/work-folder.js';
 import { chromiumPath, launchChromium } from '../browser/browser.js';
 import { hashesInPage } from './support.js';
 

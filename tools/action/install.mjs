@@ -7,8 +7,8 @@ import { runNode } from './run-node.mjs';
 
 const ROOT = fileURLToPath(new URL('../..', import.meta.url));
 const SOURCES = ['package.json', 'package-lock.json', '.npmrc', 'tsconfig.base.json', 'packages', 'tools'];
-/** Leftovers of a checkout, and adapters whose large dependencies the command does not need. */
-const OMITTED = new Set(['node_modules', 'dist', 'nestjs', 'redlock']);
+/** Leftovers of a checkout, and packages whose large dependencies the command does not need. */
+const OMITTED = new Set(['node_modules', 'dist', 'course', 'nestjs', 'redlock']);
 /** Where npm is, relative to the directory of `node`: on Unix, on Windows, and in Debian. */
 const NPM_LOCATIONS = ['../lib/node_modules/npm', 'node_modules/npm', '../share/nodejs/npm'];
 

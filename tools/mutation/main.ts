@@ -8,7 +8,7 @@
 import { readFileSync } from 'node:fs';
 import { pathToFileURL } from 'node:url';
 import { Command, InvalidArgumentError } from 'commander';
-import { findTestFiles, tierOf } from '../test-tiers.js';
+import { findTestFiles, tierOf } from '../testing/tiers.js';
 import { enterCopyOfCheckout } from './checkout-copy.js';
 import { Coverage } from './coverage.js';
 import { mutate, sample, type Mutant } from './mutants.js';

@@ -1,5 +1,5 @@
 /** Selects the sources to mutate. */
-import { findFiles } from '../test-tiers.js';
+import { findFiles } from '../testing/tiers.js';
 import type { Mutant } from './mutants.js';
 
 /**

@@ -5,8 +5,8 @@ import { join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import type { Plugin } from 'vitest/config';
 import { createVitest, type Vitest } from 'vitest/node';
-import { BUNDLED_FILES } from '../test-bundle.js';
-import { PLATFORM_TAGS } from '../test-tiers.js';
+import { BUNDLED_FILES } from '../testing/bundle.js';
+import { PLATFORM_TAGS } from '../testing/tiers.js';
 import type { Job, Report, Request } from './messages.js';
 import { processClock } from './process-clock.js';
 
@@ -59,7 +59,7 @@ export class TestWorker {
       execArgv: ['--no-warnings', '--max-semi-space-size=64', '--max-old-space-size=1024'],
       server: { deps: { external: [BUNDLED_FILES] } },
       globalSetup: file.startsWith('tests/') ? ['tests/build/programs.ts'] : [],
-      setupFiles: ['tools/test-clock.ts'],
+      setupFiles: ['tools/testing/clock.ts'],
       strictTags: false,
       tags: skipped.map((name) => ({ name, skip: true })),
       provide: { isShortRun: false, isFullSample: false },

@@ -1,6 +1,6 @@
 import type { Plugin } from 'vitest/config';
-import { bundledPackages, type Rewrite } from '../test-bundle.js';
-import { projectOf } from '../test-tiers.js';
+import { bundledPackages, type Rewrite } from '../testing/bundle.js';
+import { projectOf } from '../testing/tiers.js';
 import { TestWorker } from './test-worker.js';
 import type { Worker } from './trial.js';
 

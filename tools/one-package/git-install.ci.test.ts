@@ -19,5 +19,5 @@ test.skipIf(process.platform === 'win32')("npm's temporary clone gets no test to
   const plan = await runProgram('npm', ['install', ...flags], { cwd: clone });
 
   expect(plan).toMatch(/^add tsup /m);
-  expect(plan).not.toMatch(/^add (?:nx|vitest|rxjs|fastify|@bufbuild\/buf) /m);
+  expect(plan).not.toMatch(/^add (?:nx|vitest|rolldown|rxjs|fastify|@bufbuild\/buf) /m);
 });

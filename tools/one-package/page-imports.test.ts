@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { publicPackages } from '../packages.js';
-import { findFiles } from '../test-tiers.js';
+import { findFiles } from '../testing/tiers.js';
 import { libraryEntries, nameInOne, sourcesOf, userName } from './entries.js';
 
 const root = fileURLToPath(new URL('../..', import.meta.url));

@@ -5,8 +5,8 @@
  */
 import { join } from 'node:path';
 import { defineConfig, type Plugin, type TestProjectInlineConfiguration } from 'vitest/config';
-import { QuietReporter, SummaryReporter } from '../test-reporter.js';
-import { PLATFORM_TAGS } from '../test-tiers.js';
+import { QuietReporter, SummaryReporter } from '../testing/reporter.js';
+import { PLATFORM_TAGS } from '../testing/tiers.js';
 import { BUILDS, builtFile, ROOT, type Build } from './builds.js';
 
 const REPLACED_IN_TESTS = new Map([
@@ -47,7 +47,7 @@ const project = (build: Build): TestProjectInlineConfiguration => ({
     // Node.js must load the built files itself, without Vite's transforms.
     server: { deps: { external: [/\/dist\//] } },
     execArgv: ['--disable-warning=ZklWarning'],
-    setupFiles: ['tools/test-clock.ts'],
+    setupFiles: ['tools/testing/clock.ts'],
     tags: PLATFORM_TAGS.filter(({ skip }) => skip),
     strictTags: false,
     provide: { isShortRun: false, isFullSample: false },

@@ -48,11 +48,9 @@ function isDeclared(name: string, path: string, owner: Workspace, root: Workspac
   const { manifest, folder } = owner;
   if (name === manifest.name) return true;
   if (manifest.name === '@zkl/client-sdk' && IN_CLIENT_BUILD.includes(name)) return true;
-  // Students import workspaces by name. The root is installed from git, so it cannot declare them.
-  if (path.startsWith('tools/course/') && name.startsWith('@zkl/')) return true;
   const isHelper = isTest(path) || isTestHelper(path) || BUNDLED.test(path);
   const isSource = folder.startsWith('packages/') && path.startsWith(`${folder}/src/`) && !isHelper;
-  if (name === '@zkl/dev-tools') return !isSource;
+  if (name === '@zkl/dev-tools' && !isSource) return true;
   // `tests` declares them for all workspaces, so that an installation from git leaves them out.
   if (['vitest', '@vitest/runner', 'rolldown'].includes(name) && !isSource) return true;
   const declared = isSource
@@ -79,6 +77,8 @@ export function undeclaredImports(file: SourceFile, workspaces: readonly Workspa
 export function escapingImports(file: SourceFile, workspaces: readonly Workspace[]): Finding[] {
   const owner = ownerOf(file.path, workspaces);
   if (!isCode(file.path) || !owner) return [];
+  // The course replaces and grades internals of other packages, and builds the lab with `tools`.
+  if (owner.folder === 'packages/course') return [];
   const isInPackage = owner.folder.startsWith('packages/') && file.path.startsWith(`${owner.folder}/src/`);
   const pureFolder = isPure(file.path) ? pureFolders.find((folder) => file.path.startsWith(`${folder}/`)) : undefined;
   const home = pureFolder ?? (isInPackage ? owner.folder : undefined);

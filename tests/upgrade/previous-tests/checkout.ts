@@ -7,7 +7,7 @@ import { runProgramSync } from '../../../tools/run-program.js';
 import { selectPublicTests } from './selection.js';
 
 const TEST = /\.test\.tsx?$/;
-const TEST_SUPPORT = /^(?:tests\/|vitest\.config\.ts$|tools\/test-)|\/(?:testdata|__snapshots__)\//;
+const TEST_SUPPORT = /^(?:tests\/|vitest\.config\.ts$|tools\/test(?:-|ing\/))|\/(?:testdata|__snapshots__)\//;
 /** Users have copied the programs of the release's manual and examples, which must still work. */
 const MANUAL = /^(?:docs|examples)\/|\.md$/;
 const HELPER_DIRECTORY = /^packages\/[^/]+\/src\/testing\//;
