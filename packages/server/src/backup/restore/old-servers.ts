@@ -144,7 +144,7 @@ function describe(answer: ProbeResult, id: ServerId): string {
   if (answer instanceof PeerError) {
     return answer.code === 'UNKNOWN_SERVER' || (answer.code === 'WRONG_SERVER' && id === UNKNOWN_ID)
       ? 'is still running'
-      : `seems to be running, but cannot be queried: ${answer.message}`;
+      : `seems to be running, but cannot be queried: ${answer.message}. Stop the process at that address, or check the peer secret, the TLS files and clusterId`;
   }
   if (answer?.history === undefined) return 'is still running';
   const { serving, history, committed } = answer;

@@ -205,7 +205,9 @@ export class MembersController {
     } catch (error) {
       problem = (error as Error).message;
     }
-    return retry(`The leader cannot reach the server at ${address}: ${problem}. Check the option advertise.`);
+    return retry(
+      `The leader cannot reach the server at ${address}: ${problem}. Check the option advertise. If that is right, check the option host, the firewall, and the names in that server's certificate.`,
+    );
   }
 
   get #refusalOfChanges(): LeaderReply | undefined {
