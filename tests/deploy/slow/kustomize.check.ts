@@ -63,7 +63,7 @@ describe('current manifests', () => {
   });
 
   it('lost volume: the server gets its data back', async () => {
-    await cluster.type('kubectl exec zkl-1 -- touch /data/old-volume', ...blocksOf('troubleshoot', 'A volume is lost'));
+    await cluster.type('kubectl exec zkl-1 -- touch /data/old-volume', ...blocksOf('kubernetes', 'A volume is lost'));
     expect(await cluster.type('kubectl exec zkl-1 -- ls /data')).not.toContain('old-volume');
     expect(await cluster.zkl('zkl-1', 'ls / --server 2')).toContain('saved');
   });
