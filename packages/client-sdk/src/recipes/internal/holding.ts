@@ -43,6 +43,21 @@ export interface Holding extends AsyncDisposable {
    * in the background for as long as the session lasts.
    *
    * It first waits for the client's earlier writes, for at most a quarter of the session timeout.
+   * So does every other handover of work, with these conditions:
+   *
+   * - A recipe's write, such as `claim` or `enqueue`, counts until it has settled. To keep the
+   *   order of calls, a new queue item does not wait for its later steps, and a handle stops
+   *   waiting for them at the next call of its session, or of its client if it has none.
+   * - `withLock`, `runOnce`, jobs and redlock's `using` wait for their function's updates, but not
+   *   for those that other code has queued. On a znode with a long queue of updates, the async
+   *   context decides which are the function's.
+   * - Handles, items, terms and partitions wait for all updates, and so does everything in
+   *   browsers.
+   * - Nothing waits for an `update` whose function waits for I/O or a timer, or for the updates
+   *   behind it.
+   * - If the process exits during `close()`, releases are sent at once. An item or an
+   *   acknowledgement that waits for an update, or for a write of another session or of the client
+   *   itself, is dropped, because it would state that this work is done.
    */
   release(): Promise<void>;
 }
