@@ -34,6 +34,9 @@ export interface ScheduledJob extends AsyncDisposable {
  * Not guaranteed: that a run happens only once. It is repeated if its process dies before the
  * result is recorded, so derive an idempotency key from `scheduledAt`.
  *
+ * A schedule keeps the process alive, and is independent of the function in which it was created. A
+ * second call for the same job on one client is another instance, and logs `duplicate_schedule`.
+ *
  * @param name - The name of the job, without a slash.
  * @param fn - Return only when the work is done; to stop early, throw. It is then tried again.
  * @throws {@link BadArgumentsError} for an invalid name, expression, zone or option.

@@ -71,8 +71,9 @@ export class Schedules {
   }
 
   /**
-   * Makes a run start as soon as possible, also during a pause, and resolves when that request is
-   * stored. If a run is due or waits for a retry, that one starts. Requests do not add up.
+   * Makes a run start as soon as none is running, also during a pause, and resolves when that
+   * request is stored. The run's `scheduledAt` is its start. If a run is due or waits for a retry,
+   * that one starts instead. Requests do not add up.
    */
   async runNow(name: string, options: CallOptions = {}): Promise<void> {
     checkArguments('runNow(name, options)', options, arguments[2]);
@@ -81,10 +82,11 @@ export class Schedules {
 
   /**
    * Repeats a time that has failed or was too late, with its own `scheduledAt` and all attempts,
-   * also during a pause. Resolves with that time when the request is stored. A second call does not
-   * run the time twice, unless it has failed again.
+   * also during a pause. `catchUpMs` counts from the start of that run. Resolves with the time when
+   * the request is stored. A second call does not run the time twice, unless it has failed again.
    *
-   * @throws {@link BadArgumentsError} if that time has not failed, or another run has not ended.
+   * @throws {@link BadArgumentsError} while another run is open or requested, and for a time that
+   *   has not failed, has since succeeded, or is no longer among the last 20 outcomes.
    */
   async retry(name: string, options: RetryOptions = {}): Promise<Date> {
     checkArguments('retry(name, options)', options, arguments[2]);
@@ -108,7 +110,10 @@ export class Schedules {
     }
   }
 
-  /** Lets no further attempt start, and cancels a request of `runNow`. A running one continues. */
+  /**
+   * Lets no further attempt start, also of a run that `runNow` or `retry` has asked for, and
+   * cancels a request of `runNow`. A running attempt continues.
+   */
   async pause(name: string, options: CallOptions = {}): Promise<void> {
     checkArguments('pause(name, options)', options, arguments[2]);
     using _ = recipeWrite(this.#calls);
@@ -123,7 +128,10 @@ export class Schedules {
     });
   }
 
-  /** Ends a pause, whose times are recorded as skipped. One that was due before it stays due. */
+  /**
+   * Ends a pause, whose times are recorded as skipped. A retry, or a time that was due before the
+   * pause, still runs.
+   */
   async resume(name: string, options: CallOptions = {}): Promise<void> {
     checkArguments('resume(name, options)', options, arguments[2]);
     using _ = recipeWrite(this.#calls);

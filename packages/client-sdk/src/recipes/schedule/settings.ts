@@ -14,22 +14,32 @@ export interface ScheduleOptions {
   /** The IANA time zone of the expression, such as `Europe/Berlin`. Default: UTC. */
   readonly timeZone?: string | undefined;
   /**
-   * How long after its scheduled time a run or a retry may still start, in milliseconds: at least
-   * 1,000. Default: no limit.
+   * How long after its scheduled time a run may still start, or be repeated after a failure or a
+   * deploy, in milliseconds: at least 1,000. After that, a run that has never started is skipped,
+   * and any other has failed. Default: no limit.
    */
   readonly catchUpMs?: number | undefined;
   /** How often a run is tried before it has failed: 1 to 1,000. Default: 3. */
   readonly attempts?: number | undefined;
   /** The delay before the first retry. It doubles, up to an hour. Default: 5,000 milliseconds. */
   readonly retryDelayMs?: number | undefined;
-  /** Aborts an attempt's signal after this many milliseconds, at most 24 days. Default: never. */
+  /**
+   * Aborts an attempt's signal after this many milliseconds, at most 24 days. The attempt then
+   * counts as failed, unless its function ignores the signal and succeeds. Default: never.
+   */
   readonly timeoutMs?: number | undefined;
   /**
    * How long a killed instance delays the job, in milliseconds. Raise it for a function that blocks
    * the event loop. Default: that of the client.
    */
   readonly sessionTimeoutMs?: number | undefined;
-  /** The parent znode of the jobs. Default: `/schedules`. */
+  /**
+   * The parent znode of the jobs, on which an instance needs the grants `read` and `write`.
+   * Default: `/schedules`.
+   *
+   * Lists include the jobs in subfolders, as `FOLDER/NAME`. They name a job outside `/schedules`,
+   * as under a chroot, by its full path.
+   */
   readonly path?: string | undefined;
 }
 
