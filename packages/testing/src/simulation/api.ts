@@ -13,14 +13,20 @@ export const FAULT_KINDS = [
   ...CALL_FAULTS,
 ] as const;
 
-/** The kinds of faults: see docs/testing-your-app.md. */
+/** The kinds of faults: see docs/reference/simulation.md. */
 export type FaultKind = (typeof FAULT_KINDS)[number];
 
-/** Options of {@link simulate}. `servers` defaults to 1, which is fastest. */
+/**
+ * Options of {@link simulate}. `servers` and `server` are those of `startTestCluster`, but
+ * `servers` defaults to 1, which is fastest.
+ */
 export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 'server'> {
   /** Runs the seeds from 1 to this number. Default: 20. */
   readonly seeds?: number | undefined;
-  /** Instead of `seeds`: runs seeds until this many milliseconds of real time have passed. */
+  /**
+   * Instead of `seeds`: runs seeds until this many milliseconds of real time have passed. A busy
+   * machine then tests less.
+   */
   readonly budgetMs?: number | undefined;
   /**
    * Adds this many runs whose faults are chosen by call site, so that they also hit rare calls.
@@ -31,9 +37,12 @@ export interface SimulateOptions extends Pick<TestClusterOptions, 'servers' | 's
   readonly seed?: number | undefined;
   /** After a failure, leaves out every fault that it does not need. Default: true. */
   readonly minimise?: boolean | undefined;
-  /** The real time that one remote call, `outside`, file read or loop may take. Default: 30,000. */
+  /**
+   * The real time that one remote call, `outside`, file read or synchronous loop may take, in
+   * milliseconds. Default: 30,000.
+   */
   readonly ioTimeoutMs?: number | undefined;
-  /** Receives the lines of each seed's trace. */
+  /** Receives the lines of each seed's trace. Use it to see what a passing run did. */
   readonly onTrace?: ((lines: readonly string[], seed: number) => void) | undefined;
 }
 
@@ -69,8 +78,12 @@ export interface Simulation {
     main: ((p: SimulatedProcess) => unknown) | string | URL,
     options?: { readonly restartOnCrash?: boolean },
   ): void;
-  /** Injects random faults for this long. Resolves when the last one is over. */
+  /**
+   * Injects random faults for this long, by default of all kinds. Resolves when the last one is
+   * over.
+   */
   faults(ms: number, kinds?: readonly FaultKind[]): Promise<void>;
+  /** Lets virtual time pass. Recovery from a fault can take a session timeout. */
   sleep(ms: number): Promise<void>;
   /** Runs real I/O, such as a query of a database, while virtual time stands still. */
   outside<T>(call: () => T): Promise<Awaited<T>>;
@@ -82,14 +95,19 @@ export type Scenario = (sim: Simulation) => Promise<void>;
 
 /** What one start of a process receives. */
 export interface SimulatedProcess {
+  /** The name that was given to {@link Simulation.process}. */
   readonly name: string;
   /** Aborted by a deploy, like SIGTERM. The process ends when `main` does, or after 10 s. */
   readonly signal: AbortSignal;
-  /** Creates a client of the simulated cluster, as `createClient` does inside the process. */
+  /**
+   * Creates a client of the simulated cluster. `createClient` does the same inside the process, and
+   * ignores its endpoints, TLS, credentials and telemetry.
+   */
   client(options?: Omit<NodeClientOptions, 'endpoints' | 'connect' | 'telemetry'>): Client;
   /**
-   * Puts an object, such as a database or a fake of one, behind the simulated network. Each call
-   * is atomic, copies plain data, and may use real I/O. A failed assertion in it fails the run.
+   * Puts an object or a function, such as a database or a fake of one, behind the simulated
+   * network. Each call takes up to 10 ms, is atomic, and may use real I/O. Its arguments and result
+   * are copied if they are plain data. A failed assertion in it fails the run.
    */
   remote<T extends object>(target: T): Remote<T>;
   /**
