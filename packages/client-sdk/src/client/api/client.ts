@@ -169,6 +169,14 @@ export interface Client extends Calls, AsyncDisposable {
    *
    * Afterwards, pending and later calls reject with `CLIENT_CLOSED`. Writes that were already sent
    * may still be applied, so first await those whose outcome matters. It can be called repeatedly.
+   *
+   * If the process exits before this has resolved, the client sends what it has queued at the
+   * `exit` event. In these cases it cannot, so the exit counts as a crash:
+   *
+   * - The client is reconnecting, or its connection's send buffer is full.
+   * - With TLS or HTTP/2, the client has sent something in this event loop iteration or the
+   *   previous one. Node.js then delays the next write.
+   * - The client has `stream: false`, and a request is in flight or needs a bearer token.
    */
   close(): Promise<void>;
 }
