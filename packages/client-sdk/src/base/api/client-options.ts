@@ -86,9 +86,12 @@ export interface ClientOptions {
   readonly attemptTimeoutMs?: number | undefined;
   /**
    * The default timeout of all sessions, including those of recipes, in milliseconds: 1 to
-   * 86,400,000. Default: 10,000. A lock outlasts an outage or a blocked event loop of about half
-   * this time, and the lock of a killed process is freed after it. The server clamps the value to
-   * its own range (500 to 120,000 by default).
+   * 86,400,000. Default: 10,000. The server clamps the value to its own range (500 to 120,000 by
+   * default). The lock of a killed process is freed after this time.
+   *
+   * A lock is lost if an outage or a blocked event loop lasts for 70 to 95 % of this time,
+   * depending on when the last heartbeat was sent. That includes the time to reconnect, so count on
+   * about half.
    */
   readonly sessionTimeoutMs?: number | undefined;
   /**
