@@ -61,6 +61,12 @@ describe('collectPages', () => {
     expect([...pages.keys()]).toEqual(['index.md', 'pkg/index.md', 'public/pkg/a.png']);
   });
 
+  it.each([undefined, 'https://example.org/zkl/'])('links to an export in the API reference (sources: %s)', (url) => {
+    const pages = collectPages(repository({ ...files, 'README.md': '[a](pkg/src/a.ts#api/pkg/inner/options)' }), url);
+    expect(pages.get('index.md')).toContain('[a](/api/pkg/inner.md#api-options)');
+    expect([...pages.keys()]).toEqual(['index.md']);
+  });
+
   it.each(['missing.md', '..'])('rejects a link to %s', (target) => {
     expect(() => collectPages(repository({ 'README.md': `[a](${target})` }))).toThrow(`README.md links to ${target},`);
   });

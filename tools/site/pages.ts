@@ -5,6 +5,8 @@ import { withoutCode } from '../tidy/doc-links.js';
 
 const IMAGE = /\.(?:png|svg|gif|jpg)$/;
 const LINK_TARGET = /(?<=\]\()[^)\s]+(?=\))/g;
+/** On a link to a source file: the site opens the API reference instead, and GitHub ignores it. */
+const API_ANCHOR = /^#api\/(.+)\/(\w+)$/;
 const PREVIEW_IMAGE = 'docs/lab.png';
 const DESCRIPTION_LENGTH_MAX = 200;
 
@@ -25,6 +27,8 @@ export function collectPages(root: string, sourcesUrl?: string): Map<string, str
       const [path = '', anchor = ''] = target.split(/(?=#)/);
       const found = findTarget(root, posix.join(posix.dirname(source), path));
       if (found === undefined) throw new Error(`${source} links to ${path}, which is not in the repository`);
+      const [, entry, name = ''] = API_ANCHOR.exec(anchor) ?? [];
+      if (entry !== undefined) return `/api/${entry}.md#api-${name}`;
       if (sourcesUrl !== undefined && isSourceCode(found)) return sourcesUrl + found + anchor;
       sources.add(found);
       // On GitHub the README can only describe the lab. On the site it opens it.
