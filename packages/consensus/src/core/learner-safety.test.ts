@@ -72,11 +72,12 @@ describe('a learner', () => {
     expect(ctx).toMatchObject({ last, transition: { to: 'looking' } });
   });
 
-  it.each([12, 15])('leaves a leader that truncates at entry %i, where no block ends', (counter) => {
+  // A correct leader asks for this if its quorum has lost data, and would ask again at once.
+  it.each([12, 15])('stops if its leader truncates at entry %i, where no block ends', (counter) => {
     const ctx = createContext();
     ctx.append({ ...BLOCK, count: 3 });
-    after([INFO, { kind: 'sync', mode: 'trunc', zxid: zxidOf(4, counter) }], ctx);
-    expect(ctx).toMatchObject({ last: zxidOf(4, 14), transition: { to: 'looking' } });
+    const truncate: Step = { kind: 'sync', mode: 'trunc', zxid: zxidOf(4, counter) };
+    expect(() => after([INFO, truncate], ctx)).toThrow('no block ends there');
   });
 
   it('adopts no epoch while a stalled disk delays its promise', () => {
