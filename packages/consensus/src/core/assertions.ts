@@ -13,6 +13,7 @@
 import { ConsensusFault } from './assert.js';
 import type { Block } from './block.js';
 import type { PersistBatch, Ready, Role, Status } from './core-io.js';
+import { dropFirst } from './drop-first.js';
 import type { FromLeader, Message } from './messages.js';
 import {
   hasAnsweredAfter,
@@ -138,12 +139,10 @@ export class Assertions {
 
   /** The leader serves the `count` oldest reads at `zxid`. The newest of them needs the most. */
   onReadsServed(count: number, zxid: Zxid): void {
-    let committed = ZXID_ZERO;
-    let ping = 0;
-    for (let i = 0; i < count; i++) {
-      committed = this.#readCommits.shift() ?? committed;
-      ping = this.#readPings.shift() ?? Infinity;
-    }
+    const committed = this.#readCommits[count - 1] ?? ZXID_ZERO;
+    const ping = this.#readPings[count - 1] ?? Infinity;
+    dropFirst(this.#readCommits, count);
+    dropFirst(this.#readPings, count);
     const isCurrent = isAtMost(committed, zxid) && isAtMost(zxid, this.#ctx.committed);
     this.#assert(isCurrent, 'a read sees all earlier commits, and only commits', zxid);
     const isConfirmed = isQuorum(this.#ctx, this.#voters, true, hasAnsweredAfter, ping);

@@ -98,3 +98,27 @@ it('the block cache evicts unapplied blocks beyond its size limit, once they are
   ctx.persisted(third);
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 13 });
 });
+
+it('a long backlog of blocks and reads ends in linear time', () => {
+  const BACKLOG = 100_000;
+  const ctx = contextOf();
+  const learner = learnerAt(0);
+  ctx.learners = new Map([[2, learner]]);
+  for (let i = 0; i < BACKLOG; i++) {
+    const block = blockAfter(ctx.last);
+    ctx.append(block);
+    ctx.disk.onWrite(ctx.outbox.takePersist()!);
+    learner.onSent([block]);
+    // The pong shows that the block has arrived, although it is not durable.
+    learner.link.onAck(ctx.last);
+    ctx.assertions.onReadQueued();
+  }
+  learner.onPong(ctx.nextNumber());
+  const start = process.cpuUsage();
+  ctx.persisted(BACKLOG);
+  learner.onDurable(ctx.last);
+  ctx.assertions.onReadsServed(BACKLOG, ctx.committed);
+  // This takes up to 100 ms. With a `shift` for each item, one queue alone takes over a second.
+  expect(process.cpuUsage(start).user / 1_000).toBeLessThan(700);
+  expect([ctx.durable, ctx.disk.unwrittenBytes, learner.inflightBytes]).toEqual([ctx.last, 0, 0]);
+});

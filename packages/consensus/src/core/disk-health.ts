@@ -7,6 +7,7 @@
 
 import { weightOfAll } from './block.js';
 import type { PersistBatch } from './core-io.js';
+import { dropFirst } from './drop-first.js';
 import { stallTicksOf, type Ticks } from './timing.js';
 import { compareZxid, ZXID_ZERO, type Zxid } from './zxid.js';
 
@@ -107,8 +108,9 @@ export class DiskHealth {
   }
 
   onPersisted(batch: number): void {
-    while (this.#writes.length > 0 && this.#writes[0]!.batch <= batch) {
-      const { at, syncs, bytes } = this.#writes.shift()!;
+    let done = 0;
+    while (done < this.#writes.length && this.#writes[done]!.batch <= batch) {
+      const { at, syncs, bytes } = this.#writes[done++]!;
       this.#unwrittenBytes -= bytes;
       // A batch that only releases messages can wait for the disk, but does not measure it.
       if (syncs === 0) continue;
@@ -118,6 +120,7 @@ export class DiskHealth {
       this.#writtenAt = now;
       this.#lateTicks = 0;
     }
+    dropFirst(this.#writes, done);
   }
 
   /** Starts the comparison with a new quorum. A failed server is elected only if it is needed. */

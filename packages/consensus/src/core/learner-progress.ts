@@ -1,6 +1,7 @@
 import type { Block } from './block.js';
 import { endOf, weightOfAll } from './block.js';
 import type { BlockWindow } from './block-window.js';
+import { dropFirst } from './drop-first.js';
 import { LinkWindow } from './link-window.js';
 import type { Standing } from './messages.js';
 import type { ServerId } from './server-id.js';
@@ -135,10 +136,12 @@ export class LearnerProgress {
     if (compareZxid(zxid, this.durable) <= 0) return;
     this.durable = zxid;
     this.link.onAck(zxid);
-    while (this.#inflight.length > 0 && compareZxid(this.#inflight[0]!.end, zxid) <= 0) {
-      const { bytes, at } = this.#inflight.shift()!;
+    let done = 0;
+    while (done < this.#inflight.length && compareZxid(this.#inflight[done]!.end, zxid) <= 0) {
+      const { bytes, at } = this.#inflight[done++]!;
       this.#inflightBytes -= bytes;
       this.ackTicks = this.#clock.now - at;
     }
+    dropFirst(this.#inflight, done);
   }
 }
