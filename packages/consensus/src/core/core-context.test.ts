@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 import { endOf, weightOf, type Block } from './block.js';
 import { CoreContext } from './core-context.js';
 import { LearnerProgress } from './learner-progress.js';
@@ -99,8 +99,8 @@ it('the block cache evicts unapplied blocks beyond its size limit, once they are
   expect(ctx.window.base).toEqual({ epoch: 1, counter: 13 });
 });
 
-it('a long backlog of blocks and reads ends in linear time', () => {
-  const BACKLOG = 100_000;
+it('a backlog of blocks and reads ends without a shift for each, which would copy the queue', () => {
+  const BACKLOG = 1_000;
   const ctx = contextOf();
   const learner = learnerAt(0);
   ctx.learners = new Map([[2, learner]]);
@@ -114,11 +114,12 @@ it('a long backlog of blocks and reads ends in linear time', () => {
     ctx.assertions.onReadQueued();
   }
   learner.onPong(ctx.nextNumber());
-  const start = process.cpuUsage();
+  const shift = vi.spyOn(Array.prototype, 'shift');
   ctx.persisted(BACKLOG);
   learner.onDurable(ctx.last);
   ctx.assertions.onReadsServed(BACKLOG, ctx.committed);
-  // This takes up to 100 ms. With a `shift` for each item, one queue alone takes over a second.
-  expect(process.cpuUsage(start).user / 1_000).toBeLessThan(700);
+  const shifts = shift.mock.calls.length;
+  shift.mockRestore();
+  expect(shifts).toBe(0);
   expect([ctx.durable, ctx.disk.unwrittenBytes, learner.inflightBytes]).toEqual([ctx.last, 0, 0]);
 });
