@@ -27,7 +27,7 @@ test('a lock survives faults with three servers', { timeout }, () =>
 );
 
 test(
-  'the example of docs/testing-your-app.md fails as the README shows, without its marked line',
+  'the example of docs/testing-your-app.md fails as that page shows, without its marked line',
   { timeout },
   async () => {
     const [service, suite] = ['// invoices.mjs', '// invoices.test.mjs'].map((name) =>
