@@ -14,7 +14,10 @@ export interface SidebarItem {
 const INDEX = 'docs/README.md';
 const LINK = /\[([^\]]+)\]\(([^):#]+)\)/g;
 
-/** Each section of the index becomes a group, and each link in a table's first column an item. */
+/**
+ * Each section and subsection of the index becomes a group, and each link in a table's first column
+ * an item.
+ */
 export function readSidebar(root: string): SidebarItem[] {
   const read = (source: string): string => readFileSync(join(root, source), 'utf8');
   const linksOf = (source: string, text: string): { name: string; page: string }[] =>
@@ -38,13 +41,15 @@ export function readSidebar(root: string): SidebarItem[] {
       .map((child) => item(/^# (.+)/m.exec(read(child))?.[1] ?? child, child));
   };
 
-  const sections = read(INDEX).split(/^## /m).slice(1);
-  return sections.map((section, index) => ({
-    text: section.slice(0, section.indexOf('\n')),
-    collapsed: index === sections.length - 1,
-    items: linksOf(INDEX, (section.match(/^\|[^|]*/gm) ?? []).join('\n')).map(({ name, page }) => {
+  const groupOf = (section: string): SidebarItem => {
+    const [own = '', ...subsections] = section.split(/^### /m);
+    const pages = linksOf(INDEX, (own.match(/^\|[^|]*/gm) ?? []).join('\n')).map(({ name, page }) => {
       const items = childrenOf(page);
       return { ...item(name, page), ...(items.length > 0 && { items, collapsed: true }) };
-    }),
-  }));
+    });
+    return { text: own.slice(0, own.indexOf('\n')), items: [...pages, ...subsections.map(groupOf)] };
+  };
+
+  const sections = read(INDEX).split(/^## /m).slice(1);
+  return sections.map((section, index) => ({ ...groupOf(section), collapsed: index === sections.length - 1 }));
 }
