@@ -16,7 +16,7 @@ test('the README and then the quick start do what they say, in separate terminal
   await project.linkPackages();
   await project.addProgram('npm', 'true');
 
-  const [, program, commands] = blocksOf(await readPage('README.md'));
+  const [program, commands] = blocksOf((await readPage('README.md')).split('## Use it in a service')[1]!);
   const [, serve, run] = commands!.text.split('\n');
   const port = await freePort();
   await project.save('app.mjs', program!.text);

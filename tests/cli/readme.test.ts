@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -87,18 +88,30 @@ test('every command of the guided tour does what the tour says, including the ex
   expect(of('lock')[0]).toMatchObject({ event: 'acquired' });
 });
 
+test("the README's transcript keeps its value when the leader is killed", async () => {
+  const done = await shell([...typed(await page('README.md')), 'cluster restart']);
+  const answers = done.json();
+  expect([done.code, done.stderr]).toEqual([0, '']);
+  expect(answers.map(({ event }) => event)).toContain('elected');
+  expect(answers.filter(({ command }) => command === 'guess')).toMatchObject([{ matched: true }]);
+});
+
 test.each([
   ['README.md', 'Use it in a service', 'js', /^token \d+\nleading with \{ beta: false \}\n$/],
+  ['README.md', 'Embed a server', 'js', /^hello\n$/],
   ['docs/operating/embedded.md', 'A single server', 'ts', /^\d+ leading\n$/],
 ])('the program in %s under "%s" runs', async (name, heading, language, printed) => {
   const section = (await page(name)).split(/^#+ /m).find((text) => text.startsWith(`${heading}\n`))!;
   const programs = blocks(section, language);
   expect(programs).toHaveLength(1);
-  const file = join(parent, `${basename(name, '.md')}.m${language}`);
+  const directory = await mkdtemp(join(parent, 'program-'));
+  const file = join(directory, `${basename(name, '.md')}.m${language}`);
   const local = programs[0]!
     .replace('createClient()', `createClient('${cluster.endpoints.join(',')}')`)
-    .replace('./data', join(parent, 'embedded'));
+    .replace(/dataDir: '[^']*'/, `dataDir: '${join(directory, 'data')}'`);
   await writeFile(file, local);
+  // A snippet is compiled before it runs, which would hide syntax that this Node.js lacks.
+  if (language === 'js') execFileSync(process.execPath, ['--check', file]);
   const done = await runSnippet(file);
   expect([done.code, done.stderr]).toEqual([0, '']);
   expect(done.stdout).toMatch(printed);

@@ -72,7 +72,11 @@ async function compile(): Promise<ts.Program> {
 const program = await compile();
 
 it('examples compile as strict TypeScript', () => {
-  const problems = ts.getPreEmitDiagnostics(program).map(({ file, messageText }) => {
+  // The build checks the packages that the examples import.
+  const diagnostics = program
+    .getRootFileNames()
+    .flatMap((name) => ts.getPreEmitDiagnostics(program, program.getSourceFile(name)));
+  const problems = diagnostics.map(({ file, messageText }) => {
     const where = file === undefined ? '' : file.text.split('\n', 1)[0];
     return `${where}: ${ts.flattenDiagnosticMessageText(messageText, '\n')}`;
   });
