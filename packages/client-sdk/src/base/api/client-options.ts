@@ -133,8 +133,8 @@ export interface ClientOptions {
   readonly monotonicReads?: boolean | undefined;
   /**
    * The maximum number of writes that have been sent and await a response: 1 to 2,048. Default:
-   * 1,024. They may also total at most 2 MiB, and a single larger write is sent on its own. Further
-   * writes wait in the client's write queue.
+   * 1,024. They may also total at most 2 MiB, and those of all the client's sessions 1.5 MiB. A
+   * single larger write is sent on its own. Further writes wait in the client's write queue.
    */
   readonly writesInFlightMax?: number | undefined;
   /**

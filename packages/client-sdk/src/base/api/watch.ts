@@ -157,7 +157,8 @@ export interface Watch extends AsyncIterable<WatchEvent> {
    *
    * If no server registers the watch in time, it rejects with the last failure. That stops the
    * watch, unless it already has a consumer: then the watch keeps retrying, and `ready` can be
-   * called again.
+   * called again. It also rejects if the watch stops before it is registered, even if the
+   * application stopped it.
    */
   ready(options?: ReadyOptions): Promise<bigint>;
   /**

@@ -118,8 +118,8 @@ export interface ClusterApi {
  * reached, or a server's error such as `NO_QUORUM`. Any call can fail with these *common errors*,
  * as well as with `ABORTED` and `CLIENT_CLOSED`.
  *
- * *Batching*: all calls of one event loop iteration are sent in one message, and their responses
- * arrive in the same order.
+ * *Batching*: the calls of one event loop iteration are sent together, in messages of about 128 KiB
+ * at most, and their responses arrive in the same order.
  */
 export interface Client extends Calls, AsyncDisposable {
   readonly register: RegisterApi;

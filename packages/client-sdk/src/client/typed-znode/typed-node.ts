@@ -140,11 +140,11 @@ export class TypedNode<T> {
    * leaves doubt, the write is refused, because unknown fields could end up in the wrong element.
    * Then remove, add and edit elements in separate updates.
    *
-   * *Older layouts*: a schema may accept both `{ "seconds": 5 }` and a newer `{ "timeoutMs": 5000
-   * }`. If the stored layout has no place for your change, the client stores the object in the new
-   * layout. It drops the renamed field `seconds`, and keeps unknown fields. To tell the two apart,
-   * it validates altered copies of the data, so a schema must have no side effects. After 8 MB of
-   * copies it stops, and keeps the remaining fields.
+   * *Older layouts*: a schema may accept both `{ "seconds": 5 }` and a newer
+   * `{ "timeoutMs": 5000 }`. If the stored layout has no place for your change, the client stores
+   * the object in the new layout. It drops the renamed field `seconds`, and keeps unknown fields.
+   * To tell the two apart, it validates altered copies of the data, so a schema must have no side
+   * effects. After 8 MB of copies it stops, and keeps the remaining fields.
    */
   async update(
     fn: (value: T, stat: Stat) => T | Promise<T>,

@@ -11,7 +11,7 @@ const DISAGREEMENT_MS_MAX = 3_600_000;
 /** The work for one scheduled time, or a range of skipped times. */
 export interface JobRun {
   readonly scheduledAt: Date;
-  /** A run is `waiting` between two attempts. */
+  /** A run is `waiting` for its next attempt. */
   readonly outcome: 'running' | 'waiting' | 'succeeded' | 'failed' | 'skipped';
   /** Whether `runNow` started it. */
   readonly isManual: boolean;
