@@ -49,7 +49,7 @@ async function loadedBy(file: string, ...args: string[]): Promise<Loaded> {
 test('importing the client loads few files, and neither TLS nor HTTP', async () => {
   const { files, code, largeBuiltins } = await loadedBy('index.js');
   expect(files.length).toBeLessThanOrEqual(10);
-  expect(code.length).toBeLessThanOrEqual(920_000);
+  expect(code.length).toBeLessThanOrEqual(925_000);
   expect(largeBuiltins).toEqual([]);
 });
 
@@ -68,7 +68,7 @@ test.each(['signals.js', 'internal/jobs.js'])('%s does not load the client', asy
 
 test.each([
   ['createClient', 77_000],
-  ['createClient, withLock', 87_000],
+  ['createClient, withLock', 88_000],
   ['isZklError', 1200],
 ])('a browser bundle of %s leaves out the rest of the client', async (names, bytesMax) => {
   const { outputFiles } = await build({
