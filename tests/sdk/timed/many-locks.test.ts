@@ -1,4 +1,4 @@
-import type { NodeClientOptions } from '@zkl/client-sdk';
+import { withLock, type NodeClientOptions } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { startTestCluster } from '@zkl/testing';
 import { describe, expect, it as plainIt, vi } from 'vitest';
@@ -12,6 +12,7 @@ import {
   SHORT_HISTORY,
   sleep,
   timedTests,
+  withResolvers,
   withTimers,
 } from './timed-test.js';
 
@@ -140,6 +141,25 @@ describe('locks beyond the limit on watches', () => {
     await rounds(1);
     expect(lost()).toEqual([LAST]);
   });
+
+  for (const stream of [true, false]) {
+    it(`stay held, and notice a deletion, while their client closes (stream: ${stream})`, async (clients) => {
+      const { admin } = clients;
+      const client = clients.client({ stream, drainTimeoutMs: 60_000 });
+      const saved = withResolvers<void>();
+      const outcomes = Promise.allSettled(
+        Array.from({ length: COUNT }, (_, index) => withLock(client, roomOf(index), () => saved.promise)),
+      );
+      await sleep(2.5 * ROUND_MS);
+      const closing = client.close();
+      await Promise.all([admin.put('/rooms/busy', ''), sleep(ROUND_MS)]);
+      await Promise.all([admin.deleteRecursive(roomOf(LAST)), sleep(ROUND_MS)]);
+      saved.resolve();
+      const lost = (await outcomes).flatMap(({ status }, index) => (status === 'rejected' ? [index] : []));
+      expect(lost).toEqual([LAST]);
+      await closing;
+    });
+  }
 
   it('get their watches in one round when there is space, and then notice a deletion at once', async (clients) => {
     const { rounds, held } = await hold(clients);
