@@ -131,6 +131,16 @@ describe('locks beyond the limit on watches', () => {
     expect((await rounds(4, churn)).queries).toBe(1);
   });
 
+  it('ask only once for the deletions in a subtree that the caller may not read', async (clients) => {
+    const { rounds, lost } = await hold(clients);
+    vi.spyOn(ZklWatch.prototype, 'steps').mockImplementation(() => {
+      throw refusal('NO_AUTH');
+    });
+    expect((await rounds(4, () => clients.admin.put('/busy', ''))).queries).toBe(1);
+    await rounds(1, () => clients.admin.deleteRecursive(roomOf(LAST)));
+    expect(lost()).toEqual([LAST]);
+  });
+
   it('are read again after a retryable error, although nothing has changed since', async (clients) => {
     const { rounds, lost, reads } = await hold(clients);
     await clients.admin.deleteRecursive(roomOf(LAST));

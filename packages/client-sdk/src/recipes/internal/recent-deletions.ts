@@ -1,3 +1,4 @@
+import { isZklError } from '../../base/api/zkl-error.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 import { backgroundTimeout } from '../../base/process-hold.js';
 import { ZklWatch } from '../../client/watch/zkl-watch.js';
@@ -30,6 +31,8 @@ export class RecentDeletions {
   readonly #caller: Caller;
   #skipsLeft = 0;
   #nextSkips = 1;
+  /** Is not asked for again, because each refusal is a warning in the server's audit log. */
+  #forbiddenPath: string | undefined;
 
   constructor(clusterAccess: ClusterAccess) {
     this.#caller = new Caller(clusterAccess, 'data', undefined, true);
@@ -37,11 +40,15 @@ export class RecentDeletions {
 
   /** The deleted paths, or undefined unless the list is known to be complete. Never rejects. */
   async list(query: DeletionQuery): Promise<ReadonlySet<string> | undefined> {
+    if (query.path === this.#forbiddenPath) return undefined;
     if (this.#skipsLeft > 0) {
       this.#skipsLeft -= 1;
       return undefined;
     }
-    const paths = await this.#query(query).catch(() => undefined);
+    const paths = await this.#query(query).catch((error: unknown) => {
+      if (isZklError(error, 'NO_AUTH')) this.#forbiddenPath = query.path;
+      return undefined;
+    });
     this.#skipsLeft = paths === undefined ? this.#nextSkips : 0;
     this.#nextSkips = paths === undefined ? Math.min(2 * this.#nextSkips, SKIPS_MAX) : 1;
     return paths;
