@@ -19,5 +19,5 @@ export function isFormerOwner(theirs: HandshakeInfo, listed: string, zxid: Zxid 
 
 /** The reason to refuse a former owner, and how the operator can bring it back. */
 export function describeFormerOwner(id: ServerId, listed: string, refused: string): string {
-  return `server ${id} has the address ${listed} in a later member list, so the server at ${refused} cannot have its id. Start that server with an empty data directory and without an id. Or, if the server at ${listed} is gone permanently, run "zkl members remove ${id}"`;
+  return `server ${id} has the address ${listed} in a later member list, so the server at ${refused} cannot have its id. Start that server with an empty data directory and without an id. Or, if the server at ${listed} is gone permanently, run "zkl members remove ${id}": the refused server then rejoins with its data`;
 }

@@ -51,11 +51,13 @@ it.each([
   expect(servers.unreached).toEqual(Array(unreached).fill(expect.stringContaining('server 2')));
 });
 
+const UNQUERIED = /cannot be queried: .*\. Stop the process .* the peer secret, the TLS files and clusterId\n/;
+
 it.each([
   ['has data', WITH_DATA, false, {}, /server 2 .* still running\n/],
   ['serves', { serving: true, history: uuidOf('a') }, false, {}, /serving .*aaaaaaaa/],
-  ['is frozen', FROZEN, true, {}, /cannot be queried/],
-  ['has another secret', {}, false, { peerSecret: 'a secret that only one has' }, /cannot be queried/],
+  ['is frozen', FROZEN, true, {}, UNQUERIED],
+  ['has another secret', {}, false, { peerSecret: 'a secret that only one has' }, UNQUERIED],
 ])('refuses a member that %s', async (_, response, isStrict, more, message) => {
   const { servers } = await setUp(response, isStrict, more);
   await expect(servers.check()).rejects.toThrow(message);

@@ -188,7 +188,8 @@ it.each([
 ] as const)('logs its own new address by "$kind" only if that leads to itself', async (request) => {
   const members = '1=localhost:7001,2=localhost:7002';
   const { controller, facts, changes } = lead({ serverId: 1, members, advertise: 'localhost:8000' });
-  expect(await controller.handle(request)).toHaveProperty('message', expect.stringContaining('cannot reach'));
+  const remedy = /^The leader cannot reach .* Check the option advertise.* host, the firewall, .* certificate\.$/;
+  expect(await controller.handle(request)).toHaveProperty('message', expect.stringMatching(remedy));
   expect(changes).toEqual([]);
   facts.respondsAtAddress = 'leader';
   expect(await controller.handle(request)).toMatchObject({ kind: 'done' });

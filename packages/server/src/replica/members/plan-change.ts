@@ -68,7 +68,7 @@ export function planAnnouncement(list: MemberList, isLogged: boolean, applicant:
     return refused(`Server ${owner.id} has the address ${address}. Remove that member, or use another address.`);
   if (listed !== undefined && owner === undefined && connected === 'none' && !applicant.hasData)
     return refused(
-      `Server ${id} has the address ${listed.address}, and a server without its data cannot move it. Start this server without an id: it then joins as a new member.`,
+      `Server ${id} has the address ${listed.address}, and a server without its data cannot move it. Start this server without an id: it then joins as a new member. Or remove member ${id} first.`,
     );
   if (listed !== undefined && applicant.hasData && applicant.isFormerOwner(listed.address))
     return refused(`The id is in use: ${describeFormerOwner(id, listed.address, address)}.`);
