@@ -77,6 +77,24 @@ it('a second cluster in a namespace has another id, and the first keeps the id o
   expect(ids).toEqual(['$(NAMESPACE)', '$(NAMESPACE).coord']);
 });
 
+/** Pastes the last block of the kustomize restore, and returns the changes that it asks for. */
+async function finishRestore(restoredPod: string): Promise<string> {
+  const kubectl = `kubectl() { if [ "$1" = get ]; then printf %s '${restoredPod}'; else echo "$*"; fi; }`;
+  const pasted = blocksOf('restore', 'On Kubernetes').at(-1)!;
+  return run(['bash', '-c', `${kubectl}\n(${pasted}) 2>&1 || true`]);
+}
+
+it.each(['zkl-0', 'zkl-2'])('a kustomize restore of %s keeps that volume and the backups', async (pod) => {
+  expect((await finishRestore(pod)).match(/^delete pvc .*/gm)).toEqual([
+    `delete pvc -l app.kubernetes.io/name=zkl --field-selector metadata.name!=data-${pod}`,
+  ]);
+  expect(find(objects, 'PersistentVolumeClaim')!.metadata).not.toHaveProperty('labels');
+});
+
+it('a kustomize restore that has not succeeded deletes nothing, and starts no server', async () => {
+  expect((await finishRestore('')).trim()).toMatch(/^.*: no restore has succeeded$/);
+});
+
 it.each([
   ...MANIFESTS,
   'deploy/helm/zkl/templates/_env.tpl',
