@@ -20,7 +20,7 @@ const fault = (name: string, inject: (context: FaultContext) => Promise<string>)
   inject,
 });
 
-/** Injects a temporary disk fault that the server is expected to survive. */
+/** Injects a temporary disk fault. The server must survive it, or exit with code 3. */
 async function temporary(context: FaultContext, disk: DiskFaultSpec): Promise<string> {
   const { injector, random, cluster } = context;
   const id = await pickServer(context);
@@ -28,8 +28,10 @@ async function temporary(context: FaultContext, disk: DiskFaultSpec): Promise<st
   await injector.set(id, { disk });
   await delay(outageMs);
   await injector.set(id, {});
-  // Restart the server if the fault made it exit.
   const ended = await endIfAny(context, id);
+  // Any other exit is a crash, which the restart would hide.
+  if (ended !== undefined && ended !== EXIT_DISK)
+    throw new Error(`server ${id} ended with ${ended} for a temporary disk fault, not with ${EXIT_DISK}`);
   if (ended !== undefined) await cluster.spawn([id]);
   return `server ${id} for ${outageMs} ms${ended === undefined ? '' : `, which it ended for: ${ended}`}`;
 }
