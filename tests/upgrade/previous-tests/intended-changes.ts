@@ -45,6 +45,11 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     reason: 'The text of `initialClusterState` advises `existing` once the cluster has started.',
   },
   {
+    file: 'tests/lab/course.nightly.test.ts',
+    test: '',
+    reason: "The course's private sources have moved from `tools` to `packages`.",
+  },
+  {
     file: 'tests/members/upgrade.nightly.test.ts',
     test: 'a cluster of release 0.2 > a cluster of release 0.2 is upgraded, rolled back, upgraded and grown under load without a failed call',
     reason: NEW_LEVEL,
