@@ -13,7 +13,7 @@ import { RecentDeletions } from './recent-deletions.js';
 const ROUND_MS = 1_000;
 /** The pause after a slow round, in milliseconds. */
 const PAUSE_MS_MIN = 250;
-/** The most reads in one multi-read. */
+/** The most reads in one multi-read. Up to this many znodes are simply read in each round. */
 const BATCH_SIZE = 128;
 /** The most characters in its paths, so that it fits the smallest message that a server accepts. */
 const BATCH_CHARACTERS_MAX = 16_384;
