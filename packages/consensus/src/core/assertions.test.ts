@@ -202,6 +202,11 @@ describe('any server stops', () => {
     ['an epoch is acknowledged after it is durable', 'send', { kind: 'ackNewLeader', attempt, epoch, zxid: last }],
     ['an epoch is announced after it is durable', 'send', { kind: 'leaderInfo', attempt, epoch }],
     ['only a voter claims a vote', 'send', { kind: 'followerInfo', attempt, acceptedEpoch: 4, standing: 'voter' }],
+    [
+      'initial members are named only when the epoch is chosen',
+      'send',
+      { kind: 'newLeader', attempt, epoch: 0, zxid: ZXID_ZERO },
+    ],
     ['an acknowledged block is in the log', 'release', { kind: 'ack', attempt, zxid: next }],
     ['a server follows no epoch below its promise', 'release', { ...PROMISE, epoch: 3, counts: false }],
     ['a promise counts only when it is first stored', 'release', PROMISE],
@@ -244,6 +249,13 @@ describe('any server stops', () => {
     ctx.truncateTo(last);
     ctx.memberLists.reset({ zxid: next, list: listOf([1, 2, 3]) });
     expectFailure('a member list is truncated with its block', () => endTurn(ctx));
+  });
+
+  it('if it forgets the member list of a block that a truncation keeps', () => {
+    const ctx = createContext({ memberLists: [{ zxid: last, list: listOf([1, 2, 3]) }] });
+    ctx.truncateTo(last);
+    vi.spyOn(ctx.memberLists, 'truncateTo').mockImplementation(() => ctx.memberLists.reset(undefined));
+    expectFailure('a member list stays as long as its block', () => ctx.truncateTo(last));
   });
 
   it.each([

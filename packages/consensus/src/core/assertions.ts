@@ -121,6 +121,12 @@ export class Assertions {
     this.#assert(isOneStep(this.#voters, block.members.voters), 'the voters change only by joint consensus');
   }
 
+  /** The log now ends at `end`. Before, its latest member list was at `list`. */
+  onTruncated(end: Zxid, list: Zxid): void {
+    if (!isAtMost(list, end)) return;
+    this.#assert(isAtMost(list, this.#ctx.memberLists.zxid), 'a member list stays as long as its block', list);
+  }
+
   onCommit(zxid: Zxid): void {
     this.#assert(isAtMost(zxid, this.#ctx.last), 'the commit point is within the log', zxid);
     if (this.#role === 'leading') {
@@ -184,6 +190,8 @@ export class Assertions {
       case 'leaderInfo':
         return this.#assert(message.epoch <= this.#stored.acceptedEpoch, 'an epoch is announced after it is durable');
       case 'newLeader':
+        // With epoch 0 it names an initial member. Those are known before the promise is stored.
+        this.#assert(message.epoch > 0, 'initial members are named only when the epoch is chosen');
         return this.#checkAdmission(to);
       case 'notification':
       case 'followerInfo':
