@@ -4,9 +4,9 @@ import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { parse, parseAllDocuments } from 'yaml';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
-import { isInHistory } from '../upgrade/release-source.js';
+import { isInHistory, RELEASE_0_10 } from '../upgrade/release-source.js';
 import { find, parseManifests, type Manifest } from './manifests.js';
-import { CHART, CHART_0_10, hasHelm, helm, podsOf, render } from './render-chart.js';
+import { CHART, hasHelm, helm, podsOf, render } from './render-chart.js';
 import { mistakesIn } from './schema-mistakes.js';
 import { blocksOf, ROOT, run } from './support.js';
 
@@ -42,10 +42,12 @@ async function renderPublished(values: object): Promise<Manifest[]> {
 }
 
 describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
-  it.skipIf(!isInHistory(CHART_0_10))('leave the defaults, and the servers of any values, as in 0.10', async () => {
+  const { commit } = RELEASE_0_10;
+
+  it.skipIf(!isInHistory(commit))('leave the defaults, and the servers of any values, as in 0.10', async () => {
     await using cleanup = new Cleanup();
     const cwd = await temporaryDirectory(cleanup);
-    await run(['sh', '-ec', `git -C "$0" archive ${CHART_0_10} deploy/helm | tar -x`, ROOT], { cwd });
+    await run(['sh', '-ec', `git -C "$0" archive ${commit} deploy/helm | tar -x`, ROOT], { cwd });
     const earlier = (values: object) => helm(['template', 'zkl', join(cwd, 'deploy/helm/zkl')], values);
     expect(await helm(['template', 'zkl', CHART], { image: 'zkl' })).toBe(await earlier({ image: 'zkl' }));
 

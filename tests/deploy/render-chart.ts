@@ -6,9 +6,6 @@ import { outputOf, ROOT, start, succeeds } from './support.js';
 
 export const CHART = join(ROOT, 'deploy/helm/zkl');
 
-/** The commit of release 0.10, which has the first chart. */
-export const CHART_0_10 = '3f5d72fd';
-
 export const hasHelm = (): boolean => succeeds('command -v helm');
 
 export function helm(words: readonly string[], values: object = {}): Promise<string> {

@@ -7,7 +7,7 @@ import { temporaryFolder, zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { BuiltRelease } from '../upgrade/programs.js';
-import { isInHistory, type Release } from '../upgrade/release-source.js';
+import { isInHistory, RELEASE_0_10 } from '../upgrade/release-source.js';
 import { DrillSite, IGNORE_HOST_DISK } from './drill-site.js';
 
 /** Repeats each step until the returned function is called, which reports how many have run. */
@@ -100,12 +100,10 @@ it('a rolling restart that `--wait` paces keeps the quorum, and it does not end 
   expect([code, stderr]).toEqual([1, expect.stringContaining('still waiting for server 3 to respond')]);
 });
 
-const WITHOUT_DIAGNOSTICS: Release = { name: '0.10', commit: '3f5d72fd' };
-
-describe.skipIf(!isInHistory(WITHOUT_DIAGNOSTICS.commit))('with the servers of an earlier release', () => {
+describe.skipIf(!isInHistory(RELEASE_0_10.commit))('with the servers of an earlier release', () => {
   it('`--wait` paces a restart, and `--check` lists what they do not report', async () => {
     await using cleanup = new Cleanup();
-    const built = await BuiltRelease.build(WITHOUT_DIAGNOSTICS);
+    const built = await BuiltRelease.build(RELEASE_0_10);
     cleanup.add(() => built.remove());
     const site = new DrillSite(cleanup);
     await site.plan(3);

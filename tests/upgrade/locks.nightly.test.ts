@@ -14,84 +14,92 @@ import {
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
+  RELEASE_0_10,
 } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
 
 describe
   .skipIf(!isInHistory(RELEASE_0_1.commit))
-  .each([RELEASE_0_1, RELEASE_0_3, RELEASE_0_4, RELEASE_0_5, RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9])(
-  'clients of release $name and of this release',
-  (release) => {
-    let last: BuiltRelease;
-    let now: ServerProgram;
-    let programs: LockPrograms;
+  .each([
+    RELEASE_0_1,
+    RELEASE_0_3,
+    RELEASE_0_4,
+    RELEASE_0_5,
+    RELEASE_0_6,
+    RELEASE_0_7,
+    RELEASE_0_8,
+    RELEASE_0_9,
+    RELEASE_0_10,
+  ])('clients of release $name and of this release', (release) => {
+  let last: BuiltRelease;
+  let now: ServerProgram;
+  let programs: LockPrograms;
 
-    beforeAll(async () => {
-      [last, programs] = await Promise.all([BuiltRelease.build(release), LockPrograms.build()]);
-      now = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
-    });
-    afterAll(async () => {
-      await last.remove();
-      await programs[Symbol.asyncDispose]();
-    });
+  beforeAll(async () => {
+    [last, programs] = await Promise.all([BuiltRelease.build(release), LockPrograms.build()]);
+    now = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
+  });
+  afterAll(async () => {
+    await last.remove();
+    await programs[Symbol.asyncDispose]();
+  });
 
-    it(
-      'old and new clients never hold a lock at the same time while leaders and holders are killed',
-      async () => {
-        await using cleanup = new Cleanup();
-        const cluster = await startRelease(cleanup, now);
-        const sdks = [last.sdkModule, programs.sdk, last.sdkModule, programs.sdk];
-        const all = await contend({ cluster, server: now, programs, sdks, kills: 3, holdingsAfter: 100 });
-        expect(faultsOf(all)).toEqual([]);
-        expect(all.length).toBeGreaterThan(700);
-        expect(new Set(all.map(({ pid }) => pid)).size).toBe(sdks.length + 3);
-      },
-      TIMEOUT_MS,
-    );
+  it(
+    'old and new clients never hold a lock at the same time while leaders and holders are killed',
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await startRelease(cleanup, now);
+      const sdks = [last.sdkModule, programs.sdk, last.sdkModule, programs.sdk];
+      const all = await contend({ cluster, server: now, programs, sdks, kills: 3, holdingsAfter: 100 });
+      expect(faultsOf(all)).toEqual([]);
+      expect(all.length).toBeGreaterThan(700);
+      expect(new Set(all.map(({ pid }) => pid)).size).toBe(sdks.length + 3);
+    },
+    TIMEOUT_MS,
+  );
 
-    it(
-      "that release's servers grant free and contended locks to a new client, also across a failover",
-      async () => {
-        await using cleanup = new Cleanup();
-        const cluster = await startRelease(cleanup, last.server);
-        await using client = createClient({ endpoints: cluster.endpoints, sessionTimeoutMs: 30_000, logger: false });
-        const leader = await leaderOf(cluster);
-        const all: Held[] = [];
-        const hold = async ({ token }: Pick<Held, 'token'>): Promise<void> => {
-          const beginMs = performance.now();
-          if (all.length === 40) await cluster.stop([leader], 'SIGKILL');
-          else await client.exists('/');
-          all.push({ token, pid: process.pid, beginMs, endMs: performance.now() });
-        };
-        const callers = Array.from({ length: 8 }, async (_, caller) => {
-          for (let round = 0; round < 10; round += 1) {
-            await withLock(client, `/locks/free-${caller}`, () => undefined);
-            await withLock(client, '/locks/contended', hold);
-          }
-        });
-        await Promise.all(callers);
-        expect(all).toHaveLength(80);
-        expect(faultsOf(all)).toEqual([]);
-      },
-      TIMEOUT_MS,
-    );
+  it(
+    "that release's servers grant free and contended locks to a new client, also across a failover",
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await startRelease(cleanup, last.server);
+      await using client = createClient({ endpoints: cluster.endpoints, sessionTimeoutMs: 30_000, logger: false });
+      const leader = await leaderOf(cluster);
+      const all: Held[] = [];
+      const hold = async ({ token }: Pick<Held, 'token'>): Promise<void> => {
+        const beginMs = performance.now();
+        if (all.length === 40) await cluster.stop([leader], 'SIGKILL');
+        else await client.exists('/');
+        all.push({ token, pid: process.pid, beginMs, endMs: performance.now() });
+      };
+      const callers = Array.from({ length: 8 }, async (_, caller) => {
+        for (let round = 0; round < 10; round += 1) {
+          await withLock(client, `/locks/free-${caller}`, () => undefined);
+          await withLock(client, '/locks/contended', hold);
+        }
+      });
+      await Promise.all(callers);
+      expect(all).toHaveLength(80);
+      expect(faultsOf(all)).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
 
-    it(
-      "the mixed-release lock test detects two holders if a client treats every deleted queue entry as the holder's",
-      async () => {
-        await using cleanup = new Cleanup();
-        const cluster = await startRelease(cleanup, now);
-        const sdks = [last.sdkModule, programs.sdk, programs.sdk];
-        const faulty = { cluster, server: now, programs, sdks, isFaulty: true, kills: 0, holdingsAfter: 300 };
-        let faults: readonly string[] = [];
-        for (let tries = 0; faults.length === 0 && tries < 5; tries += 1) faults = faultsOf(await contend(faulty));
-        expect(faults).not.toEqual([]);
-      },
-      TIMEOUT_MS,
-    );
-  },
-);
+  it(
+    "the mixed-release lock test detects two holders if a client treats every deleted queue entry as the holder's",
+    async () => {
+      await using cleanup = new Cleanup();
+      const cluster = await startRelease(cleanup, now);
+      const sdks = [last.sdkModule, programs.sdk, programs.sdk];
+      const faulty = { cluster, server: now, programs, sdks, isFaulty: true, kills: 0, holdingsAfter: 300 };
+      let faults: readonly string[] = [];
+      for (let tries = 0; faults.length === 0 && tries < 5; tries += 1) faults = faultsOf(await contend(faulty));
+      expect(faults).not.toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
+});
 
 it('the lock checker flags overlapping holders and non-increasing tokens, but not a normal handover', () => {
   const held = (token: bigint, beginMs: number, endMs: number): Held => ({ token, pid: 1, beginMs, endMs });

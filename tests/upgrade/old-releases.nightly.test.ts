@@ -15,6 +15,7 @@ import {
   RELEASE_0_6,
   RELEASE_0_7,
   RELEASE_0_8,
+  RELEASE_0_9,
   type Release,
 } from './release-source.js';
 
@@ -34,6 +35,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     RELEASE_0_6,
     RELEASE_0_7,
     RELEASE_0_8,
+    RELEASE_0_9,
     PREVIOUS_RELEASE,
   ])(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
@@ -48,7 +50,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );
 
-  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8])(
+  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9])(
     'in a rolling upgrade from release $name, no call of a current client fails, and a job has no gap',
     async (release) => {
       const built = await build(release);

@@ -23,13 +23,14 @@ export const RELEASE_0_6: Release = { name: '0.6', commit: '85bf3789' };
 export const RELEASE_0_7: Release = { name: '0.7', commit: '3f0b3fee' };
 export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
 export const RELEASE_0_9: Release = { name: '0.9', commit: 'cc16e62d' };
+export const RELEASE_0_10: Release = { name: '0.10', commit: '3f5d72fd' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
  *
  * @alias
  */
-export const PREVIOUS_RELEASE = RELEASE_0_9;
+export const PREVIOUS_RELEASE = RELEASE_0_10;
 
 /** Whether the repository has a commit. A shallow clone lacks old ones. */
 export function isInHistory(commit: string): boolean {

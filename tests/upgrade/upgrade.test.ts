@@ -18,8 +18,8 @@ describe.skipIf(!isInHistory(PREVIOUS_RELEASE.commit))(`three servers of release
     expectRollingUpgrade(last, { createClient, Lock }, (await import(last.sdkModule)) as JobSdk));
 
   it('servers of the previous release refuse a data directory of a later format, and say why', async () => {
-    const { status, output } = await startOnFormat(last, 8);
-    expect(output).toContain('format 8, but this version reads formats up to 7');
+    const { status, output } = await startOnFormat(last, 9);
+    expect(output).toContain('format 9, but this version reads formats up to 8');
     expect(status).toBe(2);
   });
 });

@@ -8,8 +8,8 @@ import { join } from 'node:path';
 import type { IPersistentVolumeClaim, ISecret } from 'kubernetes-models/v1';
 import { afterAll, beforeAll, beforeEach, expect, it, onTestFinished } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
+import { RELEASE_0_10 } from '../../upgrade/release-source.js';
 import { BRIDGE_ADDRESS } from '../network.js';
-import { CHART_0_10 } from '../render-chart.js';
 import { blocksOf, kill, PATIENTLY, ROOT, start } from '../support.js';
 import { startApplication, type Events } from './application.js';
 import { need, PATH } from './prepare.js';
@@ -286,7 +286,7 @@ it('one replica: it grows to three with a lock held, is restored, and admits kaz
 
 it("from 0.10: --reuse-values keeps the image, and follows the chart's once that value is empty", async () => {
   await cluster.type(
-    `git -C '${ROOT}' archive --prefix=earlier/ ${CHART_0_10} deploy/helm | tar -x`,
+    `git -C '${ROOT}' archive --prefix=earlier/ ${RELEASE_0_10.commit} deploy/helm | tar -x`,
     // As the release workflows of then and now publish the charts.
     `sed -i 's|^image: .*|image: registry.example/zkl:0.10.0|' earlier/deploy/helm/zkl/values.yaml`,
     'cp -r deploy/helm/zkl published',

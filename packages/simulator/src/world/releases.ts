@@ -6,7 +6,7 @@ import { WatchedLogStore } from '../shared/watched-log-store.js';
 
 /**
  * The peer protocol versions and the highest feature level of each release: 0.1, 0.2, 0.3, 0.4 to
- * 0.6, 0.7 to 0.9, the present one, and a later one that has dropped protocol version 1.
+ * 0.6, 0.7 to 0.9, the present one since 0.10, and a later one without protocol version 1.
  */
 export const RELEASES: readonly Pick<
   ServerDependencies,
