@@ -14,7 +14,8 @@ const WRITES_PER_SECOND = 500;
 export async function expectRollingUpgrade(last: BuiltRelease, sdk: Sdk, jobSdk?: JobSdk): Promise<void> {
   const current = thisRelease(process.env['ZKL_SERVER_PROGRAM'] as string);
   const releases = [last.server, current, last.server, current];
-  const report = await changeReleases({ releases, sdk, jobSdk, rate: WRITES_PER_SECOND });
+  const cliProgram = process.env['CLI_PROGRAM_UNDER_TEST'] as string;
+  const report = await changeReleases({ releases, cliProgram, sdk, jobSdk, rate: WRITES_PER_SECOND });
   expect(report.faults).toEqual([]);
   expect(report.writes).toBeGreaterThan(WRITES_PER_SECOND);
   expect(report.equalStates).toBe(true);

@@ -28,15 +28,28 @@ export async function startRelease(
   return cluster;
 }
 
-/** Starts a server, and waits until it is in sync with the leader, so that the next may stop. */
-export async function startAs(cluster: ProcessCluster, id: number, program: ServerProgram): Promise<void> {
+/**
+ * Starts a server, and waits until the next may stop.
+ *
+ * @param wait - By default, waits until the server is in sync with the leader.
+ */
+export async function startAs(
+  cluster: ProcessCluster,
+  id: number,
+  program: ServerProgram,
+  wait: () => Promise<unknown> = () => untilInSync(cluster, id),
+): Promise<void> {
   const server = cluster.startProgram(id, program.file);
-  await untilStatuses(cluster, `server ${id} to serve and be in sync`, (all) => {
+  await wait().catch((cause: unknown) => {
+    throw new Error(`Server ${id} did not come up. It wrote:\n${server.stdout}${server.stderr}`, { cause });
+  });
+}
+
+function untilInSync(cluster: ProcessCluster, id: number): Promise<boolean> {
+  return untilStatuses(cluster, `server ${id} to serve and be in sync`, (all) => {
     const leader = all.find(isLeader);
     const synced = leader === undefined ? [] : [leader, ...leader.peers.filter((peer) => peer.synced)];
     return synced.some(({ serverId }) => serverId === id) && all.some((own) => own.serverId === id && own.serving);
-  }).catch((cause: unknown) => {
-    throw new Error(`Server ${id} did not come up. It wrote:\n${server.stdout}${server.stderr}`, { cause });
   });
 }
 

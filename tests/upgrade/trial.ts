@@ -1,5 +1,6 @@
 import { Clients, type ClientsReport, type Sdk } from './clients.js';
 import { DeployedJob, type JobSdk } from './deployed-job.js';
+import { waitAsDocumented } from './documented-wait.js';
 import { Cleanup } from '../support/cleanup.js';
 import type { ProcessCluster } from '../support/process-cluster.js';
 import {
@@ -22,7 +23,7 @@ export interface Change {
    * again.
    */
   readonly gapMs: number;
-  /** How long the server took to stop, and then to serve and be in sync again. */
+  /** How long the server took to stop, and how long the wait after its start took. */
   readonly stopMs: number;
   readonly startMs: number;
 }
@@ -39,6 +40,8 @@ export interface TrialReport extends ClientsReport {
 export interface TrialOptions {
   /** The releases to run in order. The cluster starts with the first. */
   readonly releases: readonly ServerProgram[];
+  /** The path of this release's bundled `zkl`, which decides when the next server may stop. */
+  readonly cliProgram: string;
   readonly sdk: Sdk;
   /**
    * Runs and checks a {@link DeployedJob}, which starts with this SDK. One of its instances is
@@ -51,23 +54,26 @@ export interface TrialOptions {
 }
 
 /**
- * Moves a cluster from release to release under load, one server at a time and the leader last.
+ * Moves a cluster from release to release under load, as the manual says: one server at a time, the
+ * leader last, and with `zkl status --wait` after each.
  *
  * Meanwhile clients write, hold a lock and watch, and no call may fail.
  */
-export async function changeReleases({ releases, sdk, jobSdk, rate, onChange }: TrialOptions): Promise<TrialReport> {
+export async function changeReleases(options: TrialOptions): Promise<TrialReport> {
+  const { releases, cliProgram, sdk, jobSdk, rate, onChange } = options;
   const [first, ...others] = releases as [ServerProgram, ...ServerProgram[]];
   await using cleanup = new Cleanup();
   const cluster = await startRelease(cleanup, first);
   const job = jobSdk && new DeployedJob(cleanup, cluster.endpoints, jobSdk);
   const clients = await Clients.start(sdk, cluster.endpoints, { rate });
+  const wait = (): Promise<void> => waitAsDocumented(cliProgram, cluster.endpoints);
   try {
     const changes: Change[] = [];
     const histories: string[] = [];
     for (const program of others) {
       const leader = await leaderOf(cluster);
       for (const serverId of [...cluster.ids.filter((id) => id !== leader), leader]) {
-        const change = await changeServer(cluster, clients, serverId, program);
+        const change = await changeServer(cluster, clients, serverId, program, wait);
         changes.push(change);
         onChange?.(change);
       }
@@ -82,19 +88,20 @@ export async function changeReleases({ releases, sdk, jobSdk, rate, onChange }: 
   }
 }
 
-/** Restarts one server as another release, and waits until it is in sync again. */
+/** Restarts one server as another release, and waits as {@link startAs} does. */
 export async function changeServer(
   cluster: ProcessCluster,
   clients: Clients,
   serverId: number,
   program: ServerProgram,
+  wait?: () => Promise<void>,
 ): Promise<Change> {
   const wasLeader = (await leaderOf(cluster)) === serverId;
   clients.takeLongestGapMs();
   const startedMs = performance.now();
   const [exitCode = null] = await cluster.stop([serverId]);
   const stoppedMs = performance.now();
-  await startAs(cluster, serverId, program);
+  await startAs(cluster, serverId, program, wait);
   const [stopMs, startMs] = [stoppedMs - startedMs, performance.now() - stoppedMs];
   return { serverId, to: program.release, wasLeader, exitCode, gapMs: clients.takeLongestGapMs(), stopMs, startMs };
 }

@@ -39,9 +39,10 @@ function median(numbers: readonly number[]): number {
 }
 
 async function main(): Promise<void> {
-  const [last, built] = await Promise.all([
+  const [last, built, cli] = await Promise.all([
     BuiltRelease.build(PREVIOUS_RELEASE),
     buildProgram('@zkl/server', 'zkl-server'),
+    buildProgram('@zkl/cli', 'zkl'),
   ]);
   const gaps: number[] = [];
   try {
@@ -50,7 +51,7 @@ async function main(): Promise<void> {
     const rate = Number(values.rate);
     for (let time = 1; time <= Number(values.times); time++) {
       const releases = [last.server, now, last.server, now];
-      const report = await changeReleases({ releases, sdk, rate, onChange: show });
+      const report = await changeReleases({ releases, cliProgram: cli.program, sdk, rate, onChange: show });
       gaps.push(...report.changes.map(({ gapMs }) => gapMs));
       const states = report.equalStates ? 'equal states' : 'STATES THAT DIFFER';
       const histories = new Set(report.histories).size;
@@ -61,7 +62,7 @@ async function main(): Promise<void> {
     const [middle, longest] = [median(gaps).toFixed(0), Math.max(...gaps).toFixed(0)];
     console.log(`${gaps.length} changes: ${middle} ms without an acknowledgement (median), ${longest} ms (longest)`);
   } finally {
-    await Promise.all([last.remove(), built.remove()]);
+    await Promise.all([last.remove(), built.remove(), cli.remove()]);
   }
 }
 
