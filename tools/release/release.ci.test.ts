@@ -14,6 +14,8 @@ const write = (path: string, manifest: object): void => {
   mkdirSync(join(root, path), { recursive: true });
   writeFileSync(join(root, path, 'package.json'), JSON.stringify(manifest, null, 2));
 };
+const pageOf = (version: string): string =>
+  `Since 0.2.0, use registry.example/zkl:${version}. Or zkl-${version}.tgz, or ./zkl-client-sdk-${version}.tgz\n`;
 const today = new Date('2026-12-24T12:00:00Z');
 
 beforeEach(() => {
@@ -25,6 +27,8 @@ beforeEach(() => {
   mkdirSync(join(root, 'deploy'));
   writeFileSync(join(root, 'deploy/kustomization.yaml'), "newTag: '0.2.0'\n");
   writeFileSync(join(root, 'deploy/Chart.yaml'), 'apiVersion: v2\nversion: 0.2.0\nappVersion: 0.2.0\n');
+  mkdirSync(join(root, 'docs/operating'), { recursive: true });
+  writeFileSync(join(root, 'docs/operating/page.md'), pageOf('0.2.0'));
   git('init', '--quiet');
   git('config', 'user.name', 'Somebody');
   git('config', 'user.email', 'somebody@example.org');
@@ -51,6 +55,7 @@ it('gives all packages the version, and names the commits since the last release
   expect(read('package-lock.json')).not.toContain('0.2.0');
   expect(read('deploy/Chart.yaml')).toBe('apiVersion: v2\nversion: 0.3.0\nappVersion: 0.3.0\n');
   expect(read('deploy/kustomization.yaml')).toBe("newTag: '0.3.0'\n");
+  expect(read('docs/operating/page.md')).toBe(pageOf('0.3.0'));
   expect(read('CHANGELOG.md')).toBe(
     '# Changelog\n\n## 0.3.0 (2026-12-24)\n\n- Locks are fair\n\n## 0.2.0 (2026-12-24)\n\n- The first release.\n',
   );
@@ -61,6 +66,8 @@ it('gives all packages the version, and names the commits since the last release
 it('takes a prerelease of the version that the packages have before it is released', () => {
   release(root, '0.2.0-rc.1', today);
   expect(git('tag', '--points-at', 'HEAD')).toBe('v0.2.0-rc.1\n');
+  release(root, '0.2.0', today);
+  expect(read('docs/operating/page.md')).toBe(pageOf('0.2.0'));
 });
 
 it('orders versions by their numbers, not as text', () => {

@@ -11,6 +11,9 @@ interface Semver {
 
 const { valid, lt } = createRequire(import.meta.url)('semver') as Semver;
 
+/** The version in an image's tag or a tarball's name, in the commands that users paste. */
+export const SAMPLE_VERSION = /(?<=registry\.example\/zkl:)\d[\w.-]*\w|(?<=\bzkl-(?:[a-z]+-)*)\d[\w.-]*(?=\.tgz)/g;
+
 /**
  * Gives every workspace a version, writes the commits since the last release into CHANGELOG.md,
  * commits and tags. Throws before it changes anything if something is wrong.
@@ -41,6 +44,10 @@ export function release(root: string, version: string, date: Date): number {
   for (const path of git('ls-files', '--', '**/Chart.yaml').split('\n').filter(Boolean)) {
     const file = join(root, path);
     writeFileSync(file, readFileSync(file, 'utf8').replaceAll(/^(version|appVersion): .*/gm, `$1: ${version}`));
+  }
+  for (const path of git('ls-files', '--', 'docs/*.md').split('\n').filter(Boolean)) {
+    const file = join(root, path);
+    writeFileSync(file, readFileSync(file, 'utf8').replaceAll(SAMPLE_VERSION, version));
   }
   const lock = ['install', '--package-lock-only', '--ignore-scripts', '--no-audit', '--no-fund', '--loglevel=error'];
   runProgramSync('npm', lock, { cwd: root, stdio: ['ignore', 'ignore', 'inherit'] });
