@@ -28,7 +28,7 @@ beforeEach(() => {
   writeFileSync(join(root, 'deploy/kustomization.yaml'), "newTag: '0.2.0'\n");
   writeFileSync(join(root, 'deploy/Chart.yaml'), 'apiVersion: v2\nversion: 0.2.0\nappVersion: 0.2.0\n');
   mkdirSync(join(root, 'docs/operating'), { recursive: true });
-  writeFileSync(join(root, 'docs/operating/page.md'), pageOf('0.2.0'));
+  writeFileSync(join(root, 'docs/operating/deploy.md'), pageOf('0.2.0'));
   git('init', '--quiet');
   git('config', 'user.name', 'Somebody');
   git('config', 'user.email', 'somebody@example.org');
@@ -55,7 +55,7 @@ it('gives all packages the version, and names the commits since the last release
   expect(read('package-lock.json')).not.toContain('0.2.0');
   expect(read('deploy/Chart.yaml')).toBe('apiVersion: v2\nversion: 0.3.0\nappVersion: 0.3.0\n');
   expect(read('deploy/kustomization.yaml')).toBe("newTag: '0.3.0'\n");
-  expect(read('docs/operating/page.md')).toBe(pageOf('0.3.0'));
+  expect(read('docs/operating/deploy.md')).toBe(pageOf('0.3.0'));
   expect(read('CHANGELOG.md')).toBe(
     '# Changelog\n\n## 0.3.0 (2026-12-24)\n\n- Locks are fair\n\n## 0.2.0 (2026-12-24)\n\n- The first release.\n',
   );
@@ -67,7 +67,7 @@ it('takes a prerelease of the version that the packages have before it is releas
   release(root, '0.2.0-rc.1', today);
   expect(git('tag', '--points-at', 'HEAD')).toBe('v0.2.0-rc.1\n');
   release(root, '0.2.0', today);
-  expect(read('docs/operating/page.md')).toBe(pageOf('0.2.0'));
+  expect(read('docs/operating/deploy.md')).toBe(pageOf('0.2.0'));
 });
 
 it('orders versions by their numbers, not as text', () => {
