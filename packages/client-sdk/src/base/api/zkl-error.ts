@@ -114,23 +114,23 @@ export class ZklError extends Error {
 
 /**
  * Builds the human-readable message from the code, what happened, the path, the outcome and the
- * hint. A part is left out if the text already contains it.
+ * hint. A part is left out if the text already contains it. A very long path is shortened, because
+ * an invalid one can have any length.
  */
 function composeMessage(init: ZklErrorInit): string {
   const prefix = `${init.code}: `;
   const happened = init.message.startsWith(prefix) ? init.message.slice(prefix.length) : init.message;
-  const isNamed = init.path === undefined || happened.includes(init.path);
-  let message = `${prefix}${withoutFullStop(happened)}${isNamed ? '' : ` (${init.path})`}.`;
+  const path = init.path ?? '';
+  const shown = path.length > 4_096 ? `${path.slice(0, 99)}…` : path;
+  let message = `${prefix}${withoutFullStop(happened)}${happened.includes(path) ? '' : ` (${shown})`}.`;
   if (init.outcome === 'unknown' && !/may have been applied/.test(message))
     message += ' The write may have been applied, or may still be applied later.';
-  if (init.hint !== undefined && init.hint !== '' && !message.includes(withoutFullStop(init.hint))) {
-    message += ` ${withoutFullStop(init.hint)}.`;
-  }
-  return message;
+  const hint = withoutFullStop(init.hint ?? '');
+  return message.includes(hint) ? message : `${message} ${hint}.`;
 }
 
 function withoutFullStop(sentence: string): string {
-  return sentence.endsWith('.') ? sentence.slice(0, -1) : sentence;
+  return sentence.replace(/\.$/, '');
 }
 
 /**

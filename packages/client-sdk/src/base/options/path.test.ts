@@ -29,6 +29,15 @@ it.each([
   expect(() => requirePath(path)).toThrow(reason);
 });
 
+it.each([
+  ['x', 2_000_000],
+  ['語', 5_334],
+])('the error shortens a path of %s repeated %i times, and keeps it in its field', (character, count) => {
+  const path = `/${character.repeat(count)}`;
+  const message: unknown = expect.stringMatching(/^(?=.{1,300}$).*longer than 16000 bytes/);
+  expect(() => requirePath(path)).toThrow(expect.objectContaining({ message, path }));
+});
+
 it('may end with a slash as the prefix of a sequential znode', () => {
   expect(requirePath('/a/', true)).toBe('/a/');
   expect(requirePath('/', true)).toBe('/');
