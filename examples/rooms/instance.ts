@@ -64,6 +64,7 @@ const stopping = new Promise((resolve) => {
 console.log(address);
 await stopping;
 
+// Waiting for the server would keep the rooms locked behind a closed port.
 server.close();
 // Each room saves and acknowledges what it has accepted, and is then released.
 await client.close();

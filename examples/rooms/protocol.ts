@@ -44,6 +44,7 @@ const MESSAGE_BYTES_MAX = 1_000;
 
 export function checkRequest(body: unknown): Request {
   const { room, id, text, after, isForwarded } = Object(body) as Request;
+  // The name becomes part of znode paths, and store.ts does not encode it.
   if (typeof room !== 'string' || !/^[\w-]{1,64}$/.test(room))
     throw new InvalidRequest('room must be 1 to 64 letters, digits, - or _');
   if (typeof id !== 'string' || typeof text !== 'string')

@@ -72,6 +72,27 @@ test('a forwarded request neither claims a key nor is forwarded again', async ()
   expect([await direct, b.claims]).toEqual(['a', []]);
 });
 
+test('an instance that restarts on its address refuses the keys of its old session', async () => {
+  const [old, restarted] = [startInstance('a'), startInstance('a')];
+  await old.open('restart');
+  expect(await restarted.route('restart', false)).toBe('a');
+  await expect(restarted.route('restart', true)).rejects.toThrow(
+    'the owner is changing',
+  );
+  await old.client.close();
+  expect(await restarted.open('restart')).toBeInstanceOf(Room);
+});
+
+test('any well-formed key of up to 1,000 characters can be owned', async () => {
+  const keys = ['a/b', '..', '', '語'.repeat(1_000)];
+  const a = startInstance('a');
+  for (const key of keys) {
+    await a.open(key);
+    expect(await ownerOf(encodeURIComponent(key))).toBe('a');
+  }
+  expect(a.claims).toEqual(keys);
+});
+
 test('an idle room refuses messages until it is released, and is then claimed again', async () => {
   const [stopped, released] = [gate(), gate()];
   const onStop = () => (stopped.open(), released.opened);

@@ -3,7 +3,10 @@ import type { Client } from '@zkl/client-sdk';
 import { fencedGet, fencedSet } from '@zkl/client-sdk/recipes/fencing';
 import type { Message } from './protocol.js';
 
-/** Stands for your database. It refuses a token below the highest seen. */
+/**
+ * Stands for your database. It refuses a token below the highest seen. A room's
+ * name must have passed `checkRequest`, which makes it a valid znode name.
+ */
 export class Store {
   readonly #client: Client;
   readonly #saveMs: number;
