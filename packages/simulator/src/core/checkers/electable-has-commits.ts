@@ -11,9 +11,9 @@ import { Violation } from '../../shared/violation.js';
 export function electableHasCommits(world: CoreView): Checker {
   const name = 'electable-has-commits';
   const logs = new ElectableLogs(world.members.at(ZXID_ZERO).quorums);
-  // A server that has lost its disk promises without adopting only if a late first candidate names
-  // it an initial member. That is a documented limit (docs/internals/invariants.md), which the
-  // faults may reach, so its vote is left out.
+  // A server that has lost its disk promises without adopting only if it bootstraps again, with
+  // members that have never received data. That is a documented limit
+  // (docs/internals/invariants.md), which the faults may reach, so its vote is left out.
   const mayVote = ({ id, disk }: CoreServer): boolean =>
     !disk.damaged && (world.formerDisks.has(id) ? disk.current : disk.accepted) > 0;
   const check = (): void => {
