@@ -70,4 +70,8 @@ describe('collectPages', () => {
   it.each(['missing.md', '..'])('rejects a link to %s', (target) => {
     expect(() => collectPages(repository({ 'README.md': `[a](${target})` }))).toThrow(`README.md links to ${target},`);
   });
+
+  it('refuses a link to a hidden file, which would be dead on the site', () => {
+    expect(() => collectPages(repository({ 'README.md': '[a](.ci/run)', '.ci/run': '' }))).toThrow('hidden files');
+  });
 });

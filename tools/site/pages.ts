@@ -15,7 +15,7 @@ const DESCRIPTION_LENGTH_MAX = 200;
  * repository, except that a README becomes an index page.
  *
  * @param sourcesUrl - The base URL of links to source files. Without it, they become pages too.
- * @throws If a link points to a file that is not in the repository.
+ * @throws If a link points to a file that is not in the repository, or that cannot become a page.
  */
 export function collectPages(root: string, sourcesUrl?: string): Map<string, string | Uint8Array> {
   const files = new Map<string, string | Uint8Array>();
@@ -30,6 +30,7 @@ export function collectPages(root: string, sourcesUrl?: string): Map<string, str
       const [, entry, name = ''] = API_ANCHOR.exec(anchor) ?? [];
       if (entry !== undefined) return `/api/${entry}.md#api-${name}`;
       if (sourcesUrl !== undefined && isSourceCode(found)) return sourcesUrl + found + anchor;
+      if (/(?:^|\/)\./.test(found)) throw new Error(`${source} links to ${path}, but VitePress omits hidden files`);
       sources.add(found);
       // On GitHub the README can only describe the lab. On the site it opens it.
       if (source === 'README.md' && found === 'docs/lab.md') return '/lab/index.html';
