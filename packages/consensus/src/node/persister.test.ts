@@ -83,7 +83,7 @@ describe('Persister', () => {
   it('retries a write after DISK_FULL, but after no other error', async () => {
     const { store, persister, persisted, full, fatal } = setUp();
     persister.add(batch(1));
-    store.finish(Object.assign(new Error('no room'), { code: 'DISK_FULL' }));
+    store.finish(Object.assign(new Error('disk full'), { code: 'DISK_FULL' }));
     await eventually(() => expect(full).toEqual([true]));
     persister.add(batch(2));
     expect(store.writes.length).toBe(1);
@@ -103,7 +103,7 @@ describe('Persister', () => {
   it('retries a write after DISK_FULL ahead of the batches that arrived while it ran', async () => {
     const { store, persister } = setUp();
     for (const number of [1, 2]) persister.add(batch(number));
-    store.finish(Object.assign(new Error('no room'), { code: 'DISK_FULL' }));
+    store.finish(Object.assign(new Error('disk full'), { code: 'DISK_FULL' }));
     await nextTurn();
     persister.retry();
     expect(counters(store.writes[1])).toEqual([1, 2]);
