@@ -37,6 +37,7 @@ export function pageLines(results: Results): PageLine[] {
     ['foreign-set-256', 'rate', 'Unary gRPC from grpc-go, 256 in flight', 'writes/s'],
     ['foreign-get-256', 'rate', 'Unary gRPC from grpc-go, linearizable, 256 in flight', 'reads/s'],
     ['writes-1', 'p50', 'One write at a time, p50', 'ms', 'latency'],
+    ['writes-1-floor', 'p50', 'Its floor in Node.js: sockets and disk alone, p50', 'ms'],
     ['writes-1', 'p99', 'One write at a time, p99', 'ms', 'latency'],
     ['writes-1-busy', 'p50', 'One write at a time beside two busy loops, p50', 'ms', 'latency'],
     ['writes-cold', 'p50', `${LIGHT_RATE} writes/s on new servers, p50`, 'ms'],

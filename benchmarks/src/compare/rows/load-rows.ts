@@ -3,6 +3,7 @@ import type { GeneratorArgs } from '../generators/generator.js';
 import { bestOfPeers } from '../results.js';
 import { productOf } from '../systems/system.js';
 import { secureZklServers } from '../systems/zkl.js';
+import { floor } from './floor.js';
 import type { RowGroup } from './row-group.js';
 import { CONNECTIONS, pipelined, warmRow, type LoadArgs } from './warm-row.js';
 
@@ -50,6 +51,7 @@ export const loadRows: Readonly<Record<string, readonly RowGroup[]>> = {
     cold,
     // Single writes come last, because they are too few to warm up a JIT compiler.
     ...[64, 256, 1_024, 1].map((inFlight) => warmRow(`writes-${inFlight}`, pipelined('set', inFlight))),
+    floor,
     warmRow('writes-light', (_, bench) => lightLoad(bench)),
     warmRow('writes-1-busy', pipelined('set', 1), { busyLoops: 2 }),
   ],
