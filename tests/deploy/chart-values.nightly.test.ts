@@ -32,12 +32,12 @@ function stepsOf(objects: Manifest[]): string[] {
 }
 
 /** Renders the chart as the release workflow publishes it for 0.12.0. */
-async function renderPublished(values: object): Promise<Manifest[]> {
+async function renderPublished(values: object, appVersion = '0.12.0'): Promise<Manifest[]> {
   await using cleanup = new Cleanup();
   const cwd = await temporaryDirectory(cleanup);
   cpSync(CHART, join(cwd, 'zkl'), { recursive: true });
   appendFileSync(join(cwd, 'zkl/Chart.yaml'), "annotations: { image: 'ghcr.io/a/zkl:0.12.0' }\n");
-  await run(['helm', 'package', 'zkl', '--version', '0.12.0', '--app-version', '0.12.0'], { cwd });
+  await run(['helm', 'package', 'zkl', '--version', '0.12.0', '--app-version', appVersion], { cwd });
   return parseManifests(await helm(['template', 'zkl', join(cwd, 'zkl-0.12.0.tgz')], values));
 }
 
@@ -114,9 +114,10 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
     expect(podOf(objects, 'zkl-restore').containers[0]!.args).toEqual(['restore', `/data/${file}`]);
   });
 
+  // Kubernetes refuses minAvailable beside the maxUnavailable of an adopted or patched budget.
   it.each([
     [4, { maxUnavailable: 1 }],
-    [5, { minAvailable: '51%' }],
+    [5, { maxUnavailable: '25%' }],
   ])('give %d replicas the budget %j', async (replicas, budget) => {
     const { selector: _, ...spec } = find(await render({ replicas }), 'PodDisruptionBudget')!.spec!;
     expect(spec).toEqual(budget);
@@ -142,13 +143,39 @@ describe.skipIf(!hasHelm())("the chart's optional values (needs helm)", () => {
       expect(pod.serviceAccountName === 'uploader').toBe(rclone !== undefined);
       if (rclone === undefined) continue;
       expect(rclone.volumeMounts).toContainEqual({ name: 'rclone', mountPath: '/rclone', readOnly: true });
-      expect(pod.volumes).toContainEqual({ name: 'rclone', secret: { secretName: 'keys' } });
+      expect(pod.volumes).toContainEqual({
+        name: 'rclone',
+        secret: expect.objectContaining({ secretName: 'keys' }) as object,
+      });
     }
   });
 
-  it('take a pull secret that an umbrella chart gives without a list', async () => {
-    const objects = await render({ global: { imagePullSecrets: 'a' } });
-    expect(podOf(objects, 'zkl').imagePullSecrets).toEqual([{ name: 'a' }]);
+  it("save a backup to the volume even if rclone's Secret is missing", async () => {
+    const { volumes } = podOf(await render(documented('Protect the data')), 'zkl-backup');
+    expect(volumes).toContainEqual({ name: 'rclone', secret: { secretName: 'zkl-rclone', optional: true } });
+  });
+
+  // An umbrella chart's globals have the shapes that its other charts need.
+  it.each([
+    ['a', [{ name: 'a' }]],
+    [[{ name: 'a', username: 'b', password: 'c' }], [{ name: 'a' }]],
+    [['', null, 1, { name: '' }, { secretName: 'a' }, ['a']], undefined],
+    [{ a: { registry: 'b' } }, undefined],
+    [true, undefined],
+  ])('take only names from global.imagePullSecrets %j', async (imagePullSecrets, expected) => {
+    expect(podOf(await render({ global: { imagePullSecrets } }), 'zkl').imagePullSecrets).toEqual(expected);
+  });
+
+  it('ignore a global.imageRegistry that is no string', async () => {
+    const objects = await renderPublished({ global: { imageRegistry: { url: 'mirror.example' } } });
+    expect(imagesOf(objects)).toEqual(new Set(['ghcr.io/a/zkl:0.12.0']));
+  });
+
+  it.each([
+    ['main-1a2b3c', 'zkl:0.12.0'],
+    ['0.12.0', `zkl:1.0.${'9'.repeat(20)}`],
+  ])('render with the appVersion %s and the image %s, which cannot be compared', async (appVersion, image) => {
+    expect(imagesOf(await renderPublished({ image }, appVersion))).toEqual(new Set([image]));
   });
 
   it.each([

@@ -284,7 +284,7 @@ it('one replica: it grows to three with a lock held, is restored, and admits kaz
   expect(await cluster.type('kubectl exec solo-zkl-1 -- printenv ZKL_TLS_PEERS')).toBe('required');
 });
 
-it("from 0.10: --reuse-values keeps the image, and follows the chart's once that value is empty", async () => {
+it('from 0.10: --reuse-values keeps the image until that value is empty, and a rollback keeps the data', async () => {
   await cluster.type(
     `git -C '${ROOT}' archive --prefix=earlier/ ${RELEASE_0_10.commit} deploy/helm | tar -x`,
     // As the release workflows of then and now publish the charts.
@@ -295,13 +295,18 @@ it("from 0.10: --reuse-values keeps the image, and follows the chart's once that
   );
   uninstallAfterwards('old');
   await cluster.zkl('old-zkl-0', 'create /kept');
+  const images = async () =>
+    (await cluster.type('kubectl get pods -l app.kubernetes.io/name=old-zkl -o jsonpath={..image}')).split(' ');
   const imagesAfter = async (flags: string) => {
     await cluster.type(`helm upgrade old ./published --reuse-values --wait ${flags}`);
-    return (await cluster.type('kubectl get pods -l app.kubernetes.io/name=old-zkl -o jsonpath={..image}')).split(' ');
+    return images();
   };
   expect(await imagesAfter('')).toEqual(Array(3).fill('registry.example/zkl:0.10.0'));
   expect(await imagesAfter('--set image=')).toEqual(Array(3).fill('registry.example/zkl:next'));
-  expect(await cluster.zkl('old-zkl-2', 'ls /')).toContain('kept');
+  await cluster.zkl('old-zkl-0', 'create /later');
+  await cluster.type('helm rollback old 1 --wait');
+  expect(await images()).toEqual(Array(3).fill('registry.example/zkl:0.10.0'));
+  expect(await cluster.zkl('old-zkl-2', 'ls /')).toMatch(/kept.*later/s);
 });
 
 it('invalid policy: Helm fails, the log says why, and the Secret is unchanged', async () => {

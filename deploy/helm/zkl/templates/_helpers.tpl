@@ -46,10 +46,13 @@ securityContext:
   fsGroupChangePolicy: OnRootMismatch
   seccompProfile: { type: RuntimeDefault }
 {{- $pod := omit (default dict .Values.pod) "labels" "annotations" }}
+{{- /* An umbrella chart may give this any shape, for its other charts, so take only the names. */}}
 {{- $secrets := (.Values.global).imagePullSecrets }}
-{{- range kindIs "slice" $secrets | ternary $secrets (compact (list $secrets)) }}
-{{- $secret := kindIs "string" . | ternary (dict "name" .) . }}
-{{- $_ := set $pod "imagePullSecrets" (append (default list $pod.imagePullSecrets) $secret | uniq) }}
+{{- range $name := kindIs "slice" $secrets | ternary $secrets (list $secrets) | compact }}
+{{- if kindIs "map" $name }}{{ $name = get $name "name" }}{{ end }}
+{{- if and $name (kindIs "string" $name) }}
+{{- $_ := set $pod "imagePullSecrets" (append (default list $pod.imagePullSecrets) (dict "name" $name) | uniq) }}
+{{- end }}
 {{- end }}
 {{- with $pod }}
 {{ toYaml . }}

@@ -19,17 +19,23 @@ A mirror without rclone would otherwise stop the uploads, long after the upgrade
 {{- define "zkl.mirrored" -}}
 {{- $values := (first .).Values -}}
 {{- $registry := ($values.global).imageRegistry -}}
-{{- if and $registry (last .) (not $values.image) }}
+{{- if and $registry (kindIs "string" $registry) (last .) (not $values.image) }}
 {{- print (trimSuffix "/" $registry) (regexReplaceAll "^[^/]*" (last .) "") }}
 {{- else }}
 {{- last . }}
 {{- end }}
 {{- end }}
 
-{{/* The image's release, if its tag shows that it is older than the chart. */}}
+{{/* The release in an image's tag, or nothing if `semverCompare` could not read it. */}}
+{{- define "zkl.releaseOf" -}}
+{{- regexFind ":v?(0|[1-9][0-9]{0,8})(\\.(0|[1-9][0-9]{0,8})){2}($|[@-])" . | trimAll ":v@-" -}}
+{{- end }}
+
+{{/* The image's release, if it is older than the chart's appVersion, which may be any text. */}}
 {{- define "zkl.olderRelease" -}}
-{{- $tag := regexFind ":v?(0|[1-9][0-9]*)(\\.(0|[1-9][0-9]*)){2}($|[@-])" (include "zkl.image" .) | trimAll ":v@-" -}}
-{{- if and $tag (semverCompare (print "<" .Chart.AppVersion) $tag) }}{{ $tag }}{{ end -}}
+{{- $tag := include "zkl.releaseOf" (include "zkl.image" .) -}}
+{{- $own := include "zkl.releaseOf" (print ":" .Chart.AppVersion) -}}
+{{- if and $tag $own (semverCompare (print "<" $own) $tag) }}{{ $tag }}{{ end -}}
 {{- end }}
 
 {{/* Whether the image lacks the commands `serve-backups` and `set-aside`, which came with 0.11. */}}

@@ -89,7 +89,8 @@ spec:
                   - { key: backup.token, path: backup.token }
               {{- end }}
             {{- if and .Values.backup.remote .Values.backup.rcloneSecret }}
-            - { name: rclone, secret: { secretName: {{ quote .Values.backup.rcloneSecret }} } }
+            # Optional, so that a missing Secret stops only the upload, and not the backup before it.
+            - { name: rclone, secret: { secretName: {{ quote .Values.backup.rcloneSecret }}, optional: true } }
             {{- end }}
 {{- end }}
 ---

@@ -16,8 +16,9 @@ spec:
 ---
 {{- $isLarge := ge (int .Values.replicas) 5 }}
 {{- if $isLarge }}
-# A node may have two servers, so a drain may evict any minority. A percentage follows the actual
-# size, even after `kubectl scale`.
+# A node may have two servers. A quarter is rounded up, to two of five, and is a minority at any
+# size, even after `kubectl scale`. Kubernetes would refuse minAvailable in an adopted budget,
+# which keeps its maxUnavailable.
 {{- else }}
 # A node drain evicts one server at a time, and only while the others are ready.
 {{- end }}
@@ -26,7 +27,7 @@ kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
 spec:
-  {{ if $isLarge }}minAvailable: 51%{{ else }}maxUnavailable: 1{{ end }}
+  maxUnavailable: {{ if $isLarge }}25%{{ else }}1{{ end }}
   selector:
     matchLabels: { app.kubernetes.io/name: {{ $name }} }
 ---
