@@ -4,10 +4,19 @@ import { execFileSync } from 'node:child_process';
 import { constants } from 'node:fs';
 import { open, type FileHandle } from 'node:fs/promises';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
+import { startServer } from '../support/cluster.js';
 import { eventually, until } from '../support/until.js';
 import { startZkl, type RunningZkl } from './run-zkl.js';
+
+async function writerOf(cleanup: Cleanup, pipe: string): Promise<FileHandle> {
+  // This fails until the pipe has a reader.
+  const openForWriting = (): Promise<FileHandle | undefined> =>
+    open(pipe, constants.O_WRONLY | constants.O_NONBLOCK).catch(() => undefined);
+  return cleanup.use(await until('a reader', openForWriting));
+}
 
 /** Starts a command that waits for the cluster's lock, and resolves once its read of it hangs. */
 async function startHanging(cleanup: Cleanup): Promise<RunningZkl> {
@@ -15,10 +24,7 @@ async function startHanging(cleanup: Cleanup): Promise<RunningZkl> {
   const lock = join(directory, 'cluster.lock');
   execFileSync('mkfifo', [lock]);
   const command = cleanup.use(startZkl(['cluster', 'start', '--size', '1', '--data-dir', directory]));
-  // This fails until the pipe has a reader.
-  const openForWriting = (): Promise<FileHandle | undefined> =>
-    open(lock, constants.O_WRONLY | constants.O_NONBLOCK).catch(() => undefined);
-  cleanup.use(await until('a reader', openForWriting));
+  await writerOf(cleanup, lock);
   return command;
 }
 
@@ -37,4 +43,19 @@ it('a second Ctrl-C ends the process while a file call hangs', async () => {
   command.kill('SIGINT');
   expect(await eventually('the end of zkl', command.ended)).not.toBe(0);
   expect(command.stderr()).not.toContain('timed out');
+});
+
+it('a failed command keeps its exit code while it reads a pipe that is only slow', async () => {
+  await using cleanup = new Cleanup();
+  const pipe = join(await temporaryDirectory(cleanup), 'export');
+  execFileSync('mkfifo', [pipe]);
+  const { baseUrl } = await startServer(cleanup);
+  const command = cleanup.use(startZkl(['import', '/a', '--from-file', pipe, '--endpoints', baseUrl]));
+  const writer = await writerOf(cleanup, pipe);
+  await writer.write('this is not an export\n');
+  await until('the refusal', () => command.stderr().includes('INVALID_INPUT'));
+  // The slow writer: it outlasts the 2 s for which the process waits for an abandoned call.
+  await Promise.race([command.ended, setTimeout(4_000)]);
+  await writer.close();
+  expect(await eventually('the end of zkl', command.ended)).toBe(2);
 });

@@ -1,5 +1,6 @@
 #!/usr/bin/env node
 import { nudgeThreadPool } from '@zkl/server/internal/launch';
+import { hasAbandonedWork } from '../cluster/wait-until.js';
 import { COMPLETE_COMMAND } from '../completion/scripts.js';
 import { dieIfFileCallPending } from '../framework/hung-exit.js';
 import { main } from '../main.js';
@@ -27,7 +28,8 @@ const { stdin, stdout, stderr, env } = process;
 // Calling process.exit() instead could cut off output that has not been flushed yet.
 process.exitCode = await main(process.argv.slice(2), { stdin, stdout, stderr, variables: env });
 
-if (process.exitCode !== EXIT_OK) {
+// SIGKILL replaces the exit code, so it is not for a call that is only slow, such as a pipe's read.
+if (process.exitCode === EXIT_INTERRUPTED || (process.exitCode !== EXIT_OK && hasAbandonedWork())) {
   const signal = process.exitCode === EXIT_INTERRUPTED ? 'SIGINT' : 'SIGKILL';
   const isFlushed = (): boolean => stdout.writableLength + stderr.writableLength === 0;
   setInterval(() => isFlushed() && dieIfFileCallPending(signal), ABANDONED_CALL_MS).unref();

@@ -7,6 +7,14 @@ const LATE_MS_MAX = 5_000;
 /** The same after an abort. A poll that does end must not overlap the caller's cleanup. */
 const ABORTED_MS_MAX = 1_000;
 
+// It describes the process, whose exit waits for every file call.
+let hasAbandoned = false;
+
+/** Whether a wait of this process has given up on work that does not end. */
+export function hasAbandonedWork(): boolean {
+  return hasAbandoned;
+}
+
 /** A poll has not returned, so nothing is known about what was awaited. */
 class PollTimeout extends ClusterError {}
 
@@ -61,7 +69,7 @@ async function unlessHung<T>(poll: Promise<T>, leftMs: number, { what, timeoutMs
   const hung = new Promise<never>((_, reject) => {
     const message = `timed out after ${timeoutMs} ms waiting for ${what}, because a file call or a request does not return`;
     const giveUp = (): void =>
-      reject(new PollTimeout('DEADLINE_EXCEEDED', message, "Check the disk of the cluster's directory."));
+      abandon(reject, new PollTimeout('DEADLINE_EXCEEDED', message, "Check the disk of the cluster's directory."));
     // With a single timer, a process that was paused would give up before it sees the result.
     timer = setTimeout(() => (timer = setTimeout(giveUp, LATE_MS_MAX)), Math.min(Math.max(0, leftMs), 2 ** 31 - 1));
   });
@@ -81,7 +89,7 @@ export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | u
   let timer: NodeJS.Timeout | undefined;
   let leave: (() => void) | undefined;
   const aborted = new Promise<never>((_, reject) => {
-    leave = onAbort(signal, () => (timer = setTimeout(reject, ABORTED_MS_MAX, signal.reason)));
+    leave = onAbort(signal, () => (timer = setTimeout(abandon, ABORTED_MS_MAX, reject, signal.reason)));
   });
   try {
     return await Promise.race([work, aborted]);
@@ -89,6 +97,11 @@ export async function unlessAborted<T>(work: Promise<T>, signal: AbortSignal | u
     leave?.();
     clearTimeout(timer);
   }
+}
+
+function abandon(reject: (reason: unknown) => void, reason: unknown): void {
+  hasAbandoned = true;
+  reject(reason);
 }
 
 /** A timeout and an abort signal for operations that wait. */
