@@ -20,6 +20,7 @@ const text = async (path: string) => (await site.client.get(path)).text();
 /** The words of the first printed command with this name. */
 const printed = (output: string, name = 'undo') =>
   splitWords(new RegExp(`\`zkl (${name} [^\`]+)\``).exec(output)![1]!).words.map((word) => word.text);
+const fileOf = (words: readonly string[]): string => words[words.indexOf('--from-file') + 1]!;
 
 /** Follows the advice that `undo` without --at gives to a script. */
 async function undoLast(root: string, at = site) {
@@ -67,7 +68,7 @@ describe('the data of an application', () => {
     const undone = await undoLast(root);
     expect(undone.code).toBe(0);
     expect(await site.dump(root)).toEqual(before);
-    await expect(readFile(printed(undone.stderr, 'import').at(-1)!)).rejects.toThrow('ENOENT');
+    await expect(readFile(fileOf(printed(undone.stderr, 'import')))).rejects.toThrow('ENOENT');
   });
 
   test('returns to any earlier state after random writes', async () => {
@@ -460,7 +461,7 @@ test('an interrupted undo that has evicted the mistake from the change history i
   expect(stopped.code).toBe(3);
   expect((await short.run(printed(stopped.stderr))).stderr).toContain('HISTORY_GONE');
   const words = printed(stopped.stderr, 'import');
-  cleanup.add(() => rm(words.at(-1)!));
+  cleanup.add(() => rm(fileOf(words)));
   expect((await short.run(words)).code).toBe(0);
   expect(await short.dump(root)).toEqual(before);
 });

@@ -119,7 +119,6 @@ export class DrillSite {
     const environment = {
       NODE: process.execPath,
       CLI: process.env['CLI_PROGRAM_UNDER_TEST'],
-      ZKL_ENDPOINTS: this.target[1],
     };
     const { code, stdout, stderr } = await endOf(new ServerProcess(this.cleanup, ['sh', '-c', script], environment));
     expect(code, `${command}: ${stdout}${stderr}`).toBe(0);

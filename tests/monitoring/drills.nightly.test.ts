@@ -26,7 +26,7 @@ it.for(Object.keys(PROBLEMS) as ProblemName[])('%s is named, and its remedy ends
   expect(problem).toMatchObject(subjects);
   expect(last.code).toBe(1);
   const plain = await site.zkl('status');
-  expect([plain.code, plain.stdout]).toEqual([
+  expect([plain.code, plain.stderr]).toEqual([
     0,
     expect.stringContaining(`${name} (${problem.severity}): ${problem.remedy}`),
   ]);

@@ -228,7 +228,7 @@ export const DRILLS: Record<ProblemName, (site: DrillSite) => Promise<Incident>>
 
   async ZklMayBootstrap(site) {
     await site.serve(3, '--initial-cluster-state', 'unanimous');
-    expect((await site.zkl('status')).stdout).not.toContain('ZklMayBootstrap');
+    expect((await site.zkl('status')).stderr).not.toContain('ZklMayBootstrap');
     // A lock leaves no znode behind.
     expect((await site.zkl('lock', '/lock', '--', 'true')).code).toBe(0);
     expect((await site.zkl('members')).stderr).toContain('ZklMayBootstrap');

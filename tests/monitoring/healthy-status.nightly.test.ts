@@ -58,11 +58,13 @@ it('a local cluster is quiet, and in its shell also about a stopped server', asy
   await using folder = await temporaryFolder();
   const at = ['--data-dir', folder.path];
   expect((await zkl(['cluster', 'start', ...at])).code).toBe(0);
-  const { stdout } = await zkl(at, { stdin: 'put /a x\nstatus\nmembers\ncluster kill 3\nstatus\n' });
+  const { stdout, stderr } = await zkl(at, { stdin: 'put /a x\nstatus\nmembers\ncluster kill 3\nstatus\n' });
   expect(stdout).toContain('no answer');
-  expect(stdout).not.toContain('Zkl');
+  expect(stdout + stderr).not.toContain('Zkl');
   expect(await readFile(join(folder.path, 'server-1.log'), 'utf8')).not.toContain('bootstrap_enabled');
-  await until(async () => (await zkl(['status', ...at])).stdout.includes('Start it with `zkl cluster restart 3`'));
+  await until(async () =>
+    (await zkl(['status', ...at])).stderr.includes('Start it with `zkl cluster restart 3 --data-dir '),
+  );
   await zkl(['cluster', 'restart', '3', ...at]);
   expect((await zkl(['status', '--wait', '--check', '--timeout', '60000', ...at])).code).toBe(0);
 });

@@ -45,6 +45,35 @@ it('`members` keeps problems off its standard output, and asks for them only wit
   });
 });
 
+it('`status` keeps problems out of a pipe, unless it has --check', async () => {
+  await using cleanup = new Cleanup();
+  const cluster = await planCluster(cleanup, 3);
+  await cluster.serve([1, 2]);
+  const status = ['status', '--endpoints', cluster.endpoints.join(',')];
+  const [plain, check] = await Promise.all([zkl(status), zkl([...status, '--check'])]);
+  const linesWith = (text: string | RegExp) => plain.stdout.split('\n').filter((line) => line.match(text));
+  expect(linesWith(/^server /)).toEqual([expect.stringContaining('2 of 3 servers are serving')]);
+  expect(linesWith(cluster.endpoints[2]!)).toEqual([expect.stringContaining('no answer')]);
+  expect(linesWith(/./).at(-1)).toContain('the digests of all 2 servers are equal');
+  expect([plain.code, plain.stderr]).toEqual([0, expect.stringContaining('ZklServerAway')]);
+  expect([check.stdout, check.stderr]).toEqual([expect.stringContaining('ZklServerAway'), '']);
+});
+
+it('a remedy names the cluster and the credentials that the flags named', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+  const flags = ['--endpoints', baseUrl, '--token-file', await fileWith(cleanup, tokenOf('ops'))];
+  await zkl(['delete', '-R', '/top', ...flags]);
+  const [status, history, shell] = await Promise.all([
+    zkl(['status', ...flags]),
+    zkl(['history', '/top', ...flags]),
+    zkl(flags, { stdin: 'status\n' }),
+  ]);
+  expect(status.stderr).toContain(`\`zkl status --wait --timeout 300000 ${flags.join(' ')}\``);
+  expect(history.stderr).toContain(` ${flags.join(' ')}\` restores the subtree`);
+  expect(shell.stderr).toContain('`zkl status --wait --timeout 300000`');
+});
+
 it('fails without a server whatever is ignored, and rejects an unknown name', async () => {
   const status = ['status', '--endpoints', `127.0.0.1:${await freePort()}`];
   const [check, wait, unknown] = await Promise.all([

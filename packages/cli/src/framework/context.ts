@@ -18,6 +18,8 @@ export interface Settings {
   readonly endpoints?: readonly string[] | undefined;
   /** Directory of the local cluster; undefined: the nearest `.zkl`. */
   readonly folder?: string | undefined;
+  /** The flags that chose the cluster and the credentials, each followed by its value. */
+  readonly clusterFlags?: readonly string[] | undefined;
   /** Talk to this server only. */
   readonly server?: number | undefined;
   /** The deadline of each call, in ms. Default 10,000. */

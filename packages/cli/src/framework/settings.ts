@@ -1,9 +1,15 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { clientVariable } from '@zkl/client-sdk/internal';
-import { accessOf, type Access } from './access.js';
+import { ACCESS_FILES, accessOf, type Access } from './access.js';
 import type { Settings } from './context.js';
 import * as parsers from './option-parsers.js';
 import type { GlobalOptions } from './program.js';
+
+const CLUSTER_FLAGS = [
+  { key: 'endpoints', flag: '--endpoints' },
+  { key: 'folder', flag: '--data-dir' },
+  ...ACCESS_FILES,
+] as const;
 
 /**
  * Merges the flags, the connection string and the variables, in this order of precedence.
@@ -19,6 +25,7 @@ export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): 
   return {
     endpoints,
     folder: flags.folder,
+    clusterFlags: CLUSTER_FLAGS.flatMap(({ key, flag }) => (flags[key] === undefined ? [] : [flag, flags[key]])),
     server: flags.server ?? server,
     timeoutMs: flags.timeout ?? timeoutMs,
     access: accessOf(flags, { ...tls, ...credentials } as Access, variables),

@@ -87,9 +87,9 @@ export function atRequired(context: Context, root: string, at: bigint, options: 
 }
 
 /** The end of a followed directory already includes the mistake. @throws UsageError */
-export async function requireFile({ shell }: Context, root: string, from: string): Promise<void> {
+export async function requireFile(context: Context, root: string, from: string): Promise<void> {
   if ((await stat(from).catch(() => undefined))?.isDirectory() !== true) return;
-  const history = commandLine(['history', root, '-R', '--from', from], shell !== undefined);
+  const history = commandLine(context, ['history', root, '-R', '--from', from]);
   throw new UsageError(
     'with a directory, --from requires --at; nothing was changed',
     `Pass a time before the mistake. ${history} lists the changes with their times.`,

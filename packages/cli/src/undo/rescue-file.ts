@@ -29,7 +29,7 @@ export class RescueFile {
 
   /** @throws CommandError TEMPORARY_FILE */
   async save(steps: Iterable<Step>, recipes: RecipeZnodes): Promise<void> {
-    const { signal, shell } = this.#context;
+    const { signal } = this.#context;
     try {
       await writeFile(this.#file, inChunks(exportText(restoredBy(steps, recipes))), {
         flag: 'wx',
@@ -41,7 +41,7 @@ export class RescueFile {
       const what = `cannot write ${this.#file}: ${(error as Error).message}`;
       throw refused('TEMPORARY_FILE', what, 'Free some space there, or set TMPDIR to another directory.');
     }
-    const line = commandLine(['import', this.#root, '--from-file', this.#file], shell !== undefined);
+    const line = commandLine(this.#context, ['import', this.#root, '--from-file', this.#file]);
     this.hint = ` If the change history is gone by then, run ${line}.`;
   }
 

@@ -49,7 +49,7 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const steps = undoSteps(target, present, recent.recipes);
   const notRestored = new Examples();
   for (const path of target.notRestored) notRestored.add(path);
-  const source = commandLine(['export', root, '--at', hexZxid(at), ...fromWords], context.shell !== undefined);
+  const source = commandLine(context, ['export', root, '--at', hexZxid(at), ...fromWords]);
   const missing = `Not restored: ${notRestored.describe('znode')}, because that could repeat work or replace a newer znode. --json lists them all, and ${source} has their values.`;
   const again = undoLine(context, root, at, ...kept);
   const rescue = new RescueFile(context, root);

@@ -1,7 +1,7 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
-import { pasteable } from '@zkl/server/internal/launch';
 import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
+import { spellCommand } from '../../output/command-line.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
 import { formatProblems } from '../../output/problem-list.js';
 import type { CommandSpec } from '../../framework/command.js';
@@ -70,7 +70,7 @@ async function listMembers(context: Context): Promise<void> {
   if (overview === undefined) return;
   const statuses = overview.members.flatMap(({ status }) => status ?? []);
   const facts = { ...overview, data: 'it is not about the members', isLocal: await connection.isLocal() };
-  const problems = problemsOf(facts, pasteable);
+  const problems = problemsOf(facts, (command) => spellCommand(context, command));
   for (const warning of policyWarnings(statuses, problems)) output.note(`warning: ${warning}`);
   // The overview of a server that is cut off contradicts the leader's list above.
   if (overview.leaderId === 0) return;

@@ -2,12 +2,12 @@ import { setTimeout as delay } from 'node:timers/promises';
 import type { Client } from '@zkl/client-sdk';
 import { notCheckedOf, PROBLEMS, problemsOf, type ProblemName } from '@zkl/client-sdk/internal/problems';
 import { onAbort } from '@zkl/client-sdk/signals';
-import { pasteable } from '@zkl/server/internal/launch';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';
+import { spellCommand } from '../../output/command-line.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
-import { formatVerdict } from '../../output/problem-list.js';
+import { formatProblems, formatVerdict } from '../../output/problem-list.js';
 import { showRows } from './session-commands.js';
 
 /** How long the leader may scan a large tree before it responds with its previous result. */
@@ -58,9 +58,12 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   });
   const isLocal = hasDefaultEndpoints && (await connection.isLocal());
   const hidden = [...ignore, ...(isLocal && shell && !isCheck ? OF_STOPPED_SERVERS : [])];
-  const found = problemsOf({ ...facts, isLocal }, pasteable);
+  const found = problemsOf({ ...facts, isLocal }, (command) => spellCommand(context, command));
   const problems = found.filter(({ name }) => !hidden.includes(name));
-  showRows(output, 'status', rows, problems);
+  // Scripts count and search the lines of the summary, and a problem also names servers and roles.
+  const isAside = !isCheck && !output.isTerminal;
+  showRows(output, 'status', rows, isAside ? [] : problems);
+  if (isAside && problems.length > 0) output.note(formatProblems(problems, output.style).join('\n'));
   const notChecked = notCheckedOf(facts);
   if (isCheck) {
     const ignored = [...new Set(found.map(({ name }) => name).filter((name) => ignore.includes(name)))];

@@ -72,7 +72,7 @@ it.each<[string, Partial<ClusterFacts>, string[]]>([
 
 it('keeps a path text in the message, and one word in the remedy', () => {
   const data = dataOf({ failedJobCount: 3, failedJobs: [{ path: '/a ID "zkl b\u202e', message: 'x\ny' }] });
-  const [job, rest] = problemsOf(factsOf({ data }), (text) => text.replaceAll('zkl ', 'npx zkl '));
+  const [job, rest] = problemsOf(factsOf({ data }), (command) => command.replace('zkl ', 'npx zkl '));
   expect(job?.message).toBe('the scheduled job /a ID "zkl b\\u{202e} has failed: x\\ny');
   expect(job?.remedy).toContain(`\`npx zkl schedules retry '/a ID "zkl b'"$(printf '\\342\\200\\256')"\``);
   expect(rest).toMatchObject({ name: 'ZklJobFailed', paths: [], message: '2 more scheduled jobs have failed' });

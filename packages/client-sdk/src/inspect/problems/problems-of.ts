@@ -41,21 +41,23 @@ const DEVELOPMENT_FREE_BYTES_MIN = 2 ** 30;
 /**
  * The problems that one look at a cluster shows, the most severe first.
  *
- * @param spell - Adapts the commands in a remedy to how the program was started.
+ * @param spell - Adapts each command of a remedy, in its backticks, to how the program was started.
  */
-export function problemsOf(facts: ClusterFacts, spell: (text: string) => string = String): Problem[] {
+export function problemsOf(facts: ClusterFacts, spell: (command: string) => string = String): Problem[] {
   const order = Object.keys(PROBLEMS);
   return findAll(facts)
     .sort((a, b) => order.indexOf(a.name) - order.indexOf(b.name))
     .map(({ name, message, servers = [], paths = [], values, remedy = PROBLEMS[name].remedy }) => {
       const words: Record<string, string> = { ID: servers.join(' '), PATH: shellWord(paths[0] ?? '/'), ...values };
+      const fill = (command: string): string =>
+        command.replace(/\b(?:ID|PATH|SESSION|LIMITS)\b/g, (word) => words[word] ?? word);
       return {
         name,
         severity: PROBLEMS[name].severity,
         servers,
         paths,
         message: escapeControls(message),
-        remedy: spell(remedy).replace(/\b(?:ID|PATH|SESSION|LIMITS)\b/g, (word) => words[word] ?? word),
+        remedy: remedy.replace(/`[^`]+`/g, (command) => spell(fill(command))),
         page: pageOf(name),
       };
     });
