@@ -5,7 +5,7 @@ import type { Until } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../base/zxid.js';
 import type { Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
-import { commandLine } from '../output/command-line.js';
+import { commandLine } from '../framework/command-line.js';
 import { type CommandError, UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
 import { toBigint } from '../transfer/read-backup.js';

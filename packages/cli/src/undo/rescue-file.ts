@@ -3,7 +3,7 @@ import { rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../framework/context.js';
-import { commandLine } from '../output/command-line.js';
+import { commandLine } from '../framework/command-line.js';
 import { refused } from '../transfer/errors.js';
 import type { Entry } from '../transfer/entry.js';
 import type { Step } from '../transfer/plan.js';

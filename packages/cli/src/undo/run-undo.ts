@@ -2,7 +2,7 @@ import { formatZxid, hexZxid } from '../base/zxid.js';
 import { canConfirm, confirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
-import { commandLine } from '../output/command-line.js';
+import { commandLine } from '../framework/command-line.js';
 import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
 import { parseMoment, pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';

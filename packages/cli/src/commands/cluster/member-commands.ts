@@ -1,7 +1,7 @@
 import type { ClusterMembers, Member } from '@zkl/client-sdk';
 import { identifyEndpoints } from '../../cluster/identify-endpoints.js';
 import { preferLeadersList } from '../../cluster/leaders-list.js';
-import { spellCommand } from '../../output/command-line.js';
+import { spellCommand } from '../../framework/command-line.js';
 import { formatMembers, jsonMembers, policyWarnings, removalWarnings } from '../../output/members-table.js';
 import { formatProblems } from '../../output/problem-list.js';
 import type { CommandSpec } from '../../framework/command.js';

@@ -5,7 +5,7 @@ import { onAbort } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';
-import { spellCommand } from '../../output/command-line.js';
+import { spellCommand } from '../../framework/command-line.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { formatProblems, formatVerdict } from '../../output/problem-list.js';
 import { showRows } from './session-commands.js';

@@ -1,6 +1,6 @@
 import { shellWord } from '@zkl/client-sdk/internal';
 import { pasteable } from '@zkl/server/internal/launch';
-import type { Context } from '../framework/context.js';
+import type { Context } from './context.js';
 
 /**
  * Completes a `zkl` or `zkl-server` command in backticks, so that it can be pasted. Without the

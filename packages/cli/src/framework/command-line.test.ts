@@ -1,6 +1,6 @@
 import { afterEach, expect, it, vi } from 'vitest';
-import { Connection, type Context } from '../framework/context.js';
-import { toSettings } from '../framework/settings.js';
+import { Connection, type Context } from './context.js';
+import { toSettings } from './settings.js';
 import { commandLine, spellCommand } from './command-line.js';
 
 const settings = toSettings({ endpoints: 'zkl://a:1/shop?stream=false' }, { ZKL_CA_FILE: 'ca.pem' });
