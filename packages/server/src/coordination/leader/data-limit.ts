@@ -4,7 +4,15 @@ import { decodeCommand, KIND_MASK, KIND_SET, reserveOf, tagOf } from '@zkl/wire'
 import type { Logger } from '../../base/logger.js';
 import type { Propose } from '../session/session-endings.js';
 import { ReserveShares } from './reserve-shares.js';
-import { changesNothing, growthOf, lockZnodesOf, overheadOf, type GrowthState } from './write-growth.js';
+import {
+  changesNothing,
+  createdOrDeletedBy,
+  growthOf,
+  lockZnodesOf,
+  overheadOf,
+  type Growth,
+  type GrowthState,
+} from './write-growth.js';
 
 /** The server state that `DataLimit` reads to decide whether a write fits in memory. */
 export interface DataLimitDependencies {
@@ -24,6 +32,7 @@ export interface DataLimitDependencies {
 export type Fit = 'fits' | 'unsure' | 'full';
 
 const NO_PATHS: readonly string[] = [];
+const NOTHING_FREED: Growth['freed'] = [];
 /** A write adds at most this many times its size, as a path of missing one-letter parents can. */
 const GROWTH_FACTOR_MAX = 84;
 /** Writes count by that bound, undecoded, while it takes this part of the free space. */
@@ -57,15 +66,29 @@ export class DataLimit {
   #pendingOverhead = 0;
   /** The second bound, after the write that was accepted last. */
   #projectedBytes = Infinity;
-  /** The values whose space pending transactions use, and how many of them do. */
+  /** Per path, the bytes of its value that pending transactions free for their other steps. */
   readonly #spent = new Map<string, number>();
   /**
    * The size of the pending writes, if they are all known to change nothing. They do not count
    * then. Otherwise a flood of failing writes would be `unsure` one by one, and take a round each.
    */
   #inertBytes = 0;
-  /** How to update these four fields for the write that was checked last. */
-  readonly #last = { overhead: 0, projectedBytes: 0, freed: NO_PATHS, inertBytes: 0 };
+  /**
+   * The znodes that the pending writes may create or delete. Without this list, each write whose
+   * growth depends on whether its znode exists would take a round of its own in a full cluster.
+   */
+  readonly #paths = new Set<string>();
+  /** The size of the writes in that list. It is complete only while nothing else is pending. */
+  #listedBytes = 0;
+  /** How to update these fields for the write that was checked last. */
+  readonly #last = {
+    overhead: 0,
+    projectedBytes: 0,
+    freed: NOTHING_FREED,
+    inertBytes: 0,
+    paths: NO_PATHS,
+    listedBytes: 0,
+  };
   #refusing = false;
   #isAboveOwn = false;
 
@@ -114,18 +137,25 @@ export class DataLimit {
     const bound = (tagOf(operation) & KIND_MASK) === KIND_SET ? 0 : GROWTH_FACTOR_MAX * length;
     last.overhead = bound;
     last.projectedBytes = heldBytes + length + bound;
-    last.freed = NO_PATHS;
-    last.inertBytes = 0;
+    last.freed = NOTHING_FREED;
+    last.paths = NO_PATHS;
+    last.inertBytes = last.listedBytes = 0;
     if (length + bound + this.#pendingOverhead <= UNDECODED_FRACTION * (max - dataBytes - pending)) return 'fits';
     const decoded = decodeCommand(operation);
     if (decoded === undefined) return 'fits';
     const { command, writeId, session } = decoded;
-    const { bytes: growth, freed } = growthOf(command, state, pending === 0 ? undefined : this.#spent);
+    if (allPending === 0) this.#paths.clear();
+    const isListed = allPending === 0 || allPending === this.#listedBytes;
+    const effects = pending === 0 ? undefined : { spent: this.#spent, paths: isListed ? this.#paths : undefined };
+    const { bytes: growth, freed } = growthOf(command, state, effects);
+    const paths = isListed ? createdOrDeletedBy(command, state) : undefined;
     const isInert = isSettled && changesNothing(command, state);
     last.overhead = isInert ? 0 : overheadOf(command);
     last.projectedBytes = heldBytes + (isInert ? 0 : Math.max(0, growth));
     last.inertBytes = isInert ? allPending + length : 0;
     last.freed = freed;
+    last.paths = paths ?? NO_PATHS;
+    last.listedBytes = paths === undefined ? 0 : allPending + length + last.overhead;
     if (growth <= 0 || heldBytes + growth <= max) return 'fits';
     // Znodes have no owner, so the reserve is for locks, and is shared out by their sessions.
     // Containers can outlive those, so they alone get only half of the reserve.
@@ -145,9 +175,11 @@ export class DataLimit {
 
   /** Counts the write that `check` has just accepted, until it has its outcome. */
   whilePending(done: Parameters<Propose>[1]): Parameters<Propose>[1] {
-    const { overhead, projectedBytes, freed, inertBytes } = this.#last;
+    const { overhead, projectedBytes, freed, inertBytes, paths, listedBytes } = this.#last;
     this.#projectedBytes = projectedBytes;
     this.#inertBytes = inertBytes;
+    this.#listedBytes = listedBytes;
+    for (const path of paths) this.#paths.add(path);
     if (overhead === 0 && freed.length === 0) return done;
     this.#count(overhead, freed, 1);
     return (reply) => {
@@ -156,12 +188,12 @@ export class DataLimit {
     };
   }
 
-  #count(overhead: number, freed: readonly string[], sign: 1 | -1): void {
+  #count(overhead: number, freed: Growth['freed'], sign: 1 | -1): void {
     this.#pendingOverhead += sign * overhead;
-    for (const path of freed) {
-      const count = (this.#spent.get(path) ?? 0) + sign;
-      if (count === 0) this.#spent.delete(path);
-      else this.#spent.set(path, count);
+    for (const [path, bytes] of freed) {
+      const spent = (this.#spent.get(path) ?? 0) + sign * bytes;
+      if (spent === 0) this.#spent.delete(path);
+      else this.#spent.set(path, spent);
     }
   }
 
@@ -172,7 +204,7 @@ export class DataLimit {
   onApplied(): void {
     const { state, ownMax, logger } = this.#dependencies;
     const { dataBytes } = state;
-    this.#inertBytes = 0;
+    this.#inertBytes = this.#listedBytes = 0;
     if (this.#refusing && dataBytes < (1 - RECOVERY_FRACTION) * this.max)
       this.#logTransition(false, dataBytes, this.max);
     const max = ownMax();

@@ -11,6 +11,8 @@ const set = (path: string, length: number, expectedVersion = -1) =>
   ({ kind: 'set', path, data: bytes(length), expectedVersion }) as const;
 const put = (path: string, length: number) => ({ kind: 'put', path, data: bytes(length) }) as const;
 const remove = (path: string) => ({ kind: 'delete', path, expectedVersion: -1 }) as const;
+const removeTree = (path: string) => ({ kind: 'deleteRecursive', path, expectedVersion: -1 }) as const;
+const check = (path: string) => ({ kind: 'check', path, expectedVersion: -1 }) as const;
 const transaction = (...then: TransactionOperation[]): Command => ({
   kind: 'transaction',
   compares: [],
@@ -82,6 +84,7 @@ describe('a burst that fits is accepted', () => {
     ['transactions that grow a little', times(8, (at) => transaction(set(`/${at}`, 10_100))), 1],
     ['a create behind overwrites', [...times(50, () => set('/0', 10_000)), create('/new', 3_000)], 1],
     ['moves', times(8, (at) => transaction(remove(`/${at}`), create(`/new-${at}`, 10_000))), 1],
+    ['transactions that shrink one value', times(8, (at) => transaction(check('/1'), set('/0', 9_000 - at))), 1],
     ['overwrites of one path', times(50, () => set('/0', 14_000)), 3],
     ['puts of one new path', times(50, () => put('/a/b', 3_000)), 3],
     ['creates and deletes in turn', times(5, () => [create('/new', 4_000), remove('/new')]).flat(), 9],
@@ -107,6 +110,21 @@ describe('a burst that fits is accepted', () => {
     const commands = [set('/1', 10_000), ...times(50, () => command)];
     expect(leader.finish(commands, ordered)).toEqual(['ok', ...times(50, () => outcome)]);
     expect(leader.rounds).toBeLessThanOrEqual(2);
+  });
+
+  it.each<[string, Command, string]>([
+    ['a create with ifAbsent', create('/0', 14_000, true), 'ok'],
+    ['the same in a transaction', transaction(create('/0', 14_000, true)), 'ok'],
+    ['a set of a missing znode', set('/missing', 4_000), 'NO_NODE'],
+  ])('and %s takes no round of its own between the writes of other znodes', (_, command, outcome) => {
+    const leader = new Leader(0);
+    const commands = times(7, (at) => [command, set('/0', 10_000), command, remove(`/${at + 1}`)]).flat();
+    expect(leader.finish(commands, ordered)).toEqual(times(14, () => [outcome, 'ok']).flat());
+    expect(leader.rounds).toBe(1);
+  });
+
+  it.each([false, true])('in a full cluster, if it replaces a znode (ifAbsent: %s)', (ifAbsent) => {
+    expect(new Leader(0).finish([transaction(remove('/0'), create('/0', 10_000, ifAbsent))])).toEqual(['ok']);
   });
 
   it('in a full cluster, if it adds nothing', () => {
@@ -157,6 +175,8 @@ describe('the data stay within the limit', () => {
     ['a set of a znode whose create is pending', [create('/new', 0), set('/new', 9_000)]],
     ['the same in one transaction', [transaction(create('/new', 0), set('/new', 9_000))]],
     ['a create with ifAbsent behind a delete', [remove('/0'), create('/0', 19_000, true)]],
+    ['the same behind a recursive delete', [removeTree('/0'), create('/0', 19_000, true)]],
+    ['a set of a parent that a pending put creates', [put('/a/b', 0), set('/a', 9_000)]],
     ['a set whose version is pending', [set('/0', 10_000), set('/0', 14_000, 1), create('/new', 4_000)]],
     ['a value that is freed twice', [1, 2].map((at) => transaction(set('/0', 0), set(`/${at}`, 20_000)))],
     ['the same in one transaction', [transaction(set('/0', 0), set('/0', 0), create('/new', 20_000))]],
@@ -165,6 +185,13 @@ describe('the data stay within the limit', () => {
     const leader = new Leader(5_000);
     expect(leader.finish(commands).at(-1)).toBe('memoryFull');
     expect(leader.peakBytes).toBeLessThanOrEqual(MAX);
+  });
+
+  it('if a write that the leader has proposed itself deletes a znode first', () => {
+    const leader = new Leader(5_000);
+    leader.send(set('/1', 10_000));
+    leader.server.replica.node.propose(encodeCommand(remove('/0')), () => undefined);
+    expect(leader.finish([create('/0', 19_000, true)])).toEqual(['ok', 'memoryFull']);
   });
 
   it.each([set('/0', 0), remove('/0')])('if a pending overwrite fills the space that a $kind has freed', (first) => {
@@ -212,7 +239,7 @@ function randomCommand(below: (bound: number) => number): Command {
       () => set(path(), length()),
       () => create(path(), length(), below(2) === 0),
       () => remove(path()),
-      () => ({ kind: 'deleteRecursive', path: path(), expectedVersion: -1 }) as const,
+      () => removeTree(path()),
     ][below(5)]!();
   const steps = (): TransactionOperation[] => times(below(4), step);
   const kind = below(4);

@@ -8,31 +8,39 @@ export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'isImplicitContaine
 const ZNODE_BYTES = 164;
 
 type Step = Exclude<Command, { kind: 'transaction' }> | TransactionOperation;
-type Paths = Pick<ReadonlySet<string>, 'has'>;
+
+const STEPS_THAT_KEEP_ZNODES: ReadonlySet<Step['kind']> = new Set(['set', 'check', 'checkAbsent', 'get', 'exists']);
+
+/** What the pending writes may do before the next write is applied. */
+export interface PendingEffects {
+  /** Per path, the bytes of its value that they free. Their other steps may use that space. */
+  readonly spent: ReadonlyMap<string, number>;
+  /** The znodes that they may create or delete. Undefined if that can be any znode. */
+  readonly paths: ReadonlySet<string> | undefined;
+}
 
 /** What a write does to the size of the data. */
 export interface Growth {
   /** Negative if the write frees memory. */
   readonly bytes: number;
-  /** The znodes whose values a transaction frees to make space for its other steps. */
-  readonly freed: readonly string[];
+  /** What a transaction frees of each value, to make space for its other steps. */
+  readonly freed: readonly (readonly [path: string, bytes: number])[];
 }
 
 /**
  * Estimates how many bytes a write would add to the data.
  *
- * @param spent - Give it if pending writes precede this one. Any znode may then appear or vanish
- *   first, and the values at these paths count as empty, because their space is used already.
+ * @param pending - Give it if pending writes precede this one.
  */
-export function growthOf(command: Command, state: GrowthState, spent?: Paths): Growth {
-  const freed: string[] = [];
+export function growthOf(command: Command, state: GrowthState, pending?: PendingEffects): Growth {
+  const freed: [string, number][] = [];
   if (command.kind !== 'transaction') {
-    const length = lengthOf(command, state, spent);
-    return { bytes: growthOfStep(command, state, length, spent === undefined), freed };
+    const length = lengthOf(command, state, pending);
+    return { bytes: growthOfStep(command, state, length, isUnaffected(command, pending)), freed };
   }
   const growthOfBranch = (steps: readonly Step[]): number => {
     const written = new Map<string, number | undefined>();
-    let isCertain = spent === undefined;
+    let isCertain = true;
     let sum = 0;
     for (const step of steps) {
       if (step.kind === 'deleteRecursive') isCertain = false;
@@ -42,10 +50,11 @@ export function growthOf(command: Command, state: GrowthState, spent?: Paths): G
         continue;
       }
       const { path } = step;
-      const length = written.has(path) ? written.get(path) : lengthOf(step, state, spent);
-      const bytes = growthOfStep(step, state, length, isCertain);
-      sum += bytes;
-      if (bytes < 0 && steps.length > 1) freed.push(path);
+      const length = written.has(path) ? written.get(path) : lengthOf(step, state, pending);
+      const bytes = growthOfStep(step, state, length, isCertain && isUnaffected(step, pending));
+      const replacesDeleted = step.kind === 'create' && length === undefined && written.has(path);
+      sum += replacesDeleted ? bytes - emptyZnodeBytes(path) : bytes;
+      if (bytes < 0 && steps.length > 1) freed.push([path, -bytes]);
       if (step.kind === 'delete') written.set(path, undefined);
       else if (length === undefined || step.kind === 'set') written.set(path, step.data?.length ?? 0);
       else written.set(path, step.kind === 'create' && step.ifAbsent === true ? length + bytes : length);
@@ -76,6 +85,20 @@ export function changesNothing(command: Command, state: GrowthState): boolean {
   return stat !== undefined && !isSequential(command) && !state.isImplicitContainer(command.path);
 }
 
+/** The znodes that a write may create or delete. Undefined if its steps do not name them all. */
+export function createdOrDeletedBy(command: Command, state: GrowthState): string[] | undefined {
+  const paths: string[] = [];
+  for (const step of stepsOf(command)) {
+    if (STEPS_THAT_KEEP_ZNODES.has(step.kind)) continue;
+    if (!writesValue(step) || isSequential(step)) return undefined;
+    // An existing znode can be created only after a delete, which has named it.
+    if (step.kind !== 'delete' && lengthAt(step.path, state) !== undefined) continue;
+    if (step.kind === 'put' || step.kind === 'createWithParents') return undefined;
+    paths.push(step.path);
+  }
+  return paths;
+}
+
 /** What a write adds if that is only ephemeral znodes and containers, as for a lock. */
 export function lockZnodesOf(command: Command, state: GrowthState): 'ephemeral' | 'container' | undefined {
   const modes = stepsOf(command)
@@ -94,10 +117,15 @@ function stepsOf(command: Command): readonly Step[] {
 }
 
 /** The length of the value that a step would replace, or undefined if there is none. */
-function lengthOf(step: Step, state: GrowthState, spent?: Paths): number | undefined {
+function lengthOf(step: Step, state: GrowthState, pending?: PendingEffects): number | undefined {
   if (!writesValue(step) || isSequential(step)) return undefined;
   const length = lengthAt(step.path, state);
-  return length !== undefined && spent?.has(step.path) === true ? 0 : length;
+  return length === undefined ? undefined : Math.max(0, length - (pending?.spent.get(step.path) ?? 0));
+}
+
+/** Whether no pending write can create or delete the znode of a step. */
+function isUnaffected(step: Step, pending: PendingEffects | undefined): boolean {
+  return pending === undefined || (writesValue(step) && pending.paths?.has(step.path) === false);
 }
 
 function writesValue(step: Step): step is Extract<Step, { kind: `create${string}` | 'put' | 'set' | 'delete' }> {
@@ -127,8 +155,11 @@ function growthOfStep(step: Step, state: GrowthState, length: number | undefined
   }
   const parents = step.kind === 'create' ? 0 : growthOfParents(step.path, state);
   const acl = step.kind === 'create' && step.acl !== undefined ? aclBytes(step.acl) : 0;
-  const name = Buffer.byteLength(step.path.slice(step.path.lastIndexOf('/')));
-  return parents + ZNODE_BYTES + acl + name + (step.data?.length ?? 0);
+  return parents + emptyZnodeBytes(step.path) + acl + (step.data?.length ?? 0);
+}
+
+function emptyZnodeBytes(path: string): number {
+  return ZNODE_BYTES + Buffer.byteLength(path.slice(path.lastIndexOf('/')));
 }
 
 function growthOfParents(path: string, state: GrowthState): number {
