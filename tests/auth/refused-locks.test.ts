@@ -1,6 +1,6 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { expectWarning } from '../support/warnings.js';
@@ -75,3 +75,38 @@ it.each([true, false])(
     expect(held[0]!.signal.reason).toMatchObject({ code: 'NO_AUTH' });
   },
 );
+
+describe('locks beyond the limit on watches, under two grants,', { tags: 'slow' }, () => {
+  const policy = POLICY + APP_GRANT.replace('/top/app', '/top/apple');
+
+  /** Holds locks under both grants, and resolves once each has been read. */
+  async function hold(cleanup: Cleanup, policyText: string) {
+    const guarded = await startGuarded(cleanup, { limits: { watchesPerStreamMax: 1 } }, policyText);
+    const credentials = { token: tokenOf('app') };
+    const client = createClient({ endpoints: [guarded.baseUrl], credentials, logger: false, chroot: '/top' });
+    cleanup.add(() => client.close());
+    const session = await client.session({ timeoutMs: 120_000 });
+    await session.watch('/app/a').ready();
+    const reads = vi.spyOn(session, 'multiRead');
+    const paths = Array.from({ length: 140 }, (_, index) => `/${index < 130 ? 'app' : 'apple'}/${index}`);
+    const held = await Promise.all(paths.map((path) => new Lock(session, path).acquire()));
+    await until('the first round', () => reads.mock.settledResults.length >= 3);
+    return { ...guarded, client, paths, lost: () => paths.filter((_, index) => held[index]!.signal.aborted) };
+  }
+
+  it('are lost when their grant is withdrawn, although the cluster has no write', async () => {
+    await using cleanup = new Cleanup();
+    const { setPolicy, paths, lost } = await hold(cleanup, policy);
+    await setPolicy(POLICY);
+    await until('the losses', () => lost().length >= 10);
+    expect(lost()).toEqual(paths.slice(130));
+  });
+
+  it('make no call that a policy with "enforce: false" reports', async () => {
+    await using cleanup = new Cleanup();
+    const { client, events, lost } = await hold(cleanup, `${policy}enforce: false\n`);
+    await client.deleteRecursive('/app/70');
+    await until('the loss', () => lost().length > 0);
+    expect(events('would_refuse')).toEqual([]);
+  });
+});

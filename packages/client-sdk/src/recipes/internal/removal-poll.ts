@@ -7,6 +7,7 @@ import type { Diagnostics } from '../../engine/shared/diagnostics.js';
 import { outsideTasks } from '../../engine/work/tasks.js';
 import { internalsOf } from './internals-of.js';
 import { PATIENTLY, type OwnZnode } from './own-znode.js';
+import { readGrantsOf, type ReadGrants } from './read-grants.js';
 import { RecentDeletions } from './recent-deletions.js';
 
 /** The time from the start of one round to that of the next, in milliseconds. */
@@ -104,18 +105,26 @@ export class RemovalPoll {
   /** Advances `#zxid`, and marks the znodes as unread that may have been deleted up to there. */
   async #markDeleted(): Promise<void> {
     const from = this.#zxid;
-    const to = await this.#currentZxid();
-    if (from === undefined || to === undefined || to < from) return this.#markAll(to);
-    if (to === from) return;
     const { caller } = internalsOf(this.#session);
+    const [to, grants] = await Promise.all([this.#currentZxid(), caller && readGrantsOf(caller)]);
+    if (from === undefined || to === undefined || to < from) return this.#markAll(to);
+    if (to === from) return this.#markForbidden(grants);
     if (caller === undefined || this.#session.signal.aborted || this.#znodes.size === 0) return this.#markAll(to);
-    this.#deletions ??= new RecentDeletions(caller.clusterAccess);
     const path = commonAncestor(this.#znodes.keys());
+    // The server would report a watch without a grant, also under a policy that it only tests.
+    if (grants?.covers(path) === false) return this.#markAll(to);
+    this.#deletions ??= new RecentDeletions(caller.clusterAccess);
     // An event costs about as much as the read of a znode.
     const deleted = await this.#deletions.list({ path, from, to, countMax: this.#znodes.size });
     if (deleted === undefined) return this.#markAll(to);
     if (deleted.size > 0) for (const znode of this.#znodes.keys()) if (deleted.has(znode.path)) this.#unread.add(znode);
     this.#zxid = to;
+  }
+
+  /** A change of the policy is no write, so the zxid does not show that a grant was withdrawn. */
+  #markForbidden(grants: ReadGrants | undefined): void {
+    if (grants?.isEnforced !== true) return;
+    for (const znode of this.#znodes.keys()) if (!grants.covers(znode.path)) this.#unread.add(znode);
   }
 
   #markAll(zxid: bigint | undefined): void {
