@@ -101,8 +101,9 @@ export class DrillSite {
 
   zkl(...args: string[]): Promise<Omit<Run, 'json'>> {
     if (this.network === undefined) return zkl([...this.target, ...args]);
-    return this.network.run(process.execPath, process.env['CLI_PROGRAM_UNDER_TEST']!, ...this.target, ...args).then(
-      (stdout) => ({ code: 0, stdout, stderr: '' }),
+    const program = [process.execPath, process.env['CLI_PROGRAM_UNDER_TEST']!];
+    return this.network.outputsOf(...program, ...this.target, ...args).then(
+      (outputs) => ({ code: 0, ...outputs }),
       (error: unknown) => error as Omit<Run, 'json'>,
     );
   }

@@ -79,7 +79,12 @@ export class OwnNetwork {
 
   /** Runs a command inside the network, and returns its stdout. Rejects if it fails. */
   async run(...command: string[]): Promise<string> {
-    return (await promisify(execFile)('nsenter', [...this.#enter, ...command])).stdout;
+    return (await this.outputsOf(...command)).stdout;
+  }
+
+  /** Like `run`, but also returns stderr. */
+  outputsOf(...command: string[]): Promise<{ stdout: string; stderr: string }> {
+    return promisify(execFile)('nsenter', [...this.#enter, ...command]);
   }
 
   /** Adds the address 10.77.0.`host` to the network interface, or removes it. */
