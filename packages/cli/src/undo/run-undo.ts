@@ -89,10 +89,16 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
         `Stop the client that writes there, or undo a smaller subtree. Then review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`,
     });
     await rescue.remove();
-    if (isWritten) output.note(`${undoLine(context, root, present.zxid)} undoes this`);
+    if (isWritten) output.note(reversalHint(context, root, present.zxid, recent));
     return notRestored.count > 0 && dryRun !== true ? EXIT_DIFFERENT : code;
   } catch (error) {
     if (!(error instanceof CommandError) || error.exitCode !== EXIT_UNKNOWN) await rescue.remove();
     throw error;
   }
+}
+
+/** With servers before release 0.11, only `export` can read the earlier state. */
+function reversalHint(context: Context, root: string, before: bigint, { listing }: RecentChanges): string {
+  if (listing !== undefined) return `${undoLine(context, root, before)} undoes this`;
+  return `${commandLine(context, ['export', root, '--at', hexZxid(before)])} has the values from before this`;
 }
