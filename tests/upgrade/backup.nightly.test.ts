@@ -44,6 +44,8 @@ it.skipIf(!isInHistory(RELEASE_0_10.commit))(
     const undone = await zkl(['undo', '/app', '--from', file, '--at', at, '--endpoints', endpoints.join(',')]);
     expect(undone.code, undone.stderr).toBe(0);
     const printed = [...undone.stderr.matchAll(/`[^`]*zkl ([^`]+)`/g)].at(-1)![1]!;
-    expect(await zkl(printed.split(' '))).toMatchObject({ code: 0, stdout: expect.stringContaining('later') });
+    const { code, stdout, stderr } = await zkl(printed.split(' '));
+    expect(code, stderr).toBe(0);
+    expect(stdout).toContain('later');
   },
 );
