@@ -87,11 +87,11 @@ describe('the finale', TIMEOUT, () => {
     expect(result.output.match(/your code/g)).toHaveLength(8);
   });
 
-  it('says how many writes the starter of exercise 9 applied twice', async () => {
+  it('says how many writes the starter of exercise 9 applied twice', { timeout: 600_000 }, async () => {
     folder.start(EXERCISES[8]!);
     let result = await course('run', '--demo');
-    // The kill may happen to lose no response.
-    for (let attempt = 1; attempt < 5 && result.status === 0; attempt++) result = await course('run', '--demo');
+    // Only a kill that loses a response shows the bug, and most kills lose none.
+    for (let attempt = 1; attempt < 40 && result.status === 0; attempt++) result = await course('run', '--demo');
     expect(result).toEqual(ended(1, /CHECK_FAILED {2}\d+ writes? (?:was|were) applied twice/));
     const [twice = 0, znodes = 0, writes = 0] = /(\d+) write.* twice: (\d+) znodes for (\d+)/
       .exec(result.output)!
