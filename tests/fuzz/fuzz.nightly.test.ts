@@ -1,9 +1,9 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { afterAll, describe, expect, it } from 'vitest';
-import { seedBase } from '../../packages/simulator/src/testing/seed-base.js';
 import { allTargets } from './all-targets.js';
 import { fuzz } from './engine/fuzz.js';
 
-const base = seedBase();
+const base = firstSeed();
 /** The most seeds to try until a target's inputs have at least two different outcomes. */
 const SEEDS_MAX = 10;
 
@@ -11,10 +11,7 @@ afterAll(async () => {
   for (const target of allTargets) await target.close?.();
 });
 
-/**
- * `ZKL_SIM_SEED=<seed> npx vitest run tests/fuzz` replays a failure. `npx nx fuzz tests` runs
- * longer.
- */
+/** `npx nx fuzz tests` runs longer. */
 describe('fuzzing', () => {
   it.each(allTargets.map((target) => [target.name, target] as const))(
     '%s throws only typed errors, stays within time and memory limits, and round-trips what it decodes',

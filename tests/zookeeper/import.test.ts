@@ -1,5 +1,6 @@
 import { readdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { compareZxids, LEVEL_OF_ZOOKEEPER } from '@zkl/wire';
 import { CREATE_FLAGS, requests } from '@zkl/zookeeper/testing';
 import { describe, expect, it } from 'vitest';
@@ -75,7 +76,7 @@ describe.skipIf(!hasZooKeeper)('the import of a real ZooKeeper', () => {
       dataFolder: await temporaryDirectory(cleanup),
       timing: { emptyContainerMs: NEVER_MS },
     };
-    const seed = Number(process.env['ZKL_SIM_SEED'] ?? Date.now() % 2 ** 31);
+    const seed = firstSeed();
     const writes = randomWrites(seed);
     const [closed, kept] = [
       await openSession(cleanup, zookeeper.connectString),

@@ -1,9 +1,9 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { CORE_LEVEL } from './core/level.js';
 import { NODE_LEVEL } from './node/level.js';
 import { describeAgain } from './shared/report.js';
 import { runMany, type RunManyOptions } from './shared/run-many.js';
-import { nightlySeedBase } from './testing/seed-base.js';
 import { WORLD_LEVEL } from './world/level.js';
 
 type Range = Pick<RunManyOptions<never>, 'from' | 'seeds' | 'liveness'>;
@@ -17,7 +17,7 @@ describe.each([false, true])("today's seeds, with liveness %s", (liveness) => {
     ...(liveness ? [] : [['node', 100, (range: Range) => runMany(NODE_LEVEL, range)] as const]),
     ['world', 40, (range: Range) => runMany(WORLD_LEVEL, range)],
   ] as const)('keep every property at the %s level', { timeout: TIMEOUT_MS }, async (level, seeds, run) => {
-    const from = nightlySeedBase();
+    const from = firstSeed();
     process.stdout.write(
       `npm run vopr -- --level ${level} --from ${from} --seeds ${seeds}${liveness ? ' --liveness' : ''}\n`,
     );

@@ -2,7 +2,7 @@
  * `npx nx fuzz tests`: coverage-guided fuzzing of every decoder, for any length of time. Each
  * target runs in a child process with a watchdog.
  *
- * `npx vitest run tests/fuzz` is a short run, in which `ZKL_SIM_SEED` replays a failure.
+ * `npx vitest run tests/fuzz` is a short run.
  *
  * A decoder's time and memory are limited by the size of its input, except for one allocation: a
  * snapshot's header may announce up to 2^28 znodes. Only a leader that has proved knowledge of the

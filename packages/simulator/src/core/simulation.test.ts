@@ -1,6 +1,6 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { describeAgain } from '../shared/report.js';
-import { seedBase } from '../testing/seed-base.js';
 import { testLevel } from '../testing/test-level.js';
 import { CORE_LEVEL, runMany } from './level.js';
 import { drawSettings } from './settings.js';
@@ -17,7 +17,7 @@ it(
   'the consensus core keeps every safety property while members change, in every kind of change',
   { tags: 'slow' },
   () => {
-    const { failures, counts } = runMany({ from: seedBase(), seeds: 100, members: true });
+    const { failures, counts } = runMany({ from: firstSeed(), seeds: 100, members: true });
     const failed = failures.map(
       ({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain('core', seed, { members: true })}`,
     );

@@ -1,5 +1,5 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, inject, it } from 'vitest';
-import { seedBase } from './seed-base.js';
 import type { CommonSettings, Level, Outcome, Run } from '../shared/level.js';
 import { describeAgain } from '../shared/report.js';
 import { runMany, searchFor } from '../shared/run-many.js';
@@ -40,11 +40,11 @@ export function testLevel<S extends CommonSettings, R extends Run<S>, O extends 
       },
     );
 
-    it('simulated clusters keep every safety property on seeds derived from the git commit', async () => {
+    it('simulated clusters keep every safety property on random seeds', async () => {
       const missing = new Set(reached);
       let [done, blocksLeft, operationsLeft] = [0, committedMin * seedsMin, operationsMin * seedsMin];
       const totals = await runMany(level, {
-        from: seedBase(),
+        from: firstSeed(),
         seeds: 1_000_000,
         after: ({ failure, counts, committed, operations }) => {
           blocksLeft -= committed;

@@ -1,0 +1,12 @@
+/**
+ * The first seed of every random test. It is 1 in `npm test`, and comes from the commit in the ci
+ * and nightly tiers (`tools/testing/first-seed.ts`). The properties of fast-check use it by default.
+ */
+export function firstSeed(): number {
+  return Number(process.env['FIRST_SEED'] ?? 1);
+}
+
+/** `count` consecutive seeds, from the first one. */
+export function seedRange(count: number): number[] {
+  return Array.from({ length: count }, (_, index) => firstSeed() + index);
+}
