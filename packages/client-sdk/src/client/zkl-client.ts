@@ -137,7 +137,7 @@ export class ZklClient extends ZklCalls implements Client {
     this.#shortenedMs.add(requestedTimeoutMs);
     this[INTERNALS].diagnostics.report(
       { event: 'timeout_shortened' },
-      `The cluster granted a session timeout of ${timeoutMs} ms instead of ${requestedTimeoutMs} ms: raise timing.maxSessionTimeoutMs on the servers`,
+      `The cluster granted a session timeout of ${timeoutMs} ms instead of ${requestedTimeoutMs} ms, so work that blocks for longer loses its lock. Raise timing.maxSessionTimeoutMs on the servers`,
     );
   }
 

@@ -9,7 +9,7 @@ import { badArguments, onlyKnown, show } from './validate.js';
  */
 export function checkCallOptions(call: string, options: unknown, names: readonly string[]): void {
   if (typeof options !== 'object' || options === null)
-    throw badArguments(`Invalid options for ${call}: ${show(options)}`);
+    throw badArguments(`The options of ${call} must be an object, got ${show(options)}`);
   onlyKnown(call, options, ['signal', 'timeoutMs', ...names]);
   const { signal } = options as { readonly signal?: Partial<AbortSignal> | null };
   if (signal !== undefined && typeof signal?.addEventListener !== 'function') {

@@ -100,7 +100,7 @@ function parseServers(text: string): { readonly endpoints: readonly string[]; re
   if (other !== undefined) {
     throw badArguments(
       `The connection string has different roots${text.includes('@') ? '' : `: ${show(other)} and ${show(root)}`}`,
-      'Write the root after the last server',
+      'Write the root once, after the last server',
     );
   }
   return { endpoints: servers.map(({ endpoint }) => endpoint).filter((endpoint) => endpoint !== ''), root };

@@ -78,5 +78,8 @@ function requireClusterName(text: string, name: string, protocol = 'http:'): End
   const spoken = /^zkls/i.test(text) ? 'https:' : protocol;
   // The port 80 is a placeholder: the SRV records supply the real ports.
   if (service !== undefined) return { address: text, url: `${spoken}//${service}:80`, isClusterName: true };
-  throw badArguments(`${name} is not a valid SRV name`, 'Use zkl+srv://name without a port');
+  throw badArguments(
+    `${name} is not a valid SRV name`,
+    'Use zkl+srv://name without a port: the SRV records contain the ports',
+  );
 }

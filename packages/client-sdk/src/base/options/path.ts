@@ -30,7 +30,7 @@ export function requirePath(path: unknown, prefix = false): string {
 /** Says why a path is invalid, such as `has an empty segment`; undefined if it is valid. */
 export function findPathProblem(path: string, prefix = false): string | undefined {
   if (!path.startsWith('/')) return 'does not start with /';
-  if (FORBIDDEN.test(path)) return 'has an invalid character';
+  if (FORBIDDEN.test(path)) return 'has a character that is not allowed';
   // A character takes at most three bytes, so most paths need not be encoded for this check.
   if (path.length * 3 > PATH_BYTES_MAX && encoder.encode(path).byteLength > PATH_BYTES_MAX) {
     return `is longer than ${PATH_BYTES_MAX} bytes`;

@@ -23,7 +23,7 @@ export function flag(name: string, value: unknown, fallback: boolean): boolean {
 export function zxid(name: string, value: unknown): bigint {
   if (value === undefined) return 0n;
   if (typeof value === 'bigint' && value >= 0n && value < 1n << 64n) return value;
-  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass a zxid as a bigint');
+  throw badArguments(`Invalid ${name}: ${show(value)}`, 'Pass the zxid of a result, a bigint');
 }
 
 /**

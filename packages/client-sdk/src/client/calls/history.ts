@@ -46,11 +46,11 @@ export async function getZnodeAt(caller: Caller, path: string, options: GetOptio
   const history = await readVersions(caller, path, wanted, options, (found) => isKnownAt(found, at));
   const { zxid: applied, serverId, leaderId, rememberedAfter } = history;
   if (at > applied)
-    throw badArguments(`The option at (${hex(at)}) is after the last write (${hex(applied)})`, undefined, path);
+    throw badArguments(`The option at (${hex(at)}) is later than the newest write (${hex(applied)})`, undefined, path);
   if (!isKnownAt(history, at)) {
     throw makeError({
       code: 'HISTORY_GONE',
-      message: `The change history no longer contains ${path} at zxid ${hex(at)}`,
+      message: `The change history no longer contains the state of ${path} at zxid ${hex(at)}`,
       outcome: 'rejected',
       path,
       hint: `It contains every change after ${hex(rememberedAfter)}`,
@@ -165,7 +165,7 @@ function toHistory({ header, versions, more, rememberedAfterZxid }: GetHistoryRe
   const { zxid: applied, serverId, leaderId } = requireHeader(header);
   const zxids = versions.map((version) => version.zxid);
   if (zxids.some((each, index) => index > 0 && each >= zxids[index - 1]!))
-    throw new GarbledReply('The reply lists versions out of order');
+    throw new GarbledReply('The versions in the reply are out of order');
   return {
     ...{ zxid: applied, serverId, leaderId, more, rememberedAfter: rememberedAfterZxid },
     versions: versions.map(toVersion),

@@ -24,9 +24,9 @@ export function multiRead<const R extends readonly MultiReadItem[]>(
   options: ReadCallOptions,
 ): Promise<MultiReadResult<R>> {
   checkCallOptions('multiRead', options, READ_OPTION_NAMES);
-  if (!Array.isArray(reads)) throw badArguments(`Invalid reads: ${show(reads)}`, 'Pass an array');
+  if (!Array.isArray(reads)) throw badArguments(`Invalid reads for multiRead: ${show(reads)}`, 'Pass an array');
   if (reads.length > READS_MAX) {
-    throw badArguments(`multiRead has ${reads.length} reads`, `Pass at most ${READS_MAX}`);
+    throw badArguments(`multiRead was given ${reads.length} reads`, `Pass at most ${READS_MAX} at a time`);
   }
   const queries = reads.map((read: MultiReadItem) => toQuery(read));
   return caller.read(
@@ -41,7 +41,7 @@ function toQuery(read: MultiReadItem): SingleQuery {
   if ('get' in read) return { kind: 'get', path: requirePath(read.get) };
   if ('exists' in read) return { kind: 'exists', path: requirePath(read.exists) };
   if ('children' in read) return childrenQuery(read.children, read);
-  throw badArguments('Each read needs get, exists or children');
+  throw badArguments('Each read of multiRead needs one of the keys get, exists or children');
 }
 
 function toResult<R extends readonly MultiReadItem[]>(
@@ -51,7 +51,7 @@ function toResult<R extends readonly MultiReadItem[]>(
   queries: readonly SingleQuery[],
 ): MultiReadResult<R> {
   const { answers, zxid } = expectKind(reply, 'multi');
-  if (answers.length !== queries.length) throw new GarbledReply('The reply does not match the number of reads');
+  if (answers.length !== queries.length) throw new GarbledReply('The reply does not have one result per read');
   const told = answers.map((answer, index) => toAnswer(caller, answer, origin, queries[index]!));
   return { answers: told as unknown as MultiReadResult<R>['answers'], zxid: toBigint(zxid), ...origin };
 }
@@ -71,5 +71,5 @@ function toAnswer(
   if (query.kind === 'get') return { kind: 'node', node: toGetResult(answer, origin) };
   if (query.kind === 'exists') return { kind: 'exists', stat: toExistsResult(answer) };
   if (query.kind === 'children') return { kind: 'children', page: toChildrenPage(answer, origin, query) };
-  throw new GarbledReply('The reply does not match the request');
+  throw new GarbledReply('A result in the reply does not match the kind of its read');
 }

@@ -73,7 +73,7 @@ export class TransactionBuilder implements Transaction {
   }
 
   otherwise(): Transaction {
-    if (this.#steps === this.#else) throw badArguments('otherwise() was already called');
+    if (this.#steps === this.#else) throw badArguments('otherwise() was already called on this transaction');
     this.#steps = this.#else;
     return this;
   }
@@ -162,7 +162,7 @@ export class TransactionBuilder implements Transaction {
     }
     throw makeError({
       code: 'PROTOCOL',
-      message: 'The transaction failed without an error code',
+      message: 'The server reported a failed transaction without an error code',
       outcome: 'rejected',
     });
   }

@@ -216,7 +216,8 @@ export abstract class ZklCalls implements Calls {
       checkCallOptions('setQuota', options, []);
       requirePath(path);
       if (quota !== null) {
-        if (typeof quota !== 'object') throw badArguments(`Invalid quota: ${show(quota)}`, 'Pass an object, or null');
+        if (typeof quota !== 'object')
+          throw badArguments(`Invalid quota: ${show(quota)}`, 'Pass an object of limits, or null');
         onlyKnown('the quota', quota, ['countSoft', 'countHard', 'bytesSoft', 'bytesHard']);
         for (const [name, bound] of Object.entries(quota)) wholeNumber(name, bound, 0, Number.MAX_SAFE_INTEGER, 0);
       }
@@ -283,7 +284,7 @@ async function* iterateChildren(
   path: string,
   options: ChildrenOptions,
 ): AsyncGenerator<Child, void, undefined> {
-  if (typeof options !== 'object' || options === null) throw badArguments('Invalid options for children');
+  if (typeof options !== 'object' || options === null) throw badArguments('The options of children must be an object');
   let atLeast = zxid('atLeast', options.atLeast);
   let startAfter = options.startAfter;
   for (;;) {

@@ -39,7 +39,7 @@ export function resolveCreateMode(options: CreateModeOptions): {
 /** Checks that an ephemeral znode is created by a session. @throws {@link BadArgumentsError} */
 export function requireSessionFor(caller: Caller, mode: CreateMode, path: string): void {
   if (caller.hasSession || (mode !== 'ephemeral' && mode !== 'ephemeralSequential')) return;
-  throw badArguments('An ephemeral znode needs a session', 'Use client.session()', path);
+  throw badArguments('An ephemeral znode needs a session', 'Call create on the result of client.session()', path);
 }
 
 /** @throws {@link BadArgumentsError} */
@@ -83,6 +83,6 @@ export function reportUndefinedData(caller: Caller, path: string): void {
 function requireName(name: unknown): string {
   if (name === undefined) return '';
   if (typeof name !== 'string' || name.includes('/'))
-    throw badArguments(`Invalid startAfter: ${show(name)}`, 'Pass a name without a slash');
+    throw badArguments(`Invalid startAfter: ${show(name)}`, 'Pass the name of a child, without a slash');
   return name;
 }

@@ -55,6 +55,6 @@ export async function openSession(
 }
 
 function toOpened(reply: Reply): Extract<Reply, { kind: 'sessionOpened' }> {
-  if (reply.kind !== 'sessionOpened') throw new GarbledReply('The reply does not match the request');
+  if (reply.kind !== 'sessionOpened') throw new GarbledReply('The reply does not match the request to open a session');
   return reply;
 }

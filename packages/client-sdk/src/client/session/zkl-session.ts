@@ -256,7 +256,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
         if (!FINAL_CODES.has(code)) return false;
         // We closed the session and only the reply was lost, so there is nothing left to wait for.
         if (this.#isOver) this.#release();
-        else this.#expire(code, 'was rejected by the cluster');
+        else this.#expire(code, 'is no longer valid, according to the cluster');
         return true;
       },
       onUnsupported: () => this.caller.turnToRequests(),
@@ -336,7 +336,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
   /** @param what - The end of the error message, after "The session 0x...". */
   #expire(code: string, what: string): void {
     if (this.#isOver) return;
-    const hint = 'Its ephemeral znodes are lost: open a new session';
+    const hint = 'Its ephemeral znodes are deleted, or soon will be: open a new session';
     const err = this.#error(code, what + this.#explainBlocked(), hint, this.caller.stalledBy(0));
     this.#finish('expired', err);
     this.#release();

@@ -114,7 +114,7 @@ export function toCodec<T>(given: Codec<T> | StandardSchema<T>): Codec<T> {
   const { '~standard': standard, encode, decode } = Object(given) as Partial<Codec<T> & StandardSchema<T>>;
   if (standard !== undefined) return jsonCodec(given as StandardSchema<T>);
   if (typeof encode === 'function' && typeof decode === 'function') return given as Codec<T>;
-  throw badArguments(`Invalid codec: ${show(given)}`, 'Pass a schema, or a codec such as jsonCodec()');
+  throw badArguments(`Invalid codec: ${show(given)}`, 'Pass a codec, such as jsonCodec(), or a schema');
 }
 
 /** Runs a codec's `encode` or `decode`. @throws {@link ZklError} `INVALID_VALUE` if that throws. */

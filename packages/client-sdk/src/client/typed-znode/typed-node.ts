@@ -188,6 +188,6 @@ export class TypedNode<T> {
   }
 
   #decode(data: Uint8Array | null): Promise<T> {
-    return convert(this.path, 'The data cannot be decoded', () => this.#codec.decode(data));
+    return convert(this.path, 'The data of the znode cannot be decoded', () => this.#codec.decode(data));
   }
 }

@@ -177,7 +177,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
     if (result.kind === 'refused') this.#options.tokens?.onRefused(result.detail?.code);
     if (result.kind !== 'answer') {
       if (this.#question.isNew !== true || !isUnknownMethod(result)) return explained(result);
-      const message = 'The server runs an earlier release without this call: upgrade it';
+      const message = 'The server runs an earlier release that does not support this call: upgrade the server';
       return { ...tooOldRefusal(), message };
     }
     try {

@@ -32,9 +32,9 @@ export function encodeData(
   }
   throw makeError({
     code: 'MESSAGE_TOO_LARGE',
-    message: `The data exceeds the message size limit of ${messageBytesMax} bytes`,
+    message: `The data does not fit into the message size limit of ${messageBytesMax} bytes`,
     outcome: 'rejected',
-    hint: 'Store it elsewhere, and keep a reference in the znode',
+    hint: 'Store large values elsewhere, and keep only a reference in the znode',
     path,
   });
 }

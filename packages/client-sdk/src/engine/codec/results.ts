@@ -30,7 +30,7 @@ export function expectKind<K extends Reply['kind']>(
   reply: Reply | OperationResult,
   kind: K,
 ): Extract<Reply, { kind: K }> {
-  if (reply.kind !== kind) throw new GarbledReply(`Expected a ${kind} reply, got ${reply.kind}`);
+  if (reply.kind !== kind) throw new GarbledReply(`Expected a reply of kind ${kind}, got ${reply.kind}`);
   return reply as Extract<Reply, { kind: K }>;
 }
 
@@ -61,7 +61,7 @@ export function toCreateResult(
   root: string,
 ): CreateResult {
   const { path, stat, created, zxid } = expectKind(reply, 'created');
-  if (!path.startsWith(prefix)) throw new GarbledReply('The reply does not match the requested path');
+  if (!path.startsWith(prefix)) throw new GarbledReply('The reply is for a different path than the request');
   return {
     path: root === '' ? path : path.slice(root.length),
     stat: toStat(stat),
@@ -142,7 +142,8 @@ export function toChildrenPage(reply: Reply, { serverId, leaderId }: Origin, req
     last = child.name;
     return toChild(child, request);
   });
-  if (page.more && children.length === 0) throw new GarbledReply('The reply has an empty page before the last');
+  if (page.more && children.length === 0)
+    throw new GarbledReply('The reply is an empty page but reports more children');
   return { children, more: page.more, stat: toStat(page.stat), zxid: toBigint(page.zxid), serverId, leaderId };
 }
 

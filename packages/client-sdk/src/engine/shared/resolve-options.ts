@@ -113,7 +113,10 @@ export function resolveOptions(input: unknown, surroundings: ClientSurroundings)
   const server = options.server === undefined ? undefined : requireServerId('server', options.server);
   const discover = flag('discover', options.discover, surroundings.discover);
   if (server !== undefined && !discover) {
-    throw badArguments('The option server needs discover: true', 'Server ids need discovery');
+    throw badArguments(
+      'The option server needs discover: true',
+      'Enable discovery, which maps server ids to endpoints, or omit server',
+    );
   }
   const writesInFlightMax = wholeNumber('writesInFlightMax', options.writesInFlightMax, 1, REPLIES_KEPT_MAX / 2, 1_024);
   const { noClusterNames, protocol } = surroundings;

@@ -81,7 +81,10 @@ export class AttachStream implements SessionStream {
     if (response.kind !== 'answer') return this.#end(response);
     const { welcome, leader, events, replies, pong, goodbye } = response.message;
     if (!this.#welcomed && goodbye === undefined) {
-      if (welcome?.layout !== LAYOUT) return this.#end(garbled('The stream does not start with a supported handshake'));
+      if (welcome?.layout !== LAYOUT)
+        return this.#end(
+          garbled(`The session stream does not start with a Welcome message of layout version ${LAYOUT}`),
+        );
       this.#welcomed = true;
       this.#listener.onWelcome(welcome);
     }
@@ -94,7 +97,7 @@ export class AttachStream implements SessionStream {
 
   #onReplies(replies: Uint8Array): void {
     const decoded = decodeReplies(replies);
-    if (decoded === undefined) return this.#end(garbled('The reply cannot be decoded'));
+    if (decoded === undefined) return this.#end(garbled('A reply of the session stream cannot be decoded'));
     return this.#listener.onReplies(decoded);
   }
 

@@ -136,7 +136,7 @@ export class ExchangeStream implements SessionStream {
   #onResponse({ welcome, leader, events, replies, goodbye }: AttachResponse): void {
     if (this.#isOver) return;
     if (!this.#isHeard && goodbye === undefined && welcome?.layout !== LAYOUT) {
-      return this.#end(garbled('The stream does not start with a supported handshake'));
+      return this.#end(garbled(`The session stream does not start with a Welcome message of layout version ${LAYOUT}`));
     }
     this.#isHeard = true;
     if (welcome !== undefined) this.#onWelcome(welcome);
@@ -144,7 +144,7 @@ export class ExchangeStream implements SessionStream {
     if (events.length > 0 && !this.#isOver) this.#listener.onEvents(events);
     if (replies.byteLength > 0 && !this.#isOver) {
       const decoded = decodeReplies(replies);
-      if (decoded === undefined) return this.#end(garbled('The reply cannot be decoded'));
+      if (decoded === undefined) return this.#end(garbled('A reply of the session stream cannot be decoded'));
       this.#listener.onReplies(decoded);
     }
     if (goodbye !== undefined) this.#end({ kind: 'goodbye', detail: goodbye });
@@ -153,7 +153,8 @@ export class ExchangeStream implements SessionStream {
 
   #onWelcome(welcome: AttachWelcome): void {
     if (!this.#isOpen) this.#welcome = welcome;
-    else if (welcome.header === undefined) this.#end(garbled('The handshake has no header'));
+    else if (welcome.header === undefined)
+      this.#end(garbled('The Welcome message of the session stream has no header'));
     else this.#listener.onMet(welcome.header, welcome.clockMs);
   }
 

@@ -18,7 +18,7 @@ import type { Refusal } from '../../transport/channel/channel.js';
  * The rejection of a pipeline's operations if streams are unsupported. `Caller` then
  * falls back to individual requests, so applications never see it.
  */
-export const UNSUPPORTED = Symbol('no streams');
+export const UNSUPPORTED = Symbol('session streams are not supported');
 
 /** The hint for a call that times out although its server is sending or receiving. */
 export const BEHIND_TRANSFER =
@@ -68,10 +68,11 @@ export function abortedError(operation: Operation, signal: AbortSignal): ZklErro
 export function forgottenError(operation: Operation): ZklError {
   return makeError({
     code: 'CLIENT_FORGOTTEN',
-    message: 'The client was disconnected for so long that the cluster dropped the results of its writes',
+    message:
+      'The cluster no longer knows whether the write took effect, because this client was disconnected for too long',
     outcome: 'unknown',
     path: operation.path,
-    hint: 'Read the affected znodes before you retry',
+    hint: 'Read the affected znodes, and repeat the write only if it did not take effect',
     attempts: operation.attempts,
   });
 }

@@ -293,7 +293,7 @@ export class StreamConnection {
   #onWelcome(endpoint: Endpoint, welcome: AttachWelcome): void {
     const { header } = welcome;
     const { histories } = this.#dependencies;
-    if (header === undefined) return this.garbled('The handshake has no header');
+    if (header === undefined) return this.garbled('The Welcome message of the session stream has no header');
     if (!histories.admits(endpoint, header)) return this.#onOtherHistory(endpoint);
     if (endpoint.isProven) return this.#begin(endpoint, welcome, header);
     const stream = this.#stream;

@@ -44,7 +44,7 @@ export function sizeError({ body, path, bytes: carried }: Operation, bytes: numb
   if (body.kind === 'write' && body.command.kind !== 'transaction' && carried > sizes.value) {
     return valueTooLarge(carried, sizes, path);
   }
-  const hint = 'Split the transaction';
+  const hint = 'Split it into several transactions';
   return tooLarge('MESSAGE_TOO_LARGE', `The write has ${bytes} bytes, but the limit is ${sizes.write}`, hint, path);
 }
 
@@ -54,7 +54,7 @@ export function valueError({ path, bytes }: Operation, code: string | undefined,
 }
 
 function valueTooLarge(bytes: number, { value }: WriteSizes, path: string | undefined): ZklError {
-  const hint = 'Store it elsewhere, and keep a reference in the znode';
+  const hint = 'Store large values elsewhere, and keep only a reference in the znode';
   return tooLarge('VALUE_TOO_LARGE', `The value has ${bytes} bytes, but the limit is ${value}`, hint, path);
 }
 

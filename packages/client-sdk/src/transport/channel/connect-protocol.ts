@@ -39,7 +39,7 @@ export function parseEndOfStream(payload: Uint8Array): Failed {
   const json = parseJson(payload);
   const error = isRecord(json) ? json['error'] : null;
   if (error === undefined) return ENDED;
-  return toRefusal(error) ?? garbled('The end of the stream cannot be decoded');
+  return toRefusal(error) ?? garbled('The end-of-stream message cannot be decoded');
 }
 
 /**

@@ -133,5 +133,5 @@ export function requireToken(value: unknown, what = 'credentials.token'): string
 }
 
 function notInClearText(address: string): string {
-  return `A bearer token cannot be sent to ${address} in clear text: use TLS, or set credentials.clearText`;
+  return `The client does not send a bearer token to ${address} in clear text: use TLS, or set credentials.clearText`;
 }

@@ -111,11 +111,11 @@ function withoutRoot(path: string, root = ''): string {
 export function replacedError(history: CallHistory): ZklError {
   return makeError({
     code: 'OTHER_HISTORY',
-    message: "The cluster's data were replaced during the call",
+    message: "The cluster's data were restored or replaced before a response arrived",
     outcome: outcomeOf(history),
     retryable: true,
     path: history.path,
-    hint: 'Read the data again before you retry',
+    hint: 'Re-read the data that the call depends on before you retry',
     attempts: history.attempts,
   });
 }
@@ -127,7 +127,11 @@ export function otherHistoryRefusal(): Refusal {
 
 /** The refusal for a server that does not support this client's requests. */
 export function tooOldRefusal(): Refusal {
-  return ownRefusal('UNIMPLEMENTED', 'The servers are too old: upgrade servers before clients and web pages', false);
+  return ownRefusal(
+    'UNIMPLEMENTED',
+    'The servers are too old for this client: upgrade servers before clients and web pages',
+    false,
+  );
 }
 
 /** Builds a refusal that the client detected itself, in the format of a server's refusal. */
@@ -140,10 +144,10 @@ export function ownRefusal(code: string, hint: string, retryable = true): Refusa
 export function garbledError(history: CallHistory, failure: Garbled, address: string): ZklError {
   return makeError({
     code: 'PROTOCOL',
-    message: `${address} sent invalid responses: ${lowerFirst(failure.reason)}`,
+    message: `${address} does not respond like a zkl server: ${lowerFirst(failure.reason)}`,
     outcome: outcomeOf(history),
     path: history.path,
-    hint: 'Check that the endpoint is a zkl server, and check any proxy',
+    hint: 'Check that the endpoint is the client port of a zkl server, and check any proxy in between',
     attempts: history.attempts,
     cause: failure.cause,
   });
@@ -179,7 +183,7 @@ function connectionLossError(history: CallHistory, failure: Failure & { kind: 'l
     outcome: outcomeOf(history),
     retryable: true,
     path: history.path,
-    hint: 'Check the endpoints, and that the servers are running',
+    hint: 'Check that the servers are running and that the endpoints are correct',
     variant: failure.variant,
     attempts: history.attempts,
     cause,
@@ -210,7 +214,7 @@ export function overloadedError(history: CallHistory): ZklError {
     outcome: 'rejected',
     retryable: true,
     path: history.path,
-    hint: 'Await earlier calls first',
+    hint: 'Await earlier calls before making more',
   });
 }
 
@@ -232,8 +236,8 @@ export function deadlineError(
   if (last === undefined) {
     const message =
       history.server === undefined
-        ? `The call is still queued and was not sent ${within}`
-        : `The pinned server ${history.server} was not found ${within}`;
+        ? `The call waited in the client's queue and was not sent ${within}`
+        : `Server ${history.server}, which the call is pinned to, was not found ${within}`;
     return makeError({ ...base, code: 'TIMEOUT', message });
   }
   const { failure, address } = last;

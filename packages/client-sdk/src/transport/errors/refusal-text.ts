@@ -15,7 +15,10 @@ export interface RefusalText {
 const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string, hint: string]>> = {
   NO_NODE: (path) => [`There is no znode ${path}`, 'Create it first'],
   NODE_EXISTS: (path) => [`The znode ${path} already exists`, 'Set its data, or choose another name'],
-  BAD_VERSION: (path) => [`${path} does not have the expected version`, 'Read it again before you retry'],
+  BAD_VERSION: (path) => [
+    `${path} does not have the expected version`,
+    'Read it again, then retry with the current version',
+  ],
   NOT_EMPTY: (path) => [`${path} has children`, 'Delete them first, or use deleteRecursive'],
   NO_CHILDREN_FOR_EPHEMERALS: (path) => [
     `An ancestor of ${path} is ephemeral, and cannot have children`,
@@ -23,13 +26,13 @@ const TEXTS: Readonly<Record<string, (path: string) => readonly [message: string
   ],
   QUOTA_EXCEEDED: (path) => [
     `The write would exceed a quota on ${path} or an ancestor`,
-    'Delete data, or raise the quota',
+    'Delete znodes or data, or raise the quota',
   ],
   VALUE_TOO_LARGE: (path) => [
-    `The value for ${path} exceeds the size limit`,
-    'Store it elsewhere, and keep a reference in the znode',
+    `The value for ${path} is larger than the servers' limit`,
+    'Store large values elsewhere, and keep only a reference in the znode',
   ],
-  NO_AUTH: (path) => [`The caller has no grant for this operation on ${path}`, 'See whoami'],
+  NO_AUTH: (path) => [`The caller has no grant for this operation on ${path}`, "List the caller's grants with whoami"],
 };
 
 /** What is known about a refusal, apart from its code and path. */

@@ -100,7 +100,7 @@ class FetchChannel implements Channel {
       const type = response.headers.get('content-type');
       if (type !== STREAM_TYPE || response.body === null) {
         controller.abort();
-        return garbled(`The reply has the unexpected content-type ${JSON.stringify(type)}`);
+        return garbled(`The response stream has the unexpected content-type ${JSON.stringify(type)}`);
       }
       const stream: OpenStream = {
         heardAtMs: performance.now(),
@@ -139,7 +139,7 @@ class FetchChannel implements Channel {
     setTimeout(() => {
       this.#isProbed = false;
       for (const { heardAtMs, lose } of [...this.#streams]) {
-        if (performance.now() - heardAtMs > STREAM_SILENCE_MS) lose('The stream timed out');
+        if (performance.now() - heardAtMs > STREAM_SILENCE_MS) lose('The server stopped sending on the stream');
       }
     }, timeoutMs);
   }
@@ -218,7 +218,10 @@ class FetchChannel implements Channel {
           void reader.read().catch(() => undefined);
           return toStreamEnd(parseEndOfStream(payload));
         }
-        const wrong = kind === 0 ? await onPayload(payload) : garbled('The message is unexpectedly compressed');
+        const wrong =
+          kind === 0
+            ? await onPayload(payload)
+            : garbled('The message is compressed, but the client did not ask for compression');
         if (wrong !== undefined) return giveUp(reader, wrong);
       }
       if (cutter.isTooLarge) return giveUp(reader, garbled(`The message is larger than ${messageBytesMax} bytes`));
