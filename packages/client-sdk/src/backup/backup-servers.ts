@@ -6,9 +6,8 @@ import type { Caller } from '../engine/caller.js';
 import { backoffMs } from '../base/backoff.js';
 import type { ClusterAccess } from '../engine/cluster-access.js';
 import type { Endpoint } from '../engine/cluster/endpoint.js';
-import type { ProofFailure } from '../engine/cluster/histories.js';
 import { badArguments } from '../base/options/validate.js';
-import { CallContext } from '../transport/errors/call-context.js';
+import { awaitHousekeeping, CallContext } from '../transport/errors/call-context.js';
 import { historyOfRead, interruptedError } from '../transport/errors/call-failure.js';
 
 /** Chooses the server to download a backup from, preferring followers to the leader. */
@@ -91,13 +90,9 @@ export class BackupServers {
     }
   }
 
-  /** A proof is housekeeping, so only a call's context keeps the process alive until it ends. */
   async #prove(endpoint: Endpoint, { timeoutMs, signal }: CallOptions): Promise<boolean> {
     const context = new CallContext(timeoutMs ?? this.access.options.timeoutMs, signal);
-    const proof = await context.wait<ProofFailure>(Number.POSITIVE_INFINITY, (resolve) => {
-      void this.access.histories.prove(endpoint).then(resolve);
-      return () => undefined;
-    });
+    const proof = await awaitHousekeeping(context, this.access.histories.prove(endpoint));
     context.dispose();
     if (proof.kind === 'aborted') throw interruptedError(historyOfRead(undefined), context, proof.kind);
     return proof.kind === 'result' && proof.value === undefined;

@@ -7,7 +7,7 @@ import { backoffMs } from '../../base/backoff.js';
 import type { Endpoint } from './endpoint.js';
 import type { Histories } from './histories.js';
 import type { Router } from './router.js';
-import type { CallContext, Ended } from '../../transport/errors/call-context.js';
+import { awaitHousekeeping, type CallContext, type Ended } from '../../transport/errors/call-context.js';
 import {
   deadlineError,
   failureError,
@@ -121,10 +121,7 @@ export class CallRun<I extends DescMessage, O extends DescMessage, T> {
   }
 
   async #until<R>(done: Promise<R>): Promise<R> {
-    const waited = await this.#context.wait<R>(Number.POSITIVE_INFINITY, (resolve) => {
-      void done.then(resolve);
-      return () => undefined;
-    });
+    const waited = await awaitHousekeeping(this.#context, done);
     if (waited.kind === 'result') return waited.value;
     throw this.#endError(waited.kind);
   }

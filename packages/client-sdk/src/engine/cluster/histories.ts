@@ -99,7 +99,7 @@ export class Histories {
 
   /**
    * Verifies the cluster UUID of a discovered endpoint. Concurrent calls share one request. It does
-   * not keep the process alive, so a call must wait for it with `CallContext.wait`.
+   * not keep the process alive, so a call must wait for it with `awaitHousekeeping`.
    */
   prove(endpoint: Endpoint): Promise<ProofFailure> {
     const running = this.#proofs.get(endpoint);

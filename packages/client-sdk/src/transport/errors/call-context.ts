@@ -105,3 +105,14 @@ export class CallContext {
     this.#leaveSignal?.();
   }
 }
+
+/**
+ * Waits for the client's housekeeping as part of a call. Awaiting it directly would ignore the
+ * call's signal, and let the process exit meanwhile: see `process-hold.ts`.
+ */
+export function awaitHousekeeping<T>(context: CallContext, done: Promise<T>): Promise<Waited<T>> {
+  return context.wait<T>(Number.POSITIVE_INFINITY, (resolve) => {
+    void done.then(resolve);
+    return () => undefined;
+  });
+}
