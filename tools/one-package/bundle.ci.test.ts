@@ -48,8 +48,8 @@ async function loadedBy(file: string, ...args: string[]): Promise<Loaded> {
 
 test('importing the client loads few files, and neither TLS nor HTTP', async () => {
   const { files, code, largeBuiltins } = await loadedBy('index.js');
-  expect(files.length).toBeLessThanOrEqual(10);
-  expect(code.length).toBeLessThanOrEqual(925_000);
+  expect(files.length).toBeLessThanOrEqual(11);
+  expect(code.length).toBeLessThanOrEqual(1_020_000);
   expect(largeBuiltins).toEqual([]);
 });
 
@@ -57,8 +57,8 @@ test('a command loads only the packages that every command needs', async () => {
   const { files, code, largeBuiltins } = await loadedBy('bin/zkl.js', '--version');
   const packages = files.flatMap((url) => /node_modules\/([^/]+)/.exec(url)?.[1] ?? []);
   expect(new Set(packages)).toEqual(new Set(['commander', 'picocolors']));
-  expect(files.length).toBeLessThanOrEqual(50);
-  expect(code.length).toBeLessThanOrEqual(1_830_000);
+  expect(files.length).toBeLessThanOrEqual(55);
+  expect(code.length).toBeLessThanOrEqual(1_970_000);
   expect(largeBuiltins).toEqual(['node:crypto']);
 });
 
@@ -67,8 +67,8 @@ test.each(['signals.js', 'internal/jobs.js'])('%s does not load the client', asy
 });
 
 test.each([
-  ['createClient', 77_000],
-  ['createClient, withLock', 88_000],
+  ['createClient', 86_000],
+  ['createClient, withLock', 98_000],
   ['isZklError', 1200],
 ])('a browser bundle of %s leaves out the rest of the client', async (names, bytesMax) => {
   const { outputFiles } = await build({

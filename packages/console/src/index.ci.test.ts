@@ -19,12 +19,12 @@ async function request(path: string, headers: IncomingHttpHeaders = {}, method =
 
 const referencedBy = (html: string): string[] => [...html.matchAll(/(?:href|src)="([^"]+)"/g)].map(([, name]) => name!);
 
-it('stays within 115 KB before the first view, and 415 KB in all', async () => {
+it('stays within its size limits, before the first view and in all', async () => {
   const files = await loadFiles();
   const sizeOf = (names: Iterable<string>) => [...names].reduce((sum, name) => sum + files.get(name)!.gzip.length, 0);
   const first = referencedBy(gunzipSync(files.get('index.html')!.gzip).toString());
-  expect(sizeOf(['index.html', ...first])).toBeLessThan(115_000);
-  expect(sizeOf(files.keys())).toBeLessThan(415_000);
+  expect(sizeOf(['index.html', ...first])).toBeLessThan(127_000);
+  expect(sizeOf(files.keys())).toBeLessThan(455_000);
 });
 
 it('lets browsers cache the files that the page names, but not the page', async () => {

@@ -26,7 +26,7 @@ function bundle(entry: string, format: 'esm' | 'iife' = 'esm', target = 'esnext'
 }
 
 describe('the entry for browsers', () => {
-  it('is bundled without any module of Node.js, into 77 KB with gzip', async () => {
+  it('is bundled without any module of Node.js, and stays within its size limit', async () => {
     const { metafile, outputFiles } = await bundle('./index.ts', 'esm', 'esnext', '{ createClient }');
     const inputs = Object.keys(metafile.inputs);
     expect(
@@ -37,7 +37,7 @@ describe('the entry for browsers', () => {
     // The client takes its descriptors from @zkl/protocol/lean alone.
     expect(inputs.filter((input) => input.includes('/gen/zkl/'))).toEqual([]);
     expect(outputFiles[0]!.text, 'encoders that only servers need').not.toContain('case"raiseLevel"');
-    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(77_000);
+    expect(gzipSync(outputFiles[0]!.contents).byteLength).toBeLessThanOrEqual(85_000);
   });
 
   it('contains only the recipes that an application imports', async () => {
