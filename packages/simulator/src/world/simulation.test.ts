@@ -46,6 +46,10 @@ it(
   },
 );
 
+it("a burst that fills a mirror's buffer does not leave it behind at a handover", { tags: 'slow' }, async () => {
+  for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed])).toContain('handover: barrier');
+});
+
 it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
   const reached = await pass(seedsOf('slowClient', 3));
   for (const role of ['waits', 'releases', 'dies']) expect(reached).toContain(`slow client ${role}`);

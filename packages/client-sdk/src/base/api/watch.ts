@@ -36,9 +36,13 @@ export interface WatchOptions {
    */
   readonly reportGaps?: boolean | undefined;
   /**
-   * The maximum number of events that the client buffers for a slow consumer: 1 to 1,000,000.
-   * Default: 10,000. When the buffer is full, the client cancels the watch on the server, and
-   * resumes it from the same position once half of the buffer has been consumed.
+   * The number of buffered events beyond which the watch of a slow consumer is paused: 1 to
+   * 1,000,000. Default: 10,000. 16 MiB of buffered data also pause it. The client then cancels the
+   * watch on the server, and resumes it from the same position once the buffer is half empty.
+   *
+   * The client decides after it has processed its pending input, so the buffer can exceed the limit
+   * by that input: a few MiB, plus the events of one write. A consumer that awaits neither I/O nor
+   * a timer has emptied the buffer by then, and is never paused.
    */
   readonly bufferMax?: number | undefined;
   /**

@@ -50,6 +50,11 @@ export class StepBuffer {
     return this.#ended;
   }
 
+  /** True from `onFull` until `onRoom`. */
+  get isFull(): boolean {
+    return this.#full;
+  }
+
   push(step: WatchStep): void {
     if (this.#ended !== undefined) return;
     if (this.#steps.length === this.#head && this.consumer?.accept(step) === true) return;

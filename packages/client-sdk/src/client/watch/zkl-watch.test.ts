@@ -1,30 +1,72 @@
-import { create } from '@bufbuild/protobuf';
-import { WatchBatchSchema } from '@zkl/protocol';
-import { expect, it } from 'vitest';
-import type { Caller } from '../../engine/caller.js';
-import { DueHandovers } from '../../engine/due-handovers.js';
-import { CLIENT_BOUNDS } from '../../base/options/client-bounds.js';
-import { SharedBatch } from '../../engine/stream/shared-batch.js';
-import { ZklWatch } from './zkl-watch.js';
+import { ChangeType } from '@zkl/protocol/lean';
+import { describe, expect, it } from 'vitest';
+import type { WatchEvent, Watch } from '../../base/api/watch.js';
+import { toBigint } from '../../base/zxid.js';
+import { startScripted } from '../../testing/scripted-cluster.js';
+import { advance, DONE, WATCHING, ZXID } from '../../testing/scripted-stream.js';
 
-it.each([
-  ['goes back on the stream', false],
-  ['stays off the stream if it has ended', true],
-])('a watch whose full buffer is emptied %s', async (_, isAborted) => {
-  let isOnStream = false;
-  const caller = {
-    root: '',
-    rooted: (path: string) => path,
-    clusterAccess: { histories: { changes: 0 }, options: { drain: { enclosing: () => [] }, bounds: CLIENT_BOUNDS } },
-    watchPipeline: { addWatch: () => (isOnStream = true), removeWatch: () => (isOnStream = false) },
-    handover: { due: new DueHandovers(new Set()) },
-  } as unknown as Caller;
+const MIB = new Uint8Array(1_048_576);
+
+/** Starts a watch. `burst` sends it the events of further writes, all in one message. */
+async function start(bufferMax: number, data?: Uint8Array) {
+  const { cluster, client } = startScripted({ discover: false });
   const controller = new AbortController();
-  const watch = new ZklWatch(caller, '/a', { bufferMax: 1, signal: controller.signal });
-  const steps = watch.steps();
-  watch.onBatch(new SharedBatch(create(WatchBatchSchema, { zxid: 1n, events: [{ path: '/a' }, { path: '/a' }] })));
-  expect(isOnStream).toBe(false);
-  if (isAborted) controller.abort();
-  expect((await steps.next()).value?.zxid).toBe(1n);
-  expect(isOnStream).toBe(!isAborted);
+  const watch = client.watch('/a', { bufferMax, data: true, signal: controller.signal });
+  await Promise.all([watch.ready(), cluster.reply(WATCHING)]);
+  let zxid = toBigint(ZXID);
+  const burst = (length: number): void => {
+    const events = [{ type: ChangeType.SET, path: '/a', data }];
+    cluster.stream.send({ events: Array.from({ length }, () => ({ watchIds: [1], zxid: ++zxid, events })) });
+  };
+  return { cluster, watch, controller, burst };
+}
+
+type Consume = (watch: Watch, onEvent: (event: WatchEvent) => unknown) => Promise<void>;
+
+const loop: Consume = async (watch, onEvent) => {
+  for await (const event of watch) await onEvent(event);
+};
+const listen: Consume = (watch, onEvent) => watch.forEach(async (event) => void (await onEvent(event)));
+
+describe.each([
+  ['one event', 1, undefined],
+  ['its bytes', 10_000, MIB],
+])('a burst beyond the limit of %s', (_, bufferMax, data) => {
+  it.each([
+    ['loop', loop],
+    ['listener', listen],
+  ])('does not pause the watch of a fast %s', async (_, consume) => {
+    const { cluster, watch, burst } = await start(bufferMax, data);
+    let count = 0;
+    consume(watch, () => count++).catch(() => undefined);
+    await advance();
+    burst(20);
+    await advance();
+    expect(count).toBe(20);
+    expect(cluster.stream.received).toEqual(['watch /a']);
+  });
+
+  it('pauses an unread watch, which then buffers nothing more', async () => {
+    const { cluster, watch, controller, burst } = await start(bufferMax, data);
+    burst(20);
+    await cluster.reply(DONE);
+    burst(1);
+    controller.abort();
+    let count = 0;
+    await loop(watch, () => count++);
+    await advance();
+    expect(count).toBe(20);
+    // The watch has ended, so the emptied buffer does not resume it.
+    expect(cluster.stream.received).toEqual(['watch /a', 'cancelWatch']);
+  });
+});
+
+it('a consumer that awaits a timer is paused, and resumed once it has caught up', async () => {
+  const { cluster, watch, burst } = await start(2);
+  void loop(watch, () => new Promise((resolve) => setTimeout(resolve, 100)));
+  burst(5);
+  await cluster.reply(DONE);
+  expect(cluster.stream.received).toEqual(['watch /a', 'cancelWatch']);
+  await advance(500);
+  expect(cluster.stream.received).toEqual(['watch /a', 'cancelWatch', 'watch /a']);
 });

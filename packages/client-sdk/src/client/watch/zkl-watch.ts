@@ -122,15 +122,10 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
     this.#batches = new WatchBatches(carried);
     const bufferMax = wholeNumber('bufferMax', options.bufferMax, 1, 1_000_000, 10_000);
     this.#buffer = new StepBuffer(bufferMax, caller.clusterAccess.options.bounds.watchBytesMax, {
-      onFull: () => {
-        this.#isSuspended = true;
-        this.#pipeline?.removeWatch(this);
-      },
-      onRoom: () => {
-        this.#isSuspended = false;
-        // Register under a new id, because batches still in flight for the old id may leave a gap.
-        if (!this.#ended) this.#pipeline?.addWatch(this);
-      },
+      // A loop takes its events in promise callbacks, which cannot run while input is processed. A
+      // burst thus fills a fast consumer's buffer too, and no handover waits for a paused watch.
+      onFull: () => this.#pipeline?.afterInput(() => this.#pauseIfFull()),
+      onRoom: () => this.#resume(),
     });
   }
 
@@ -327,6 +322,19 @@ export class ZklWatch implements Watch, StreamWatch, GroupMember, WatchIteratorE
   #join(): void {
     this.#pipeline = this.#caller.watchPipeline;
     this.#pipeline.addWatch(this);
+  }
+
+  #pauseIfFull(): void {
+    if (!this.#buffer.isFull) return;
+    this.#isSuspended = true;
+    this.#pipeline?.removeWatch(this);
+  }
+
+  #resume(): void {
+    if (!this.#isSuspended) return;
+    this.#isSuspended = false;
+    // Register under a new id, because batches still in flight for the old id may leave a gap.
+    if (!this.#ended) this.#pipeline?.addWatch(this);
   }
 
   #onAbort(): void {
