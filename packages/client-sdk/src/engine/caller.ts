@@ -13,6 +13,7 @@ import type { ReadCallOptions } from '../base/api/call-options.js';
 import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
 import { problemError } from './shared/diagnostics.js';
+import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
 import { Handover } from './handover.js';
 
 /** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
@@ -157,6 +158,19 @@ export class Caller {
     return this.#call((pipeline, repeat) =>
       pipeline.call<T>({ kind: 'read', query, linearizable, atLeast }, path, 0, toResult, options, repeat),
     );
+  }
+
+  /**
+   * Resolves when the cluster refuses all writes that the client has given up, or at an abort. It
+   * has a stream of its own, so that no local read waits behind it in an outage.
+   */
+  async excludeAbandonedWrites(signal: AbortSignal): Promise<void> {
+    if (this.clusterAccess.activity.abandonedWrites.isEmpty || signal.aborted) return;
+    const aside = new Caller(this.clusterAccess, 'sessions', undefined, true);
+    aside.pipeline.exclusions.require(0, 'calls');
+    const options = { consistency: 'local', signal, timeoutMs: TIMEOUT_MS_MAX } as const;
+    await aside.read({ kind: 'exists', path: '/' }, undefined, () => undefined, options).catch(() => undefined);
+    aside.end(undefined, true);
   }
 
   #openPipeline(isForWatches = false): OperationPipeline {

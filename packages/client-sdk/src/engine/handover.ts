@@ -3,11 +3,14 @@
  * a write, and a grant can overtake an event. Every recipe therefore follows one rule: whatever
  * hands work on waits for the writes that its client made before, and whoever receives it waits
  * until its watches show them. Other clients are blocked meanwhile, so both waits have a limit.
+ *
+ * A write that was given up has no reply to wait for, so its exclusion precedes the handover.
  */
 import { onAbort } from '../base/signals/on-abort.js';
 import { withResolvers } from '../base/signals/with-resolvers.js';
 import type { ClusterAccess } from './cluster-access.js';
 import { DueHandovers } from './due-handovers.js';
+import type { Exclusions } from './stream/exclusions.js';
 import type { PipelineProgress } from './stream/pipeline-progress.js';
 import type { WatchProgress } from './stream/watch-progress.js';
 import type { FunctionRun } from './work/tasks.js';
@@ -15,7 +18,12 @@ import type { FunctionRun } from './work/tasks.js';
 /** The part of the class `Caller` that is used here. Importing it would make a cycle. */
 interface Caller {
   readonly clusterAccess: ClusterAccess;
-  readonly pipeline: { readonly progress: PipelineProgress; readonly watchProgress: WatchProgress | undefined };
+  readonly pipeline: {
+    readonly progress: PipelineProgress;
+    readonly watchProgress: WatchProgress | undefined;
+    readonly exclusions: Exclusions;
+  };
+  excludeAbandonedWrites(signal: AbortSignal): Promise<void>;
 }
 
 /** Options of one wait. */
@@ -79,7 +87,7 @@ export class Handover {
   /** Call before the write that hands work on. Writes that are made later are not waited for. */
   untilWritten(path: string | undefined, options: HandoverOptions = {}): Promise<void> | undefined {
     if (this.#hasEnded) return undefined;
-    const { compoundWrites, recipeWrites, origins, dueWrites } = this.#caller.clusterAccess.activity;
+    const { compoundWrites, recipeWrites, origins, dueWrites, abandonedWrites } = this.#caller.clusterAccess.activity;
     for (const due of dueWrites) if (due !== this.due || options.bypassesStream) due.beforeCall();
     const writes = this.#writesOfOtherStreams(options);
     const { isItem, origin } = options;
@@ -88,7 +96,11 @@ export class Handover {
     const all = [compoundWrites.finished, recipes, isItem ? this.#lastWaitForItems : this.#lastWait];
     const needed = origin && origins ? origins.waitsOf(origin, all) : all;
     const parts = [...writes, ...needed].filter((part) => part !== undefined);
-    if (parts.length === 0) return undefined;
+    // A release that bypasses the stream has no place behind an exclusion there.
+    const excludes = options.isRelease === true && options.bypassesStream === true;
+    if (parts.length === 0 && (!excludes || abandonedWrites.isEmpty)) return undefined;
+    const ended = excludes ? new AbortController() : undefined;
+    if (ended) parts.push(Promise.all(parts).then(() => this.#caller.excludeAbandonedWrites(ended.signal)));
     const problem = 'earlier writes were not confirmed. They may take effect after the next holder has started';
     const wait = this.#limit(parts, path, options, `${problem}: await or fence them`);
     // The wait of an item or a function can end before the previous one.
@@ -96,6 +108,7 @@ export class Handover {
     if (recipes === undefined) this.#lastWaitForItems = isItem ? wait : last;
     this.#lastWaitByPath.set(path, wait);
     void wait.then(() => {
+      ended?.abort();
       if (this.#lastWaitByPath.get(path) === wait) this.#lastWaitByPath.delete(path);
       if (this.#lastWaitForItems === wait) this.#lastWaitForItems = undefined;
     });
@@ -106,7 +119,20 @@ export class Handover {
     return wait;
   }
 
-  /** Calls `write` after `untilWritten`. Without a wait, returns undefined and calls nothing. */
+  /**
+   * Makes the next writes of the caller follow the exclusions of the writes that other streams have
+   * given up. They wait in their stream, so they keep their place among the caller's calls.
+   */
+  followAbandonedWrites(): void {
+    if (this.#caller.clusterAccess.activity.abandonedWrites.isEmpty) return;
+    const { exclusions, progress } = this.#caller.pipeline;
+    exclusions.require(progress.admitted, 'writes');
+  }
+
+  /**
+   * Calls `write` after `untilWritten`. Without a wait, it returns undefined and calls nothing, and
+   * the caller must write at once.
+   */
   delay<T>(path: string | undefined, write: () => Promise<T>, options: HandoverOptions = {}): Promise<T> | undefined {
     const { compoundWrites, recipeWrites, writing } = this.#caller.clusterAccess.activity;
     // A program cannot order its calls behind the end of a function, a lease or a session.
@@ -115,10 +141,13 @@ export class Handover {
     const mayBeDue = hasPlace && !options.isItem && followsRecipes;
     const untilDue = mayBeDue ? this.untilWritten(path, { ...options, isItem: true }) : undefined;
     const wait = this.untilWritten(path, options);
-    if (wait === undefined) return undefined;
+    if (wait === undefined) {
+      if (!options.bypassesStream) this.followAbandonedWrites();
+      return undefined;
+    }
     let written: Promise<T> | undefined;
     const send = (): Promise<T> => {
-      this.#unsent.delete(send);
+      if (this.#unsent.delete(send) && !options.bypassesStream) this.followAbandonedWrites();
       return (written ??= this.due.write(send, write));
     };
     // `untilWritten` has just removed the other streams whose writes are all confirmed.
@@ -148,6 +177,7 @@ export class Handover {
    */
   onExit(): void {
     this.end();
+    this.#caller.pipeline.exclusions.onExit();
     const mayLoseWork =
       this.#caller.clusterAccess.activity.compoundWrites.finished !== undefined ||
       this.#writesOfOtherStreams({}).some((wait) => wait !== undefined);

@@ -148,13 +148,13 @@ export class StreamServer {
   }
 
   #write(bytes: Uint8Array): Reply {
-    const { command, writeId } = decodeCommand(bytes) ?? {};
+    const { command, writeId, ordered } = decodeCommand(bytes) ?? {};
     const isKnown = command?.kind === 'delete' || (command?.kind === 'transaction' && command.then.length === 0);
     if (!isKnown || writeId === undefined) throw new Error(`an unexpected ${command?.kind}`);
     const { clientId, requestId } = writeId;
     const last = this.#numbers.get(clientId) ?? 0;
     if (requestId <= last) return { kind: 'deleted', zxid: ZXID };
-    if (requestId > last + 1) return this.#refuse('OUT_OF_ORDER');
+    if (ordered && requestId > Math.max(last, writeId.answeredThrough) + 1) return this.#refuse('OUT_OF_ORDER');
     if (this.#full !== undefined) return this.#refuse(this.#full);
     this.#numbers.set(clientId, requestId);
     if (command.kind === 'delete') this.applied.push(command.path);

@@ -187,7 +187,10 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
     try {
       const close = (): Promise<void> => this.#close({ ...INTERNAL_CALL, timeoutMs, ...options });
       const wait = { signal: options?.signal, withinMs: options?.timeoutMs, isRelease: true };
-      const delayed = isInternalCall({ ...options }) ? undefined : this.caller.handover.delay(undefined, close, wait);
+      const { handover } = this.caller;
+      const isInternal = isInternalCall({ ...options });
+      if (isInternal) handover.followAbandonedWrites();
+      const delayed = isInternal ? undefined : handover.delay(undefined, close, wait);
       await (delayed ?? close());
     } catch (error) {
       if (!isZklError(error)) throw error;

@@ -7,12 +7,22 @@ export interface Origin {
   readonly leaderId: number;
 }
 
+/** Makes the cluster refuse the writes of a client id up to a number: see `exclusions.ts`. */
+export interface Exclusion {
+  readonly kind: 'exclusion';
+  readonly clientId: string;
+  readonly requestId: number;
+}
+
+/** What a control operation sends. */
+export type Control = StreamOperation | Exclusion;
+
 /** The request that an operation sends on the stream. */
 export type OperationBody =
   | { readonly kind: 'write'; readonly command: ClientCommand }
   | { readonly kind: 'read'; readonly query: Query; readonly linearizable: boolean; readonly atLeast: Zxid | undefined }
   /** Controls the stream itself. It is dropped with the stream, and never resent on another. */
-  | { readonly kind: 'control'; readonly operation: StreamOperation };
+  | { readonly kind: 'control'; readonly operation: Control };
 
 /**
  * Converts a reply into the caller's result.
@@ -93,10 +103,14 @@ export class Operation {
   get isWrite(): boolean {
     return this.body.kind === 'write';
   }
+
+  get isExclusion(): boolean {
+    return this.body.kind === 'control' && this.body.operation.kind === 'exclusion';
+  }
 }
 
 /** Creates a control operation, which has no caller. */
-export function controlOperation(operation: StreamOperation, onReply: (reply: Reply) => void = nothing): Operation {
+export function controlOperation(operation: Control, onReply: (reply: Reply) => void = nothing): Operation {
   return new Operation({ kind: 'control', operation }, undefined, 0, onReply, nothing, nothing);
 }
 

@@ -40,6 +40,7 @@ import { toZxid } from '../../base/zxid.js';
 import { SeenZxid } from './seen-zxid.js';
 import { helloOf } from './make-hello.js';
 import type { StreamConnectionEvents, PipelineDependencies } from './pipeline-dependencies.js';
+import { Exclusions } from './exclusions.js';
 import { WriteIdentity } from './write-identity.js';
 import { StreamWatches } from './stream-watches.js';
 import type { StreamTurns, Turn } from './stream-turns.js';
@@ -76,9 +77,10 @@ const UNBLOCK_RETRY_MS = 100;
 export class OperationPipeline implements StreamConnectionEvents {
   readonly progress: PipelineProgress;
   readonly watchProgress: WatchProgress | undefined;
+  readonly exclusions: Exclusions;
   readonly #options: PipelineDependencies;
   readonly #connection: StreamConnection;
-  readonly #identity = new WriteIdentity();
+  readonly #identity: WriteIdentity;
   readonly #seenHere = new SeenZxid();
   readonly #hold = new ProcessHold();
   readonly #queue: OperationQueue;
@@ -126,8 +128,11 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.progress = new PipelineProgress(options.activity, this.#queue, this);
     this.watchProgress = options.streaming && new options.streaming.WatchProgress(options.activity.watching, this);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
+    this.#identity = new WriteIdentity(options.activity.abandonedWrites);
+    this.exclusions = new Exclusions(options.activity.abandonedWrites, this.#identity);
     this.#writer = new OperationWriter({
       identity: this.#identity,
+      exclusions: this.exclusions,
       session: session?.id,
       seen: options.options.monotonicReads ? seen : undefined,
     });
@@ -165,7 +170,7 @@ export class OperationPipeline implements StreamConnectionEvents {
    * reply for `lateMs`. Undefined if it works.
    */
   stalledBy(lateMs: number): Problem | undefined {
-    const oldest = this.#queue.inFlight.first ?? this.#queue.waiting.first;
+    const { oldest } = this.#queue;
     const isCall = oldest !== undefined && oldest.body.kind !== 'control';
     const isLate = isCall && performance.now() - (oldest.deadlineAtMs - oldest.timeoutMs) >= lateMs;
     const isSilent = this.problem?.failure.kind === 'slow';
@@ -273,7 +278,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     // After a restore, writes that were already sent are resent with their original numbers, so
     // they need the old client id.
-    if (!this.#queue.hasNumbers) this.#identity.renew();
+    if (!this.#queue.hasNumbers) this.#identity.restart();
   }
 
   /** Ends the pipeline, and rejects all pending and later operations. Idempotent. */
@@ -284,6 +289,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.options.diagnostics.onIdle(this);
     this.#callers.close();
     this.progress.onEnd();
+    // The cluster refuses the writes of a session that has ended.
+    if (this.#options.session !== undefined) this.#options.activity.abandonedWrites.forget(this.#identity.clientId);
     this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
       if (!operation.settled) this.#callers.reject(operation, error(operation));
@@ -426,7 +433,7 @@ export class OperationPipeline implements StreamConnectionEvents {
       operation.observed?.onReply(reply, origin);
       if (this.#holdsBack(operation, reply)) continue;
       if (reply.kind === 'refused' || reply.kind === 'error') {
-        if (!this.#onFailure(operation, reply)) return;
+        if (!this.#onFailure(operation, operation.isWrite ? this.exclusions.explain(reply) : reply)) return;
       } else {
         this.#answered(operation, reply);
         this.#callers.deliver(operation, reply, origin);
@@ -473,6 +480,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#told = {};
     this.#endTurns();
     this.#queue.onDown();
+    this.exclusions.onDown();
     this.#closeGap();
     this.#forgetGivenUp();
     this.#options.session?.onDetached(isServed);
@@ -545,27 +553,31 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.watchProgress?.onAnswered(operation, zxid);
     this.#options.router.preference.countCall();
     if (!operation.isWrite) return;
-    this.#identity.answered(operation.requestId);
-    this.#queue.pacer.onAnswered(operation, kind === 'refused');
+    const isInLog = kind !== 'refused';
+    this.#identity.answered(operation.requestId, isInLog ? 'inLog' : operation.unsettled ? 'mayArrive' : 'rejected');
+    this.exclusions.onWriteAnswered(isInLog);
+    this.#queue.pacer.onAnswered(operation, !isInLog);
   }
 
   /** Handles an error reply. Returns false if the stream was closed to resend the operation. */
   #onFailure(operation: Operation, reply: ErrorResult | RefusedReply): boolean {
     const { body } = operation;
     const refusal = toRefusal(reply, this.#told[reply.code]);
+    const isRetryable = refusal.retryable && !isToldAtOnce(refusal.failure);
     if (body.kind === 'control') {
       this.#answered(operation, reply);
-      this.#onControlRefused(body.operation, operation, refusal.failure);
+      if (body.operation.kind !== 'exclusion') this.#onControlRefused(body.operation, operation, refusal.failure);
+      else if (this.exclusions.onRefused(body.operation, reply, isRetryable))
+        this.#retryAfter(reply.code, refusal.failure);
       return true;
     }
     if (refusal.outcome === 'rejected') operation.unsettled = operation.unsettledBefore;
-    if (refusal.retryable && !isToldAtOnce(refusal.failure) && !(operation.settled && body.kind === 'read')) {
+    if (isRetryable && !(operation.settled && body.kind === 'read')) {
       // The refusal of a write with an unknown outcome opens no gap, but has the same cost.
       if (reply.code === 'OUT_OF_ORDER') for (const held of this.#queue.inFlight) this.#queue.pacer.onHeld(held, false);
       // The writes behind this one will be refused as out of order, so resend them all, starting
       // with this one.
-      if (isOfAnyServer(reply.code)) this.#connection.pause(refusal.failure);
-      else this.#connection.leave(refusal.failure);
+      this.#retryAfter(reply.code, refusal.failure);
       return false;
     }
     if (operation.isWrite && reply.code === 'CLIENT_FORGOTTEN') {
@@ -582,6 +594,11 @@ export class OperationPipeline implements StreamConnectionEvents {
       this.#gap ??= { number: operation.requestId, code: reply.code };
     }
     return true;
+  }
+
+  #retryAfter(code: string, refusal: Refusal): void {
+    if (isOfAnyServer(code)) this.#connection.pause(refusal);
+    else this.#connection.leave(refusal);
   }
 
   /**
@@ -634,7 +651,8 @@ export class OperationPipeline implements StreamConnectionEvents {
   }
 
   #forgetGivenUp(): void {
-    if (this.#queue.removeGivenUp()) this.#identity.renew();
+    const given = this.#queue.removeGivenUp();
+    if (given.length > 0) this.#identity.abandon(given.some(({ unsettled }) => unsettled));
   }
 
   /** Rejects all operations that are waiting to be sent. */
@@ -656,6 +674,9 @@ export class OperationPipeline implements StreamConnectionEvents {
     }
     if (operation.requestId === 0) this.#queue.remove(operation);
     else this.#forgetGivenUp();
+    // An exclusion has no deadline, and without a quorum it would block the next local read.
+    const { first } = this.#queue.inFlight;
+    if (first?.isExclusion === true) this.#unblock(first, this.#callers.count === 0);
   }
 
   /**

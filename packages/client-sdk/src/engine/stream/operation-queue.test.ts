@@ -43,7 +43,7 @@ describe('writes that were sent, and wait to be sent again', () => {
   it('end when nobody waits for any of them: their numbers are free', () => {
     const { queue, first, second } = twoSent();
     first.settled = second.settled = true;
-    expect(queue.removeGivenUp()).toBe(true);
+    expect(queue.removeGivenUp()).toEqual([first, second]);
     expect(queue.hasNumbers).toBe(false);
   });
 
@@ -51,10 +51,10 @@ describe('writes that were sent, and wait to be sent again', () => {
     const { queue, first, second } = twoSent();
     queue.onSent(first);
     second.settled = true;
-    expect(queue.removeGivenUp()).toBe(false);
+    expect(queue.removeGivenUp()).toEqual([]);
     expect(queue.nextToSend()).toBe(second);
     queue.onAnswered(first);
-    expect(queue.removeGivenUp()).toBe(true);
+    expect(queue.removeGivenUp()).toEqual([second]);
   });
 });
 

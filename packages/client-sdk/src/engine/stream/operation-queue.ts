@@ -14,10 +14,11 @@ export type QueueLimits = Pick<
 
 /**
  * What an operation other than a write counts against the limits on reads. An `awaitTurn` belongs
- * to the write before it: held back, it would come too late, and delay the writes behind it.
+ * to the write before it: held back, it would come too late, and delay the writes behind it. An
+ * exclusion belongs to the write behind it.
  */
-function readsOf({ body }: Operation): number {
-  return body.kind === 'control' && body.operation.kind === 'awaitTurn' ? 0 : 1;
+function readsOf({ body, isExclusion }: Operation): number {
+  return isExclusion || (body.kind === 'control' && body.operation.kind === 'awaitTurn') ? 0 : 1;
 }
 
 /**
@@ -172,23 +173,28 @@ export class OperationQueue {
 
   /**
    * Drops abandoned writes if no other numbered write is pending, because only those would need
-   * them to be resent. Returns true if it dropped any, in which case the pipeline may restart its
-   * numbering. It does nothing while a write is in flight: that write's reply would be credited to
-   * the new numbering, and a retry would apply it twice (found by the world simulation, seed 3024).
+   * them to be resent. Returns those that it dropped, whose numbers the pipeline must give up. It
+   * does nothing while a write is in flight: that write's reply would be credited to a new
+   * numbering, and a retry would apply it twice (found by the world simulation, seed 3024).
    */
-  removeGivenUp(): boolean {
-    if (this.#writesInFlight > 0) return false;
-    let given = 0;
+  removeGivenUp(): Operation[] {
+    if (this.#writesInFlight > 0) return [];
+    const given: Operation[] = [];
     for (const operation of this.waiting) {
       // Reads are mixed in with the writes, and have no numbers.
       if (!operation.isWrite) continue;
       if (operation.requestId === 0) break;
-      if (!operation.settled) return false;
-      given += 1;
+      if (!operation.settled) return [];
+      given.push(operation);
     }
-    if (given === 0) return false;
-    for (const operation of this.waiting) if (operation.requestId !== 0) this.remove(operation);
-    return true;
+    for (const operation of given) this.remove(operation);
+    return given;
+  }
+
+  /** The oldest operation that has no reply yet. An exclusion stands for the write behind it. */
+  get oldest(): Operation | undefined {
+    for (const operation of this.inFlight) if (!operation.isExclusion) return operation;
+    return this.waiting.first;
   }
 
   /** Whether any waiting write has a number, that is, was sent before and is unanswered. */

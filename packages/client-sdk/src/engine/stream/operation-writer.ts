@@ -1,7 +1,8 @@
 import { appendClientWrite, appendOperation, ByteWriter, compareZxids, type SessionId } from '@zkl/wire';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import type { WriteIdentity } from './write-identity.js';
-import type { Operation } from '../shared/operation.js';
+import type { Control, Operation } from '../shared/operation.js';
+import type { Exclusions } from './exclusions.js';
 import type { OperationQueue } from './operation-queue.js';
 import type { SeenZxid } from './seen-zxid.js';
 import { ANY_SIZE, sizeError } from './write-sizes.js';
@@ -18,6 +19,7 @@ const NO_CHANGE = { kind: 'transaction', compares: [], then: [], else: [] } as c
 /** The values that are encoded along with each operation. */
 export interface OperationWriterOptions {
   readonly identity: WriteIdentity;
+  readonly exclusions: Exclusions;
   readonly session: SessionId | undefined;
   /** The minimum zxid for local reads; undefined if reads need not be monotonic. */
   readonly seen: SeenZxid | undefined;
@@ -46,7 +48,8 @@ export class OperationWriter {
     const { sizes } = this;
     writer.reset();
     const nowMs = performance.now();
-    for (let next = queue.nextToSend(); next !== undefined; next = queue.nextToSend()) {
+    const { exclusions } = this.#options;
+    for (let next = exclusions.nextToSend(queue); next !== undefined; next = exclusions.nextToSend(queue)) {
       const start = writer.length;
       // A large operation is sent in a message of its own.
       if (start > 0 && next.bytes > sizes.message) break;
@@ -90,13 +93,19 @@ export class OperationWriter {
       );
       return;
     }
-    if (body.kind === 'control') return appendOperation(body.operation, this.#writer);
+    if (body.kind === 'control') return this.#appendControl(body.operation);
     const { query, linearizable } = body;
     let { atLeast } = body;
     if (!linearizable && seen !== undefined && (atLeast === undefined || compareZxids(seen.zxid, atLeast) > 0)) {
       atLeast = seen.zxid;
     }
     appendOperation({ kind: 'read', query, linearizable, atLeast }, this.#writer);
+  }
+
+  #appendControl(control: Control): void {
+    if (control.kind !== 'exclusion') return appendOperation(control, this.#writer);
+    const writeId = { clientId: control.clientId, requestId: control.requestId, answeredThrough: 0 };
+    appendClientWrite(NO_CHANGE, { writeId, ordered: false }, this.#writer);
   }
 
   /** Undoes `#append`. */

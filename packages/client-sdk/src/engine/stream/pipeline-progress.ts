@@ -1,5 +1,6 @@
 import type { DueHandovers } from '../due-handovers.js';
 import type { Operation } from '../shared/operation.js';
+import { AbandonedWrites } from './abandoned-writes.js';
 import type { WriteOrigins } from './write-origins.js';
 import type { OperationQueue } from './operation-queue.js';
 import { PendingWrites } from './pending-writes.js';
@@ -11,6 +12,7 @@ export class ClientActivity {
   /** The pipelines that may have unconfirmed writes. */
   readonly writing: Set<PipelineProgress> = new Set();
   readonly watching: Set<WatchProgress> = new Set();
+  readonly abandonedWrites: AbandonedWrites = new AbandonedWrites();
   /** The writes that take several steps, such as an `update`. */
   readonly compoundWrites: PendingWrites = new PendingWrites();
   /** The calls of recipes that may need a further write, such as that of a missing parent. */
@@ -41,6 +43,11 @@ export class PipelineProgress {
     this.#waits = new ReplyWaits(pipeline);
   }
 
+  /** The `Operation.position` of the latest call. */
+  get admitted(): number {
+    return this.#admitted;
+  }
+
   onAdmitted(operation: Operation): void {
     operation.position = ++this.#admitted;
     if (!operation.delaysHandovers) return;
@@ -48,7 +55,10 @@ export class PipelineProgress {
     this.#activity.writing.add(this);
   }
 
-  /** A write that was sent can still arrive, until a later call on its connection is answered. */
+  /**
+   * Once a later call is answered, a write that was sent has its reply too, or is among the
+   * client's `abandonedWrites`.
+   */
   onAbandoned({ delaysHandovers, unsettled, position }: Operation): void {
     if (position === this.#lastWrite) this.#lastWrite = undefined;
     if (delaysHandovers && unsettled) this.#abandonedWrite = Math.max(this.#abandonedWrite, position);

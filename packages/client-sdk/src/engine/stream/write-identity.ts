@@ -1,4 +1,6 @@
 import type { WriteId } from '@zkl/wire';
+import type { Exclusion } from '../shared/operation.js';
+import type { AbandonedWrites } from './abandoned-writes.js';
 
 /**
  * The cluster forgets a client that has not written for ten minutes, and then refuses its next
@@ -11,17 +13,33 @@ const SILENCE_MAX_MS = 300_000;
  * The client id and the write numbers of a pipeline, by which the cluster detects retries. The
  * cluster accepts a number only after the preceding one. Replies arrive in order too, so a single
  * counter records which writes were answered.
+ *
+ * Nothing orders the writes of two ids, so the id stays while an abandoned write may still arrive.
  */
 export class WriteIdentity {
+  readonly #abandoned: AbandonedWrites;
   #clientId = randomClientId();
   #next = 1;
   #answeredThrough = 0;
   #lastWriteAtMs = performance.now();
 
+  constructor(abandoned: AbandonedWrites) {
+    this.#abandoned = abandoned;
+  }
+
+  get clientId(): string {
+    return this.#clientId;
+  }
+
+  /** Undefined unless an abandoned write of this id may still take effect. */
+  get exclusion(): Exclusion | undefined {
+    return this.#abandoned.exclusionOf(this.#clientId);
+  }
+
   /** Assigns the number of a write that is sent for the first time. */
   take(nowMs: number): number {
     const isIdle = this.#answeredThrough === this.#next - 1;
-    if (isIdle && this.#next > 1 && nowMs - this.#lastWriteAtMs > SILENCE_MAX_MS) this.renew();
+    if (isIdle && this.#next > 1 && nowMs - this.#lastWriteAtMs > SILENCE_MAX_MS) this.restart();
     this.#lastWriteAtMs = nowMs;
     this.#next += 1;
     return this.#next - 1;
@@ -33,8 +51,22 @@ export class WriteIdentity {
   }
 
   /** Records that this write and all earlier ones will not be resent. */
-  answered(number: number): void {
+  answered(number: number, state: 'inLog' | 'rejected' | 'mayArrive'): void {
     if (number > this.#answeredThrough) this.#answeredThrough = number;
+    if (state === 'inLog') this.#abandoned.onExcluded(this.#clientId, number);
+    else if (state === 'mayArrive') this.#abandoned.add(this.#clientId, number);
+  }
+
+  /** Gives up all assigned numbers. None of their writes may be resent. */
+  abandon(mayArrive: boolean): void {
+    if (mayArrive) this.#abandoned.add(this.#clientId, this.#next - 1);
+    this.restart();
+  }
+
+  /** Switches to a new client id if that is safe, and otherwise skips all assigned numbers. */
+  restart(): void {
+    if (this.exclusion === undefined) this.renew();
+    else this.#answeredThrough = this.#next - 1;
   }
 
   /**
@@ -53,6 +85,7 @@ export class WriteIdentity {
 
   /** Switches to a new client id. No write that was sent under the old id may be resent. */
   renew(): void {
+    this.#abandoned.forget(this.#clientId);
     this.#clientId = randomClientId();
     this.#next = 1;
     this.#answeredThrough = 0;

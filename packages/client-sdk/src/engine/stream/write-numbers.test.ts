@@ -66,15 +66,16 @@ describe('the client id', () => {
     expectNewId();
   });
 
-  it.each(['before', 'after'])('is replaced if the only write is abandoned %s its stream is lost', async (when) => {
+  it('is replaced if the only write is abandoned after all its attempts were refused', async () => {
     const { cluster, client, expectNewId } = await start();
     const write = trackAbortable((options) => client.delete('/abandoned', options));
     cluster.pause();
-    await (when === 'after' ? cluster.cut() : advance());
+    await cluster.reply(refused('DISK_FULL'));
     await write.abort();
     track(client.delete('/next'));
+    await advance(1_000);
     await cluster.resume();
-    expect(write.status).toBe('ABORTED unknown');
+    expect(write.status).toBe('ABORTED rejected');
     expect(cluster.stream.received).toEqual(['delete /next']);
     expectNewId();
   });

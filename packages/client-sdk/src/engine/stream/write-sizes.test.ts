@@ -4,6 +4,8 @@ import { OperationReader, type ClientCommand } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
 import type { ZklError } from '../../base/api/zkl-error.js';
 import { CLIENT_BOUNDS } from '../../base/options/client-bounds.js';
+import { AbandonedWrites } from './abandoned-writes.js';
+import { Exclusions } from './exclusions.js';
 import { WriteIdentity } from './write-identity.js';
 import { Operation } from '../shared/operation.js';
 import { OperationQueue } from './operation-queue.js';
@@ -27,7 +29,10 @@ function set(bytes: number): Operation {
 function send(operations: readonly Operation[], welcome: { valueBytesMax: number; writeBytesMax: number }) {
   const counts = { writesInFlightMax: 10_000, writesQueuedMax: 0, readsInFlightMax: 1, readsQueuedMax: 0 };
   const queue = new OperationQueue({ ...counts, bounds: CLIENT_BOUNDS });
-  const writer = new OperationWriter({ identity: new WriteIdentity(), session: undefined, seen: undefined });
+  const abandoned = new AbandonedWrites();
+  const identity = new WriteIdentity(abandoned);
+  const exclusions = new Exclusions(abandoned, identity);
+  const writer = new OperationWriter({ identity, exclusions, session: undefined, seen: undefined });
   writer.sizes = sizesOf(create(AttachWelcomeSchema, welcome));
   for (const operation of operations) queue.add(operation);
   const refused: ZklError[] = [];

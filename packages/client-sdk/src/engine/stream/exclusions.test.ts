@@ -1,0 +1,260 @@
+import type { ErrorCode, Reply } from '@zkl/wire';
+import { describe, expect, it } from 'vitest';
+import { INTERNALS } from '../../client/internals.js';
+import { handOver } from '../../recipes/internal/hand-over.js';
+import { releaseLease } from '../../recipes/lease.js';
+import { startScripted, startScriptedSession, track, trackAbortable } from '../../testing/scripted-cluster.js';
+import { ABSENT, advance, DELETED, failed, refused } from '../../testing/scripted-stream.js';
+
+const EXCLUSION = 'transaction';
+/** The reply to an exclusion is that of the abandoned write if that has arrived first. */
+const EXCLUDED = DELETED;
+const LOCAL = { consistency: 'local' } as const;
+/** Longer than the backoff after a first refusal. */
+const BACKOFF_MS = 500;
+
+/** Sends a client's first write, and gives it up. */
+async function abandon({ cluster, client }: Pick<ReturnType<typeof startScripted>, 'cluster' | 'client'>) {
+  const write = trackAbortable((options) => client.delete('/abandoned', options));
+  await advance();
+  const { clientId } = cluster.stream.writeIds.at(-1)!;
+  await write.abort();
+  expect(write.status).toBe('ABORTED unknown');
+  return { exclusionId: { clientId, requestId: 1, answeredThrough: 0 }, clientId };
+}
+
+async function start(options = {}) {
+  const scene = startScripted({ discover: false, ...options });
+  return { ...scene, ...(await abandon(scene)) };
+}
+
+describe('after a write was given up, the next write', () => {
+  it.each([
+    ['on a stream', {}, 0],
+    ['in a request', { stream: false }, 0],
+    ['with one write in flight', { writesInFlightMax: 1, readsInFlightMax: 1 }, 0],
+    ['after an hour', {}, 3_600_000],
+  ])('keeps the client id, and is sent together with an exclusion: %s', async (_, options, idleMs) => {
+    const { cluster, client, clientId, exclusionId } = await start(options);
+    await advance(idleMs);
+    const next = track(client.delete('/next'));
+    await advance();
+    expect(cluster.stream.received).toEqual([EXCLUSION, 'delete /next']);
+    expect(cluster.stream.writeIds).toEqual([exclusionId, { clientId, requestId: 2, answeredThrough: 1 }]);
+    await cluster.reply(EXCLUDED, DELETED);
+    expect(next.status).toBe('resolved');
+  });
+
+  it('is the only one that has an exclusion, on each stream until it is answered', async () => {
+    const { cluster, client } = await start();
+    for (const path of ['/a', '/b']) track(client.delete(path));
+    await cluster.cut();
+    await cluster.reply(EXCLUDED, DELETED, DELETED);
+    track(client.delete('/c'));
+    await advance();
+    expect(cluster.stream.received).toEqual([EXCLUSION, 'delete /a', 'delete /b', 'delete /c']);
+  });
+
+  it('has an exclusion if a resend was refused for good, while the first attempt may arrive', async () => {
+    const { cluster, client } = startScripted({ discover: false });
+    const write = track(client.delete('/abandoned'));
+    await cluster.cut();
+    await cluster.reply(refused('MEMORY_FULL'));
+    expect(write.status).toBe('MEMORY_FULL unknown');
+    track(client.delete('/next'));
+    await advance();
+    expect(cluster.stream.received).toEqual(['delete /abandoned', EXCLUSION, 'delete /next']);
+  });
+
+  it('keeps the client id through a rollback', async () => {
+    const { cluster, client, exclusionId } = await start();
+    client[INTERNALS].caller!.clusterAccess.histories.onRollback(0);
+    track(client.delete('/next'));
+    await advance();
+    expect(cluster.stream.writeIds[0]).toEqual(exclusionId);
+  });
+
+  it.each<[ErrorCode, ErrorCode]>([
+    ['DISK_FULL', 'DISK_FULL'],
+    ['TOO_MANY_CLIENTS', 'CLIENT_FORGOTTEN'],
+  ])('is still certainly rejected with %s', async (code, ownCode) => {
+    const { cluster, client } = await start();
+    const next = track(client.delete('/next', { timeoutMs: 1_000 }));
+    await advance();
+    cluster.pause();
+    await cluster.reply(refused(code), code === ownCode ? refused(code) : failed(ownCode));
+    await advance(1_000);
+    expect(next.status).toBe(`${code} rejected`);
+  });
+
+  it.each([
+    ['was refused for now', refused('THROTTLED')],
+    ['has reached the log after it', EXCLUDED],
+  ])('is resent under the same id if the exclusion %s', async (_, reply) => {
+    const { cluster, client, clientId } = await start();
+    const next = track(client.delete('/next'));
+    await cluster.cut();
+    await cluster.reply(reply, failed('CLIENT_FORGOTTEN'));
+    await advance(BACKOFF_MS);
+    expect(next.status).toBe('pending');
+    expect(cluster.stream.writeIds.at(-1)).toEqual({ clientId, requestId: 2, answeredThrough: 1 });
+  });
+
+  it('gets its own refusal at once if the caller may not write', async () => {
+    const { cluster, client } = await start({ writesInFlightMax: 1 });
+    for (const path of ['/a', '/b']) {
+      const next = track(client.delete(path));
+      await cluster.reply(refused('NO_AUTH'), refused('NO_AUTH'));
+      expect(next.status).toBe('NO_AUTH rejected');
+    }
+    expect(cluster.stream.received).toEqual([EXCLUSION, 'delete /a', EXCLUSION, 'delete /b']);
+  });
+
+  it('succeeds under a new id if the old one belongs to another caller', async () => {
+    const { cluster, client, clientId } = await start();
+    const next = track(client.delete('/next'));
+    await cluster.reply(failed('CLIENT_FORGOTTEN'), failed('CLIENT_FORGOTTEN'));
+    await cluster.reply(DELETED);
+    expect([next.status, cluster.stream.received]).toEqual(['resolved', ['delete /next']]);
+    expect(cluster.stream.writeIds[0]!.clientId).not.toBe(clientId);
+  });
+
+  it('leaves nothing in front of a local read when it is given up too', async () => {
+    const { cluster, client } = await start({ writesInFlightMax: 1 });
+    await trackAbortable((options) => client.delete('/next', options)).abort();
+    await abandon({ cluster, client });
+    track(client.exists('/read', LOCAL));
+    await advance();
+    expect(cluster.stream.received).toEqual(['read /read']);
+  });
+});
+
+describe('a handover in a session, after its client has given up a write', () => {
+  async function startSession() {
+    const scene = await startScriptedSession();
+    const { cluster, client, session } = scene;
+    await advance();
+    const { stream } = cluster;
+    const abandoned = await abandon(scene);
+    // After this reply, the handover has no write to wait for.
+    track(client.exists('/read'));
+    await cluster.reply(ABSENT);
+    const reply = (...replies: Reply[]) => (stream.sendReplies(...replies), advance());
+    const release = (options = {}) => track(handOver(session, '/lock', () => session.delete('/lock'), options));
+    stream.received.length = stream.writeIds.length = 0;
+    return { ...scene, ...abandoned, stream, reply, release };
+  }
+
+  it.each([{ isRelease: true }, { isItem: true }])('follows its exclusion, and no call overtakes: %o', async (kind) => {
+    const { session, stream, reply, release, exclusionId } = await startSession();
+    const released = release(kind);
+    track(session.delete('/later'));
+    await advance();
+    expect([stream.received, stream.writeIds]).toEqual([[EXCLUSION], [exclusionId]]);
+    await reply(EXCLUDED);
+    await reply(DELETED, DELETED);
+    release();
+    await advance();
+    expect(released.status).toBe('resolved');
+    expect(stream.received).toEqual([EXCLUSION, 'delete /lock', 'delete /later', 'delete /lock']);
+  });
+
+  it('follows the exclusion of a write that is given up while it waits', async () => {
+    const { cluster, client, stream, release, clientId } = await startSession();
+    const write = trackAbortable((options) => client.delete('/pending', options));
+    release();
+    await advance();
+    await write.abort();
+    await cluster.cut();
+    await cluster.reply(ABSENT);
+    expect(stream.writeIds).toEqual([{ clientId, requestId: 2, answeredThrough: 0 }]);
+  });
+
+  it('does not delay the calls of the client, or other calls of the session', async () => {
+    const { cluster, client, session, stream, release } = await startSession();
+    track(session.delete('/earlier'));
+    release();
+    track(client.exists('/local', LOCAL));
+    await advance();
+    expect(stream.received).toEqual(['delete /earlier', EXCLUSION]);
+    expect(cluster.stream.received).toEqual(['read /read', 'read /local']);
+  });
+
+  it('still follows it after an outage', async () => {
+    const { cluster, reply, release } = await startSession();
+    release();
+    await advance();
+    await reply(refused('NO_QUORUM'));
+    await advance(BACKOFF_MS);
+    expect(cluster.stream.received).toEqual([EXCLUSION]);
+    await cluster.reply(EXCLUDED);
+    expect(cluster.stream.received).toEqual([EXCLUSION, 'delete /lock']);
+  });
+
+  it.each(['TOO_MANY_CLIENTS', 'MEMORY_FULL'] as const)('is not blocked by its refusal with %s', async (code) => {
+    const { stream, reply, release } = await startSession();
+    release();
+    await advance();
+    await reply(refused(code));
+    expect(stream.received).toEqual([EXCLUSION, 'delete /lock']);
+  });
+
+  it('leaves nothing in front of a local read when it is given up', async () => {
+    const { cluster, session } = await startSession();
+    track(handOver(session, '/queue', () => session.delete('/item', { timeoutMs: 100 }), { isItem: true }));
+    await advance(200);
+    track(session.exists('/local', LOCAL));
+    await advance();
+    expect(cluster.stream.received).toEqual(['read /local']);
+  });
+
+  it('is sent at once if the process exits', async () => {
+    const { session, stream, release } = await startSession();
+    const { handover, pipeline } = session[INTERNALS].caller!;
+    release();
+    handover.onExit();
+    pipeline.flush();
+    expect(stream.received).toEqual([EXCLUSION, 'delete /lock']);
+  });
+
+  it.each(['client', 'session'] as const)('is also made by closing the %s', async (what) => {
+    const scene = await startSession();
+    const { stream, reply } = scene;
+    track(scene[what].close());
+    await advance();
+    expect(stream.received).toEqual([EXCLUSION]);
+    await reply(EXCLUDED);
+    expect(stream.received).toEqual([EXCLUSION, 'sessionClose']);
+  });
+});
+
+describe('the release of a lease, after its client has given up a write', () => {
+  async function release() {
+    const scene = await start();
+    const { cluster, client } = scene;
+    track(client.exists('/read'));
+    await cluster.reply(ABSENT);
+    const dataStream = cluster.stream;
+    track(releaseLease(client, 'lease'));
+    await advance();
+    return { ...scene, dataStream };
+  }
+
+  it('waits for its exclusion, on a stream that it closes afterwards', async () => {
+    const { cluster, exclusionId, dataStream } = await release();
+    expect([cluster.stream.writeIds, dataStream.writeIds]).toEqual([[exclusionId], []]);
+    expect(cluster.calls).not.toContain('Release');
+    await cluster.reply(EXCLUDED);
+    await cluster.reply(ABSENT);
+    expect(cluster.calls).toContain('Release');
+    expect(cluster.stream.isClosed).toBe(true);
+  });
+
+  it('keeps the limit of its wait', async () => {
+    const { cluster, events } = await release();
+    await advance(2_500);
+    expect(events).toContain('handover_timed_out');
+    expect(cluster.calls).toContain('Release');
+    expect(cluster.stream.isClosed).toBe(true);
+  });
+});
