@@ -2,21 +2,57 @@
  * Infers Nx targets from files, so that a new project cannot lack them. Each directory of `tests`
  * is a project of its own, so that a change runs only the integration tests that can notice it.
  */
-import { posix } from 'node:path';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, posix } from 'node:path';
 
 const LINT = 'oxlint --type-aware --report-unused-disable-directives-severity=error';
 
+const WORKSPACE = join(import.meta.dirname, '..');
+
+/**
+ * The texts of these files, and of all in `tests` and `tools` that they name by a relative path,
+ * directly or not: imports, and programs that they start.
+ *
+ * @param {readonly string[]} entries
+ */
+function reachedFrom(entries) {
+  const paths = new Set(entries);
+  /** @type {Map<string, string>} */
+  const texts = new Map();
+  for (const path of paths) {
+    const text = readFileSync(join(WORKSPACE, path), 'utf8');
+    texts.set(path, text);
+    for (const [, named = ''] of text.matchAll(/'(\.\.?\/[^']+\.m?[jt]s)'/g)) {
+      const file = posix.join(posix.dirname(path), named).replace(/\.js$/, '.ts');
+      if (/^(?:tests|tools)\//.test(file) && existsSync(join(WORKSPACE, file))) paths.add(file);
+    }
+  }
+  return texts;
+}
+
+/** The packages that a text imports or names. @param {string} text */
+function packagesIn(text) {
+  const names = [...text.matchAll(/(?:@zkl|packages)\/([\w-]+)/g)].map(([, name = '']) => name);
+  if (text.includes('CLI_PROGRAM_UNDER_TEST')) names.push('cli');
+  return names.filter((name) => existsSync(join(WORKSPACE, 'packages', name))).map((name) => `@zkl/${name}`);
+}
+
 /** @param {string} root - A directory of `tests`. @param {readonly string[]} files */
 function suite(root, files) {
+  const code = files.filter((file) => file.startsWith(`${root}/`) && /\.m?[jt]s$/.test(file));
+  const tested = reachedFrom(code.filter((file) => !file.endsWith('.nightly.test.ts')));
+  const packages = new Set(['@zkl/testing', ...[...tested.values()].flatMap(packagesIn)]);
+  const tools = [...reachedFrom(code).keys()].filter((file) => file.startsWith('tools/'));
   const hasTests = files.some((file) => file.startsWith(`${root}/`) && /(?<!\.nightly)\.test\.ts$/.test(file));
   const helpers = files.filter((file) => file.startsWith('tests/') && !file.endsWith('.test.ts'));
   const test = { command: 'vitest run --mode quick+ci', options: { cwd: root } };
   return {
     name: root.replace('/', '-'),
     // Suites import each other's helpers, so with edges between them, any test file would affect
-    // them all. Instead, each depends on all helper files, and on the packages that those run.
-    implicitDependencies: ['@zkl/cli', '@zkl/testing', '!tests-*'],
-    namedInputs: { helpers: helpers.map((file) => `{workspaceRoot}/${file}`) },
+    // them all. And through `tools`, any package would. Instead, each depends on all helper files,
+    // on the tools that it reaches, and on the packages that the files which it reaches name.
+    implicitDependencies: [...packages, '!tests-*', '!tools'],
+    namedInputs: { helpers: [...helpers, ...tools].map((file) => `{workspaceRoot}/${file}`) },
     targets: { lint: { command: `${LINT} ${root}` }, ...(hasTests && { test }) },
   };
 }

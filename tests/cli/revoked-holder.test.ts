@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
 import { fileWith, hashOf, POLICY, startGuarded, tokenOf } from '../auth/support.js';
 import { Cleanup } from '../support/cleanup.js';
-import { startZkl } from './run-zkl.js';
+import { startZkl, zkl } from './run-zkl.js';
 
 test.each([
   ['with a command', ['--', 'sleep', '600']],
@@ -17,4 +17,14 @@ test.each([
     error: { code: 'HOLD_LOST', message: expect.stringContaining('CREDENTIALS_REFUSED') as string },
   });
   expect(await holder.ended).toBe(1);
+});
+
+test('`zkl watch` and `zkl elect` exit if the token is wrong', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startGuarded(cleanup);
+  const environment = { ZKL_ENDPOINTS: baseUrl, ZKL_TOKEN: 'a-wrong-one' };
+  for (const command of ['watch', 'elect']) {
+    const { code, stderr } = await zkl([command, '/top/app', '--', 'true'], { environment, timeoutMs: 30_000 });
+    expect([code, stderr]).toEqual([1, expect.stringContaining('CREDENTIALS_REFUSED')]);
+  }
 });

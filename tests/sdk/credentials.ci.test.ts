@@ -5,7 +5,6 @@ import { partsOf } from '@zkl/client-sdk/internal';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { withLock } from '@zkl/client-sdk/recipes/with-lock';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { zkl } from '../cli/run-zkl.js';
 import { Cleanup } from '../support/cleanup.js';
 import { until } from '../support/until.js';
 import { CHANNELS, startGuardedCluster, TOKENS, type ChannelName, type GuardedCluster } from './guarded-cluster.js';
@@ -134,14 +133,6 @@ it('watches and sessions that end after a revocation name the refusal as the rea
   expect((await failure(watch.forEach(() => undefined))).code).toBe('CREDENTIALS_REFUSED');
   await until(() => session.state === 'expired');
   expect(String(session.signal.reason)).toContain('refused with CREDENTIALS_REFUSED');
-});
-
-it('`zkl watch` and `zkl elect` exit if the token is wrong', { tags: 'variant' }, async () => {
-  const environment = { ZKL_ENDPOINTS: cluster.endpoints.join(), ZKL_TOKEN: 'a-wrong-one' };
-  for (const command of ['watch', 'elect']) {
-    const { code, stderr } = await zkl([command, '/team/app', '--', 'true'], { environment, timeoutMs: 30_000 });
-    expect([code, stderr]).toEqual([1, expect.stringContaining('CREDENTIALS_REFUSED')]);
-  }
 });
 
 it('the client reads a UTF-16 token file, and reads it again when its token is replaced', async () => {

@@ -63,8 +63,10 @@ describe.skipIf(process.platform === 'win32')('a child', () => {
     const { server, log, pid } = await start(cleanup);
     process.kill(pid, 'SIGTERM');
     process.kill(pid, 'SIGINT');
-    const env = { ZKL_ENDPOINTS: `127.0.0.1:${server.address.port}` };
-    execFileSync(process.execPath, [process.env['CLI_PROGRAM_UNDER_TEST']!, 'create', '/meanwhile'], { env });
+    const url = `http://127.0.0.1:${server.address.port}/zkl.v1.ZnodeService/Create`;
+    const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{"path":"/meanwhile"}' };
+    const create = `fetch('${url}', ${JSON.stringify(request)}).then(({ status }) => console.log(String(status)))`;
+    expect(execFileSync(process.execPath, ['-e', create], { encoding: 'utf8' })).toBe('200\n');
     expect(server.status().ready).toBe(true);
 
     process.kill(pid, 'SIGKILL');

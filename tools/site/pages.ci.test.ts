@@ -1,12 +1,8 @@
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join, sep } from 'node:path';
-import { fileURLToPath } from 'node:url';
+import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
-import { collectPages, pathOnSite } from './pages.js';
-import { readSidebar, type SidebarItem } from './sidebar.js';
-
-const ROOT = fileURLToPath(new URL('../../', import.meta.url));
+import { collectPages } from './pages.js';
 
 function repository(files: Readonly<Record<string, string>>): string {
   const root = mkdtempSync(join(tmpdir(), 'zkl-site-'));
@@ -17,23 +13,6 @@ function repository(files: Readonly<Record<string, string>>): string {
   }
   return root;
 }
-
-describe('the manual', () => {
-  const pages = readdirSync(join(ROOT, 'docs'), { recursive: true, encoding: 'utf8' })
-    .filter((name) => name.endsWith('.md'))
-    .map((name) => pathOnSite(`docs/${name.replaceAll(sep, '/')}`));
-
-  it('has a row in docs/README.md, and so a place in the sidebar, for every page', () => {
-    const linksOf = ({ link, items = [] }: SidebarItem): unknown[] => [link, ...items.flatMap(linksOf)];
-    const links = readSidebar(ROOT).flatMap(linksOf);
-    expect(pages.filter((page) => !links.includes(`/${page}`))).toEqual([pathOnSite('docs/README.md')]);
-  });
-
-  it('is reachable from the README, and every page has a description', () => {
-    const files = collectPages(ROOT);
-    expect(pages.filter((page) => !/^---\n.*"description":"[^"]/.test(String(files.get(page))))).toEqual([]);
-  });
-});
 
 describe('collectPages', () => {
   const files = {

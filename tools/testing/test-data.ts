@@ -1,0 +1,43 @@
+/** Compares the pages that a test has read with the `testData` in its project's `project.json`. */
+import { existsSync, readFileSync } from 'node:fs';
+import { tierOf } from './tiers.js';
+
+/** Files outside the repository, and those that are installed or generated in it. */
+const NO_PAGE = /^\.\.\/|^\w:|(?:^|\/)(?:node_modules|dist|reports|course-work)\//;
+const PROJECT_ROOT = /^(?:(?:packages|tests)\/)?[^/]+/;
+
+/** Supports `*`, `**` and `{a,b}`. `path.matchesGlob` prints a warning on Node.js 20. */
+function matchesGlob(path: string, glob: string): boolean {
+  const syntax: Record<string, string> = {
+    '**/': '(?:.*/)?',
+    '**': '.*',
+    '*': '[^/]*',
+    '{': '(?:',
+    ',': '|',
+    '}': ')',
+  };
+  return new RegExp(`^${glob.replace(/\*\*\/?|[*{,}.]/g, (token) => syntax[token] ?? '\\.')}$`).test(path);
+}
+
+function testDataOf(project: string): string[] {
+  const file = new URL(`../../${project}/project.json`, import.meta.url);
+  if (!existsSync(file)) return [];
+  const { namedInputs } = JSON.parse(readFileSync(file, 'utf8')) as { namedInputs?: { testData?: string[] } };
+  return (namedInputs?.testData ?? []).map((input) => input.replace('{workspaceRoot}/', ''));
+}
+
+/**
+ * Says which of these Markdown files the test must declare, if any. Nightly tests may read all,
+ * because no change selects them. All paths are relative to the repository's root.
+ */
+export function undeclaredPages(testFile: string, paths: readonly string[]): string | undefined {
+  if (paths.length === 0 || tierOf(testFile) === 'nightly') return undefined;
+  const project = PROJECT_ROOT.exec(testFile)![0];
+  const declared = [`${project}/**`, ...testDataOf(project)];
+  const missing = paths.filter((path) => !NO_PAGE.test(path) && !declared.some((glob) => matchesGlob(path, glob)));
+  if (missing.length === 0) return undefined;
+  return (
+    `${testFile} reads pages whose changes would not select it. Move it to tests/docs, or add to ` +
+    `namedInputs.testData in ${project}/project.json: ${missing.map((path) => `"{workspaceRoot}/${path}"`).join(', ')}`
+  );
+}
