@@ -5,7 +5,7 @@ import { createClient } from '@zkl/client-sdk';
 import type { ProcessCluster } from '@zkl/cli/cluster';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { startLocalCluster } from '../support/local-cluster.js';
-import { zkl } from './run-zkl.js';
+import { runInProcess } from './transfer-site.js';
 
 let parent: string;
 let cluster: ProcessCluster;
@@ -18,7 +18,7 @@ afterAll(async () => {
   await rm(parent, { recursive: true });
 });
 
-const one = (...words: string[]) => zkl([...words, '--folder', cluster.folder]);
+const one = (...words: string[]) => runInProcess(cluster.endpoints.join(), words);
 
 test('`history` lists earlier values, which can be read byte for byte and restored', async () => {
   const bytes = Buffer.from([0xff, 0, 0x0a]);
@@ -27,14 +27,14 @@ test('`history` lists earlier values, which can be read byte for byte and restor
   expect((await one('create', '/config', '--from-file', file)).code).toBe(0);
   expect((await one('set', '/config', 'broken')).code).toBe(0);
 
-  const listed = (await one('history', '/config', '--json')).json();
+  const listed = (await one('history', '/config', '--json')).lines();
   expect(listed).toMatchObject([
     { value: 'broken', stat: { version: 1 } },
     { valueBase64: bytes.toString('base64'), stat: { version: 0 } },
     { versions: 2, more: false, rememberedAfter: '0x0' },
   ]);
   const at = String(listed[1]?.at);
-  expect((await one('get', '/config', '--at', at, '--json')).json()).toMatchObject([
+  expect((await one('get', '/config', '--at', at, '--json')).lines()).toMatchObject([
     { valueBase64: bytes.toString('base64') },
   ]);
   expect((await one('set', '/config', '--from-zxid', at, '--if-version', '1')).code).toBe(0);

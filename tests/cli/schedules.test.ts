@@ -8,6 +8,7 @@ import { Cleanup } from '../support/cleanup.js';
 import { backdateAttempt, RARELY, storeJob } from '../support/stored-job.js';
 import { until } from '../support/until.js';
 import { startZkl, zkl, type Run } from './run-zkl.js';
+import { runInProcess } from './transfer-site.js';
 
 const cleanup = new Cleanup();
 let guarded: Guarded;
@@ -20,10 +21,13 @@ beforeAll(async () => {
 });
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
-const as = (caller: string, ...words: string[]): Promise<Run> =>
-  zkl(words, { environment: { ZKL_ENDPOINTS: guarded.baseUrl, ZKL_TOKEN: tokenOf(caller) } });
+const as = async (caller: string, ...words: string[]) =>
+  runInProcess(guarded.baseUrl, words, { tokenFile: await fileWith(cleanup, tokenOf(caller)) });
 
-const inChroot = (path: string): string[] => ['--endpoints', `zkl://${new URL(guarded.baseUrl).host}${path}`];
+const inChroot = (caller: string, path: string, ...words: string[]): Promise<Run> =>
+  zkl(['--endpoints', `zkl://${new URL(guarded.baseUrl).host}${path}`, ...words], {
+    environment: { ZKL_TOKEN: tokenOf(caller) },
+  });
 
 function expectAudit(fields: object): void {
   expect(guarded.events('audit')).toContainEqual(expect.objectContaining(fields));
@@ -45,7 +49,7 @@ test('a failed run shows in the list, the job and the check, with its error as t
   expect(one.stdout).toMatch(/failed \(manual\).*billing-1.*\d m?s/);
   for (const { stdout } of [list, one]) expect(stdout).toContain('disk \\u{1b}[2J\\u{9b}full\\nnext line');
   for (const { stdout } of [list, one, check]) expect(stdout.replaceAll('\n', '')).not.toMatch(/\p{Cc}/u);
-  expect(check.json()).toMatchObject([
+  expect(check.lines()).toMatchObject([
     { name: 'invoices', lastSuccessAt: null, runs: [{ error }], problems: [{ kind: 'failed' }] },
     { jobs: 1, withProblems: 1 },
   ]);
@@ -61,7 +65,7 @@ test.each([
   ['NO_NODE', 'ops', ['misspelled']],
 ])('a check that cannot tell fails with %s', async (code, caller, words) => {
   const result = await as(caller, 'schedules', '--check', '--json', ...words);
-  expect([result.code, ...result.json()]).toMatchObject([1, { error: { code } }]);
+  expect([result.code, ...result.lines()]).toMatchObject([1, { error: { code } }]);
 });
 
 test('each command needs the grant write, and is audited', async () => {
@@ -95,7 +99,7 @@ test('retry repeats a failed time, with the grant write and an audit line, and r
   expect((await command('app', 'retry', 'bills', '2020-01-30T03:00')).stderr).toContain('invalid time');
   expect((await command('app', 'retry', 'bills', '2020-01-29T03:00Z')).stderr).toContain(`${earlier}, ${later}`);
   expect((await command('app', 'retry', 'bills', earlier)).stdout).toContain(`name it afterwards: ${later}`);
-  expect((await command('app', 'retry', 'bills', earlier, '--json')).json()).toEqual([
+  expect((await command('app', 'retry', 'bills', earlier, '--json')).lines()).toEqual([
     expect.objectContaining({ name: 'bills', scheduledAt: new Date(earlier).toISOString() }),
   ]);
   expectAudit({ caller: 'app', path: '/top/app/bills', code: 'OK' });
@@ -147,7 +151,7 @@ test("a job's queue is listed as a lock only by its own path", async () => {
   for (const name of ['a', 'a', 'b', 'b'])
     await own.use(schedule(client, name, { cron: RARELY, path: '/queues' }, () => undefined)).ready;
   await new Lock(own.use(await client.session()), '/queues/ci/runners').acquire();
-  expect((await as('ops', 'locks', '/queues', '--json')).json()).toMatchObject([
+  expect((await as('ops', 'locks', '/queues', '--json')).lines()).toMatchObject([
     { path: '/queues/ci/runners' },
     { locks: 1, deadlocks: [] },
   ]);
@@ -165,8 +169,8 @@ test('the list has the jobs at every path within the grants, under names that th
   expect(granted.stdout).toMatch(new RegExp(`${own}: .*within your grants`, 's'));
   expect(granted.stdout).not.toContain(foreign);
   expect((await as('app', 'schedules', 'pause', own)).code).toBe(0);
-  expect((await as('app', 'schedules', own, '--json')).json()).toMatchObject([{ name: own, isPaused: true }]);
-  const rooted = await as('app', ...inChroot('/top/app/shop'), 'schedules', '--json');
+  expect((await as('app', 'schedules', own, '--json')).lines()).toMatchObject([{ name: own, isPaused: true }]);
+  const rooted = await inChroot('app', '/top/app/shop', 'schedules', '--json');
   expect(rooted.json()).toMatchObject([{ name: 'bills' }, { jobs: 1 }]);
 });
 
@@ -174,7 +178,7 @@ test('a list of several pages has each job once', async () => {
   await client.put('/paged', '');
   const names = Array.from({ length: 600 }, (_, index) => `/${(index * 7) % 600}-${'x'.repeat(900)}`);
   await Promise.all(names.map((name) => storeJob(client, `/paged${name}`)));
-  const lines = (await as('ops', ...inChroot('/paged'), 'schedules', '--json')).json();
+  const lines = (await inChroot('ops', '/paged', 'schedules', '--json')).json();
   expect(lines).toMatchObject([...names.sort().map((name) => ({ name })), { jobs: 600 }]);
 });
 
