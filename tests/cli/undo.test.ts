@@ -95,7 +95,7 @@ describe('the data of an application', () => {
           else expect(after).toEqual(tree);
         },
       ),
-      { numRuns: 25, seed: 129 },
+      { numRuns: 25 },
     );
   });
 

@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest';
 import { epochOf } from './faults/failover.js';
 import { startTrialCluster, type TrialCluster } from './faults/trial-cluster.js';
@@ -10,7 +11,7 @@ describe('network faults between three servers', () => {
   let failed = false;
 
   beforeAll(async () => {
-    servers = await startTrialCluster({ size: 3, network: { seed: 1 } });
+    servers = await startTrialCluster({ size: 3, network: { seed: firstSeed() } });
     network = servers.network as Network;
   });
   afterEach(({ task }) => {

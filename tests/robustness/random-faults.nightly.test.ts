@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, test } from 'vitest';
 import { runRounds } from './bin/run-rounds.js';
 import { faultsNamed } from './faults/all-faults.js';
@@ -15,7 +16,7 @@ test.each(FAULT_KINDS)(
     const lines: string[] = [];
     const hasPassed = await runRounds({
       servers: 3,
-      seed: 1,
+      seed: firstSeed(),
       faults: kind,
       rounds,
       roundsPerHistory: rounds,

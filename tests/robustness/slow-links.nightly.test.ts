@@ -1,5 +1,6 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, onTestFinished, test } from 'vitest';
 import { PATIENCE_MS } from '../support/until.js';
 import { countEvents } from './faults/server-events.js';
@@ -23,7 +24,11 @@ test.for([
   { timeout: 3 * PATIENCE_MS },
   async ({ roundTripMs, from }) => {
     const isSnapshot = from === 'a snapshot';
-    const servers = await startTrialCluster({ size: 3, network: { seed: 1 }, serverArgs: isSnapshot ? SHORT_LOG : [] });
+    const servers = await startTrialCluster({
+      size: 3,
+      network: { seed: firstSeed() },
+      serverArgs: isSnapshot ? SHORT_LOG : [],
+    });
     const { cluster } = servers;
     const network = servers.network!;
     const clients = network.endpoints.map((endpoint) =>

@@ -68,7 +68,6 @@ describe('other children of a lock', () => {
       expect((await new PlacesAhead(session, folder, own, undefined).look())?.inTheWay?.name).toBe(predecessor);
     });
     await fc.assert(property, {
-      seed: 1,
       numRuns: 20,
       examples: [
         [[['lock-', 100, true]], 70],

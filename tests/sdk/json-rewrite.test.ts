@@ -170,7 +170,7 @@ describe('an update of JSON', () => {
         edit(stored, at),
       );
     });
-    await fc.assert(property, { seed: 1 });
+    await fc.assert(property);
   });
 
   it('stores any value if there is no schema', async () => {
@@ -178,7 +178,7 @@ describe('an update of JSON', () => {
     const property = fc.asyncProperty(texts, texts, async (stored, wanted) => {
       expect(await update(undefined, stored, () => JSON.parse(wanted))).toBe(wanted);
     });
-    await fc.assert(property, { seed: 1, examples: [['{"a":1,"b":2}', '{"b":2,"a":1}']] });
+    await fc.assert(property, { examples: [['{"a":1,"b":2}', '{"b":2,"a":1}']] });
   });
 });
 

@@ -4,6 +4,7 @@ import { Lock, type Holding } from '@zkl/client-sdk/recipes/lock';
 import { ReadWriteLock } from '@zkl/client-sdk/recipes/read-write-lock';
 import { Semaphore } from '@zkl/client-sdk/recipes/semaphore';
 import { setTimeout as delay } from 'node:timers/promises';
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { Cluster } from '../support/cluster.js';
 import { NEVER_MS, until } from '../support/until.js';
@@ -281,7 +282,7 @@ function falseMarks(events: readonly WatchEvent[]): readonly string[] {
   return marks;
 }
 
-it.each([1, 2, 3, 4])(
+it.each(seedRange(4))(
   'lock waits aborted at random leave no queue entry, no second holder and no false holder mark (seed %i)',
   async (seed) => {
     const random = randomOf(seed);

@@ -4,6 +4,7 @@ import { cp, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { freshProgram } from '@zkl/dev-tools/fresh-program';
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { Random } from '@zkl/testing/virtual-time';
 import { expect, it } from 'vitest';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
@@ -56,7 +57,7 @@ it.skipIf(!isInHistory(RELEASE_0_6.commit)).for([
       };
     };
     const stops = await Promise.all([start(), start(), start()]);
-    const random = new Random(1, 1);
+    const random = new Random(firstSeed(), 1);
     for (let fault = 0; fault < FAULTS; fault += 1) {
       const kind = random.pick(['SIGTERM', 'SIGTERM', 'SIGTERM', 'SIGKILL', 'SIGKILL', 'outage'] as const);
       if (kind === 'outage') {

@@ -2,6 +2,7 @@ import { getDefaultHighWaterMark, setDefaultHighWaterMark } from 'node:stream';
 import type { Transport } from '@connectrpc/connect';
 import { createConnectTransport, createGrpcTransport, Http2SessionManager } from '@connectrpc/connect-node';
 import { createClient, type Client } from '@zkl/client-sdk';
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { drawWorldBounds, Random } from '@zkl/simulator';
 import { afterEach, describe, expect, it } from 'vitest';
 import { Cleanup } from '../support/cleanup.js';
@@ -10,7 +11,6 @@ import { until } from '../support/until.js';
 import { StreamClient } from './stream-client.js';
 
 const WRITES = 150;
-const SEEDS = Array.from({ length: 8 }, (_, index) => Number(process.env['ZKL_BOUNDS_SEED'] ?? 1) + index);
 
 const usual = getDefaultHighWaterMark(false);
 afterEach(() => setDefaultHighWaterMark(false, usual));
@@ -42,7 +42,7 @@ async function writeAndRead(client: Client, random: Random): Promise<bigint[]> {
 }
 
 describe('real streams with small buffers whose sizes a seed selects', () => {
-  it.each(SEEDS)(
+  it.each(seedRange(8))(
     'streams with small buffers lose no events, and a paused stream blocks no other (seed %i)',
     async (seed) => {
       await using cleanup = new Cleanup();

@@ -5,6 +5,7 @@ import { ADAPTERS } from './adapters.js';
 import { blockOf, save } from './load-program.js';
 import { BUSY_PROGRAMS, PROGRAMS } from './programs.js';
 import { RECIPES } from './recipes.js';
+import { simulateNewSeeds } from './new-seeds.js';
 
 const seeds = Number(process.env['SIMULATION_SEEDS'] ?? 15);
 const ioTimeoutMs = 240_000;
@@ -14,16 +15,16 @@ test.each(Object.entries({ ...RECIPES, ...ADAPTERS, ...PROGRAMS }))(
   '%s survives faults',
   { timeout },
   async (_, scenario) => {
-    await simulate(scenario, { seeds, ioTimeoutMs });
+    await simulateNewSeeds(scenario, { seeds, ioTimeoutMs });
   },
 );
 
 test.each(Object.entries({ ...BUSY_PROGRAMS }))('%s survives faults', { timeout }, async (_, scenario) => {
-  await simulate(scenario, { seeds: Math.ceil(seeds / 5), ioTimeoutMs });
+  await simulateNewSeeds(scenario, { seeds: Math.ceil(seeds / 5), ioTimeoutMs });
 });
 
 test('a lock survives faults with three servers', { timeout }, () =>
-  simulate(RECIPES['Lock']!, { seeds: Math.ceil(seeds / 4), servers: 3 }),
+  simulateNewSeeds(RECIPES['Lock']!, { seeds: Math.ceil(seeds / 4), servers: 3 }),
 );
 
 test(

@@ -7,6 +7,7 @@ import type { Frame, Message, Reply, Request } from '../../examples/rooms/protoc
 import { fakeWebSockets, type FakeSocket } from './fake-web-sockets.js';
 import { inRepository, modules } from './load-program.js';
 import { expectFault, NAMES } from './support.js';
+import { simulateNewSeeds } from './new-seeds.js';
 
 const seeds = Number(process.env['SIMULATION_SEEDS'] ?? 10);
 const options = { seeds, targetedSeeds: 20, ioTimeoutMs: 240_000 };
@@ -92,7 +93,7 @@ function scenarioWith(replaced: object): Scenario {
 }
 
 test('examples/rooms loses no acknowledged message', { timeout }, async () => {
-  const result = await simulate(scenarioWith({}), options);
+  const result = await simulateNewSeeds(scenarioWith({}), options);
   process.stdout.write(`${JSON.stringify(result)}\n`);
 });
 

@@ -37,4 +37,16 @@ function noImpureCalls(file: SourceFile): Finding[] {
   return isPure(file.path) ? findLines(file, impure, 'pure code is given time and randomness as inputs') : [];
 }
 
-export const textRules = [shortReadme, noMachinePaths, noImpureCalls];
+/** A loop over seeds from a constant, or a constant seed for fast-check, never tries a new case. */
+function noConstantSeeds(file: SourceFile): Finding[] {
+  if (!isTest(file.path)) return [];
+  const usesFastCheck = /^import .* from 'fast-check'/m.test(file.text);
+  const constant = usesFastCheck ? /for \(let seed = \d|\bseed: \d/ : /for \(let seed = \d/;
+  const advice = 'use @zkl/dev-tools/seeds, or write `// Fixed seeds, because …` in the line above';
+  const lines = file.text.split('\n');
+  return findLines(file, constant, `a constant seed: ${advice}`).filter(
+    ({ line = 0 }) => lines[line - 2]?.includes('// Fixed seed') !== true,
+  );
+}
+
+export const textRules = [shortReadme, noMachinePaths, noImpureCalls, noConstantSeeds];

@@ -17,6 +17,8 @@ describe('text rules', () => {
     ['docs/tour.md', 'cd /wo' + 'rk/main'],
     ['.npmrc', 'registry=https://regis' + 'try.npmjs.org/'],
     ['README.md', 'x\n'.repeat(151)],
+    ['tests/sdk/a.test.ts', 'for (let se' + 'ed = 1; ; ) {}'],
+    ['tests/sdk/b.test.ts', `import fc from '${'fast-check'}';\nfc.assert(property, { seed: 1 });`],
   ])('reports one finding in %s', (path, text) => {
     expect(messages({ path, text })).toHaveLength(1);
   });
@@ -26,6 +28,7 @@ describe('text rules', () => {
     ['packages/server/src/clock.ts', 'const now = Date.now();'],
     ['docs/tour.md', 'see https://example.org/wo' + 'rk/main'],
     ['README.md', 'x\n'.repeat(150)],
+    ['tests/sdk/a.test.ts', '// Fixed seeds, because of a bug.\nfor (let se' + 'ed = 1; ; ) {}'],
   ])('reports nothing in %s', (path, text) => {
     expect(messages({ path, text })).toEqual([]);
   });

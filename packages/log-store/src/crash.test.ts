@@ -1,5 +1,6 @@
 import { BlockMaker, pattern } from '@zkl/consensus/testing';
 import { compareZxid, endOf, sameZxid, ZXID_ZERO, type LogWrite, type Zxid } from '@zkl/consensus';
+import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import type { MemoryDisk } from './disk/memory-disk.js';
@@ -60,7 +61,7 @@ describe('a crash', () => {
     const points = await trace(scenario());
     expect(points.length).toBeGreaterThan(200);
     for (const [at, point] of points.entries()) {
-      for (let seed = 0; seed < (inject('isShortRun') ? 1 : 4); seed += 1) {
+      for (const seed of seedRange(inject('isShortRun') ? 1 : 4)) {
         const device = point.device.fork({});
         device.crash(seeded(at * 31 + seed));
         await check(device, point, `crash ${at}, seed ${seed}`);
@@ -99,9 +100,9 @@ describe('a crash', () => {
     for (const [at, point] of points.entries()) {
       if (at % 7 !== 0) continue;
       const first = point.device.fork({});
-      first.crash(seeded(at));
+      first.crash(seeded(firstSeed() + at));
       for (const second of await recoveryPoints(first)) {
-        second.crash(seeded(at + 1));
+        second.crash(seeded(firstSeed() + at + 1));
         await check(second, point, `crash ${at}, and again while recovering`);
       }
     }

@@ -2,6 +2,7 @@ import { Readable } from 'node:stream';
 import { COUNTER_MAX, joinOperations, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
 import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, test } from 'vitest';
 import { MemoryDisk } from './disk/memory-disk.js';
 import type { FileLogStore } from './file-log-store.js';
@@ -18,7 +19,7 @@ async function textsOf(store: FileLogStore, after?: Zxid): Promise<string[]> {
   return texts;
 }
 
-test.each(firstInQuickTier([1, 2, 3, 4]))(
+test.each(firstInQuickTier(seedRange(4)))(
   'entries survive reused buffers, refusals, snapshots and restarts, seed %i',
   async (seed) => {
     let state = seed;

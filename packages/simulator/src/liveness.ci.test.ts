@@ -13,6 +13,7 @@ function failuresOf(level: LevelName, { failures }: Totals<unknown>): string[] {
   return failures.map(({ seed, failure }) => `${failure?.message ?? ''}; again: ${describeAgain(level, seed, MODE)}`);
 }
 
+// Fixed seeds, because they must reach every case. `fresh-seeds.nightly.test.ts` tries new ones.
 it('a healthy majority of cores serves despite every kind of permanent fault', async () => {
   const totals = await runMany(CORE_LEVEL, { ...MODE, from: 1, seeds: 200 });
   expect(failuresOf('core', totals)).toEqual([]);

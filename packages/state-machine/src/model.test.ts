@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import {
@@ -598,7 +599,7 @@ describe('the state machine compared with a reference model', () => {
         results.push(feeder.apply(command));
         expected.push(...model.apply([{ command }], feeder.epoch, feeder.counter, feeder.timeMs, feeder.leader));
       };
-      const random = makeRandom(5);
+      const random = makeRandom(firstSeed());
       const paths = Array.from({ length: 500 }, (_, i) => `/n${i}`);
       for (const path of paths) apply({ kind: 'create', path, data: bytesOf(path.repeat(4)), mode: 'persistent' });
       const full = dump(feeder.machine);

@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { afterAll, beforeAll, expect, inject, it } from 'vitest';
 import { JOB_RACES } from './job-table.js';
 import { OWNER_RACES } from './owner-table.js';
@@ -5,7 +6,6 @@ import { explore, startHarness, type Harness } from './race.js';
 import { stopClock, withClock } from './stopped-clock.js';
 import { VALUE_RACES } from './value-table.js';
 
-const SEED = Number(process.env['RACE_SEED'] ?? 1);
 const SAMPLE_SIZE = Number(process.env['RACE_ORDERS'] ?? (inject('isShortRun') ? 0 : 20));
 
 let harness: Harness;
@@ -17,7 +17,7 @@ afterAll(() => withClock(harness.close()));
 
 for (const race of [...VALUE_RACES, ...OWNER_RACES, ...JOB_RACES]) {
   it(race.name, { tags: race.isSlow === true ? ['slow'] : [] }, async () => {
-    const { found, isExhaustive } = await explore(harness, race, SAMPLE_SIZE, SEED);
+    const { found, isExhaustive } = await explore(harness, race, SAMPLE_SIZE, firstSeed());
     expect([...found].filter(([outcome]) => !race.outcomes.includes(outcome))).toEqual([]);
     // An outcome that never occurs would show that the programs do not meet.
     if (isExhaustive) expect(race.outcomes.filter((outcome) => !found.has(outcome))).toEqual([]);

@@ -1,4 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
+import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
 import { endingOf, findBroken, THIS_SDK } from './scenario.js';
 import { RELEASE_0_5, RELEASE_0_6, ReleaseSource, type Release } from '../../upgrade/release-source.js';
@@ -26,6 +27,7 @@ async function withRelease<T>({ commit }: Release, use: (sdk: Sdk) => Promise<T>
 test('generated programs end as on release 0.6', { timeout }, () =>
   withRelease(RELEASE_0_6, async (sdk) => {
     const incomparable = [];
+    // Fixed seeds, because each difference needs an explanation.
     for (let seed = 1; seed <= seeds; seed += 1) {
       const [now, before] = [await endingOf(THIS_SDK, seed), await endingOf(sdk, seed)];
       const difference = DIFFERENCES[seed];
@@ -41,8 +43,8 @@ test('generated programs end as on release 0.6', { timeout }, () =>
 
 test('generated programs keep every rule, and so each one that release 0.5 kept', { timeout }, async () => {
   const [before, now] = [
-    await withRelease(RELEASE_0_5, (sdk) => findBroken(sdk, seeds)),
-    await findBroken(THIS_SDK, seeds),
+    await withRelease(RELEASE_0_5, (sdk) => findBroken(sdk, seeds, simulate)),
+    await findBroken(THIS_SDK, seeds, simulate),
   ];
   const regressions = now.filter(({ seed, rule }) => !before.some((old) => old.seed === seed && old.rule === rule));
   expect(regressions, 'rules that release 0.5 kept').toEqual([]);
@@ -56,4 +58,8 @@ test('generated programs keep every rule, and so each one that release 0.5 kept'
       'a healthy instance is not listed',
     ]),
   );
+});
+
+test('the generated programs of new seeds keep every rule', { timeout }, async () => {
+  expect(await findBroken(THIS_SDK, seeds)).toEqual([]);
 });

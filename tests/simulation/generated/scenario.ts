@@ -7,6 +7,7 @@ import { Redlock } from '@zkl/redlock';
 import { Execution, type ExecutionEvents, type Frame, type Rule } from './execution.js';
 import { allUses, drawProgram, type Fault, type Program } from './program.js';
 import { RUN, type Sdk } from './recipes.js';
+import { simulateNewSeeds } from '../new-seeds.js';
 
 export const THIS_SDK: Sdk = { ...clientSdk, Lock, Redlock };
 
@@ -20,10 +21,10 @@ export interface Broken {
   readonly name: string;
 }
 
-/** The rules that the programs of the seeds from 1 on break. `ZKL_SEED` runs only that seed. */
-export async function findBroken(sdk: Sdk, seeds: number): Promise<Broken[]> {
+/** The rules that the programs of some seeds break. `ZKL_SEED` runs only that seed. */
+export async function findBroken(sdk: Sdk, seeds: number, simulateSeeds = simulateNewSeeds): Promise<Broken[]> {
   const found = new Map<string, Broken>();
-  await simulate(
+  await simulateSeeds(
     async (sim) => {
       await run(sim, sdk, (rule, name) => found.set(`${sim.seed} ${rule}`, { seed: sim.seed, rule, name }));
     },

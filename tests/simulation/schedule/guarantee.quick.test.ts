@@ -4,13 +4,14 @@ import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
 import { keepsGuarantee } from './guarantee.js';
 import { EPISODES, keepsTenantsJobs } from './tenants.js';
+import { simulateNewSeeds } from '../new-seeds.js';
 
 test('a schedule keeps its guarantee under faults', async () => {
-  await simulate(keepsGuarantee(), { seeds: 2, ioTimeoutMs: 240_000 });
+  await simulateNewSeeds(keepsGuarantee(), { seeds: 2, ioTimeoutMs: 240_000 });
 });
 
 test("tenants' jobs survive every kind of episode", { tags: 'slow' }, async () => {
-  await simulate(keepsTenantsJobs(EPISODES), { seeds: 1, ioTimeoutMs: 240_000 });
+  await simulateNewSeeds(keepsTenantsJobs(EPISODES), { seeds: 1, ioTimeoutMs: 240_000 });
 });
 
 test(

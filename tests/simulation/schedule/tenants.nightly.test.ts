@@ -6,13 +6,14 @@ import { isInHistory, RELEASE_0_7, RELEASE_0_8, ReleaseSource } from '../../upgr
 import { keepsGuarantee } from './guarantee.js';
 import type { TenantSdk } from './tenant-service.js';
 import { EPISODES_0_8, keepsTenantsJobs } from './tenants.js';
+import { simulateNewSeeds } from '../new-seeds.js';
 
 const seeds = Number(process.env['SCHEDULE_SEEDS'] ?? 100);
 const sources: ReleaseSource[] = [];
 afterAll(() => Promise.all(sources.map((source) => source.remove())));
 
 test("tenants' jobs survive edits, deploys, outages and a wrong clock", { timeout: 10_000 * seeds }, async () => {
-  await simulate(keepsTenantsJobs(), { seeds, ioTimeoutMs: 240_000 });
+  await simulateNewSeeds(keepsTenantsJobs(), { seeds, ioTimeoutMs: 240_000 });
 });
 
 test('a short list cancels no run if its instance is the first to return from an outage', async () => {
@@ -65,6 +66,7 @@ describe.skipIf(!isInHistory(RELEASE_0_7.commit))('release 0.7', () => {
   ] as const)('fails the episode %s', async ([episode, message]) => {
     // 0.7 fails every seed in the end, because it deletes no record. Odd ones deploy without edits.
     const failures: unknown[] = [];
+    // Fixed seeds, because the search must succeed.
     for (let seed = 1; seed < 40 && !failures.join().match(message); seed += 2)
       failures.push(await simulate(keepsTenantsJobs([episode], [oldSdk]), { seed, minimise: false }).catch(String));
     expect(failures.join()).toMatch(message);

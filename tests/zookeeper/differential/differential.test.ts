@@ -2,6 +2,7 @@
 // and events. DIFFERENTIAL_SEEDS sets the number of random scripts.
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { Cleanup } from '../../support/cleanup.js';
 import { NEVER_MS } from '../../support/until.js';
@@ -13,7 +14,7 @@ import { DATA_SCRIPTS } from './scripts.js';
 import { transcribe, type Line, type Script, type Server } from './transcript.js';
 import { WATCH_SCRIPTS } from './watch-scripts.js';
 
-const SEEDS = Array.from({ length: Number(process.env.DIFFERENTIAL_SEEDS ?? 2) }, (_, at) => at + 1);
+const SEEDS = seedRange(Number(process.env.DIFFERENTIAL_SEEDS ?? 2));
 const read = (file: string): Promise<string> => readFile(new URL(`../../../${file}`, import.meta.url), 'utf8');
 
 it('the docs have a row for each known difference from ZooKeeper, and each has a test', async () => {

@@ -29,6 +29,6 @@ it('a connected majority elects a leader, whatever the other voters reach and ha
       const played = runStory([...commands, 'status', '----', ''].join('\n'));
       expect(played).toMatch(/^[1-6] leading, serving/m);
     }),
-    { seed: 1, numRuns: inject('isShortRun') ? 12 : 60 },
+    { numRuns: inject('isShortRun') ? 12 : 60 },
   );
 });

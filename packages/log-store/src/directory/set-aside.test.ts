@@ -1,6 +1,7 @@
 import { sameZxid, ZXID_ZERO } from '@zkl/consensus';
 import { BlockMaker } from '@zkl/consensus/testing';
 import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { DAMAGE_FILE } from '../base/format.js';
 import { LogMap } from '../log/log-map.js';
@@ -109,7 +110,7 @@ describe('setting data aside', () => {
       const { points, before } = await pointsOfSettingAside();
       expect(points.length).toBeGreaterThan(40);
       for (const [at, { device, isNoted }] of points.entries()) {
-        for (let seed = 0; seed < (what === 'the machine' ? 4 : 1); seed += 1) {
+        for (const seed of seedRange(what === 'the machine' ? 4 : 1)) {
           const copy = device.fork({});
           if (what === 'the machine') copy.crash(seeded(at * 31 + seed));
           else copy.kill();
@@ -142,7 +143,7 @@ describe('setting data aside', () => {
     for (const [at, { device, isNoted }] of points.entries()) {
       if (!isNoted) continue;
       const copy = device.fork({});
-      copy.crash(seeded(at));
+      copy.crash(seeded(firstSeed() + at));
       const { recovered, store } = await openAndRead(copy);
       expect(recovered, `at ${at}`).toMatchObject({ lastZxid: ZXID_ZERO, damage: 'it has to be repaired first' });
       await store.write({ blocks: new BlockMaker().several(1), repaired: true });
@@ -156,7 +157,7 @@ describe('setting data aside', () => {
     for (const [at, { device, isNoted }] of points.entries()) {
       if (!isNoted) continue;
       const copy = device.fork({});
-      copy.crash(seeded(at));
+      copy.crash(seeded(firstSeed() + at));
       const disk = copy.attach();
       const map = new LogMap(512);
       const scan = await scanDirectory(disk, DIRECTORY, map, { onBlock: () => undefined, onTruncate: () => undefined });

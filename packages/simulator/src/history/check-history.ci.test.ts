@@ -130,7 +130,7 @@ describe('the linearizability search', () => {
         seen[kind]++;
         expect(kind).toBe(isLinearizableByTrial(history) ? 'linearizable' : 'violation');
       }),
-      { numRuns: 3_000, seed: 4 },
+      { numRuns: 3_000 },
     );
     expect(Math.min(seen.linearizable, seen.violation)).toBeGreaterThan(100);
   });

@@ -1,3 +1,4 @@
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { checkHistory } from './check-history.js';
 import { formatHistory, parseHistory } from './json-lines.js';
@@ -7,7 +8,7 @@ it.each([0, 10])(
   'checkHistory accepts the histories of a correct cluster, with %i percent of writes unanswered',
   (unknownPercent) => {
     let undecided = 0;
-    for (let seed = 1; seed <= 25; seed++) {
+    for (const seed of seedRange(25)) {
       const history = validHistory({ seed, unknownPercent });
       const { faults, replayUndecided, searchUndecided } = checkHistory(parseHistory(formatHistory(history)), {
         searchWorkMax: 300_000,

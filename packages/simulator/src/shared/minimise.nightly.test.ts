@@ -30,6 +30,7 @@ it('the minimiser returns undefined for a simulation seed that does not fail', a
 });
 
 async function firstFailing(): Promise<number> {
+  // Fixed seeds, because the search must succeed.
   for (let seed = 1; seed < 30; seed++) {
     const { failure, settings } = await runSeed(NODE_LEVEL, seed, options);
     const kinds = Object.values(settings.faults).filter((weight) => weight > 0);

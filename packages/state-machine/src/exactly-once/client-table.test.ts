@@ -1,4 +1,5 @@
 import { firstInQuickTier } from '@zkl/dev-tools/quick-tier';
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { CommandReader, encodeCommand, type Result, type WriteId } from '@zkl/wire';
 import { CLIENTS_DROPPED_PER_WRITE_MAX, DEFAULT_LIMITS } from '../limits.js';
@@ -39,7 +40,7 @@ function writeAndCheck(feeder: Feeder, model: Model, writeId: WriteId): void {
   client.results.set(requestId, result);
 }
 
-it.each(firstInQuickTier([1, 2, 3]))(
+it.each(firstInQuickTier(seedRange(3)))(
   'clients that retry, acknowledge and expire match a model across snapshots: seed %i',
   async (seed) => {
     const random = makeRandom(seed);

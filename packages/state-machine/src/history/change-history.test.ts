@@ -1,3 +1,4 @@
+import { seedRange } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { describe, expect, inject, it } from 'vitest';
 import { compareZxids, type Command, type TransactionOperation, type Zxid } from '@zkl/wire';
@@ -154,10 +155,10 @@ describe('the change history', () => {
   });
 
   it('the change history keeps its changes intact while its ring wraps around and grows', { tags: 'slow' }, () => {
-    for (let seed = 1; seed <= 40; seed += 3) {
+    for (const [index, seed] of seedRange(14).entries()) {
       const random = makeRandom(seed);
       const all = new ChangeHistory({ changesMax: 2_000, bytesMax: 1 << 20 });
-      const few = new ChangeHistory({ changesMax: 5 + seed, bytesMax: 1 << 16 });
+      const few = new ChangeHistory({ changesMax: 6 + 3 * index, bytesMax: 1 << 16 });
       const feeders = [all, few].map((history) => new Feeder({ history }));
       for (let node = 0; node < 16; node++) for (const feeder of feeders) feeder.create(`/n${node}`, null);
       for (let step = 1; step < 150; step++) {

@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { bytesOf } from '../testing/blocks.js';
 import { makeRandom } from '../testing/random.js';
@@ -16,7 +17,7 @@ function textsAt(history: ChangeHistory, position: number): Texts {
 }
 
 it('every range of a change stays intact when the ring grows in the middle of a block', () => {
-  const random = makeRandom(1);
+  const random = makeRandom(firstSeed());
   const text = (length: number): string => String.fromCharCode(...Array.from({ length }, () => 65 + random(26)));
   for (let round = 0; round < 150; round++) {
     const history = new ChangeHistory({ changesMax: 1 + random(8), bytesMax: 1 << 16 });

@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, inject, it } from 'vitest';
 import { Feeder } from '../testing/blocks.js';
 import { stream } from '../testing/dump.js';
@@ -30,7 +31,7 @@ it.each(inject('isShortRun') ? [1 << 17] : [1 << 14, 1 << 17, 1 << 20])(
   'a snapshot keeps old values through compaction of %i-byte slabs',
   async (slabBytes) => {
     const feeder = filled(slabBytes);
-    const random = makeRandom(slabBytes);
+    const random = makeRandom(firstSeed() + slabBytes);
     const { digest } = feeder.machine;
     const snapshot = feeder.machine.snapshot();
     const chunks: Uint8Array[] = [];

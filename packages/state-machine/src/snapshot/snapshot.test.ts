@@ -1,3 +1,4 @@
+import { seedRange } from '@zkl/dev-tools/seeds';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { DEFAULT_LIMITS } from '../limits.js';
@@ -39,7 +40,7 @@ async function restored(chunks: Iterable<Uint8Array>, options = {}): Promise<Zno
 
 describe('a snapshot', () => {
   it('a snapshot holds the state at its start while slots are reused and clients are added and dropped', async () => {
-    for (let seed = 1; seed <= 12; seed++) {
+    for (const seed of seedRange(12)) {
       const random = makeRandom(seed);
       const busy = { limits: { ...DEFAULT_LIMITS, clientRetentionMs: 12 }, snapshotSlotsPerStep: 1 + (seed % 7) };
       const feeder = new Feeder(busy);

@@ -1,3 +1,4 @@
+import { firstSeed, seedRange } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { Arena, type ArenaRef } from './arena.js';
 import { makeRandom } from '../testing/random.js';
@@ -42,7 +43,7 @@ class Owners {
 describe('the arena allocator', () => {
   it('the arena allocator preserves its records through random allocations and frees, and compacts', () => {
     const owners = new Owners();
-    const random = makeRandom(7);
+    const random = makeRandom(firstSeed());
     for (let i = 0; i < 100_000; i++) {
       const owner = random(10_000);
       if (owners.refs.has(owner)) owners.drop(owner);
@@ -95,7 +96,7 @@ describe('the arena allocator', () => {
       const liveBytesMax = 600 * slabBytes;
       const owners = new Owners(slabBytes);
       const { arena } = owners;
-      const random = makeRandom(length);
+      const random = makeRandom(firstSeed() + length);
       let next = 0;
       let capacityMax = 0;
       for (const size of [length, 2 * length]) {
@@ -112,7 +113,7 @@ describe('the arena allocator', () => {
     },
   );
 
-  it.each([1, 2, 3])('preserves records of mixed sizes while wide slabs come and go, seed %i', (seed) => {
+  it.each(seedRange(3))('preserves records of mixed sizes while wide slabs come and go, seed %i', (seed) => {
     const owners = new Owners(512);
     const random = makeRandom(seed);
     for (const count of [400, 20, 300, 60, 120, 0]) {
@@ -149,7 +150,7 @@ describe('the arena allocator', () => {
 
   it('the arena allocator preserves its records while the pool moves and reuses their slabs', () => {
     const owners = new Owners(128);
-    const random = makeRandom(1);
+    const random = makeRandom(firstSeed());
     const live: number[] = [];
     let nextOwner = 0;
     for (const count of [2_000, 900, 1_500, 300, 1_000, 0]) {

@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { type Name, nameHash } from '@zkl/wire';
 import { ColumnStore } from './column-store.js';
@@ -18,7 +19,7 @@ describe('the column store', () => {
     { tags: 'slow' },
     () => {
       const store = ColumnStore.withRoot();
-      const random = makeRandom(3);
+      const random = makeRandom(firstSeed());
       const model = new Map<number, { slot: number; fill: number; length: number }>();
       const moment = { epoch: 1, counter: 1, timeLow: 0, timeHigh: 0 };
       for (let i = 0; i < 30_000; i++) {
@@ -53,7 +54,7 @@ describe('the column store', () => {
 
   it('the znode store yields a consistent snapshot while compaction moves records', { tags: 'slow' }, async () => {
     const feeder = new Feeder({ snapshotSlotsPerStep: 500 });
-    const random = makeRandom(5);
+    const random = makeRandom(firstSeed());
     const write = (i: number) =>
       ({
         kind: 'set',

@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { describe, expect, it } from 'vitest';
 import { makeRandom } from '../testing/random.js';
 import { type Slab, SlabPool } from './slab-pool.js';
@@ -14,7 +15,7 @@ function takeFilled(pool: SlabPool, id: number): { readonly id: number; slab: Sl
 describe('the slab pool', () => {
   it('returns memory whichever slabs are released, and preserves the others', () => {
     const pool = new SlabPool(SLAB_BYTES, (from, to) => (taken.find(({ slab }) => slab === from)!.slab = to));
-    const random = makeRandom(3);
+    const random = makeRandom(firstSeed());
     const taken: ReturnType<typeof takeFilled>[] = [];
     let nextId = 1;
     for (const count of [1_000, 500, 700, 100, 300, 5]) {

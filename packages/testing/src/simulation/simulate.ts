@@ -34,6 +34,15 @@ const OPTIONS = [
  */
 export async function simulate(scenario: Scenario, options: SimulateOptions = {}): Promise<SimulateResult> {
   checkSetupArguments('simulate(scenario, options)', options, arguments[2]);
+  return simulateFrom(1, scenario, options);
+}
+
+/** `simulate`, with another first seed for its ordinary runs. Only zkl's own tests need that. */
+export async function simulateFrom(
+  firstSeed: number,
+  scenario: Scenario,
+  options: SimulateOptions,
+): Promise<SimulateResult> {
   check(typeof scenario === 'function', 'scenario', scenario, 'a function');
   const { seed: only = seedOfEnvironment(), budgetMs, targetedSeeds = 0 } = validate(options);
   check(budgetMs === undefined || options.seeds === undefined, 'budgetMs', budgetMs, 'left out if seeds is given');
@@ -43,7 +52,7 @@ export async function simulate(scenario: Scenario, options: SimulateOptions = {}
   const counts = { seeds: 0, faults: 0 };
   let callsSinceFault = 0;
   const hasJobRun = new Map<string, boolean>();
-  for (const seed of only === undefined ? seedsOf(options) : [only]) {
+  for (const seed of only === undefined ? seedsOf(firstSeed, options) : [only]) {
     const { run, replay } = await runner.run(seed);
     const { failure, trace } = run.scheduler;
     options.onTrace?.(trace.map(format), run.seed);
@@ -69,11 +78,11 @@ export async function simulate(scenario: Scenario, options: SimulateOptions = {}
   return { ...result, jobsNeverRun };
 }
 
-function* seedsOf({ seeds = 20, budgetMs, targetedSeeds = 0 }: SimulateOptions): Generator<number> {
+function* seedsOf(first: number, { seeds = 20, budgetMs, targetedSeeds = 0 }: SimulateOptions): Generator<number> {
   const startMs = performance.now();
-  let seed = 0;
-  do yield ++seed;
-  while (budgetMs ? performance.now() - startMs < budgetMs : seed < seeds);
+  let done = 0;
+  do yield first + done++;
+  while (budgetMs ? performance.now() - startMs < budgetMs : done < seeds);
   for (let count = 1; count <= targetedSeeds; count++) yield -count;
 }
 

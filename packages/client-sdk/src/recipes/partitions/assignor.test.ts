@@ -2,7 +2,7 @@ import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { assignPartitions, candidatesOf, type Assignment } from './assignor.js';
 
-const SEEDED = { seed: 1, numRuns: 300 };
+const SAMPLE = { numRuns: 300 };
 const range = (length: number): string[] => Array.from({ length }, (_, index) => String(index));
 const alike = (workers: readonly string[], count: number) => {
   const accepts = new Set(range(count));
@@ -49,7 +49,7 @@ describe('workers that accept the same partitions', () => {
       expect(spread(countsOf(after))).toBeLessThanOrEqual(1);
       expect(revoked(before, after)).toBe(fewestRevoked(owners, workers));
     });
-    fc.assert(property, SEEDED);
+    fc.assert(property, SAMPLE);
   });
 
   it('meet the lower bound on revocations through any joins, leaves and changes of the count', { tags: 'slow' }, () => {
@@ -70,7 +70,7 @@ describe('workers that accept the same partitions', () => {
         before = after;
       }
     });
-    fc.assert(property, SEEDED);
+    fc.assert(property, SAMPLE);
   });
 });
 
@@ -89,7 +89,7 @@ describe('workers that accept different partitions', () => {
       }
       expect(assignPartitions(workers, after)).toEqual(after);
     });
-    fc.assert(property, SEEDED);
+    fc.assert(property, SAMPLE);
   });
 });
 

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { Cron } from 'croner';
 import { expect, it } from 'vitest';
 import { withExplicitRanges } from './cron-fields.js';
@@ -102,7 +103,7 @@ it.each(CHANGES)('agrees with a walk over the minutes in %s around %s', (timeZon
   const [first, last] = [minutes[0]!, minutes.at(-1)!];
   const change = minutes.find(({ ms, wallMs }) => wallMs - ms !== first.wallMs - first.ms)!;
   expect(change).toBeDefined();
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (const seed of seedRange(SEEDS)) {
     const random = randomOf(`${timeZone} ${day} ${seed}`);
     const expression = drawExpression(random, new Date(day));
     const { cron } = expression;

@@ -1,4 +1,5 @@
 // Tests the data size limit with pending writes: the gate, the limit and the real state machine.
+import { seedRange } from '@zkl/dev-tools/seeds';
 import { encodeCommand, reserveOf, type Command, type CommandTags, type TransactionOperation } from '@zkl/wire';
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest';
 import { TestCoordination } from '../../testing/test-coordination.js';
@@ -206,7 +207,7 @@ describe('the data stay within the limit', () => {
     // A lock's entry is estimated 4 bytes too low, and about 60 of them fill the reserve.
     const bytesMax = MAX + (hasLocks ? reserveOf(MAX) + 4 * 60 : 0);
     const counts = { ok: 0, memoryFull: 0 };
-    for (let seed = 1; seed <= 30; seed++) {
+    for (const seed of seedRange(30)) {
       const below = randomOf(seed);
       const leader = new Leader(below(15_000));
       const session = leader.server.openSession();
@@ -225,7 +226,7 @@ describe('the data stay within the limit', () => {
 
 /** The Park-Miller generator. */
 function randomOf(seed: number): (bound: number) => number {
-  let state = seed * 7_919;
+  let state = (seed * 7_919) % 0x7fff_ffff;
   return (bound) => (state = (state * 48_271) % 0x7fff_ffff) % bound;
 }
 

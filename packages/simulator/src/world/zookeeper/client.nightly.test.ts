@@ -1,3 +1,4 @@
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { expect, it } from 'vitest';
 import { runManyWorlds, runWorldSeed } from '../level.js';
 
@@ -7,7 +8,7 @@ it.each([
 ])(
   'simulated ZooKeeper clients are served, and every safety property holds (members: $members)',
   async ({ members, reached }) => {
-    const { failures, counts } = await runManyWorlds({ from: 1, seeds: 8, zookeeper: true, members });
+    const { failures, counts } = await runManyWorlds({ from: firstSeed(), seeds: 8, zookeeper: true, members });
     expect(failures.map(({ seed, failure }) => `seed ${seed}: ${failure?.message}`)).toEqual([]);
     for (const kind of reached) expect(counts.get(`zookeeper ${kind}`), kind).toBeGreaterThan(0);
   },
