@@ -8,7 +8,7 @@ const RANGES_MAX = 10;
 
 /**
  * `simulate`, whose seeds start `offset` after the run's first seed. The faults of a few seeds may
- * all miss the scenario's work, which `simulate` rejects. The next range of seeds then replaces them.
+ * all miss the scenario's work, which `simulate` rejects. The next seeds then replace them.
  */
 export async function simulateNewSeeds(scenario: Scenario, options: SimulateOptions & { seeds: number }, offset = 0) {
   for (let range = 0; ; range++) {

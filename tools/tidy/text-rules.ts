@@ -39,7 +39,7 @@ function noImpureCalls(file: SourceFile): Finding[] {
 
 /** A loop over seeds from a constant, or a constant seed for fast-check, never tries a new case. */
 function noConstantSeeds(file: SourceFile): Finding[] {
-  if (!isTest(file.path)) return [];
+  if (!file.path.endsWith('.test.ts')) return [];
   const usesFastCheck = /^import .* from 'fast-check'/m.test(file.text);
   const constant = usesFastCheck ? /for \(let seed = \d|\bseed: \d/ : /for \(let seed = \d/;
   const advice = 'use @zkl/dev-tools/seeds, or write `// Fixed seeds, because …` in the line above';

@@ -1,6 +1,6 @@
 /**
  * The first seed of every random test. It is 1 in `npm test`, and comes from the commit in the ci
- * and nightly tiers (`tools/testing/first-seed.ts`). The properties of fast-check use it by default.
+ * and nightly tiers (`tools/testing/first-seed.ts`). fast-check uses it by default.
  */
 export function firstSeed(): number {
   return Number(process.env['FIRST_SEED'] ?? 1);
