@@ -27,7 +27,13 @@ export class PeerLinks {
 
   /** Closes and refuses the connections between these servers and those, in both directions. */
   cut(these: readonly number[], those: readonly number[]): void {
-    for (const a of these) for (const b of those) this.#cuts.add(`${a} ${b}`).add(`${b} ${a}`);
+    this.cutOneWay(these, those);
+    this.cutOneWay(those, these);
+  }
+
+  /** Closes and refuses the connections that these servers open to those. */
+  cutOneWay(these: readonly number[], those: readonly number[]): void {
+    for (const a of these) for (const b of those) this.#cuts.add(`${a} ${b}`);
     for (const [socket, link] of this.#sockets) if (this.#cuts.has(link)) socket.destroy(new Error('the link is cut'));
   }
 

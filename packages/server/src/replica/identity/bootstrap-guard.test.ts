@@ -125,6 +125,51 @@ describe('servers without data begin no cluster', () => {
   });
 });
 
+describe('an empty server and a serving peer', () => {
+  const ids = [1, 2, 3];
+  const address = { host: 'two', port: 7_000 };
+  const serving = blank(2, ids, { ...WITH_DATA, serving: true, address: 'other:7000', dataIncarnation: 'a' });
+  const dials = (guard: BootstrapGuard, changes = {}) => guard.onHandshake({ ...serving, ...changes }, true, address);
+  const isDialled = (guard: BootstrapGuard, changes = {}) =>
+    guard.onHandshake({ ...serving, ...changes }, false, address);
+  const BEFORE_DATA = { empty: true, committed: ZXID_ZERO, currentEpoch: 0, serving: false };
+
+  it.each<[string, boolean, (guard: BootstrapGuard) => boolean]>([
+    ['each dials the other', true, (guard) => dials(guard) || isDialled(guard)],
+    ['the peer dialled before it had data', true, (guard) => isDialled(guard, BEFORE_DATA) || dials(guard)],
+    ['the peer dials, and has the listed address', true, (guard) => isDialled(guard, { address: 'two:7000' })],
+    ['the peer dials, and has another address', false, (guard) => isDialled(guard)],
+    ['the peer does not dial', false, (guard) => dials(guard, { address: 'two:7000' })],
+    ['another server with its id dials', false, (guard) => isDialled(guard, { dataIncarnation: 'b' }) || dials(guard)],
+    [
+      'it dials another server with its id',
+      false,
+      (guard) => dials(guard, { dataIncarnation: 'b' }) || isDialled(guard),
+    ],
+    ['nothing is committed', false, (guard) => isDialled(guard, { address: 'two:7000', committed: ZXID_ZERO })],
+  ])('if %s (have met: %s)', (_, hasMet, handshakes) => {
+    const run = folderOf(ids);
+    const guard = run();
+    expect([handshakes(guard), guard.knowsOfCluster, run().knowsOfCluster]).toEqual([hasMet, hasMet, hasMet]);
+  });
+
+  it('refuses other empty servers only once that peer has stopped serving', () => {
+    const guard = folderOf(ids)();
+    isDialled(guard, { address: 'two:7000' });
+    expect(guard.onFound(serving, true)).toBe(false);
+    expect(guard.refuse(blank(3, ids))).toBeUndefined();
+    expect(guard.waitsFor).toContain('has seen data on server 2');
+    expect(guard.onFound(blank(2, ids), true)).toBe(true);
+    expect(guard.refuse(blank(3, ids))?.code).toBe('WAITS_FOR_DATA');
+  });
+
+  it('still votes with initialClusterState "always"', () => {
+    const guard = folderOf(ids, true)();
+    isDialled(guard, { address: 'two:7000' });
+    expect([guard.knowsOfCluster, guard.waitsFor]).toEqual([false, undefined]);
+  });
+});
+
 describe('with initialClusterState "unanimous"', () => {
   const ids = [1, 2, 3];
   it.each([

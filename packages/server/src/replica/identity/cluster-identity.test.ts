@@ -76,6 +76,7 @@ function identityOf(...rounds: ReadonlyMap<number, HandshakeInfo>[]) {
       },
       disconnect: (from) => void parted.push(from),
       admits: () => true,
+      isConnected: () => true,
       redialMaxMs: 1,
     },
     onFatal: (reason) => void ended.push(reason),
@@ -205,6 +206,31 @@ describe('a server without data', () => {
     expect(identity.obstacle).toContain('server 1 cannot vote');
     logList(membership, memberListOf([[2, 3]], [1]));
     expect(identity.obstacle).toBeUndefined();
+  });
+
+  it.each([
+    { differs: 'limits', changes: { limits: { valueBytesMax: 2_048, sessionsMax: 10 } }, hasMet: true },
+    { differs: 'members', changes: { members: [1, 2, 3, 4] }, hasMet: false },
+  ])('is dialled by a server with other $differs (has met its cluster: $hasMet)', async ({ changes, hasMet }) => {
+    const { identity } = identityOf();
+    await identity.beforeVoting(EMPTY);
+    const theirs = info({ address: '127.0.0.1:7001', committed: zxid(1, 5), currentEpoch: 1, ...changes });
+    expect(identity.onPeerInfo(1, theirs, false)).toBeDefined();
+    expect(identity.mustNotBootstrap).toBe(hasMet);
+  });
+
+  it('stores that it has met its cluster as soon as its disk has space', async () => {
+    const { identity, logStore } = identityOf();
+    await identity.beforeVoting(EMPTY);
+    const note = vi.spyOn(logStore, 'note').mockRejectedValueOnce(new Error('the disk is full'));
+    identity.onPeerInfo(1, info({ address: '127.0.0.1:7001', committed: zxid(1, 5), currentEpoch: 1 }), false);
+    expect([identity.mustNotBootstrap, logStore.notes.get('data-elsewhere')]).toEqual([true, undefined]);
+    await vi.waitFor(() => {
+      identity.onPing();
+      expect(logStore.notes.get('data-elsewhere')).toBe('1');
+    });
+    identity.onPing();
+    expect(note).toHaveBeenCalledTimes(2);
   });
 
   it('learns of a logged member list and of the cluster at the same moment', async () => {

@@ -24,7 +24,7 @@ export interface ClusterIdentityOptions {
   /** The consensus node's status. Undefined until the node takes part in elections. */
   readonly status: () => NodeStatus | undefined;
   readonly node: Pick<ConsensusNode<unknown>, 'remembered' | 'forget'>;
-  readonly transport: Pick<TcpPeerTransport, 'queryPeers' | 'admits' | 'redialMaxMs' | 'disconnect'>;
+  readonly transport: Pick<TcpPeerTransport, 'queryPeers' | 'admits' | 'redialMaxMs' | 'disconnect' | 'isConnected'>;
   /** Restarts this server's layers, because its directory has turned out to be an older copy. */
   readonly resync: (options: ResyncOptions) => void;
   /**
