@@ -143,6 +143,8 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
   'client-follows-any-address': 'A client ignores the cluster UUID, and does not send its last zxid.',
   'election-restarts-timeouts': 'A new leader ignores the checkpoints of idle sessions.',
   'incarnation-is-not-compared': 'A server accepts a peer whose data directory has been replaced.',
+  'serving-cluster-is-forgotten': 'An empty server ignores the data of a peer that is serving.',
+  'empty-server-asks-once': 'An empty server does not ask a connected peer again whether it has data.',
   'id-is-reused': 'A new server gets the id of a removed one.',
   'stop-keeps-the-vote': 'A voter that shuts down keeps its vote, although an observer could take it.',
   'ready-before-it-can-vote': 'A new server is ready as soon as it serves clients.',

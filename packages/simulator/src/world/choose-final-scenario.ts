@@ -7,6 +7,7 @@ import { handWorkOn } from './handover.js';
 import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
 import { rollBack } from './rollback.js';
+import { loseDiskBesideEmptyServers } from './second-bootstrap.js';
 import type { WorldSettings } from './settings.js';
 import { contendWithSlowClient } from './slow-client.js';
 import { cutOffWatch } from './stale-watch.js';
@@ -22,6 +23,9 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   const { reusesEpoch, finalScenario, logRetainedBytes, segmentBytes, snapshotEveryBytes, levels, upgrades } = settings;
   if (settings.focus !== undefined) return settings.focus === 'slowClient' ? contendWithSlowClient : undefined;
   if (upgrades || settings.members !== undefined) return undefined;
+  // Only with an odd number can one lost disk give the empty servers a majority.
+  if (finalScenario === 'secondBootstrap' && settings.servers >= 3 && settings.servers % 2 === 1)
+    return loseDiskBesideEmptyServers;
   // A server that catches up from a snapshot cannot see the end of the old epoch.
   const rollback = logRetainedBytes >= 1 << 20 ? settings.rollback : undefined;
   const staleWatch = settings.servers >= 3 ? settings.staleWatch : undefined;

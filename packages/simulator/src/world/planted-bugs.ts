@@ -295,6 +295,8 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     finalScenario: 'replacedDirectory',
     levels: true,
   }),
+  bug('serving-cluster-is-forgotten', 5, ['one-bootstrap'], { ...QUIET, finalScenario: 'secondBootstrap' }),
+  bug('empty-server-asks-once', 20, ['one-bootstrap'], { ...QUIET, finalScenario: 'secondBootstrap' }),
   bug('restore-ignores-the-clock', 5, ['tokens-grow-across-restores'], {
     ...QUIET,
     finalScenario: 'restoredTwice',

@@ -186,7 +186,7 @@ export interface WorldSettings {
    */
   readonly reusesEpoch: boolean;
   /** The final scenario if `reusesEpoch` does not apply. See `chooseFinalScenario`. */
-  readonly finalScenario: 'copiedState' | 'restoredTwice' | 'deadSession' | 'replacedDirectory' | undefined;
+  readonly finalScenario: (typeof FINAL_SCENARIOS)[number] | 'secondBootstrap';
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
   /** How the server of a watch is cut off in the end, if no other final scenario applies. */
@@ -277,7 +277,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     levels: later.chance(0.8),
     firstLeaderFails: later.chance(0.1),
     reusesEpoch: later.chance(0.1),
-    finalScenario: new Random(seed, 28).pick(FINAL_SCENARIOS),
+    finalScenario: drawFinalScenario(seed, hasBugs),
     rollback: drawRollback(seed),
     staleWatch: hasBugs ? undefined : drawStaleWatch(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
@@ -316,6 +316,11 @@ function drawDisk(random: Random): WorldSettings['disk'] {
 function drawSessionEndEveryMs(seed: number): number {
   const random = new Random(seed, 3_101);
   return random.chance(0.25) ? random.pick([100, 400, 1_500]) : 0;
+}
+
+function drawFinalScenario(seed: number, hasBugs: boolean): WorldSettings['finalScenario'] {
+  if (!hasBugs && new Random(seed, 2_812).chance(0.15)) return 'secondBootstrap';
+  return new Random(seed, 28).pick(FINAL_SCENARIOS);
 }
 
 function drawRollback(seed: number): RollbackSettings | undefined {
