@@ -1,4 +1,5 @@
 import { connect, createServer, type AddressInfo, type Server, type Socket } from 'node:net';
+import { resetConnection } from '@zkl/dev-tools/reset-connection';
 import { Direction } from './direction.js';
 import type { Path } from './path.js';
 
@@ -56,8 +57,8 @@ export class LinkProxy {
       this.#pairs.delete(end);
       isReset = true;
       for (const direction of directions) direction.end();
-      inbound.resetAndDestroy();
-      outbound?.resetAndDestroy();
+      resetConnection(inbound);
+      if (outbound !== undefined) resetConnection(outbound);
     };
     /**
      * Propagate a broken connection to the other end, but not while the path to that end is

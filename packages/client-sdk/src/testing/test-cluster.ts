@@ -1,6 +1,7 @@
 import { create as createMessage, type MessageInitShape } from '@bufbuild/protobuf';
 import { Code, ConnectError, type ConnectRouter, type ServiceImpl } from '@connectrpc/connect';
 import { connectNodeAdapter } from '@connectrpc/connect-node';
+import { resetConnection } from '@zkl/dev-tools/reset-connection';
 import {
   AttachResponseSchema,
   BackupService,
@@ -232,7 +233,7 @@ export class TestServer {
   }
 
   cutConnections(): void {
-    for (const socket of this.#sockets) socket.resetAndDestroy();
+    for (const socket of this.#sockets) resetConnection(socket);
   }
 
   #header() {
