@@ -20,3 +20,4 @@ export {
   type WatchedChange,
   type WriteCall,
 } from './history/record.js';
+export { UNKNOWN_WRITES_MAX } from './history/replay.js';

@@ -274,6 +274,54 @@ describe('checkHistory, with writes that got no response,', () => {
     // Sequential creates that nobody saw allow too many explanations, so this is undecided.
     expect(judge(history(3))).toEqual([[], 1]);
   });
+
+  const paths = Array.from({ length: 12 }, (_, index) => `/p/k${index}`);
+  const list = { client: 'l', path: '/p', start: 50, end: 51, kind: 'children', zxid: 50 } as const;
+  const createAll = (fields: (index: number) => object = () => ({})): Call[] =>
+    paths.map((child, index) => ({ ...create, path: child, zxid: index + 1, ...fields(index) }));
+
+  it('one list may show many deletes without a response, and is still compared in full', () => {
+    const deletes = paths.slice(1).map((child) => ({ ...unseenDelete, path: child }));
+    const listing = (...entries: string[]): Call[] => [...createAll(), ...deletes, { ...list, entries }];
+    expect(judge(listing('k0', 'k5'))).toEqual([[], 0]);
+    expect(judge(listing('k5'))).toEqual([['zxid-order'], 0]);
+    expect(judge(listing('k0', 'never-created'))).toEqual([['zxid-order'], 0]);
+    for (const entries of [
+      ['k0', 'k1'],
+      ['k1', 'k0'],
+      ['k0', 'k1', 'k1'],
+    ]) {
+      const faults = entries.join() === 'k0,k1' ? [] : ['zxid-order'];
+      expect(judge([...createAll().slice(0, 2), { ...list, entries }])).toEqual([faults, 0]);
+    }
+  });
+
+  it('the search checks each znode separately if it cannot decide them together', () => {
+    const deletes = paths.slice(1).map((child) => ({ ...unseenDelete, path: child }));
+    const { faults, searchUndecided } = checkHistory([...createAll(), ...deletes, { ...list, entries: [] }], {
+      searchWorkMax: 2_000,
+    });
+    expect([faults.map(({ property }) => property), searchUndecided]).toEqual([['linearizable', 'zxid-order'], 0]);
+  });
+
+  it('one list may show that many sessions have ended', () => {
+    const name = (index: number): string => `n-${String(index).padStart(10, '0')}`;
+    const owned = createAll((index) => ({
+      ...{ path: '/p/n-', name: `/p/${name(index)}`, mode: 'ephemeralSequential' },
+      ...{ client: `s${index}`, session: index + 1 },
+    }));
+    expect(judge([...owned, { ...list, entries: [name(3), name(7)] }])).toEqual([[], 0]);
+  });
+
+  it('the cluster may delete a container only if it had a child, and a TTL znode only when it may expire', () => {
+    const gone: Call = { ...a, start: 8, end: 9, kind: 'get', zxid: 9 };
+    const child: Call = { ...b, path: '/k/child', start: 2, end: 3, kind: 'create', value: null, zxid: 2 };
+    const removal: Call = { ...b, path: '/k/child', start: 4, end: 5, kind: 'delete', zxid: 3 };
+    expect(judge([{ ...create, mode: 'container' }, child, removal, gone])).toEqual([[], 0]);
+    expect(judge([{ ...create, mode: 'container' }, gone])).toEqual([['zxid-order'], 0]);
+    expect(judge([{ ...create, mode: 'ttl', expiresFrom: 9 }, gone])).toEqual([[], 0]);
+    expect(judge([{ ...create, mode: 'ttl', expiresFrom: 10 }, gone])).toEqual([['zxid-order'], 0]);
+  });
 });
 
 function anyCall(): fc.Arbitrary<Call> {

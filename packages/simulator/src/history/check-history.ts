@@ -15,6 +15,7 @@ import { replayComponent, type ReplayVerdict } from './replay.js';
 import type { ScopeSnapshot } from './scope-snapshot.js';
 import { takenZxids } from './shown-writes.js';
 import { searchOrder } from './search.js';
+import { splitLists } from './split-lists.js';
 import { ancestorsOf, touchedBy } from './touched-keys.js';
 
 export interface CheckOptions {
@@ -60,19 +61,25 @@ export function checkHistory(history: readonly HistoryRecord[], options: CheckOp
   faults.push(...placement.faults, ...checkHolders(history), ...checkTokens(history), ...checkDigests(history));
   const searchUndecided = search(components, options, faults);
   const context = { placement, known, snapshots: snapshotsIn(history), taken: takenZxids(history, placement) };
-  const verdicts = components.map((component) => replayComponent(component, context));
+  const parts = components.flatMap(splitLists);
+  const verdicts = parts.map((part) => replayComponent(part, context));
   for (const verdict of verdicts)
     if (verdict.kind === 'fault') faults.push({ property: 'zxid-order', message: verdict.message });
   faults.push(...checkSessions(history, verdicts.flatMap(seenEnds)));
-  faults.push(...checkWatches(history, knownChanges(components, verdicts, placement)));
+  faults.push(...checkWatches(history, knownChanges(parts, verdicts, placement)));
   const replayUndecided = verdicts.filter(({ kind }) => kind === 'undecided').length;
   return { faults, calls: calls.length, components: components.length, searchUndecided, replayUndecided };
 }
 
 function search(components: readonly Component[], options: CheckOptions, faults: HistoryFault[]): number {
+  const verdicts = components.flatMap((component) => {
+    const whole = searchOrder(component, options.searchWorkMax);
+    // The parts come second, because they do not show whether a list saw one state of all of them.
+    const parts = whole.kind === 'undecided' ? splitLists(component) : [];
+    return parts.length > 1 ? parts.map((part) => searchOrder(part, options.searchWorkMax)) : [whole];
+  });
   let undecided = 0;
-  for (const component of components) {
-    const verdict = searchOrder(component, options.searchWorkMax);
+  for (const verdict of verdicts) {
     if (verdict.kind === 'undecided') undecided++;
     if (verdict.kind !== 'violation') continue;
     const { longest, stuck } = verdict;

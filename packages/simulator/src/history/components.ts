@@ -1,5 +1,6 @@
-import { isAnswered, isUnknown, isWrite, type Call, type HistoryRecord } from './record.js';
+import { isAnswered, isCall, isUnknown, isWrite, type Call, type HistoryRecord } from './record.js';
 import { ancestorsOf, sessionKey, touchedBy, type Touched } from './touched-keys.js';
+import { parentOf } from './tree-model.js';
 
 /** A group of calls that is independent of all other calls, and can be checked separately. */
 export interface Component {
@@ -19,8 +20,12 @@ const CLUSTER = 'cluster';
  * itself may be created or deleted.
  */
 export function divide(history: readonly HistoryRecord[], calls: readonly Call[]): Component[] {
-  const all = [...calls, ...impliedCalls(history, calls)].filter(({ failed }) => failed === undefined);
-  const touches = all.map((call) => ({ call, touched: touchedBy(call) }));
+  const all = [...calls, ...impliedCloses(history, calls), ...impliedDeletes(history, calls)];
+  return group(all.filter(({ failed }) => failed === undefined).map((call) => ({ call, touched: touchedBy(call) })));
+}
+
+/** Groups calls into components by what they touch. */
+export function group(touches: readonly TouchedCall[]): Component[] {
   const relating = relatingPaths(touches);
   const groups = new Groups();
   for (const { touched } of touches) {
@@ -71,8 +76,8 @@ function relatingPaths(touches: readonly TouchedCall[]): Set<string> {
   return relating;
 }
 
-/** The writes that the cluster may have made by itself, such as expiring a session. */
-function* impliedCalls(history: readonly HistoryRecord[], calls: readonly Call[]): Iterable<Call> {
+/** The sessions that the cluster may have ended by itself. */
+function* impliedCloses(history: readonly HistoryRecord[], calls: readonly Call[]): Iterable<Call> {
   const ends = new Map<number, number>();
   for (const record of history) {
     if (record.kind === 'session' && record.event === 'ended') ends.set(record.session, record.zxid);
@@ -89,20 +94,34 @@ function* impliedCalls(history: readonly HistoryRecord[], calls: readonly Call[]
     if (closed.has(session)) continue;
     yield { kind: 'sessionClose', client: CLUSTER, session, start, zxid: ends.get(session) };
   }
-  for (const call of calls) {
-    if (!isWrite(call) || !(isAnswered(call) || isUnknown(call))) continue;
-    const creates =
-      call.kind === 'create'
-        ? [call]
-        : call.kind === 'transaction'
-          ? [...call.then, ...(call.else ?? [])].filter((step) => step.kind === 'create')
-          : [];
-    for (const { path, mode } of creates) {
-      if (mode !== 'container' && mode !== 'ttl' && mode !== 'ttlSequential') continue;
-      const name = call.kind === 'create' ? call.name : undefined;
-      yield { kind: 'delete', client: CLUSTER, path: name ?? path, start: call.start };
-    }
+}
+
+/**
+ * The deletions of containers and TTL znodes that the cluster may have made. One that is impossible
+ * is left out, because it would excuse a lost znode, and add to the orders that must be tried.
+ */
+function* impliedDeletes(history: readonly HistoryRecord[], calls: readonly Call[]): Iterable<Call> {
+  const creates = calls.flatMap((call) => {
+    if (!isWrite(call) || !(isAnswered(call) || isUnknown(call))) return [];
+    const steps = call.kind === 'transaction' ? [...call.then, ...(call.else ?? [])] : [call];
+    return steps.flatMap((step) => (step.kind === 'create' ? [{ call, step }] : []));
+  });
+  const parents = new Set(creates.map(({ step }) => parentOf(step.path)));
+  const lastTime = history.reduce((last, record) => Math.max(last, timeOf(record)), -Infinity);
+  for (const { call, step } of creates) {
+    const { path, mode, expiresFrom: start = call.start } = step;
+    // A container is deleted only after it has had a child.
+    const isDeletable = mode === 'container' ? parents.has(path) : mode === 'ttl' || mode === 'ttlSequential';
+    if (!isDeletable || start > lastTime) continue;
+    const name = call.kind === 'create' ? call.name : undefined;
+    yield { kind: 'delete', client: CLUSTER, path: name ?? path, start };
   }
+}
+
+/** The latest time at which a record can have shown the state of a znode. */
+function timeOf(record: HistoryRecord): number {
+  if (isCall(record)) return record.end ?? record.start;
+  return record.kind === 'watch' ? record.at : -Infinity;
 }
 
 /** A union-find structure that groups the keys which some call touches together. */

@@ -117,6 +117,8 @@ export interface CreateRequest {
   /** Default `persistent`. An ephemeral needs `session` in its call. */
   readonly mode?: CreateMode | undefined;
   readonly ifAbsent?: boolean | undefined;
+  /** The earliest time at which a TTL znode may expire. Default: the start of its call. */
+  readonly expiresFrom?: number | undefined;
 }
 
 export interface CreateAnswer {

@@ -63,8 +63,12 @@ interface Choice {
 
 /** The most orders of writes with an unknown outcome that the replay tries before it gives up. */
 const TRIES_MAX = 20_000;
-/** The most writes of unknown outcome that are tried in every order to explain one response. */
-const INSERTED_MAX = 3;
+/**
+ * The most writes of unknown outcome that are tried in every order to explain one response. The
+ * replay therefore always decides a znode that has no more of them, if each is a create, set or
+ * delete of that znode alone, and the znode cannot expire.
+ */
+export const UNKNOWN_WRITES_MAX = 3;
 
 /**
  * Replays a component's calls on a model in zxid order, and compares every response with it. A read
@@ -130,6 +134,8 @@ class Replay {
    * The writes of unknown outcome that nobody saw: clients' calls first, then the cluster's own.
    */
   readonly #open: readonly WriteCall[];
+  /** The paths that the cluster may delete by itself. */
+  readonly #expiring: ReadonlySet<string>;
   readonly #used = new Set<WriteCall>();
   readonly #choices: Choice[] = [];
   #tries = TRIES_MAX;
@@ -144,6 +150,9 @@ class Replay {
       (call): call is WriteCall => isWrite(call) && isUnknown(call) && withZxid(call, placement) === undefined,
     );
     this.#open = open.sort((a, b) => Number(a.client === 'cluster') - Number(b.client === 'cluster'));
+    this.#expiring = new Set(
+      open.flatMap((call) => (call.kind === 'delete' && call.client === 'cluster' ? [call.path] : [])),
+    );
   }
 
   run(): ReplayVerdict {
@@ -268,11 +277,27 @@ class Replay {
       }
       for (const call of candidates) if (!insertion.includes(call)) yield* extend([...insertion, call], left - 1);
     };
-    for (let length = 1; length <= Math.min(INSERTED_MAX, candidates.length); length++) yield* extend([], length);
-    if (candidates.length <= INSERTED_MAX) return;
+    const closes = this.#closesShownBy(item, candidates);
+    if (closes.length > 1) yield closes;
+    for (let length = 1; length <= Math.min(UNKNOWN_WRITES_MAX, candidates.length); length++) yield* extend([], length);
+    if (candidates.length <= UNKNOWN_WRITES_MAX) return;
     this.#isCut = true;
     if (item.kind === 'revealed') return;
     yield candidates.sort((a, b) => a.start - b.start);
+  }
+
+  /**
+   * The ends of the sessions whose ephemeral znodes a list or snapshot lacks, unless another write
+   * may have deleted them. An outage can end too many sessions at once to try them in every order.
+   */
+  #closesShownBy(item: Item, candidates: readonly WriteCall[]): WriteCall[] {
+    if (candidates.some(({ kind }) => kind !== 'sessionClose' && kind !== 'create' && kind !== 'set')) return [];
+    const closes = new Map<number, WriteCall>();
+    for (const call of candidates) {
+      if (call.kind !== 'sessionClose' || closes.has(call.session)) continue;
+      if (this.#model.ownedBy(call.session).some((path) => lacks(item, path))) closes.set(call.session, call);
+    }
+    return [...closes.values()];
   }
 
   /** The unused writes that concern the item's keys, and whose timing allows them to precede it. */
@@ -282,7 +307,7 @@ class Replay {
     return this.#open.filter((call) => {
       if (this.#used.has(call) || call.start > latest) return false;
       if ((this.#known.before(call.start)?.zxid ?? -1) >= item.zxid) return false;
-      return call.kind === 'sessionClose' || isRelated(call, keys);
+      return call.kind === 'sessionClose' ? !this.#model.hasEnded(call.session) : isRelated(call, keys);
     });
   }
 
@@ -296,7 +321,9 @@ class Replay {
   #isAmbiguous(item: Item): boolean {
     const keys = keysOf(item);
     return this.#open.some(
-      (call) => isRelated(call, keys) && (isSequential(call) || hasSeveralSteps(call) || createsExpiringZnode(call)),
+      (call) =>
+        isRelated(call, keys) &&
+        (isSequential(call) || hasSeveralSteps(call) || createsExpiringZnode(call, this.#expiring)),
     );
   }
 
@@ -311,6 +338,15 @@ class Replay {
   }
 }
 
+/** Whether an item is a snapshot or a complete list that would show this znode, and does not. */
+function lacks(item: Item, path: string): boolean {
+  if (item.kind === 'snapshot')
+    return isInScope(item.opened, path) && !item.reset.nodes.some((node) => node.path === path);
+  if (item.kind !== 'call' || item.call.kind !== 'children') return false;
+  const { path: parent, startAfter = '', more = false } = item.call;
+  return parent === parentOf(path) && startAfter === '' && !more && !keysOf(item).includes(path);
+}
+
 function hasSeveralSteps(call: WriteCall): boolean {
   if (call.kind === 'transaction') return Math.max(call.then.length, call.else?.length ?? 0) > 1;
   return call.kind === 'deleteRecursive' || call.kind === 'sessionClose';
@@ -320,8 +356,10 @@ function isSequential(call: WriteCall): boolean {
   return modesOf(call).some((mode) => mode.endsWith('Sequential'));
 }
 
-function createsExpiringZnode(call: WriteCall): boolean {
-  return modesOf(call).some((mode) => !mode.startsWith('persistent'));
+function createsExpiringZnode(call: WriteCall, expiring: ReadonlySet<string>): boolean {
+  const isEphemeral = modesOf(call).some((mode) => mode.startsWith('ephemeral'));
+  const mayExpire = modesOf(call).some((mode) => !mode.startsWith('persistent'));
+  return isEphemeral || (mayExpire && touchedBy(call).created.some((path) => expiring.has(path)));
 }
 
 function modesOf(call: WriteCall): CreateMode[] {
