@@ -88,7 +88,7 @@ async function checkFile(file: string): Promise<void> {
   console.log(describeReport(report));
   for (const { property, message } of report.faults) console.log(`${property}: ${message}`);
   console.log(`anomalies ${report.faults.length}`);
-  if (report.faults.length > 0) process.exitCode = 1;
+  if (report.faults.length > 0 || report.replayUndecided > 0) process.exitCode = 1;
 }
 
 try {

@@ -3,12 +3,14 @@ import type { Client } from '@zkl/client-sdk';
 import { isZklError } from '@zkl/client-sdk';
 import type { HistoryRecorder } from '../history/history-recorder.js';
 import type { Caller } from './caller.js';
+import type { ContendedKeys } from './contended-keys.js';
 import type { Random } from './random.js';
 
 /** The context in which an actor of a workload runs. */
 export interface ActorContext {
   /** The znode below which this workload reads and writes. */
   readonly root: string;
+  readonly keys: ContendedKeys;
   readonly recorder: HistoryRecorder;
   readonly random: Random;
   /** Aborted when the workload ends. Actors then finish their current call and return. */

@@ -33,6 +33,8 @@ type Fields<R extends HistoryRecord> = R extends unknown
 
 /** The error codes of a read that are an observation: the znode did not exist. */
 const NOTHING_THERE: ReadonlySet<string> = new Set(['NO_NODE']);
+/** The part of its TTL that a znode certainly lasts, even if a fault speeds up a clock. */
+const TTL_PART_MIN = 0.9;
 
 /**
  * Wraps a client or a session, and records every call in the history. A {@link ZklError} is
@@ -72,7 +74,8 @@ export class Caller {
     const { ifAbsent, value = this.uniqueValue(), ...modes } = options;
     const mode = modes.mode ?? (modes.ttlMs === undefined ? 'persistent' : 'ttl');
     const asked: CreateMode = modes.sequential === true ? (`${mode}Sequential` as CreateMode) : mode;
-    return this.#write({ kind: 'create', path, value, mode: asked, ifAbsent }, async () => {
+    const expiresFrom = modes.ttlMs === undefined ? undefined : nowUs() + modes.ttlMs * TTL_PART_MIN * 1_000;
+    return this.#write({ kind: 'create', path, value, mode: asked, ifAbsent, expiresFrom }, async () => {
       const {
         zxid,
         path: name,

@@ -1,4 +1,4 @@
-import type { Actor } from './actor.js';
+import type { Actor, ActorContext } from './actor.js';
 import { increments, keys, readers, register, sequence } from './actors/keys.js';
 import { candidates, lockers } from './actors/contenders.js';
 import { sessions } from './actors/sessions.js';
@@ -49,12 +49,12 @@ export const PINNED_PARTS: readonly PinnedPart[] = [
 ];
 
 /** Returns the watches to open in the workload's subtree. */
-export function watchPlans(root: string): readonly [WatchPlan, ...WatchPlan[]] {
+export function watchPlans({ root, keys: contended }: ActorContext): readonly [WatchPlan, ...WatchPlan[]] {
   return [
-    { path: root, scope: 'subtree', leaves: false },
-    { path: root, scope: 'subtree', leaves: true },
-    { path: `${root}/keys`, scope: 'children', leaves: true },
-    { path: `${root}/keys/k0`, scope: 'node', leaves: true },
-    { path: `${root}/sessions`, scope: 'children', leaves: false },
+    { path: () => root, scope: 'subtree', leaves: false },
+    { path: () => root, scope: 'subtree', leaves: true },
+    { path: () => contended.parent, scope: 'children', leaves: true },
+    { path: () => contended.path(0), scope: 'node', leaves: true },
+    { path: () => `${root}/sessions`, scope: 'children', leaves: false },
   ];
 }

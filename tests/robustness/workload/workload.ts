@@ -5,6 +5,7 @@ import type { Actor, ActorContext } from './actor.js';
 import { accountPaths } from './actors/trees.js';
 import { Watcher } from './actors/watchers.js';
 import { Caller, isDone } from './caller.js';
+import { ContendedKeys } from './contended-keys.js';
 import { ALL_PARTS, PINNED_PARTS, watchPlans, type Part } from './workload-parts.js';
 import { Random } from './random.js';
 
@@ -47,6 +48,7 @@ export class Workload implements AsyncDisposable {
     this.#options = options;
     this.#context = {
       root: options.root,
+      keys: new ContendedKeys(`${options.root}/keys`),
       recorder: options.recorder,
       random: new Random(options.seed ?? 1),
       signal: this.#stop.signal,
@@ -155,7 +157,7 @@ export class Workload implements AsyncDisposable {
       await first.create(`${root}/counter`, { value: '0' }),
     ];
     if (!made.every(isDone)) throw new Error(`what the workload needs below ${root} could not be made`);
-    for (const [index, plan] of watchPlans(root).slice(0, this.#options.watchersMax).entries()) {
+    for (const [index, plan] of watchPlans(this.#context).slice(0, this.#options.watchersMax).entries()) {
       const name = `watcher-${index}`;
       this.#watchers.push(new Watcher(this.#context, name, this.#client({}), plan));
     }

@@ -1,9 +1,8 @@
 import type { Consistency } from '@zkl/simulator/history';
 import { repeat, type Actor, type ActorContext } from '../actor.js';
 import { isDone, type Caller, type ReadOptions } from '../caller.js';
+import { KEYS } from '../contended-keys.js';
 
-/** The number of znodes that all clients create, update and delete concurrently. */
-const KEYS = 6;
 const HOUR_MS = 3_600_000;
 
 /** The version of each key that a caller last saw, which it uses for conditional writes. */
@@ -19,34 +18,31 @@ export const keys: Actor = async (context, caller) => {
 };
 
 async function actOnKey(context: ActorContext, caller: Caller, seen: Seen): Promise<void> {
-  const { random } = context;
-  const path = `${context.root}/keys/k${random.below(KEYS)}`;
-  const expected = random.below(2) === 0 ? seen.get(path) : undefined;
+  const { random, keys: contended } = context;
+  const index = random.below(KEYS);
+  const expected = (path: string): number | undefined => (random.below(2) === 0 ? seen.get(path) : undefined);
   switch (random.below(10)) {
     case 0:
     case 1: {
       const mode = random.pick([{}, {}, {}, {}, {}, {}, { mode: 'container' as const }, { ttlMs: HOUR_MS }]);
-      await caller.create(path, {
-        ...mode,
-        ifAbsent: random.below(4) === 0,
-        ...(random.below(8) === 0 ? { value: null } : {}),
-      });
-      return;
+      const options = { ...mode, ifAbsent: random.below(4) === 0, ...(random.below(8) === 0 ? { value: null } : {}) };
+      return contended.write(index, (path) => caller.create(path, options));
     }
     case 2:
-      await caller.delete(path, expected);
-      return;
+      return contended.write(index, (path) => caller.delete(path, expected(path)));
     case 3:
     case 4:
-    case 5: {
-      const set = await caller.set(path, { expected });
-      if (isDone(set) && set.version !== undefined) seen.set(path, set.version);
-      return;
-    }
+    case 5:
+      return contended.write(index, async (path) => {
+        const set = await caller.set(path, { expected: expected(path) });
+        if (isDone(set) && set.version !== undefined) seen.set(path, set.version);
+        return set;
+      });
     case 6:
-      await caller.children(`${context.root}/keys`, { ...readOptions(context), withData: random.below(2) === 0 });
+      await caller.children(contended.parent, { ...readOptions(context), withData: random.below(2) === 0 });
       return;
     default: {
+      const path = contended.path(index);
       const get = await caller.get(path, readOptions(context));
       if (get.version === undefined) seen.delete(path);
       else seen.set(path, get.version);
@@ -63,7 +59,7 @@ const READ_PAUSE_MS_MAX = 300;
  */
 export const readers: Actor = async (context, caller) => {
   const slow = { ...context, pauseMsMax: READ_PAUSE_MS_MAX };
-  const read = () => caller.get(`${context.root}/keys/k${context.random.below(KEYS)}`);
+  const read = () => caller.get(context.keys.path(context.random.below(KEYS)));
   await Promise.all(Array.from({ length: READS_IN_FLIGHT }, () => repeat(slow, read)));
 };
 

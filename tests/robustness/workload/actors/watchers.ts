@@ -13,7 +13,8 @@ type Scope = 'node' | 'children' | 'subtree';
 
 /** The path and scope to watch, and whether the watcher periodically disconnects. */
 export interface WatchPlan {
-  readonly path: string;
+  /** Called each time that the watch is opened. */
+  readonly path: () => string;
   readonly scope: Scope;
   readonly leaves: boolean;
 }
@@ -59,7 +60,7 @@ export class Watcher {
     while (this.#receivedZxid < upTo) {
       if (performance.now() > deadline) {
         throw new Error(
-          `a watch of ${this.#plan.path} (${this.#plan.scope}) was told up to ${this.#receivedZxid} in ${timeoutMs} ms, and not up to ${upTo}`,
+          `a watch of ${this.#plan.path()} (${this.#plan.scope}) was told up to ${this.#receivedZxid} in ${timeoutMs} ms, and not up to ${upTo}`,
         );
       }
       await new Promise((resolve) => setTimeout(resolve, 20));
@@ -76,7 +77,7 @@ export class Watcher {
   #open(calls: Calls, from: bigint | undefined): Watch {
     const { path, scope } = this.#plan;
     this.#leave = new AbortController();
-    return calls.watch(path, { scope, from, data: true, stat: true, previousData: true, signal: this.#leave.signal });
+    return calls.watch(path(), { scope, from, data: true, stat: true, previousData: true, signal: this.#leave.signal });
   }
 
   async #follow(watch: Watch, since: bigint): Promise<void> {
@@ -85,7 +86,7 @@ export class Watcher {
     for (;;) {
       this.#watches += 1;
       const { path, scope } = this.#plan;
-      this.#record({ event: 'opened', path, scope, since: zxidNumber(this.#receivedZxid) });
+      this.#record({ event: 'opened', path: path(), scope, since: zxidNumber(this.#receivedZxid) });
       const leave = this.#leave;
       const timer = this.#plan.leaves
         ? setTimeout(() => this.#isEnding || leave.abort(), this.#context.random.below(STAY_MS_MAX))
