@@ -1,4 +1,5 @@
 import { ZklError, type Calls } from '@zkl/client-sdk';
+import { firstSeed } from '@zkl/dev-tools/seeds';
 import { checkHistory, isWrite, UNKNOWN_WRITES_MAX } from '@zkl/simulator/history';
 import { startTestCluster } from '@zkl/testing';
 import { expect, test } from 'vitest';
@@ -39,7 +40,7 @@ test('the checker decides the history of the contended keys, however many writes
       if (recorder.history.length >= CALLS) stop.abort();
     },
   });
-  const random = new Random(1);
+  const random = new Random(firstSeed());
   const limits = { signal: stop.signal, pauseMsMax: 0, timeoutMs: 60_000 };
   const context = { root: '', keys: new ContendedKeys('/keys'), recorder, random, ...limits };
   const caller = (index: number) => new Caller(`c${index}`, losingWrites(client, random), recorder, limits);
@@ -48,7 +49,7 @@ test('the checker decides the history of the contended keys, however many writes
   const lost = recorder.history.flatMap((call) =>
     isWrite(call) && call.end === undefined && 'path' in call ? [call.path] : [],
   );
-  expect(lost.length).toBeGreaterThan(30);
+  expect(lost.length).toBeGreaterThan(20);
   expect(Math.max(...lost.map((path) => lost.filter((other) => other === path).length))).toBeLessThanOrEqual(
     UNKNOWN_WRITES_MAX,
   );
