@@ -1,9 +1,12 @@
 import { createClient } from '@zkl/client-sdk';
 import { Lock } from '@zkl/client-sdk/recipes/lock';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startLateWriter } from '../support/late-write.js';
 import type { JobSdk } from './deployed-job.js';
 import { expectRollingUpgrade, startOnFormat } from './expect-rolling-upgrade.js';
 import { BuiltRelease } from './programs.js';
+import { startRelease } from './release-servers.js';
 import {
   isInHistory,
   PREVIOUS_RELEASE,
@@ -19,6 +22,19 @@ import {
   type Release,
 } from './release-source.js';
 
+const RELEASES = [
+  RELEASE_0_1,
+  RELEASE_0_2,
+  RELEASE_0_3,
+  RELEASE_0_4,
+  RELEASE_0_5,
+  RELEASE_0_6,
+  RELEASE_0_7,
+  RELEASE_0_8,
+  RELEASE_0_9,
+  PREVIOUS_RELEASE,
+];
+
 async function build(release: Release): Promise<BuiltRelease> {
   const built = await BuiltRelease.build(release);
   onTestFinished(() => built.remove());
@@ -26,18 +42,7 @@ async function build(release: Release): Promise<BuiltRelease> {
 }
 
 describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
-  it.each([
-    RELEASE_0_1,
-    RELEASE_0_2,
-    RELEASE_0_3,
-    RELEASE_0_4,
-    RELEASE_0_5,
-    RELEASE_0_6,
-    RELEASE_0_7,
-    RELEASE_0_8,
-    RELEASE_0_9,
-    PREVIOUS_RELEASE,
-  ])(
+  it.each(RELEASES)(
     'no call of a client of release $name fails during a rolling upgrade and rollback of its servers',
     async (release) => {
       const built = await build(release);
@@ -57,6 +62,20 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
       await expectRollingUpgrade(built, { createClient, Lock }, (await import(built.sdkModule)) as JobSdk);
     },
   );
+
+  it.each(RELEASES)('servers of release $name refuse a write that was given up, after the next', async (release) => {
+    await using cleanup = new Cleanup();
+    const { endpoints } = await startRelease(cleanup, (await build(release)).server);
+    const other = cleanup.use(createClient({ endpoints }));
+    await other.create('/value');
+    for (const endpoint of endpoints) {
+      const { client, giveUp, deliver } = await startLateWriter(cleanup, endpoint);
+      await giveUp(client, '/value');
+      await client.set('/value', endpoint);
+      await deliver();
+      expect((await other.get('/value')).text()).toBe(endpoint);
+    }
+  });
 
   it('a server of release 0.1 refuses a data directory of a later format, and says why', async () => {
     const { status, output } = await startOnFormat(await build(RELEASE_0_1), 2);
