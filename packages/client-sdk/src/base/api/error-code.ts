@@ -82,7 +82,7 @@ export type ZklErrorCode = KnownErrorCode | (string & {});
  * Whether the failed request took effect.
  *
  * - `rejected`: it did not, and never will. Every failed read is `rejected`.
- * - `unknown`: the write may have been applied, or may still be applied later. Read before you
- *   write again.
+ * - `unknown`: the write may have been applied, or may still be applied until the client's next
+ *   write has succeeded.
  */
 export type ErrorOutcome = 'rejected' | 'unknown';

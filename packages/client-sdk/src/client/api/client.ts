@@ -107,11 +107,12 @@ export interface ClusterApi {
  * A client of one cluster. It opens connections when they are first needed.
  *
  * *Ordering*: calls take effect in the order in which they were made, even without `await`, and
- * even across lost connections and leader changes.
+ * even across lost connections and leader changes. A write that has failed as `unknown` takes
+ * effect in its place, or never.
  *
  * *Retries*: a call is retried through lost connections, server crashes and leader changes until
- * its deadline. Each write carries a sequence number, so the cluster applies it exactly once no
- * matter how often it is sent.
+ * its deadline. Each write carries a sequence number, so the cluster applies it exactly once. The
+ * bound of that is under "Retries" in docs/reference/client.md.
  *
  * *Errors*: every error is a {@link ZklError}. At its deadline a call rejects with the last failure
  * that it met: `TIMEOUT` if a server did not respond, `CONNECTION_LOSS` if no server could be
