@@ -220,21 +220,6 @@ describe('fencing tokens', () => {
   const expectStale = (path: string, token: bigint) =>
     expect(fencedSet(site.client, path, 'stale', token)).rejects.toMatchObject({ code: 'BAD_VERSION' });
 
-  test.for(['stays', 'is deleted', 'is deleted, and a stale holder writes'])(
-    'a token is not lowered if it %s',
-    async (what) => {
-      const root = await site.tree({ '.': 'a' });
-      const stale = await fenced(root, 'b');
-      const at = await now();
-      const latest = await fenced(root, 'c');
-      if (what !== 'stays') await site.client.deleteRecursive(root);
-      if (what.endsWith('writes')) await site.client.create(root).then(() => fencedSet(site.client, root, 'x', stale));
-      expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
-      expect(await site.dump(root)).toEqual({ '.': 'b', token: String(latest) });
-      await expectStale(root, stale);
-    },
-  );
-
   test.for(['set', 'deleteRecursive'] as const)(
     'after a wrong %s, a fenced value is the last that a holder wrote',
     async (mistake) => {

@@ -155,6 +155,13 @@ describe('lockHolder', () => {
     expect(await lockHolder(interleaved(change), '/pages')).toEqual({ data: 'lock-', token: czxid });
   });
 
+  it('does not report a free lock if it is handed to a new contender between two pages', async () => {
+    const [holder] = await join('/handed', 'write-');
+    await Promise.all(Array.from({ length: LONG_QUEUE }, (_, at) => client.create(`/handed/other-${at}`)));
+    const change = (page: number) => page === 1 && join('/handed', 'lock-').then(() => client.delete(holder!));
+    expect(await lockHolder(interleaved(change), '/handed')).toMatchObject({ data: 'lock-' });
+  });
+
   it('returns a holder of a long queue whose holder changes after every read', async () => {
     const entries = await join('/busy', 'lock-', 2 * LONG_QUEUE);
     const handOver = () => client.delete(entries.shift()!);

@@ -119,6 +119,15 @@ describe('locks beyond the limit on watches', () => {
     expect(late.signal.aborted).toBe(true);
   });
 
+  it('notice the deletion of a later lock outside the common parent of the earlier ones', async (clients) => {
+    const { session, rounds } = await hold(clients);
+    await rounds(2, () => clients.admin.put('/rooms/busy', ''));
+    const late = await new Lock(session, '/elsewhere').acquire();
+    await rounds(2);
+    await rounds(1, () => clients.admin.deleteRecursive('/elsewhere'));
+    expect(late.signal.aborted).toBe(true);
+  });
+
   it('are all read, and ever fewer events are requested, while their subtree has many deletions', async (clients) => {
     const { admin } = clients;
     const { rounds, lost } = await hold(clients);

@@ -49,6 +49,11 @@ it.each<[string, Partial<ClusterFacts>, string[]]>([
   ['one of three down', { members: [up(1), up(2), down(3)] }, ['ZklNextLossStops', 'ZklServerAway']],
   ['one of five down', { members: [up(1), up(2), up(3), up(4), down(5)] }, ['ZklServerAway']],
   ['an observer down', { members: [up(1), up(2), up(3), down(4, 'observer')] }, ['ZklServerAway']],
+  [
+    'a voter down, beside an observer',
+    { members: [up(1), up(2), down(3), up(4, 'observer')] },
+    ['ZklNextLossStops', 'ZklServerAway'],
+  ],
   ['a member that only the leader reaches', { members: [up(1), up(2), { ...down(3), health: up(3).health }] }, []],
   ['a level that rises by itself', { level: levelOf([7, 7]) }, []],
   ['a level that waits for a member that is away', { level: levelOf([7, 0]) }, []],

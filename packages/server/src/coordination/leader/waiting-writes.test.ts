@@ -188,6 +188,13 @@ describe('the data stay within the limit', () => {
     expect(leader.peakBytes).toBeLessThanOrEqual(MAX);
   });
 
+  it('if a write arrives during a barrier, behind one that is pending behind that barrier', () => {
+    const leader = new Leader(5_000);
+    leader.send(create('/large', 50_000));
+    vi.advanceTimersByTime(0);
+    expect(leader.finish([create('/a', 4_000), create('/b', 4_000)])).toEqual(['memoryFull', 'ok', 'memoryFull']);
+  });
+
   it('if a write that the leader has proposed itself deletes a znode first', () => {
     const leader = new Leader(5_000);
     leader.send(set('/1', 10_000));

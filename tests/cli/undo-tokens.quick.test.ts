@@ -1,0 +1,33 @@
+/** `undo` never lowers a fencing token, because that would admit a stale holder. */
+import { fencedSet } from '@zkl/client-sdk';
+import { afterAll, expect, test } from 'vitest';
+import { Cleanup } from '../support/cleanup.js';
+import { startSite } from './transfer-site.js';
+
+const cleanup = new Cleanup();
+const { client, dump, run, tree } = await startSite(cleanup);
+afterAll(() => cleanup[Symbol.asyncDispose]());
+
+const now = async () => (await client.get('/')).zxid;
+
+test.for([
+  { what: 'stays', mistakes: [], isExact: true },
+  { what: 'is deleted', mistakes: ['delete'], isExact: true },
+  { what: 'is deleted, and a stale holder writes', mistakes: ['delete', 'staleWrite'], isExact: true },
+  { what: 'is deleted again after that write', mistakes: ['delete', 'staleWrite', 'delete'], isExact: false },
+])('a token is not lowered if it $what', async ({ mistakes, isExact }) => {
+  const root = await tree({ '.': 'a' });
+  const stale = await now();
+  await fencedSet(client, root, 'b', stale);
+  const latest = await now();
+  await fencedSet(client, root, 'c', latest);
+  for (const mistake of mistakes) {
+    if (mistake === 'delete') await client.deleteRecursive(root);
+    else await client.create(root).then(() => fencedSet(client, root, 'x', stale));
+  }
+  // Unless the highest token is that of the last deletion, `undo` stores the current zxid.
+  const token = String(isExact ? latest : await now());
+  expect((await run(['undo', root, '--at', `0x${latest.toString(16)}`])).code).toBe(0);
+  expect(await dump(root)).toEqual({ '.': 'b', token });
+  await expect(fencedSet(client, root, 'stale', stale)).rejects.toMatchObject({ code: 'BAD_VERSION' });
+});
