@@ -5,7 +5,8 @@ import { Cleanup } from '../support/cleanup.js';
 import { startSite } from './transfer-site.js';
 
 const cleanup = new Cleanup();
-const { client, dump, run, tree } = await startSite(cleanup);
+const site = await startSite(cleanup);
+const { client } = site;
 afterAll(() => cleanup[Symbol.asyncDispose]());
 
 const now = async () => (await client.get('/')).zxid;
@@ -16,7 +17,7 @@ test.for([
   { what: 'is deleted, and a stale holder writes', mistakes: ['delete', 'staleWrite'], isExact: true },
   { what: 'is deleted again after that write', mistakes: ['delete', 'staleWrite', 'delete'], isExact: false },
 ])('a token is not lowered if it $what', async ({ mistakes, isExact }) => {
-  const root = await tree({ '.': 'a' });
+  const root = await site.tree({ '.': 'a' });
   const stale = await now();
   await fencedSet(client, root, 'b', stale);
   const latest = await now();
@@ -27,7 +28,7 @@ test.for([
   }
   // Unless the highest token is that of the last deletion, `undo` stores the current zxid.
   const token = String(isExact ? latest : await now());
-  expect((await run(['undo', root, '--at', `0x${latest.toString(16)}`])).code).toBe(0);
-  expect(await dump(root)).toEqual({ '.': 'b', token });
+  expect((await site.run(['undo', root, '--at', `0x${latest.toString(16)}`])).code).toBe(0);
+  expect(await site.dump(root)).toEqual({ '.': 'b', token });
   await expect(fencedSet(client, root, 'stale', stale)).rejects.toMatchObject({ code: 'BAD_VERSION' });
 });

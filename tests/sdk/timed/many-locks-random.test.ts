@@ -9,7 +9,7 @@ import { Random } from '@zkl/testing/virtual-time';
 import { describe, expect, inject, vi } from 'vitest';
 import { type Clients, overflowHistory, refusal, SHORT_HISTORY, sleep, timedTests } from './timed-test.js';
 
-/** The poll reads the change history only for more than 128 locks, so a run starts a little above. */
+/** The poll reads the change history only if it has more than 128 locks. */
 const FIRST_COUNT = 145;
 const PARENTS = ['/rooms/a', '/rooms/b', '/rooms/a/inner', '/rooms/ab', '/elsewhere'];
 const PHASES = 15;
