@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withLock, withPartitions, type Client } from '@zkl/client-sdk';
 import { MultiLock } from '@zkl/client-sdk/recipes/multi-lock';
+import { simulate } from '@zkl/testing/simulation';
 import { expect, test } from 'vitest';
-import { simulateNewSeeds } from './new-seeds.js';
 
 type Use = (client: Client, work: (held: { signal: AbortSignal }) => Promise<void>) => Promise<unknown>;
 
@@ -16,7 +16,7 @@ test.each(Object.entries(USES))(
   'a destructured signal of %s is aborted in the first timer after a pause',
   async (_, use) => {
     const seen: string[] = [];
-    await simulateNewSeeds(
+    await simulate(
       async (sim) => {
         sim.process('a', (p) => {
           const db = p.remote({ work: () => undefined });

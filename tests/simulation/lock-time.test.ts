@@ -1,11 +1,11 @@
 import assert from 'node:assert/strict';
+import { simulate } from '@zkl/testing/simulation';
 import { runOnce, withLock, type Session } from '@zkl/client-sdk';
 import { test, vi } from 'vitest';
 import { repeat, startAll } from './support.js';
-import { simulateNewSeeds } from './new-seeds.js';
 
 test('a function starts with nine tenths of its session timeout, however long it was idle or queued', () =>
-  simulateNewSeeds(
+  simulate(
     async (sim) => {
       const leftMs: number[] = [];
       startAll(sim, (p) => {
