@@ -56,7 +56,7 @@ export function checkHistory(history: readonly HistoryRecord[], options: CheckOp
   const faults: HistoryFault[] = [
     ...checkUniqueZxids(history),
     ...checkRealTime(history, known),
-    ...checkFifo(history),
+    ...checkFifo(history, placement),
   ];
   faults.push(...placement.faults, ...checkHolders(history), ...checkTokens(history), ...checkDigests(history));
   const searchUndecided = search(components, options, faults);

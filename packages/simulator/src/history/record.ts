@@ -81,7 +81,7 @@ interface CallBase {
   readonly start: number;
   /**
    * When the response came. Absent if the outcome is unknown: the call may have taken effect at any
-   * time after its start, or never.
+   * time after its start, or never. With `op`, a write still precedes its client's later writes.
    */
   readonly end?: number | undefined;
   /** The zxid of a write, or of the state that a read saw, as `epoch * 2^32 + counter`. */

@@ -137,6 +137,15 @@ export const WORLD_DESCRIPTIONS: BugDescriptions = {
     'A server adopts the cluster UUID when it is logged instead of when it is committed.',
   'rollback-is-not-checked': 'Servers do not check the zxid that a client has seen against their log.',
   'cut-off-server-keeps-watches': 'A server that has lost its leader keeps its watches open.',
+  'given-up-write-changes-the-id': 'A client takes a new client id after it has given up a write.',
+  'idle-client-forgets-given-up-writes':
+    'A client takes a new client id after five idle minutes, although a given-up write may still arrive.',
+  'write-skips-its-exclusion':
+    'No empty write precedes the write after a given-up one, so the cluster may not know the client id.',
+  'handover-skips-exclusions': "A handover that has waited does not exclude its client's given-up writes.",
+  'read-confirms-a-given-up-write': 'A handover does not exclude a given-up write if a later read was answered.',
+  'lease-skips-exclusions': "The release of a lease does not exclude its client's given-up writes.",
+  'watch-is-paused-at-once': 'A watch whose buffer is full is paused before its consumer can run.',
   'marks-without-time': 'Epoch marks identify an epoch only by its leader, without its start time.',
   'copy-is-a-witness': "A state from another server's snapshot counts as a second witness for that state.",
   'restore-ignores-the-clock': 'A restore derives its epoch only from the epochs that it finds.',

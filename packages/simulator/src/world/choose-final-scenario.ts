@@ -3,6 +3,7 @@ import { reuseEpoch } from './reused-epoch.js';
 import { copyWrongState } from './copied-state.js';
 import { outlastDeadSession } from './dead-session.js';
 import type { ScenarioContext } from './final-scenario.js';
+import { giveUpWrites } from './given-up-writes.js';
 import { handWorkOn } from './handover.js';
 import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
@@ -26,11 +27,13 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   // Only with an odd number can one lost disk give the empty servers a majority.
   if (finalScenario === 'secondBootstrap' && settings.servers >= 3 && settings.servers % 2 === 1)
     return loseDiskBesideEmptyServers;
+  if (finalScenario === 'handover') return handWorkOn;
+  if (finalScenario === 'givenUpWrites') return giveUpWrites;
   // A server that catches up from a snapshot cannot see the end of the old epoch.
   const rollback = logRetainedBytes >= 1 << 20 ? settings.rollback : undefined;
   const staleWatch = settings.servers >= 3 ? settings.staleWatch : undefined;
   // A planted bug must be found by the checker that it names.
-  const handover = settings.plantedBugs.size === 0 ? handWorkOn : undefined;
+  const handover = settings.plantedBugs.size === 0 ? handWorkOnAndGiveUpWrites : undefined;
   const otherwise = rollback
     ? (scenario: ScenarioContext): Events => rollBack(scenario, rollback)
     : staleWatch
@@ -44,4 +47,9 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   if (finalScenario === 'deadSession' && levels) return outlastDeadSession;
   if (finalScenario === 'replacedDirectory' && levels) return returnReplacedDirectory;
   return finalScenario === 'restoredTwice' && levels ? restoreTwice : otherwise;
+}
+
+function* handWorkOnAndGiveUpWrites(scenario: ScenarioContext): Events {
+  yield* handWorkOn(scenario);
+  yield* giveUpWrites(scenario);
 }

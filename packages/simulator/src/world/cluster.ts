@@ -305,12 +305,14 @@ export class WorldCluster extends SimulatedCluster<WorldSettings, WorldChecker> 
       network: this.network,
       settings: this.settings,
       random: new Random(this.settings.seed, 29),
-      makeClient: (slot = 0, makeHooks = undefined) => {
+      committed: this.committed,
+      makeClient: (slot = 0, makeHooks = undefined, { firstServer, ...own } = {}) => {
         // The SDK of release 0.2 presents no zxid in a unary heartbeat, so it must use streams.
         // Hooks shorten its messages, which flow control with small limits would miscount.
         const older = { ...context.settings, unaryShare: 0, bounds: USUAL_BOUNDS };
-        const settings = makeHooks === undefined ? context.settings : older;
-        return new WorldClient(slot, 0, { ...context, settings, makeHooks });
+        const settings = { ...(makeHooks === undefined ? context.settings : older), ...own };
+        const seeds = (): readonly number[] => (firstServer === undefined ? context.seeds() : [firstServer]);
+        return new WorldClient(slot, 0, { ...context, settings, makeHooks, seeds });
       },
       runFor: (ms) => this.runFor(Math.ceil(ms * UNITS_PER_MS)),
       runUntil: (isDone, otherwise) => this.until(isDone, otherwise),

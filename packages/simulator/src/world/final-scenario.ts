@@ -1,6 +1,7 @@
 import { isZklError } from '@zkl/client-sdk';
 import type { Random } from '@zkl/testing/virtual-time';
 import { LEVEL_MAX } from '@zkl/wire';
+import type { CommittedLog } from '../shared/committed-log.js';
 import type { Events } from '../shared/run-events.js';
 import type { ChannelHooks } from './channel-hooks.js';
 import type { WorldClient } from './client.js';
@@ -17,11 +18,18 @@ export interface ScenarioContext {
   readonly network: WorldNetwork;
   readonly settings: WorldSettings;
   readonly random: Random;
-  makeClient(slot?: number, makeHooks?: () => ChannelHooks): WorldClient;
+  readonly committed: CommittedLog;
+  makeClient(slot?: number, makeHooks?: () => ChannelHooks, own?: OwnSettings): WorldClient;
   runFor(ms: number): Events;
   runUntil(isDone: () => boolean, otherwise: string): Events;
   count(what: string): void;
   violate(property: string, message: string): void;
+}
+
+/** What one client of a final scenario has instead of the settings of its world. */
+interface OwnSettings extends Partial<WorldSettings> {
+  /** The only server whose address the client is given. It discovers the others. */
+  readonly firstServer?: number | undefined;
 }
 
 /** Exempts a server from the checkers that compare it with the committed log. */

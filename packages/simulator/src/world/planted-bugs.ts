@@ -79,6 +79,7 @@ const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
 };
 /** Settings with little client activity before the scripted scenario that ends a simulation. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
+const GIVING_UP: Partial<WorldSettings> = { ...QUIET, clients: 0, safetyMs: 0, finalScenario: 'givenUpWrites' };
 /** Settings with frequent operator errors, and few other faults. */
 const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
 /** Clusters of release 0.1 that get their UUID while servers restart and logs are purged early. */
@@ -313,6 +314,13 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
     ...QUIET,
     staleWatch: { fault: 'isolated', isNoticed: true, readsLocally: false, idleMs: 0, observedMs: 200 },
   }),
+  bug('given-up-write-changes-the-id', 20, ['client-order', 'no-write-after-handover'], GIVING_UP),
+  bug('idle-client-forgets-given-up-writes', 20, ['client-order'], GIVING_UP),
+  bug('write-skips-its-exclusion', 20, ['client-order'], GIVING_UP),
+  bug('handover-skips-exclusions', 20, ['no-write-after-handover'], GIVING_UP),
+  bug('read-confirms-a-given-up-write', 20, ['no-write-after-handover'], GIVING_UP),
+  bug('lease-skips-exclusions', 50, ['no-write-after-handover'], GIVING_UP),
+  bug('watch-is-paused-at-once', 20, ['handover-shows-writes'], { ...GIVING_UP, finalScenario: 'handover' }),
   bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once'], {
     ...WITH_OPERATOR_ERRORS,
     operatorErrors: ['alone'],

@@ -186,7 +186,7 @@ export interface WorldSettings {
    */
   readonly reusesEpoch: boolean;
   /** The final scenario if `reusesEpoch` does not apply. See `chooseFinalScenario`. */
-  readonly finalScenario: (typeof FINAL_SCENARIOS)[number] | 'secondBootstrap';
+  readonly finalScenario: (typeof FINAL_SCENARIOS)[number] | 'secondBootstrap' | 'handover' | 'givenUpWrites';
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
   /** How the server of a watch is cut off in the end, if no other final scenario applies. */

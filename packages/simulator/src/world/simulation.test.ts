@@ -13,6 +13,8 @@ testLevel(WORLD_LEVEL, {
   operationsMin: 20,
 });
 
+const WITHOUT_WORKLOAD = { clients: 0, safetyMs: 0, faultEvery: 0 };
+
 /** Expects the seeds to pass, and returns the kinds of events that they have reached. */
 async function pass(seeds: readonly number[], options?: RunWorldOptions): Promise<string[]> {
   const reached: string[] = [];
@@ -39,7 +41,7 @@ it(
   "whoever receives work sees the giver's writes, if each connection has its own delay",
   { tags: 'slow' },
   async () => {
-    const override = { clients: 0, safetyMs: 0, faultEvery: 0 };
+    const override = { ...WITHOUT_WORKLOAD, finalScenario: 'handover' } as const;
     const reached = await pass([5, 14, 15, 29, 31], { override });
     for (const recipe of ['lock', 'term', 'permit', 'lease', 'item', 'barrier', 'job'])
       expect(reached).toContain(`handover: ${recipe}`);
@@ -47,8 +49,19 @@ it(
 );
 
 it("a burst that fills a mirror's buffer does not leave it behind at a handover", { tags: 'slow' }, async () => {
-  for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed])).toContain('handover: barrier');
+  const options = { override: { finalScenario: 'handover' } } as const;
+  for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed], options)).toContain('handover: barrier');
 });
+
+it(
+  'a write that was given up takes effect before the next write and handover, or never',
+  { tags: 'slow' },
+  async () => {
+    const reached = await pass([5, 14, 15], { override: { ...WITHOUT_WORKLOAD, finalScenario: 'givenUpWrites' } });
+    const stalls = ['write stalled in a connection', 'write stalled in a follower'];
+    expect(reached).toEqual(expect.arrayContaining([...stalls, 'write unknown', 'unknown write took effect']));
+  },
+);
 
 it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
   const reached = await pass(seedsOf('slowClient', 3));

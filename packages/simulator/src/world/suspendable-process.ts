@@ -6,16 +6,22 @@ export class SuspendableProcess extends VirtualProcess {
   countsSleep = true;
   /** The total virtual time for which the machine was suspended. */
   #slept = 0;
+  #skippedMs = 0;
   #asleepSince: number | undefined;
   readonly #untilAwake: (() => void)[] = [];
 
   override monotonicMs(): number {
-    return this.msAt((this.#asleepSince ?? this.machine.queue.now) - this.#slept);
+    return this.msAt((this.#asleepSince ?? this.machine.queue.now) - this.#slept) + this.#skippedMs;
   }
 
   /** The uptime, which keeps running while the machine is suspended. */
   override sinceBootMs(): number {
-    return this.countsSleep ? this.msAt(this.machine.queue.now) : this.monotonicMs();
+    return this.countsSleep ? this.msAt(this.machine.queue.now) + this.#skippedMs : this.monotonicMs();
+  }
+
+  /** Advances the clocks of an idle process, which is cheaper than simulating that time. */
+  skip(ms: number): void {
+    this.#skippedMs += ms;
   }
 
   /** Suspends the machine until the process is resumed. */

@@ -1,28 +1,37 @@
 import { describeRecord } from '../describe.js';
 import type { HistoryFault } from '../fault.js';
-import { isAnswered, isCall, isRead, isWrite, type Call, type HistoryRecord } from '../record.js';
+import type { Placement } from '../placement.js';
+import { isAnswered, isCall, isRead, isUnknown, isWrite, type Call, type HistoryRecord } from '../record.js';
 
 type Placed = Call & { readonly zxid: number };
 
 /**
  * A client's numbered calls (`op`) take effect in that order, even if they overlap: its writes have
  * increasing zxids, and its reads of any consistency see at least what its earlier calls wrote or
- * saw. Calls without a number have no such guarantee.
+ * saw. A write of unknown outcome takes effect in its place among the writes, or never. Calls
+ * without a number have no such guarantee.
  */
-export function* checkFifo(history: readonly HistoryRecord[]): Iterable<HistoryFault> {
+export function* checkFifo(history: readonly HistoryRecord[], placement: Placement): Iterable<HistoryFault> {
   const clients = new Map<string, Placed[]>();
   for (const record of history) {
-    if (!isCall(record) || !isAnswered(record) || record.zxid === undefined) continue;
+    if (!isCall(record)) continue;
+    const zxid = zxidOf(record, placement);
+    if (zxid === undefined) continue;
     const calls = clients.get(record.client);
-    if (calls === undefined) clients.set(record.client, [record as Placed]);
-    else calls.push(record as Placed);
-    if (isRead(record) && record.atLeast !== undefined && record.zxid < record.atLeast)
+    if (calls === undefined) clients.set(record.client, [{ ...record, zxid }]);
+    else calls.push({ ...record, zxid });
+    if (isRead(record) && record.atLeast !== undefined && zxid < record.atLeast)
       yield { property: 'reads-at-least', message: `a read is older than it asked\n    ${describeRecord(record)}` };
   }
   for (const calls of clients.values()) {
     const numbered = calls.filter(({ op }) => op !== undefined).sort((a, b) => a.op! - b.op!);
     yield* checkNumbered(numbered);
   }
+}
+
+function zxidOf(call: Call, placement: Placement): number | undefined {
+  if (isAnswered(call)) return call.zxid;
+  return isWrite(call) && isUnknown(call) ? placement.sightingOf(call)?.zxid : undefined;
 }
 
 function* checkNumbered(calls: readonly Placed[]): Iterable<HistoryFault> {
@@ -34,6 +43,8 @@ function* checkNumbered(calls: readonly Placed[]): Iterable<HistoryFault> {
     if (before !== undefined && (isWrite(call) ? call.zxid <= before.zxid : call.zxid < before.zxid))
       yield fault(before, call);
     if (isWrite(call)) write = call;
+    // A write of unknown outcome may take effect after a later read.
+    if (isUnknown(call)) continue;
     if (any === undefined || call.zxid > any.zxid) any = call;
   }
 }

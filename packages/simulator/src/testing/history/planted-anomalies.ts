@@ -53,6 +53,10 @@ function done<K extends Call['kind']>(...kinds: readonly K[]): (record: HistoryR
 const isBatch = (record: HistoryRecord): record is Batch => record.kind === 'watch' && record.event === 'batch';
 const isReset = (record: HistoryRecord): record is Reset => record.kind === 'watch' && record.event === 'reset';
 
+function isWatched(value: string | null, history: History): boolean {
+  return history.some((record) => isBatch(record) && record.events.some((event) => event.value === value));
+}
+
 const row = (
   name: string,
   property: HistoryProperty,
@@ -278,6 +282,17 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
     );
   }),
   row(
+    "a write of unknown outcome takes effect after its client's next write",
+    'fifo',
+    change(done('set'), (write, history) => {
+      const followsWrite = history
+        .filter(done(...WRITES))
+        .some(({ client, zxid }) => client === write.client && zxid! < write.zxid!);
+      if (!isWatched(write.value, history) || !followsWrite) return undefined;
+      return { ...write, op: -1, end: undefined, zxid: undefined, version: undefined, error: 'TIMEOUT' };
+    }),
+  ),
+  row(
     'a client sees less than before',
     'fifo',
     change(
@@ -294,10 +309,7 @@ export const PLANTED_ANOMALIES: readonly PlantedAnomaly[] = [
     'a write that certainly failed is seen',
     'phantom',
     change(done('create', 'set'), (write, history) => {
-      const isSeen = history.some(
-        (record) => isBatch(record) && record.events.some(({ value }) => value === write.value),
-      );
-      if (!isSeen) return undefined;
+      if (!isWatched(write.value, history)) return undefined;
       const { zxid: _, ...rest } = write;
       return { ...rest, failed: 'NO_QUORUM' };
     }),
