@@ -14,6 +14,7 @@ import type { ClusterAccess } from './cluster-access.js';
 import { checkConsistency } from '../base/options/read-options.js';
 import { problemError } from './shared/diagnostics.js';
 import { TIMEOUT_MS_MAX } from './shared/resolve-options.js';
+import { backgroundTimeout } from '../base/process-hold.js';
 import { Handover } from './handover.js';
 
 /** Sends the writes and reads of a client, or of one of its sessions, to the cluster. */
@@ -161,15 +162,17 @@ export class Caller {
   }
 
   /**
-   * Resolves when the cluster refuses all writes that the client has given up, or at an abort. It
-   * has a stream of its own, so that no local read waits behind it in an outage.
+   * Resolves when the cluster refuses all writes that the client has given up, or when the wait has
+   * ended. It has a stream of its own, so that no local read waits behind it in an outage.
    */
-  async excludeAbandonedWrites(signal: AbortSignal): Promise<void> {
-    if (this.clusterAccess.activity.abandonedWrites.isEmpty || signal.aborted) return;
+  async excludeAbandonedWrites(signal: AbortSignal, limitMs: number, onUnconfirmed: () => void): Promise<void> {
+    if (!this.clusterAccess.activity.abandonedWrites.delayHandovers || signal.aborted) return;
     const aside = new Caller(this.clusterAccess, 'sessions', undefined, true);
-    aside.pipeline.exclusions.require(0, 'calls');
+    aside.pipeline.exclusions.require({ position: 0, includesReads: true, untilMs: Infinity, onUnconfirmed });
+    const timer = backgroundTimeout(() => aside.end(undefined, true), limitMs);
     const options = { consistency: 'local', signal, timeoutMs: TIMEOUT_MS_MAX } as const;
     await aside.read({ kind: 'exists', path: '/' }, undefined, () => undefined, options).catch(() => undefined);
+    clearTimeout(timer);
     aside.end(undefined, true);
   }
 

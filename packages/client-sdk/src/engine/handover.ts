@@ -23,7 +23,7 @@ interface Caller {
     readonly watchProgress: WatchProgress | undefined;
     readonly exclusions: Exclusions;
   };
-  excludeAbandonedWrites(signal: AbortSignal): Promise<void>;
+  excludeAbandonedWrites(signal: AbortSignal, limitMs: number, onUnconfirmed: () => void): Promise<void>;
 }
 
 /** Options of one wait. */
@@ -43,6 +43,9 @@ export interface HandoverOptions {
   /** The write is no internal call, so the handovers of other streams must follow it. */
   readonly isOrdinary?: boolean | undefined;
 }
+
+const UNCONFIRMED =
+  'earlier writes were not confirmed. They may take effect after the next holder has started: await or fence them';
 
 interface UnsentWrite {
   readonly isRelease: boolean | undefined;
@@ -98,11 +101,15 @@ export class Handover {
     const parts = [...writes, ...needed].filter((part) => part !== undefined);
     // A release that bypasses the stream has no place behind an exclusion there.
     const excludes = options.isRelease === true && options.bypassesStream === true;
-    if (parts.length === 0 && (!excludes || abandonedWrites.isEmpty)) return undefined;
+    if (parts.length === 0 && !(excludes && abandonedWrites.delayHandovers)) return undefined;
     const ended = excludes ? new AbortController() : undefined;
-    if (ended) parts.push(Promise.all(parts).then(() => this.#caller.excludeAbandonedWrites(ended.signal)));
-    const problem = 'earlier writes were not confirmed. They may take effect after the next holder has started';
-    const wait = this.#limit(parts, path, options, `${problem}: await or fence them`);
+    if (ended !== undefined) {
+      const report = this.#reporter(path, UNCONFIRMED);
+      parts.push(
+        Promise.all(parts).then(() => this.#caller.excludeAbandonedWrites(ended.signal, 2 * this.#limitMs, report)),
+      );
+    }
+    const wait = this.#limit(parts, path, options, UNCONFIRMED);
     // The wait of an item or a function can end before the previous one.
     const last = (this.#lastWait = (isItem || origin ? this.#lastWait?.then(() => wait) : undefined) ?? wait);
     if (recipes === undefined) this.#lastWaitForItems = isItem ? wait : last;
@@ -122,11 +129,16 @@ export class Handover {
   /**
    * Makes the next writes of the caller follow the exclusions of the writes that other streams have
    * given up. They wait in their stream, so they keep their place among the caller's calls.
+   *
+   * @param waitedMs - How much of the limit the handover has already used.
    */
-  followAbandonedWrites(): void {
-    if (this.#caller.clusterAccess.activity.abandonedWrites.isEmpty) return;
+  followAbandonedWrites(path: string | undefined, withinMs = Infinity, waitedMs = 0): void {
+    if (!this.#caller.clusterAccess.activity.abandonedWrites.delayHandovers) return;
     const { exclusions, progress } = this.#caller.pipeline;
-    exclusions.require(progress.admitted, 'writes');
+    const leftMs = Math.min(this.#limitMs, withinMs) - waitedMs;
+    // A wait that has used up the limit was reported.
+    const onUnconfirmed = leftMs > 0 ? this.#reporter(path, UNCONFIRMED) : () => undefined;
+    exclusions.require({ position: progress.admitted, untilMs: performance.now() + leftMs, onUnconfirmed });
   }
 
   /**
@@ -142,12 +154,14 @@ export class Handover {
     const untilDue = mayBeDue ? this.untilWritten(path, { ...options, isItem: true }) : undefined;
     const wait = this.untilWritten(path, options);
     if (wait === undefined) {
-      if (!options.bypassesStream) this.followAbandonedWrites();
+      if (!options.bypassesStream) this.followAbandonedWrites(path, options.withinMs);
       return undefined;
     }
+    const startMs = performance.now();
     let written: Promise<T> | undefined;
     const send = (): Promise<T> => {
-      if (this.#unsent.delete(send) && !options.bypassesStream) this.followAbandonedWrites();
+      if (this.#unsent.delete(send) && !options.bypassesStream)
+        this.followAbandonedWrites(path, options.withinMs, performance.now() - startMs);
       return (written ??= this.due.write(send, write));
     };
     // `untilWritten` has just removed the other streams whose writes are all confirmed.
@@ -208,6 +222,21 @@ export class Handover {
       .map((progress) => progress.untilWritten(this.#limitMs));
   }
 
+  /** Call at the start of a wait. The result reports that it has ended without success. */
+  #reporter(path: string | undefined, problem: string): (waitedMs?: number) => void {
+    const reportBefore = this.#lastReport;
+    const startMs = performance.now();
+    return (waitedMs = Math.round(performance.now() - startMs)) => {
+      // One report stands for all waits that were pending, of which a bulk import has thousands.
+      if (this.#lastReport !== reportBefore && this.#lastReport?.problem === problem) return;
+      this.#lastReport = { problem };
+      const what = path === undefined ? 'A release' : `The handover of ${path}`;
+      const message = `${what} continued after ${waitedMs} ms, although the client's ${problem}`;
+      const { diagnostics } = this.#caller.clusterAccess.options;
+      diagnostics.report({ event: 'handover_timed_out', ...(path && { path }) }, message, problem);
+    };
+  }
+
   #limit(
     parts: readonly Promise<unknown>[],
     path: string | undefined,
@@ -217,16 +246,10 @@ export class Handover {
     const limitMs = Math.ceil(Math.max(0, Math.min(this.#limitMs, withinMs)));
     const { promise, resolve } = withResolvers<void>();
     const end = (): void => resolve();
-    const reportBefore = this.#lastReport;
+    const report = this.#reporter(path, problem);
     const timer = setTimeout(() => {
       end();
-      // One report stands for all waits that were pending, of which a bulk import has thousands.
-      if (this.#lastReport !== reportBefore && this.#lastReport?.problem === problem) return;
-      this.#lastReport = { problem };
-      const what = path === undefined ? 'A release' : `The handover of ${path}`;
-      const message = `${what} continued after ${limitMs} ms, although the client's ${problem}`;
-      const { diagnostics } = this.#caller.clusterAccess.options;
-      diagnostics.report({ event: 'handover_timed_out', ...(path && { path }) }, message, problem);
+      report(limitMs);
     }, limitMs);
     const stopListening = signal && onAbort(signal, end);
     this.#ends.add(end);

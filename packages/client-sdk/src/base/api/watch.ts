@@ -41,8 +41,8 @@ export interface WatchOptions {
    * watch on the server, and resumes it from the same position once the buffer is half empty.
    *
    * The client decides after it has processed its pending input, so the buffer can exceed the limit
-   * by that input: a few MiB, plus the events of one write. A consumer that awaits neither I/O nor
-   * a timer has emptied the buffer by then, and is never paused.
+   * by that input: in Node.js a few MiB, plus the events of one write. A consumer that awaits
+   * neither I/O nor a timer has emptied the buffer by then, and is never paused.
    */
   readonly bufferMax?: number | undefined;
   /**

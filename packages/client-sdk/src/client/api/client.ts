@@ -108,7 +108,7 @@ export interface ClusterApi {
  *
  * *Ordering*: calls take effect in the order in which they were made, even without `await`, and
  * even across lost connections and leader changes. A write that has failed as `unknown` takes
- * effect in its place, or never.
+ * effect before the next successful write, or never.
  *
  * *Retries*: a call is retried through lost connections, server crashes and leader changes until
  * its deadline. Each write carries a sequence number, so the cluster applies it exactly once. The

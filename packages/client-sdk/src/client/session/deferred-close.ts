@@ -83,10 +83,10 @@ export class DeferredClose {
     const cluster = await pollMembers(this.#caller.clusterAccess);
     if (cluster !== 'available') return cluster === 'refused' ? 'done' : 'retry';
     // The limit is a quarter of this. Writes thus get as long as the session would have lasted.
-    await new Handover(this.#caller, 4 * this.#sessionTimeoutMs).untilWritten(undefined, {
-      isRelease: true,
-      bypassesStream: true,
-    });
+    await new Handover(this.#caller, 4 * this.#sessionTimeoutMs).untilWritten(undefined);
+    const { closing } = this.#caller.clusterAccess.options.drain;
+    // The session would expire anyway, so an exclusion that fails changes nothing.
+    await this.#caller.excludeAbandonedWrites(closing, this.#sessionTimeoutMs, () => undefined);
     if (!this.#mayClose) return 'retry';
     try {
       await this.#send();

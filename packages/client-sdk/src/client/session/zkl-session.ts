@@ -37,6 +37,8 @@ const FINAL_CODES: ReadonlySet<string> = new Set(['SESSION_EXPIRED', 'SESSION_MO
  * timers do not count time in system sleep.
  */
 const LOOK_MS = 1_000;
+/** A closing client abandons its sessions after a second, so their close must be sent earlier. */
+const INTERNAL_CLOSE_WAIT_MS = 500;
 
 /** The servers' default for `AttachWelcome.endsWithConnectionMs`, assumed until one reports it. */
 const ENDS_WITH_CONNECTION_MS = 2_000;
@@ -189,7 +191,7 @@ export class ZklSession extends ZklCalls implements Session, SessionInternals {
       const wait = { signal: options?.signal, withinMs: options?.timeoutMs, isRelease: true };
       const { handover } = this.caller;
       const isInternal = isInternalCall({ ...options });
-      if (isInternal) handover.followAbandonedWrites();
+      if (isInternal) handover.followAbandonedWrites(undefined, INTERNAL_CLOSE_WAIT_MS);
       const delayed = isInternal ? undefined : handover.delay(undefined, close, wait);
       await (delayed ?? close());
     } catch (error) {

@@ -1,36 +1,50 @@
 import type { Exclusion } from '../shared/operation.js';
 
+interface Entry {
+  /** The highest number of such a write. */
+  readonly requestId: number;
+  /** One of them is the application's. A late release or close of a session only helps. */
+  readonly delaysHandovers: boolean;
+}
+
 /**
  * The writes of one client and its sessions that were given up with an unknown outcome, and that
  * the cluster would still apply if they arrived: see `exclusions.ts`.
  */
 export class AbandonedWrites {
-  /** By client id, the highest number of such a write. */
-  readonly #numbers = new Map<string, number>();
+  readonly #byClientId = new Map<string, Entry>();
 
-  get isEmpty(): boolean {
-    return this.#numbers.size === 0;
+  get delayHandovers(): boolean {
+    return this.#byClientId.size > 0 && this.forHandover().length > 0;
   }
 
-  add(clientId: string, requestId: number): void {
-    this.#numbers.set(clientId, requestId);
+  add(clientId: string, { requestId, delaysHandovers }: Entry): void {
+    const earlier = this.#byClientId.get(clientId);
+    this.#byClientId.set(clientId, {
+      requestId,
+      delaysHandovers: delaysHandovers || earlier?.delaysHandovers === true,
+    });
   }
 
   /** The cluster refuses the writes of this client id up to `requestId`. */
   onExcluded(clientId: string, requestId: number): void {
-    if (!this.isEmpty && requestId >= (this.#numbers.get(clientId) ?? Infinity)) this.#numbers.delete(clientId);
+    if (requestId >= (this.exclusionOf(clientId)?.requestId ?? Infinity)) this.forget(clientId);
   }
 
   forget(clientId: string): void {
-    this.#numbers.delete(clientId);
+    this.#byClientId.delete(clientId);
   }
 
   exclusionOf(clientId: string): Exclusion | undefined {
-    const requestId = this.isEmpty ? undefined : this.#numbers.get(clientId);
-    return requestId === undefined ? undefined : { kind: 'exclusion', clientId, requestId };
+    // Every write asks, and the map is nearly always empty.
+    const entry = this.#byClientId.size === 0 ? undefined : this.#byClientId.get(clientId);
+    return entry && { kind: 'exclusion', clientId, requestId: entry.requestId };
   }
 
-  exclusions(): Exclusion[] {
-    return [...this.#numbers.keys()].map((clientId) => this.exclusionOf(clientId)!);
+  /** The exclusions that a handover must follow. */
+  forHandover(): Exclusion[] {
+    return [...this.#byClientId].flatMap(([clientId, { delaysHandovers }]) =>
+      delaysHandovers ? this.exclusionOf(clientId)! : [],
+    );
   }
 }

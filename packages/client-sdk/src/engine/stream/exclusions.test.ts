@@ -1,5 +1,6 @@
 import type { ErrorCode, Reply } from '@zkl/wire';
 import { describe, expect, it } from 'vitest';
+import { INTERNAL_CALL } from '../../base/internal-call.js';
 import { INTERNALS } from '../../client/internals.js';
 import { handOver } from '../../recipes/internal/hand-over.js';
 import { releaseLease } from '../../recipes/lease.js';
@@ -191,18 +192,63 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect(cluster.stream.received).toEqual([EXCLUSION, 'delete /lock']);
   });
 
-  it.each(['TOO_MANY_CLIENTS', 'MEMORY_FULL'] as const)('is not blocked by its refusal with %s', async (code) => {
-    const { stream, reply, release } = await startSession();
+  it.each(['TOO_MANY_CLIENTS', 'MEMORY_FULL'] as const)('continues with a warning after %s', async (code) => {
+    const { stream, reply, release, events } = await startSession();
     release();
     await advance();
     await reply(refused(code));
-    expect(stream.received).toEqual([EXCLUSION, 'delete /lock']);
+    expect([stream.received, events]).toEqual([[EXCLUSION, 'delete /lock'], ['handover_timed_out']]);
+  });
+
+  it('needs no second exclusion if the abandoned write has arrived and failed', async () => {
+    const { stream, reply, release, events } = await startSession();
+    release();
+    await advance();
+    await reply(failed('NO_NODE'));
+    release();
+    await advance();
+    expect([stream.received, events]).toEqual([[EXCLUSION, 'delete /lock', 'delete /lock'], []]);
+  });
+
+  it.each([
+    ['the limit of its wait', { withinMs: 400 }, 10_000],
+    ['a quarter of its timeout', {}, 1_600],
+  ])('continues with a warning at %s', async (_, options, timeoutMs) => {
+    const { session, stream, events } = await startSession();
+    track(handOver(session, '/lock', () => session.delete('/lock', { timeoutMs }), options));
+    await advance(350);
+    expect(stream.received).toEqual([EXCLUSION]);
+    await advance(100);
+    expect([stream.received, events]).toEqual([[EXCLUSION, 'delete /lock'], ['handover_timed_out']]);
+  });
+
+  it('does not keep a closing client from sending the close of its session', async () => {
+    const { client, session, stream } = await startSession();
+    track(handOver(session, '/lock', () => session.delete('/lock', INTERNAL_CALL)));
+    track(client.close());
+    await advance(900);
+    expect(stream.received).toEqual([EXCLUSION, 'delete /lock', 'sessionClose']);
+  });
+
+  it('follows the exclusion of a session that has ended only on the client', async () => {
+    const { cluster, client, session } = await startScriptedSession();
+    await advance();
+    const write = trackAbortable((options) => session.delete('/abandoned', options));
+    track(session.exists('/keeps-the-stream'));
+    await advance();
+    const { clientId, requestId } = cluster.stream.writeIds.at(-1)!;
+    await write.abort();
+    session.abandon();
+    track(handOver(client, '/lock', () => client.delete('/lock')));
+    await advance();
+    expect(cluster.stream.writeIds).toEqual([{ clientId, requestId, answeredThrough: 0 }]);
   });
 
   it('leaves nothing in front of a local read when it is given up', async () => {
     const { cluster, session } = await startSession();
-    track(handOver(session, '/queue', () => session.delete('/item', { timeoutMs: 100 }), { isItem: true }));
-    await advance(200);
+    const item = trackAbortable((options) => handOver(session, '/queue', () => session.delete('/item', options)));
+    await advance();
+    await item.abort();
     track(session.exists('/local', LOCAL));
     await advance();
     expect(cluster.stream.received).toEqual(['read /local']);
@@ -226,6 +272,15 @@ describe('a handover in a session, after its client has given up a write', () =>
     await reply(EXCLUDED);
     expect(stream.received).toEqual([EXCLUSION, 'sessionClose']);
   });
+});
+
+it('a handover does not cancel the close of a session that was given up', async () => {
+  const { cluster, client, session } = await startScriptedSession();
+  await advance();
+  await trackAbortable((options) => session.close(options)).abort();
+  track(handOver(client, '/lock', () => client.delete('/lock')));
+  await advance();
+  expect(cluster.streams.flatMap(({ received }) => received)).not.toContain(EXCLUSION);
 });
 
 describe('the release of a lease, after its client has given up a write', () => {

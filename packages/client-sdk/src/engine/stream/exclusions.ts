@@ -8,6 +8,7 @@
  * only for a write that must follow it, so it never keeps a read from working without a quorum.
  */
 import type { ErrorResult, RefusedReply, Reply } from '@zkl/wire';
+import { backgroundTimeout } from '../../base/process-hold.js';
 import { controlOperation, type Exclusion, type Operation } from '../shared/operation.js';
 import type { AbandonedWrites } from './abandoned-writes.js';
 import type { OperationQueue } from './operation-queue.js';
@@ -17,10 +18,23 @@ type FailureReply = ErrorResult | RefusedReply;
 
 /** These concern only the excluded client id, so they must not delay the writes of another. */
 const CODES_OF_ID: ReadonlySet<string> = new Set(['TOO_MANY_CLIENTS', 'TOO_MANY_REQUESTS']);
+/** A write waits for at most this fraction of its timeout, so that it can still succeed. */
+const WAIT_SHARE_MAX = 1 / 4;
+
+/** How a handover waits for the exclusions of other pipelines. */
+export interface ExclusionWait {
+  /** The writes after this `Operation.position` wait. */
+  readonly position: number;
+  readonly includesReads?: boolean;
+  /** On the clock of `performance.now()`. */
+  readonly untilMs: number;
+  /** Called if they are sent although an exclusion is not confirmed. */
+  readonly onUnconfirmed: () => void;
+}
 
 interface Requirement {
-  /** The calls after this `Operation.position` must follow it. */
-  readonly position: number;
+  /** Undefined once the wait is over. The exclusion is still sent in front of the next write. */
+  wait: ExclusionWait | undefined;
   /** It was sent on the current stream. */
   isSent: boolean;
 }
@@ -36,62 +50,73 @@ interface Requirement {
 export class Exclusions {
   readonly #abandoned: AbandonedWrites;
   readonly #identity: WriteIdentity;
+  readonly #flush: () => void;
   /** The unanswered exclusions of other pipelines' writes. */
   readonly #required = new Map<Exclusion, Requirement>();
-  #holds: 'writes' | 'calls' | 'nothing' = 'writes';
+  #timer: ReturnType<typeof setTimeout> | undefined;
+  #isExiting = false;
   #isOwnSent = false;
   /** Why the cluster may not know the client id yet, if another attempt can change that. */
   #obstacle: RefusedReply | undefined;
 
-  constructor(abandoned: AbandonedWrites, identity: WriteIdentity) {
+  /** @param flush - Called when a wait reaches its limit. */
+  constructor(abandoned: AbandonedWrites, identity: WriteIdentity, flush: () => void) {
     this.#abandoned = abandoned;
     this.#identity = identity;
+    this.#flush = flush;
   }
 
-  /** Makes the writes after `position` follow the abandoned writes of all other pipelines. */
-  require(position: number, holds: 'writes' | 'calls'): void {
-    if (this.#holds === 'writes') this.#holds = holds;
-    for (const exclusion of this.#abandoned.exclusions()) {
+  /** Makes the next writes follow the abandoned writes of all other pipelines. */
+  require(wait: ExclusionWait): void {
+    for (const exclusion of this.#abandoned.forHandover()) {
       if (exclusion.clientId === this.#identity.clientId) continue;
-      const isSame = ({ clientId, requestId }: Exclusion): boolean =>
-        clientId === exclusion.clientId && requestId === exclusion.requestId;
-      if (![...this.#required.keys()].some(isSame)) this.#required.set(exclusion, { position, isSent: false });
+      const earlier = this.#awaited(exclusion);
+      if (earlier?.wait === undefined) this.#required.set(exclusion, { wait, isSent: false });
+      else if (wait.untilMs < earlier.wait.untilMs) earlier.wait = { ...wait, position: earlier.wait.position };
     }
   }
 
   /** From now on nothing waits for a reply, because the process is exiting. */
   onExit(): void {
-    this.#holds = 'nothing';
+    this.#isExiting = true;
   }
 
   /** Like `OperationQueue.nextToSend`, with the exclusions that must precede an operation. */
   nextToSend(queue: OperationQueue): Operation | undefined {
     const next = queue.nextToSend();
-    if (next === undefined || !(next.isWrite || this.#holds === 'calls')) return next;
+    if (next === undefined) return undefined;
     if (this.#required.size > 0) {
-      const before = [...this.#required].filter(([, { position }]) => position < next.position);
+      const before = [...this.#required].filter(([, { wait }]) => precedes(wait, next));
       for (const [exclusion, requirement] of before) {
         if (requirement.isSent) continue;
         requirement.isSent = true;
         return this.#putFirst(exclusion, queue);
       }
-      if (before.length > 0 && this.#holds !== 'nothing') return undefined;
+      if (this.#holds(next, before)) return undefined;
     }
-    const own = this.#isOwnSent ? undefined : this.#identity.exclusion;
+    const own = this.#isOwnSent || !next.isWrite ? undefined : this.#identity.exclusion;
     if (own === undefined) return next;
     this.#isOwnSent = true;
     return this.#putFirst(own, queue);
   }
 
   /** Returns true if the stream must be replaced, so that the exclusion is sent again. */
-  onRefused(exclusion: Exclusion, reply: FailureReply, isRetryable: boolean): boolean {
-    if (!this.#required.has(exclusion)) {
+  onFailure(exclusion: Exclusion, reply: FailureReply, isRetryable: boolean): boolean {
+    const requirement = this.#required.get(exclusion);
+    // This is the stored result of the abandoned write, or the id is past that write.
+    if (reply.kind === 'error' && !isRetryable && reply.code !== 'CLIENT_FORGOTTEN') {
+      this.#onExcluded(exclusion, reply);
+    } else if (requirement === undefined) {
       // The write behind it gets its own reply, which gives its caller the exact outcome.
       this.#obstacle = isRetryable ? retryableRefusal(reply) : undefined;
-      return false;
+    } else if (isRetryable && !CODES_OF_ID.has(reply.code)) {
+      return requirement.wait !== undefined;
+    } else {
+      this.#required.delete(exclusion);
+      // The id belongs to another caller, so no later handover can exclude its writes either.
+      if (reply.code === 'CLIENT_FORGOTTEN') this.#abandoned.forget(exclusion.clientId);
+      requirement.wait?.onUnconfirmed();
     }
-    if (isRetryable && !CODES_OF_ID.has(reply.code)) return true;
-    this.#required.delete(exclusion);
     return false;
   }
 
@@ -109,12 +134,45 @@ export class Exclusions {
   }
 
   onDown(): void {
+    clearTimeout(this.#timer);
     this.#isOwnSent = false;
     this.#obstacle = undefined;
     // The latest exclusion of an id covers the earlier ones, which would pile up in an outage.
-    const latest = new Map([...this.#required.keys()].map((exclusion) => [exclusion.clientId, exclusion]));
+    const latest = new Map([...this.#required].map((entry) => [entry[0].clientId, entry]));
     this.#required.clear();
-    for (const exclusion of latest.values()) this.#required.set(exclusion, { position: 0, isSent: false });
+    for (const [exclusion, { wait }] of latest.values()) {
+      this.#required.set(exclusion, { wait: wait && { ...wait, position: 0 }, isSent: false });
+    }
+  }
+
+  /** The requirement of an equal exclusion that an earlier handover still waits for. */
+  #awaited({ clientId, requestId }: Exclusion): Requirement | undefined {
+    for (const [exclusion, requirement] of this.#required) {
+      if (exclusion.clientId === clientId && exclusion.requestId === requestId && requirement.wait) return requirement;
+    }
+    return undefined;
+  }
+
+  /** Whether `next` must still wait. Ends the waits that have reached their limit. */
+  #holds(next: Operation, before: readonly (readonly [Exclusion, Requirement])[]): boolean {
+    const nowMs = performance.now();
+    const ownLimitMs = next.deadlineAtMs - next.timeoutMs * (1 - WAIT_SHARE_MAX);
+    let leftMs = Infinity;
+    for (const [, requirement] of before) {
+      const { wait } = requirement;
+      if (wait === undefined || this.#isExiting) continue;
+      const untilMs = Math.min(wait.untilMs, ownLimitMs);
+      if (untilMs > nowMs) leftMs = Math.min(leftMs, untilMs - nowMs);
+      else {
+        requirement.wait = undefined;
+        // The application's logger must not run while a message is being encoded.
+        queueMicrotask(wait.onUnconfirmed);
+      }
+    }
+    if (leftMs === Infinity) return false;
+    clearTimeout(this.#timer);
+    this.#timer = backgroundTimeout(this.#flush, Math.ceil(leftMs));
+    return true;
   }
 
   #putFirst(exclusion: Exclusion, queue: OperationQueue): Operation {
@@ -125,9 +183,14 @@ export class Exclusions {
 
   #onExcluded(exclusion: Exclusion, { zxid }: Reply): void {
     this.#abandoned.onExcluded(exclusion.clientId, exclusion.requestId);
-    if (this.#required.delete(exclusion)) return;
-    this.#obstacle = retryableRefusal({ zxid, code: 'OUT_OF_ORDER' });
+    if (!this.#required.delete(exclusion)) this.#obstacle = retryableRefusal({ zxid, code: 'OUT_OF_ORDER' });
   }
+}
+
+/** Whether an exclusion with this wait, or with one that is over, is sent before `next`. */
+function precedes(wait: ExclusionWait | undefined, next: Operation): boolean {
+  if (wait === undefined) return next.isWrite;
+  return (next.isWrite || wait.includesReads === true) && wait.position < next.position;
 }
 
 function retryableRefusal({ zxid, code }: Pick<FailureReply, 'zxid' | 'code'>): RefusedReply {

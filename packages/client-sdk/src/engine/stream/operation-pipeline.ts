@@ -129,7 +129,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.watchProgress = options.streaming && new options.streaming.WatchProgress(options.activity.watching, this);
     this.#watchRequests = isForWatches ? new WatchRequests(() => this.#renewWatches()) : undefined;
     this.#identity = new WriteIdentity(options.activity.abandonedWrites);
-    this.exclusions = new Exclusions(options.activity.abandonedWrites, this.#identity);
+    this.exclusions = new Exclusions(options.activity.abandonedWrites, this.#identity, () => this.#flushLater());
     this.#writer = new OperationWriter({
       identity: this.#identity,
       exclusions: this.exclusions,
@@ -289,12 +289,12 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.options.diagnostics.onIdle(this);
     this.#callers.close();
     this.progress.onEnd();
-    // The cluster refuses the writes of a session that has ended.
-    if (this.#options.session !== undefined) this.#options.activity.abandonedWrites.forget(this.#identity.clientId);
     this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
       if (!operation.settled) this.#callers.reject(operation, error(operation));
+      else this.#identity.abandon(operation);
     }
+    this.#identity.onEnd();
     this.#endTurns();
     this.#watchRequests?.close();
     this.endWatches(error);
@@ -554,7 +554,8 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.#options.router.preference.countCall();
     if (!operation.isWrite) return;
     const isInLog = kind !== 'refused';
-    this.#identity.answered(operation.requestId, isInLog ? 'inLog' : operation.unsettled ? 'mayArrive' : 'rejected');
+    this.#identity.answered(operation.requestId, isInLog);
+    if (!isInLog) this.#identity.abandon(operation);
     this.exclusions.onWriteAnswered(isInLog);
     this.#queue.pacer.onAnswered(operation, !isInLog);
   }
@@ -567,7 +568,7 @@ export class OperationPipeline implements StreamConnectionEvents {
     if (body.kind === 'control') {
       this.#answered(operation, reply);
       if (body.operation.kind !== 'exclusion') this.#onControlRefused(body.operation, operation, refusal.failure);
-      else if (this.exclusions.onRefused(body.operation, reply, isRetryable))
+      else if (this.exclusions.onFailure(body.operation, reply, isRetryable))
         this.#retryAfter(reply.code, refusal.failure);
       return true;
     }
@@ -652,7 +653,8 @@ export class OperationPipeline implements StreamConnectionEvents {
 
   #forgetGivenUp(): void {
     const given = this.#queue.removeGivenUp();
-    if (given.length > 0) this.#identity.abandon(given.some(({ unsettled }) => unsettled));
+    for (const write of given) this.#identity.abandon(write);
+    if (given.length > 0) this.#identity.restart();
   }
 
   /** Rejects all operations that are waiting to be sent. */

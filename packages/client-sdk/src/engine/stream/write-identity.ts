@@ -1,5 +1,6 @@
 import type { WriteId } from '@zkl/wire';
-import type { Exclusion } from '../shared/operation.js';
+import { backgroundTimeout } from '../../base/process-hold.js';
+import type { Exclusion, Operation } from '../shared/operation.js';
 import type { AbandonedWrites } from './abandoned-writes.js';
 
 /**
@@ -51,16 +52,14 @@ export class WriteIdentity {
   }
 
   /** Records that this write and all earlier ones will not be resent. */
-  answered(number: number, state: 'inLog' | 'rejected' | 'mayArrive'): void {
+  answered(number: number, isInLog: boolean): void {
     if (number > this.#answeredThrough) this.#answeredThrough = number;
-    if (state === 'inLog') this.#abandoned.onExcluded(this.#clientId, number);
-    else if (state === 'mayArrive') this.#abandoned.add(this.#clientId, number);
+    if (isInLog) this.#abandoned.onExcluded(this.#clientId, number);
   }
 
-  /** Gives up all assigned numbers. None of their writes may be resent. */
-  abandon(mayArrive: boolean): void {
-    if (mayArrive) this.#abandoned.add(this.#clientId, this.#next - 1);
-    this.restart();
+  /** Records that a write has no result in the log, and will not be resent. */
+  abandon(write: Operation): void {
+    if (write.unsettled) this.#abandoned.add(this.#clientId, write);
   }
 
   /** Switches to a new client id if that is safe, and otherwise skips all assigned numbers. */
@@ -81,6 +80,14 @@ export class WriteIdentity {
 
   writeId(number: number): WriteId {
     return { clientId: this.#clientId, requestId: number, answeredThrough: this.#answeredThrough };
+  }
+
+  /**
+   * A session can last longer in the cluster than on the client, so later handovers still exclude
+   * its writes. A client that makes none must not collect such ids for ever.
+   */
+  onEnd(): void {
+    if (this.exclusion !== undefined) backgroundTimeout(() => this.renew(), 2 * SILENCE_MAX_MS);
   }
 
   /** Switches to a new client id. No write that was sent under the old id may be resent. */

@@ -45,7 +45,7 @@ export interface Holding extends AsyncDisposable {
    * It first waits for the client's earlier writes, for at most a quarter of the session timeout.
    * So does every other handover of work, with these conditions:
    *
-   * - A write that was given up cannot take effect afterwards. That adds one round trip.
+   * - For a write that was given up, it waits until the cluster would refuse a late copy.
    * - A recipe's write, such as `claim` or `enqueue`, counts until it has settled. To keep the
    *   order of calls, a new queue item does not wait for its later steps, and a handle stops
    *   waiting for them at the next call of its session, or of its client if it has none.
