@@ -230,14 +230,14 @@ describe('a handover in a session, after its client has given up a write', () =>
     expect(stream.received).toEqual([EXCLUSION, 'delete /lock', 'sessionClose']);
   });
 
-  it('follows the exclusion of a session that has ended only on the client', async () => {
+  it.each([true, false])('follows that of a session that has ended only on the client: %s', async (isAborted) => {
     const { cluster, client, session } = await startScriptedSession();
     await advance();
     const write = trackAbortable((options) => session.delete('/abandoned', options));
     track(session.exists('/keeps-the-stream'));
     await advance();
     const { clientId, requestId } = cluster.stream.writeIds.at(-1)!;
-    await write.abort();
+    if (isAborted) await write.abort();
     session.abandon();
     track(handOver(client, '/lock', () => client.delete('/lock')));
     await advance();
@@ -252,6 +252,23 @@ describe('a handover in a session, after its client has given up a write', () =>
     track(session.exists('/local', LOCAL));
     await advance();
     expect(cluster.stream.received).toEqual(['read /local']);
+  });
+
+  it.each([true, false])('is not reported if it was given up, and a later write follows: %s', async (isExcluded) => {
+    const { cluster, client, session, events } = await startSession();
+    const dataStream = cluster.stream;
+    const item = trackAbortable((options) => handOver(session, '/queue', () => session.delete('/item', options)));
+    await advance();
+    await item.abort();
+    track(client.delete('/next'));
+    await advance();
+    if (isExcluded) dataStream.sendReplies(EXCLUDED, DELETED);
+    await advance(2_600);
+    track(session.delete('/later'));
+    await advance();
+    const { received } = cluster.streams.find((stream) => stream.received.includes('delete /later'))!;
+    expect(received).toEqual([...(isExcluded ? [] : [EXCLUSION]), 'delete /later']);
+    expect(events).not.toContain('handover_timed_out');
   });
 
   it('is sent at once if the process exits', async () => {

@@ -86,6 +86,10 @@ export class Exclusions {
     const next = queue.nextToSend();
     if (next === undefined) return undefined;
     if (this.#required.size > 0) {
+      for (const [exclusion, { isSent }] of this.#required) {
+        // Its own pipeline may have excluded the write in the meantime.
+        if (!isSent && this.#abandoned.exclusionOf(exclusion.clientId) === undefined) this.#required.delete(exclusion);
+      }
       const before = [...this.#required].filter(([, { wait }]) => precedes(wait, next));
       for (const [exclusion, requirement] of before) {
         if (requirement.isSent) continue;
@@ -156,17 +160,18 @@ export class Exclusions {
   /** Whether `next` must still wait. Ends the waits that have reached their limit. */
   #holds(next: Operation, before: readonly (readonly [Exclusion, Requirement])[]): boolean {
     const nowMs = performance.now();
-    const ownLimitMs = next.deadlineAtMs - next.timeoutMs * (1 - WAIT_SHARE_MAX);
+    const calledAtMs = next.deadlineAtMs - next.timeoutMs;
     let leftMs = Infinity;
     for (const [, requirement] of before) {
       const { wait } = requirement;
       if (wait === undefined || this.#isExiting) continue;
-      const untilMs = Math.min(wait.untilMs, ownLimitMs);
+      const untilMs = Math.min(wait.untilMs, calledAtMs + next.timeoutMs * WAIT_SHARE_MAX);
       if (untilMs > nowMs) leftMs = Math.min(leftMs, untilMs - nowMs);
       else {
         requirement.wait = undefined;
-        // The application's logger must not run while a message is being encoded.
-        queueMicrotask(wait.onUnconfirmed);
+        // If the call is later, the handover itself was given up. The report is deferred, because
+        // the application's logger must not run while a message is being encoded.
+        if (calledAtMs < wait.untilMs) queueMicrotask(wait.onUnconfirmed);
       }
     }
     if (leftMs === Infinity) return false;

@@ -291,10 +291,11 @@ export class OperationPipeline implements StreamConnectionEvents {
     this.progress.onEnd();
     this.watchProgress?.onEnd();
     for (const operation of this.#queue.takeAll()) {
+      // The close of its sessions must not cancel a write that a closing client has left pending.
+      if (operation.settled || this.#options.session !== undefined) this.#identity.abandon(operation);
       if (!operation.settled) this.#callers.reject(operation, error(operation));
-      else this.#identity.abandon(operation);
     }
-    this.#identity.onEnd();
+    if (!this.#options.options.drain.closing.aborted) this.#identity.onEnd();
     this.#endTurns();
     this.#watchRequests?.close();
     this.endWatches(error);
