@@ -153,6 +153,20 @@ describe('the linearizability search', () => {
 describe('checkHistory', () => {
   const write = { ...a, kind: 'create', value: 'x' } as const;
 
+  it.each([
+    [3, []],
+    [4, ['zxid-order']],
+  ])('checkHistory places an unknown conditional set before writes without a version: %i', (version, faults) => {
+    const report = checkHistory([
+      { ...write, start: 0, end: 1, zxid: 1 },
+      { ...b, start: 2, kind: 'set', value: 'unseen', expected: 0 },
+      { ...a, start: 3, end: 4, kind: 'set', value: 'y', expected: -1, zxid: 3 },
+      { ...a, start: 5, end: 6, kind: 'set', value: 'z', expected: -1, zxid: 4 },
+      { ...a, start: 7, end: 8, kind: 'get', consistency: 'local', value: 'z', version, zxid: 4 },
+    ]);
+    expect([report.faults.map(({ property }) => property), report.replayUndecided]).toEqual([faults, 0]);
+  });
+
   it('checkHistory checks independent keys separately, and exempts local reads from linearizability', () => {
     const report = checkHistory([
       { ...write, start: 0, end: 1, zxid: 1 },

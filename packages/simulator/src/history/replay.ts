@@ -159,8 +159,10 @@ class Replay {
     let fault: { at: number; message: string } | undefined;
     for (let at = 0; at < this.#items.length;) {
       const mark = this.#model.mark();
+      const alternatives = this.#setsHiddenBy(this.#items[at]!);
       const problem = this.#do(this.#items[at]!);
       if (problem === undefined) {
+        if (alternatives !== undefined) this.#choices.push({ at, mark, insertions: alternatives, inserted: [] });
         at++;
         if (this.#choices.length === 0) this.#model.forget();
         continue;
@@ -284,6 +286,18 @@ class Replay {
     this.#isCut = true;
     if (item.kind === 'revealed') return;
     yield candidates.sort((a, b) => a.start - b.start);
+  }
+
+  /**
+   * The insertions to try later before a write that needs none, if that ends the version which an
+   * unused conditional set expects. A write need not show its version, so only a later response may
+   * reveal that set, which then no longer fits.
+   */
+  #setsHiddenBy(item: Item): Choice['insertions'] | undefined {
+    if (item.kind !== 'call' || !isWrite(item.call)) return undefined;
+    const fits = (call: WriteCall): boolean =>
+      call.kind === 'set' && call.expected !== undefined && call.expected === this.#model.get(call.path)?.version;
+    return this.#open.some(fits) && this.#candidatesFor(item).some(fits) ? this.#insertionsBefore(item) : undefined;
   }
 
   /**
