@@ -105,9 +105,9 @@ export class Handover {
     const ended = excludes ? new AbortController() : undefined;
     if (ended !== undefined) {
       const report = this.#reporter(path, UNCONFIRMED);
-      parts.push(
-        Promise.all(parts).then(() => this.#caller.excludeAbandonedWrites(ended.signal, 2 * this.#limitMs, report)),
-      );
+      const exclude = (): Promise<void> => this.#caller.excludeAbandonedWrites(ended.signal, 2 * this.#limitMs, report);
+      // A stalled stream can use up the limit, and further writes can be given up meanwhile.
+      parts.push(Promise.all([...parts, exclude()]).then(exclude));
     }
     const wait = this.#limit(parts, path, options, UNCONFIRMED);
     // The wait of an item or a function can end before the previous one.

@@ -322,6 +322,13 @@ describe('the release of a lease, after its client has given up a write', () => 
     expect(cluster.stream.isClosed).toBe(true);
   });
 
+  it('sends its exclusion while the stream of that write is still stalled', async () => {
+    const { cluster, client, exclusionId } = await start();
+    track(releaseLease(client, 'lease'));
+    await advance();
+    expect(cluster.streams.slice(1).flatMap(({ writeIds }) => writeIds)).toEqual([exclusionId]);
+  });
+
   it('keeps the limit of its wait', async () => {
     const { cluster, events } = await release();
     await advance(2_500);
