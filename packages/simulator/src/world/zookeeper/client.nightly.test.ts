@@ -8,7 +8,19 @@ it.each([
 ])(
   'simulated ZooKeeper clients are served, and every safety property holds (members: $members)',
   async ({ members, reached }) => {
-    const { failures, counts } = await runManyWorlds({ from: firstSeed(), seeds: 8, zookeeper: true, members });
+    const missing = new Set(reached.map((kind) => `zookeeper ${kind}`));
+    let done = 0;
+    const { failures, counts } = await runManyWorlds({
+      from: firstSeed(),
+      seeds: 100,
+      zookeeper: true,
+      members,
+      after: (run) => {
+        for (const [kind, count] of run.counts) if (count > 0) missing.delete(kind);
+        // Eight seeds may all lack one kind of call.
+        return ++done < 8 || missing.size > 0;
+      },
+    });
     expect(failures.map(({ seed, failure }) => `seed ${seed}: ${failure?.message}`)).toEqual([]);
     for (const kind of reached) expect(counts.get(`zookeeper ${kind}`), kind).toBeGreaterThan(0);
   },
