@@ -21,3 +21,9 @@ test.each([
 ])('%s must declare %s', (file, page, project) => {
   expect(undeclaredPages(file, [page])).toContain(`${project}/project.json: "{workspaceRoot}/${page}"`);
 });
+
+test("a package's test is not told to declare a page", () => {
+  expect(undeclaredPages('packages/wire/src/a.test.ts', ['docs/locks.md'])).toMatch(
+    /tests\/docs\. It reads docs\/locks/,
+  );
+});

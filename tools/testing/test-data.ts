@@ -36,8 +36,9 @@ export function undeclaredPages(testFile: string, paths: readonly string[]): str
   const declared = [`${project}/**`, ...testDataOf(project)];
   const missing = paths.filter((path) => !NO_PAGE.test(path) && !declared.some((glob) => matchesGlob(path, glob)));
   if (missing.length === 0) return undefined;
-  return (
-    `${testFile} reads pages whose changes would not select it. Move it to tests/docs, or add to ` +
-    `namedInputs.testData in ${project}/project.json: ${missing.map((path) => `"{workspaceRoot}/${path}"`).join(', ')}`
-  );
+  const problem = `${testFile} reads pages whose changes would not select it. Move it to tests/docs`;
+  // A page among a package's inputs would select every project that imports the package.
+  if (project.startsWith('packages/')) return `${problem}. It reads ${missing.join(', ')}`;
+  const entries = missing.map((path) => `"{workspaceRoot}/${path}"`).join(', ');
+  return `${problem}, or add to namedInputs.testData in ${project}/project.json: ${entries}`;
 }
