@@ -10,9 +10,9 @@ export interface Connection {
   sendEarly?(call: Call): void;
   /** Sends a transport-level ping. */
   ping(): void;
-  /** Collects what is written, until `uncork` or `flush`. */
-  cork(): void;
-  uncork(): void;
+  /** Collects what is written, until `uncork` or `flush`. Absent if writes are never immediate. */
+  cork?(): void;
+  uncork?(): void;
   /** Hands what was written to the operating system now, because the process is exiting. */
   flush(): void;
   /** Closes the connection. Calls in flight are lost. */

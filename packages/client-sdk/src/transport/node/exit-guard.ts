@@ -40,7 +40,7 @@ export class ExitGuard {
   arm(writeQueued: () => void): () => void {
     // A TLS socket performs one write per iteration, so everything must be part of that write.
     this.#cork();
-    setImmediate(() => this.#each((connection) => connection.uncork()));
+    setImmediate(() => this.#each((connection) => connection.uncork?.()));
     return onExit(() => {
       this.#cork();
       writeQueued();
@@ -49,7 +49,7 @@ export class ExitGuard {
   }
 
   #cork(): void {
-    this.#each((connection) => connection.cork());
+    this.#each((connection) => connection.cork?.());
   }
 
   #each(action: (connection: Connection) => void): void {
