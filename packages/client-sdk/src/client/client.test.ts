@@ -381,9 +381,11 @@ describe('writes exactly once', () => {
       if (attempt === 1) server.cutConnections();
     };
     expect(await failure(client.create('/b'))).toMatchObject({ code: 'NO_AUTH', outcome: 'unknown', attempts: 2 });
+    server.faults.before = () => void (attempt += 1);
+    // This write carries the exclusion of `/b`, which would count as an attempt below.
+    await client.create('/c');
     // The first attempt is refused in the log, and the same refusal comes again.
     attempt = 0;
-    server.faults.before = () => void (attempt += 1);
     expect(await failure(client.create('/a'))).toMatchObject({ code: 'NODE_EXISTS', outcome: 'rejected', attempts: 2 });
   });
 
