@@ -36,7 +36,9 @@ export function* handWorkOn(scenario: ScenarioContext): Events {
   for (const recipe of recipes.slice(0, ROUNDS)) yield* runRound(scenario, recipe, viewers, WRITES_MAX);
   const watchers: Viewer[] = [];
   for (const viewer of viewers) watchers.push(yield* watchWithSmallBuffer(scenario, viewer));
-  yield* runRound(scenario, recipes[ROUNDS]!, watchers, BURST_WRITES_MAX);
+  // These two hand on with the client's own short timeout, which a burst in front can use up.
+  const patient = recipes.slice(ROUNDS).find((recipe) => recipe !== 'item' && recipe !== 'barrier')!;
+  yield* runRound(scenario, patient, watchers, BURST_WRITES_MAX);
   for (const { program } of viewers) program.kill();
 }
 
