@@ -1,9 +1,10 @@
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { expect, it, vi } from 'vitest';
+import { describe, expect, it, vi } from 'vitest';
 import { BlockMaker } from '../testing/log-samples.js';
 import { MemoryLogStore } from '../memory/index.js';
 import { endOf, type Block } from '../core/block.js';
 import { Applier, type ApplierOptions } from './applier.js';
+import { systemClock } from './system-clock.js';
 
 /** Creates an applier with one committed block, and records the callbacks that it schedules. */
 function withOneBlock(apply: (block: Block) => void, inMemory = true, options: Partial<ApplierOptions<number>> = {}) {
@@ -26,6 +27,9 @@ function withOneBlock(apply: (block: Block) => void, inMemory = true, options: P
     fromMemory: () => ({ kind: 'blocks', blocks: inMemory ? [block] : [] }),
     memoryStart: () => ({ epoch: 0, counter: 0 }),
     mayApply: () => true,
+    isLongWrite: () => false,
+    beforeLongWrite: () => undefined,
+    afterLongWrite: () => undefined,
     resultsWanted: () => false,
     onResults: () => undefined,
     onApplied: () => undefined,
@@ -154,4 +158,62 @@ it('the applier restores only a snapshot that is newer than its state, and alway
   await applier.restore();
   await applier.restore();
   expect(events).toEqual(['prepared', '3 bytes', 'closed', 'applied 5', 'closed']);
+});
+
+/** Applies blocks that take these times, and returns what happened in each event loop iteration. */
+async function turnsOf(durationsMs: number[], source: string, betweenMs = 0): Promise<string[]> {
+  const maker = new BlockMaker();
+  const blocks = durationsMs.map(() => maker.next());
+  const durationOf = (block: Block) => durationsMs[blocks.indexOf(block)]!;
+  const logStore = new MemoryLogStore();
+  vi.spyOn(logStore, 'read').mockResolvedValueOnce({ kind: 'blocks', blocks });
+  const events: (string | number)[][] = [[]];
+  const due: (() => void)[] = [];
+  let nowMs = 0;
+  const apply = (block: Block) => {
+    events.at(-1)!.push(durationOf(block));
+    nowMs += durationOf(block);
+  };
+  const { applier } = withOneBlock(apply, true, {
+    logStore,
+    clock: { ...systemClock, monotonicMs: () => nowMs, nextTurn: (turn) => due.push(turn) },
+    fromMemory: () => (source === 'memory' ? { kind: 'blocks', blocks } : { kind: 'gone' }),
+    memoryStart: () => endOf(blocks.at(-1)!),
+    isLongWrite: (block) => durationOf(block) >= 100,
+    beforeLongWrite: () => events.at(-1)!.push('flush'),
+    afterLongWrite: (durationMs) => events.at(-1)!.push(`took ${durationMs}`),
+  });
+  applier.commitTo(endOf(blocks.at(-1)!));
+  applier.run();
+  while (due.length > 0) {
+    events.push([]);
+    nowMs += betweenMs;
+    due.shift()!();
+    await nextTurn();
+  }
+  expect(applier.isBehind).toBe(false);
+  return events.map((turn) => turn.join(', ')).filter((turn) => turn !== '');
+}
+
+describe.each(['memory', 'disk'])('the applier, with blocks from %s,', (source) => {
+  it('yields between blocks, and reads them once', async () => {
+    const turns = await turnsOf(Array<number>(20).fill(4), source);
+    expect(turns.slice(-4, -1)).toEqual(['4, 4', '4, 4', '4, 4']);
+    expect(turns.join(', ').split(', ')).toHaveLength(20);
+  });
+
+  it('gets as much time as the rest of the event loop, up to 50 ms', async () => {
+    expect((await turnsOf(Array<number>(20).fill(10), source, 25))[1]).toBe('10, 10, 10');
+    expect((await turnsOf(Array<number>(20).fill(20), source, 500))[1]).toBe('20, 20, 20');
+  });
+
+  it('gives a long write its own iteration, after one in which the sockets can send', async () => {
+    expect(await turnsOf([1, 300, 200, 1], source)).toEqual([
+      '1, flush',
+      '300, took 300',
+      'flush',
+      '200, took 200',
+      '1',
+    ]);
+  });
 });

@@ -10,6 +10,7 @@ import { splitOperations } from './payload.js';
 import type { ProposalOutcome } from './pending-writes.js';
 import type { StateMachine } from './ports.js';
 import { systemClock } from './system-clock.js';
+import type { WorkEstimate } from './work-budget.js';
 
 /** The CPU time that the test's state machines pretend to have used, in milliseconds. */
 let busyMs = 0;
@@ -88,6 +89,7 @@ class Cluster {
   readonly stores = new Map<number, SlowStore>();
   isTicking = true;
   pendingBytesMax = 64 << 20;
+  work: WorkEstimate | undefined;
   readonly #size: number;
 
   constructor(size: number) {
@@ -111,6 +113,7 @@ class Cluster {
         every: (periodMs, tick) => systemClock.every(periodMs, () => void (this.isTicking && tick())),
       },
       random: Math.random,
+      work: this.work,
       timing: { tickMs: 5, heartbeatMs: 20, electionTimeoutMs: 150, syncTimeoutMs: 500, settleMs: 10 },
       limits: { snapshotEveryBytes: 20_000, windowBytes: 5_000, pendingBytesMax: this.pendingBytesMax },
       onFatal: (error) => failures.push(error),
@@ -167,6 +170,40 @@ async function allEqual(all: Iterable<Member>, length: number, timeoutMs = 60_00
   const lists = members.map(({ machine }) => machine.list.join());
   expect(new Set(lists).size).toBe(1);
 }
+
+it('a graceful stop reports the results of committed writes that take many turns', async () => {
+  cluster = new Cluster(3);
+  cluster.work = { blockMax: 1, of: () => 1 };
+  await cluster.startAll();
+  const { member } = await cluster.leader();
+  await write(member, 'first');
+  member.machine.busyMs = 60;
+  const outcomes = Array.from({ length: 30 }, () => write(member, 'x'));
+  await outcomes[0];
+  await member.node.stop({ timeoutMs: 60_000 });
+  expect(new Set((await Promise.all(outcomes)).map(({ kind }) => kind))).toEqual(new Set(['applied']));
+});
+
+it('a read waits for a bounded amount of work, however much is queued', async () => {
+  cluster = new Cluster(3);
+  cluster.work = { blockMax: 10, of: () => 5 };
+  await cluster.startAll();
+  const { member } = await cluster.leader();
+  await write(member, 'first');
+  cluster.isTicking = false;
+  let aheadMax = 0;
+  const outcomes = Array.from({ length: 1_000 }, async () => {
+    const outcome = await write(member, 'x');
+    const { lastLogged, applied } = member.node.status;
+    aheadMax = Math.max(aheadMax, lastLogged.counter - applied.counter);
+    return outcome;
+  });
+  member.machine.busyMs = 10;
+  expect(await Promise.all(outcomes)).toEqual(outcomes.map((_, index) => ({ kind: 'applied', result: index + 2 })));
+  // That is 32 blocks of two writes.
+  expect(aheadMax).toBeLessThanOrEqual(64);
+  expect(aheadMax).toBeGreaterThan(32);
+});
 
 describe('a burst that a quorum cannot take at once', () => {
   async function burst() {

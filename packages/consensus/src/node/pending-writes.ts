@@ -17,6 +17,7 @@ export type Done<R> = (outcome: ProposalOutcome<R>) => void;
 interface Batch<R> {
   readonly done: Done<R>[];
   readonly bytes: number;
+  readonly work: number;
   epoch: number;
   firstCounter: number;
 }
@@ -30,6 +31,7 @@ export class PendingWrites<R> {
   #ticket = 0;
   #bytes = 0;
   #count = 0;
+  #work = 0;
 
   get bytes(): number {
     return this.#bytes;
@@ -39,10 +41,16 @@ export class PendingWrites<R> {
     return this.#count;
   }
 
+  /** The estimated work of applying the writes. */
+  get work(): number {
+    return this.#work;
+  }
+
   /** Adds a batch of writes, and returns the ticket by which the core refers to it. */
-  add(done: Done<R>[], bytes: number): number {
-    this.#proposed.set(++this.#ticket, { done, bytes, epoch: 0, firstCounter: 0 });
+  add(done: Done<R>[], bytes: number, work: number = 0): number {
+    this.#proposed.set(++this.#ticket, { done, bytes, work, epoch: 0, firstCounter: 0 });
     this.#bytes += bytes;
+    this.#work += work;
     this.#count += done.length;
     return this.#ticket;
   }
@@ -65,6 +73,17 @@ export class PendingWrites<R> {
   awaits(block: Block): boolean {
     const batch = this.#assigned[0];
     return batch?.epoch === block.epoch && batch.firstCounter === block.firstCounter;
+  }
+
+  /** Whether a block up to `committed` has at least this much work, and has not been applied. */
+  hasCommitted(workMin: number, committed: Zxid): boolean {
+    return (
+      this.#work >= workMin &&
+      this.#assigned.some(
+        ({ work, epoch, firstCounter }) =>
+          work >= workMin && compareZxid({ epoch, counter: firstCounter }, committed) <= 0,
+      )
+    );
   }
 
   /** Passes the results of an applied block to the callbacks of its writes. */
@@ -91,6 +110,7 @@ export class PendingWrites<R> {
 
   #finish(batch: Batch<R>, outcome: (index: number) => ProposalOutcome<R>): void {
     this.#bytes -= batch.bytes;
+    this.#work -= batch.work;
     this.#count -= batch.done.length;
     for (let i = 0; i < batch.done.length; i++) batch.done[i]!(outcome(i));
   }

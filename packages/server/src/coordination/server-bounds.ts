@@ -28,6 +28,10 @@ export interface ServerBounds {
   readonly rollbackDelayMs?: number;
   /** The largest state that stays readable while a snapshot from the leader is loaded. */
   readonly keptStateBytesMax?: number | undefined;
+  /** The znodes that one block may change, unless it has only one write. */
+  readonly blockChangesMax?: number | undefined;
+  /** The sessions and ephemeral znodes in one expiry, unless it has only one session. */
+  readonly expiryChangesMax?: number | undefined;
   /** The limits and timeouts of peer connections. */
   readonly peers: PeerLimits;
   /** The limits of the consensus node that are not options. */

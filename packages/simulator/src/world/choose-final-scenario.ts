@@ -5,6 +5,7 @@ import { outlastDeadSession } from './dead-session.js';
 import type { ScenarioContext } from './final-scenario.js';
 import { giveUpWrites } from './given-up-writes.js';
 import { handWorkOn } from './handover.js';
+import { pauseTogether } from './long-write.js';
 import { returnReplacedDirectory } from './replaced-directory.js';
 import { restoreTwice } from './restored-twice.js';
 import { rollBack } from './rollback.js';
@@ -27,6 +28,7 @@ export function chooseFinalScenario(settings: WorldSettings): ((scenario: Scenar
   // Only with an odd number can one lost disk give the empty servers a majority.
   if (finalScenario === 'secondBootstrap' && settings.servers >= 3 && settings.servers % 2 === 1)
     return loseDiskBesideEmptyServers;
+  if (finalScenario === 'longWrite' && settings.servers >= 3 && settings.work !== undefined) return pauseTogether;
   if (finalScenario === 'handover') return handWorkOn;
   if (finalScenario === 'givenUpWrites') return giveUpWrites;
   // A server that catches up from a snapshot cannot see the end of the old epoch.

@@ -32,7 +32,9 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
   #hasFirstWrite = false;
 
   override start(): void {
-    for (const server of this.context.servers) server.start();
+    const { servers, settings } = this.context;
+    for (const server of servers) server.deleteMs = settings.work?.deleteMs ?? 0;
+    for (const server of servers) server.start();
     super.start();
   }
 
@@ -40,6 +42,7 @@ export class WorldFaults extends ProcessFaults<FaultKind, WorldServer, WorldFaul
     super.healAll();
     const { network, servers, clients } = this.context;
     network.healAll(MILD_NETWORK);
+    for (const server of servers) server.deleteMs = 0;
     for (const server of servers) server.start();
     for (const [slot, client] of [...clients.entries()]) {
       client.process.resume();

@@ -4,6 +4,9 @@ import { plantInBlock } from './planted-state.js';
 
 export interface StateEvents {
   onApplied(block: Block): void;
+  znodeCount(): number;
+  /** Called within `apply`, with the number of znodes by which the block has shrunk the tree. */
+  onDeleted(count: number): void;
   /** How long the load of a snapshot that begins now takes, beyond the reads from the disk. */
   loadMs(): number;
   onRestored(): void;
@@ -28,8 +31,10 @@ export class ObservedState implements StateMachine<Result> {
     // Make the state diverge by changing the block's time, which changes the state's hash but which
     // no client reads.
     const own = this.#events.isDiverging() ? { ...planted, timeMs: planted.timeMs + 1 } : planted;
+    const countBefore = this.#events.znodeCount();
     const results = this.#machine.apply(own, resultsWanted);
     this.#events.onApplied(block);
+    this.#events.onDeleted(countBefore - this.#events.znodeCount());
     return results;
   }
 

@@ -80,6 +80,13 @@ const ZOOKEEPER_WORKLOAD: ZooKeeperSettings = {
 /** Settings with little client activity before the scripted scenario that ends a simulation. */
 const QUIET: Partial<WorldSettings> = { servers: 3, clients: 1, safetyMs: 500, faultEvery: 0 };
 const GIVING_UP: Partial<WorldSettings> = { ...QUIET, clients: 0, safetyMs: 0, finalScenario: 'givenUpWrites' };
+const LONG_WRITE: Partial<WorldSettings> = {
+  ...QUIET,
+  clients: 0,
+  safetyMs: 0,
+  finalScenario: 'longWrite',
+  work: { blockChangesMax: 8, expiryChangesMax: 20, deleteMs: 0 },
+};
 /** Settings with frequent operator errors, and few other faults. */
 const WITH_OPERATOR_ERRORS: Partial<WorldSettings> = { servers: 3, operatorErrorEvery: 1_000, faultEvery: 4_000 };
 /** Clusters of release 0.1 that get their UUID while servers restart and logs are purged early. */
@@ -298,6 +305,9 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   }),
   bug('serving-cluster-is-forgotten', 5, ['one-bootstrap'], { ...QUIET, finalScenario: 'secondBootstrap' }),
   bug('empty-server-asks-once', 20, ['one-bootstrap'], { ...QUIET, finalScenario: 'secondBootstrap' }),
+  bug('commit-waits-behind-long-write', 20, ['long-write-elects-nobody'], LONG_WRITE),
+  bug('slower-peer-is-timed-out', 20, ['long-write-elects-nobody'], LONG_WRITE),
+  bug('long-write-hides-frozen-leader', 20, ['frozen-leader-is-replaced'], LONG_WRITE),
   bug('restore-ignores-the-clock', 5, ['tokens-grow-across-restores'], {
     ...QUIET,
     finalScenario: 'restoredTwice',

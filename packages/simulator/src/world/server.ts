@@ -29,6 +29,8 @@ export class WorldServer {
   durable = new DurableLog();
   run: ServerProcess | undefined;
   wallOffsetMs = 0;
+  /** The virtual time for each znode of a block that deletes several. */
+  deleteMs = 0;
   /** The running release, and the one that starts next, as indexes into `RELEASES`. */
   release: number;
   installed: number;
@@ -267,7 +269,7 @@ export class WorldServer {
         return store;
       },
       settle: (options) => withSmallLimits(options, settings),
-      bounds: settings.bounds.server,
+      bounds: { ...settings.bounds.server, ...settings.work },
       ...plantInUuidAssigner(settings.plantedBugs),
       ...RELEASES[this.release],
       ...(settings.levels ? {} : { levelMax: 0 }),
@@ -290,6 +292,10 @@ export class WorldServer {
           if (this.run !== run) return;
           this.context.trace.add(3, this.id, endOf(block).counter);
           this.context.onApplied(this, block, state);
+        },
+        znodeCount: () => state.znodeCount,
+        onDeleted: (count) => {
+          if (count > 1 && this.deleteMs > 0) run.process.work(count * this.deleteMs);
         },
         loadMs: () => (state.appliedZxid.epoch === 0 ? 0 : (this.context.settings.bounds.loadMs ?? 0)),
         onRestored: () => {

@@ -12,6 +12,7 @@ import { drawPartitions, type PartitionSettings } from './partition-settings.js'
 import { FIFTH_RELEASE, FIRST_RELEASE, FOURTH_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from './releases.js';
 import { drawStaleWatch, type StaleWatchSettings } from './stale-watch-settings.js';
 import { drawZooKeeper, type ZooKeeperSettings } from './zookeeper/settings.js';
+import { drawWork, type WorkSettings } from './work-settings.js';
 
 /** The relative probability of each kind of fault in a simulation of whole servers and clients. */
 export interface WorldFaultWeights {
@@ -186,7 +187,13 @@ export interface WorldSettings {
    */
   readonly reusesEpoch: boolean;
   /** The final scenario if `reusesEpoch` does not apply. See `chooseFinalScenario`. */
-  readonly finalScenario: (typeof FINAL_SCENARIOS)[number] | 'secondBootstrap' | 'handover' | 'givenUpWrites';
+  readonly finalScenario:
+    | (typeof FINAL_SCENARIOS)[number]
+    | 'secondBootstrap'
+    | 'handover'
+    | 'givenUpWrites'
+    | 'longWrite';
+  readonly work: WorkSettings | undefined;
   /** How all data directories are replaced by older copies in the end, if at all. */
   readonly rollback: RollbackSettings | undefined;
   /** How the server of a watch is cut off in the end, if no other final scenario applies. */
@@ -278,6 +285,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     firstLeaderFails: later.chance(0.1),
     reusesEpoch: later.chance(0.1),
     finalScenario: drawFinalScenario(seed, hasBugs),
+    work: hasBugs ? undefined : drawWork(seed),
     rollback: drawRollback(seed),
     staleWatch: hasBugs ? undefined : drawStaleWatch(seed),
     plantedBugs: options.plantedBugs ?? new Set(),
@@ -320,6 +328,7 @@ function drawSessionEndEveryMs(seed: number): number {
 
 function drawFinalScenario(seed: number, hasBugs: boolean): WorldSettings['finalScenario'] {
   if (!hasBugs && new Random(seed, 2_812).chance(0.15)) return 'secondBootstrap';
+  if (!hasBugs && new Random(seed, 4_202).chance(0.25)) return 'longWrite';
   return new Random(seed, 28).pick(FINAL_SCENARIOS);
 }
 

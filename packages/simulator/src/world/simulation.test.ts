@@ -49,7 +49,7 @@ it(
 );
 
 it("a burst that fills a mirror's buffer does not leave it behind at a handover", { tags: 'slow' }, async () => {
-  const options = { override: { finalScenario: 'handover' } } as const;
+  const options = { override: { finalScenario: 'handover', work: undefined } } as const;
   for (const seed of [1_272, 1_212_000_112]) expect(await pass([seed], options)).toContain('handover: barrier');
 });
 
@@ -62,6 +62,12 @@ it(
     expect(reached).toEqual(expect.arrayContaining([...stalls, 'write unknown', 'unknown write took effect']));
   },
 );
+
+it('a long write causes no election, and hides no frozen leader', { tags: 'slow' }, async () => {
+  const work = { blockChangesMax: 2, expiryChangesMax: 3, deleteMs: 0 };
+  const override = { ...WITHOUT_WORKLOAD, servers: 3, finalScenario: 'longWrite', work } as const;
+  expect(await pass([1, 2, 3, 4], { override })).toContain('long write');
+});
 
 it('healthy clients get locks and write beside a slow one', { tags: 'slow' }, async () => {
   const reached = await pass(seedsOf('slowClient', 3));

@@ -36,6 +36,7 @@ import { TransactionApplier } from './transaction-applier.js';
 import { errorAt, TreeWriter, zxidOf } from './tree-writer.js';
 import type { Moment } from '../store/znode-store.js';
 import { measureSubtree } from './measure-subtree.js';
+import { WorkEstimator } from './work-estimator.js';
 
 /**
  * The outcome of a write: its result or, for a successful set, the slot of the znode. Sets are the
@@ -49,6 +50,7 @@ export type Applied = Result | number;
  * to the rules for its kind.
  */
 export class WriteApplier {
+  readonly estimator: WorkEstimator;
   readonly #store: ColumnStore;
   readonly #register: Register;
   readonly #limits: StateLimits;
@@ -76,6 +78,7 @@ export class WriteApplier {
     this.#tree = new TreeWriter(store, rules, seed, this.#recorder);
     this.#sessions = new SessionApplier(store, rules, this.#tree, beforeValueReaped);
     this.#transactions = new TransactionApplier(store, limits, this.#tree, history);
+    this.estimator = new WorkEstimator(store, this.#tree);
   }
 
   /**

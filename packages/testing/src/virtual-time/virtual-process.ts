@@ -51,6 +51,8 @@ export class VirtualProcess {
   #isPaused = false;
   #held: { readonly kind: Kind; readonly callback: () => void }[] = [];
   #lastTurn = 0;
+  /** The virtual time at which the synchronous work of the last callback ends. */
+  #workEnd = 0;
 
   constructor(name: string, machine: Machine, clockRate: number, lateMax: number) {
     this.name = name;
@@ -67,8 +69,18 @@ export class VirtualProcess {
     return this.#isPaused;
   }
 
+  /** Whether the event loop is blocked by `work`. */
+  get isWorking(): boolean {
+    return this.#workEnd > this.machine.queue.now;
+  }
+
+  /** The virtual time as the process sees it. */
+  get #now(): number {
+    return Math.max(this.machine.queue.now, this.#workEnd);
+  }
+
   monotonicMs(): number {
-    return this.msAt(this.machine.queue.now);
+    return this.msAt(this.#now);
   }
 
   sinceBootMs(): number {
@@ -76,7 +88,7 @@ export class VirtualProcess {
   }
 
   wallMs(): number {
-    return Math.floor(WALL_START_MS + this.msAt(this.machine.queue.now) + this.wallOffsetMs);
+    return Math.floor(WALL_START_MS + this.msAt(this.#now) + this.wallOffsetMs);
   }
 
   protected msAt(units: number): number {
@@ -86,7 +98,8 @@ export class VirtualProcess {
   /** Sets a timer. It may fire late, but never early by the process's clock. */
   afterMs(ms: number, callback: () => void): void {
     const units = Math.max(1, Math.ceil((Math.max(1, ms) * UNITS_PER_MS) / this.clockRate));
-    this.schedule(units + this.machine.random.below(this.lateMax), () => this.deliver('timer', callback));
+    const lateUnits = this.#now - this.machine.queue.now + this.machine.random.below(this.lateMax);
+    this.schedule(units + lateUnits, () => this.deliver('timer', callback));
   }
 
   protected schedule(units: number, callback: () => void): void {
@@ -108,21 +121,35 @@ export class VirtualProcess {
   /** Runs a callback in this process: now, after a pause has ended, or never if it is dead. */
   deliver(kind: Kind, callback: () => void): void {
     if (!this.#isAlive) return;
-    if (this.#isPaused || this.#held.length > 0) this.#held.push({ kind, callback });
+    if (this.#isPaused || this.isWorking || this.#held.length > 0) this.#held.push({ kind, callback });
     else this.#run(callback);
+  }
+
+  /**
+   * Lets the running callback take time: the process's clocks jump, and no other callback runs
+   * until the virtual time has caught up. What this callback still sends is not delayed.
+   */
+  work(ms: number): void {
+    const { queue } = this.machine;
+    this.#workEnd = this.#now + Math.ceil((ms * UNITS_PER_MS) / this.clockRate);
+    queue.after(this.#workEnd - queue.now, () => this.#release());
   }
 
   pause(): void {
     this.#isPaused = true;
   }
 
-  /**
-   * Resumes a paused process. As in an event loop, due timers usually run first, then input, then
-   * immediates. Sometimes input runs before the timers.
-   */
   resume(): void {
     if (!this.#isPaused) return;
     this.#isPaused = false;
+    this.#release();
+  }
+
+  /**
+   * Runs the held callbacks. As in an event loop, due timers usually run first, then input, then
+   * immediates. Sometimes input runs before the timers.
+   */
+  #release(): void {
     const held = this.#held;
     const order: readonly Kind[] = this.machine.random.chance(0.7)
       ? ['timer', 'input', 'turn']
@@ -137,7 +164,7 @@ export class VirtualProcess {
   #catchUp(): void {
     if (this.#held.length === 0) return;
     this.machine.queue.after(0, () => {
-      if (!this.#isAlive || this.#isPaused) return;
+      if (!this.#isAlive || this.#isPaused || this.isWorking) return;
       const next = this.#held.shift();
       if (next !== undefined) this.#run(next.callback);
       this.#catchUp();

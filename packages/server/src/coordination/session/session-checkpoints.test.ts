@@ -25,6 +25,7 @@ function setUp(isEnabled = true) {
       },
     },
     expire: () => void (log.isOpen = false),
+    endsInSteps: () => false,
     readBarrier: (done) => done(undefined),
     notifyMoved: () => undefined,
   });

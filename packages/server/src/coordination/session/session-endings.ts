@@ -132,10 +132,16 @@ export class SessionEndings {
   take(session: Zxid, operation: Uint8Array, done: Write['done']): boolean {
     if (!this.#leading) return false;
     if (this.hold(session, operation, done)) return true;
-    const { state, togetherMax, mayStep } = this.#dependencies;
-    if ((state.session(session)?.ephemerals ?? 0) <= togetherMax || !mayStep()) return false;
+    if (!this.endsInSteps(session)) return false;
     this.#start(session, { operation, done });
     return true;
+  }
+
+  /** Whether the session is being ended in steps, or would be if it ended now. */
+  endsInSteps(session: Zxid): boolean {
+    if (this.#endings.get(session) !== undefined) return true;
+    const { state, togetherMax, mayStep } = this.#dependencies;
+    return (state.session(session)?.ephemerals ?? 0) > togetherMax && mayStep();
   }
 
   #start(session: Zxid, last: Write): void {
