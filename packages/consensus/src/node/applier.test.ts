@@ -198,13 +198,12 @@ async function turnsOf(durationsMs: number[], source: string, betweenMs = 0): Pr
 describe.each(['memory', 'disk'])('the applier, with blocks from %s,', (source) => {
   it('yields between blocks, and reads them once', async () => {
     const turns = await turnsOf(Array<number>(20).fill(4), source);
-    expect(turns.slice(-4, -1)).toEqual(['4, 4', '4, 4', '4, 4']);
-    expect(turns.join(', ').split(', ')).toHaveLength(20);
+    expect(turns).toEqual(Array<string>(10).fill('4, 4'));
   });
 
-  it('gets as much time as the rest of the event loop, up to 50 ms', async () => {
-    expect((await turnsOf(Array<number>(20).fill(10), source, 25))[1]).toBe('10, 10, 10');
-    expect((await turnsOf(Array<number>(20).fill(20), source, 500))[1]).toBe('20, 20, 20');
+  it('gets more time than the rest of the event loop, up to 100 ms', async () => {
+    expect((await turnsOf(Array<number>(20).fill(10), source, 9))[1]).toBe('10, 10, 10');
+    expect((await turnsOf(Array<number>(20).fill(40), source, 500))[1]).toBe('40, 40, 40');
   });
 
   it('gives a long write its own iteration, after one in which the sockets can send', async () => {

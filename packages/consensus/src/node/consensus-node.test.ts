@@ -184,7 +184,35 @@ it('a graceful stop reports the results of committed writes that take many turns
   expect(new Set((await Promise.all(outcomes)).map(({ kind }) => kind))).toEqual(new Set(['applied']));
 });
 
-it('a read waits for a bounded amount of work, however much is queued', async () => {
+describe('writes that wait in the queue for the work before them', () => {
+  async function fullWindow() {
+    cluster = new Cluster(3);
+    cluster.work = { blockMax: 1, of: (_operation, max) => max };
+    await cluster.startAll();
+    const { id, member } = await cluster.leader();
+    await write(member, 'first');
+    const outcomes = Array.from({ length: 200 }, () => write(member, 'x'));
+    await outcomes[0];
+    return { id, member, outcomes };
+  }
+
+  it.each(['transferLeadership', 'stop'] as const)('are applied before %s', async (call) => {
+    const { member, outcomes } = await fullWindow();
+    await (call === 'stop' ? member.node.stop({ timeoutMs: 60_000 }) : member.node.transferLeadership());
+    expect(new Set((await Promise.all(outcomes)).map(({ kind }) => kind))).toEqual(new Set(['applied']));
+  });
+
+  it('have all ended when the loss of leadership is announced', async () => {
+    const { id, member } = await fullWindow();
+    let open = 100;
+    for (let count = 0; count < 100; count++) member.node.propose(Uint8Array.of(1), () => open--);
+    const openAtLoss = new Promise((resolve) => member.node.onStatus(({ serving }) => serving || resolve(open)));
+    for (const [peer, { node }] of cluster.members) if (peer !== id) void node.stop({ graceful: false });
+    expect(await openAtLoss).toBe(0);
+  });
+});
+
+it('a leader proposes a bounded amount of work ahead of its state', async () => {
   cluster = new Cluster(3);
   cluster.work = { blockMax: 10, of: () => 5 };
   await cluster.startAll();

@@ -30,6 +30,10 @@ export class MembershipRequests {
   }
 
   /** False while the core works on a change or a transfer. */
+  get hasTransfer(): boolean {
+    return this.#transfers.size > 0;
+  }
+
   get isEmpty(): boolean {
     return this.#changes.size === 0 && this.#transfers.size === 0;
   }

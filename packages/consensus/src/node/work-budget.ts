@@ -49,3 +49,5 @@ export class WorkBudget {
     return splitOperations(payload).some((operation) => this.#estimate.of(operation, workMin) >= workMin);
   }
 }
+
+export const NO_BUDGET: WorkBudget = new WorkBudget();

@@ -40,6 +40,7 @@ import type { Moment } from '../store/znode-store.js';
  * The overhead that each operation counts against `transactionBytesMax`, besides its result data.
  */
 const OPERATION_CHARGE_BYTES = 128;
+const NO_MOMENT: Moment = { epoch: 0, counter: 0, timeLow: 0, timeHigh: 0 };
 
 /**
  * Applies transactions: evaluates the comparisons, and then applies one branch completely or not at
@@ -89,6 +90,11 @@ export class TransactionApplier {
     }
     const shown = committed ? results : this.#failed(reader, start, count, results, moment);
     return { kind: 'transaction', zxid: zxidOf(moment), branch: holds ? 'then' : 'else', committed, results: shown };
+  }
+
+  /** Whether the comparisons would select the branch `then` now. */
+  holdsNow(reader: CommandReader): boolean {
+    return this.#holdsAll(reader, NO_MOMENT) === true;
   }
 
   /** Whether all comparisons hold. Every path is validated, even after a comparison has failed. */

@@ -38,7 +38,7 @@ import type { Rules } from './rules.js';
 
 /** The number of digits in a sequential znode's suffix, which is formatted like `%010d`. */
 const SUFFIX_DIGITS = 10;
-const ANY_VERSION = -1;
+export const ANY_VERSION = -1;
 /** The data length that represents null data. */
 const NULL_DATA = -1;
 

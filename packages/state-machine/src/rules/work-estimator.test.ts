@@ -1,7 +1,7 @@
 import { encodeCommand, type Command, type CommandTags } from '@zkl/wire';
 import { expect, it } from 'vitest';
 import { Feeder } from '../testing/blocks.js';
-import { create, get, remove, removeAll, set } from '../testing/shorthands.js';
+import { check, create, get, NOBODY, remove, removeAll, set } from '../testing/shorthands.js';
 
 function setUp() {
   const feeder = new Feeder();
@@ -16,6 +16,7 @@ function setUp() {
 }
 
 const transaction = { kind: 'transaction', compares: [], then: [], else: [] } as const;
+const UNTRUE = { path: '/tree', target: 'version', operator: '=', operand: 7 } as const;
 
 it.each<[string, Command, number]>([
   ['a set', set('/tree'), 1],
@@ -27,8 +28,14 @@ it.each<[string, Command, number]>([
   ['a recursive delete of nothing', removeAll('/missing'), 1],
   ['a recursive delete of an invalid path', removeAll('tree'), 1],
   ['a quota', { kind: 'setQuota', path: '/tree', quota: { countHard: 5 } }, 100],
-  ['both branches', { ...transaction, then: [create('/a'), get('/large')], else: [removeAll('/tree')] }, 123],
-  ['only an else branch', { ...transaction, else: [create('/a'), removeAll('/tree')] }, 102],
+  ['the removal of a quota', { kind: 'setQuota', path: '/tree', quota: null }, 1],
+  ['a recursive delete of another version', { ...removeAll('/tree'), expectedVersion: 7 }, 1],
+  ['the branch then', { ...transaction, then: [create('/a'), get('/large')], else: [removeAll('/tree')] }, 23],
+  ['the branch else', { ...transaction, compares: [UNTRUE], else: [create('/a'), removeAll('/tree')] }, 103],
+  ['a branch that is not selected', { ...transaction, compares: [UNTRUE], then: [removeAll('/tree')] }, 3],
+  ['a delete after a check', { ...transaction, then: [check('/tree', 0), removeAll('/tree')] }, 102],
+  ['a delete after a failed check', { ...transaction, then: [check('/lock', -1), removeAll('/tree')] }, 3],
+  ['a delete that is rolled back', { ...transaction, then: [removeAll('/tree'), check('/tree', 7)] }, 102],
 ])('estimates the work of %s', (_name, command, work) => {
   expect(setUp().workOf(command)).toBe(work);
 });
@@ -37,6 +44,7 @@ it("counts a session's ephemeral znodes, whether it is closed or expires", () =>
   const { session, workOf } = setUp();
   expect(workOf({ kind: 'sessionClose' }, { session })).toBe(31);
   expect(workOf({ kind: 'sessionsExpire', sessions: [{ epoch: 9, counter: 9 }, session] })).toBe(33);
+  expect(workOf(removeAll('/tree'), { session: NOBODY })).toBe(1);
 });
 
 it('stops at the maximum, and changes nothing', () => {

@@ -78,7 +78,7 @@ export class WriteApplier {
     this.#tree = new TreeWriter(store, rules, seed, this.#recorder);
     this.#sessions = new SessionApplier(store, rules, this.#tree, beforeValueReaped);
     this.#transactions = new TransactionApplier(store, limits, this.#tree, history);
-    this.estimator = new WorkEstimator(store, this.#tree);
+    this.estimator = new WorkEstimator(store, this.#tree, this.#transactions);
   }
 
   /**

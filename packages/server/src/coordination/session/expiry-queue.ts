@@ -33,7 +33,8 @@ class SizeClass {
 /**
  * The sessions that have timed out under one leader. Other clients' writes wait behind proposed
  * expiries, so only a few batches are in flight. Each size class has its own limit, so that a dead
- * lock holder does not wait for the znodes of large sessions.
+ * lock holder does not wait for the znodes of large sessions. A session that ends in steps paces
+ * itself and may take long, so it counts toward no limit.
  */
 export class ExpiryQueue {
   readonly #dependencies: ExpiryQueueDependencies;
@@ -41,8 +42,7 @@ export class ExpiryQueue {
   readonly #batchChangesMax: number;
   readonly #small = new SizeClass();
   readonly #large = new SizeClass();
-  readonly #inSteps = new SizeClass();
-  readonly #classes = [this.#small, this.#large, this.#inSteps];
+  readonly #classes = [this.#small, this.#large];
   #isDue = false;
   #isStopped = false;
 
@@ -57,8 +57,8 @@ export class ExpiryQueue {
     const { table, endsInSteps } = this.#dependencies;
     const entry = table.session(session);
     if (entry === undefined) return this.#onEnded(session, false);
-    const bySize = entry.ephemerals <= SMALL_EPHEMERALS_MAX ? this.#small : this.#large;
-    (endsInSteps(session) ? this.#inSteps : bySize).waiting.set(session, session);
+    const isLarge = entry.ephemerals > SMALL_EPHEMERALS_MAX && !endsInSteps(session);
+    (isLarge ? this.#large : this.#small).waiting.set(session, session);
   }
 
   /** Proposes the batches that the limits allow. */
@@ -113,7 +113,7 @@ export class ExpiryQueue {
     return !isRejected;
   }
 
-  /** A session that ends in steps is a batch of its own, and counts as one batch at most. */
+  /** A session that ends in steps is a batch of its own. */
   #takeBatch({ waiting }: SizeClass, candidates: Iterable<Zxid>): { sessions: Zxid[]; changes: number } {
     const { table, endsInSteps } = this.#dependencies;
     const sessions: Zxid[] = [];
@@ -128,8 +128,8 @@ export class ExpiryQueue {
         continue;
       }
       sessions.push(session);
+      if (isAlone) break;
       changes += 1 + entry.ephemerals;
-      if (isAlone) return { sessions, changes: Math.min(changes, this.#batchChangesMax) };
       if (sessions.length >= BATCH_SESSIONS_MAX || changes >= this.#batchChangesMax) break;
     }
     return { sessions, changes };
