@@ -12,11 +12,11 @@ afterAll(() => cleanup[Symbol.asyncDispose]());
 const now = async () => (await client.get('/')).zxid;
 
 test.for([
-  { what: 'stays', mistakes: [], isExact: true },
-  { what: 'is deleted', mistakes: ['delete'], isExact: true },
-  { what: 'is deleted, and a stale holder writes', mistakes: ['delete', 'staleWrite'], isExact: true },
-  { what: 'is deleted again after that write', mistakes: ['delete', 'staleWrite', 'delete'], isExact: false },
-])('a token is not lowered if it $what', async ({ mistakes, isExact }) => {
+  { what: 'stays', mistakes: [] },
+  { what: 'is deleted', mistakes: ['delete'] },
+  { what: 'is deleted, and a stale holder writes', mistakes: ['delete', 'staleWrite'] },
+  { what: 'is deleted again after that write', mistakes: ['delete', 'staleWrite', 'delete'] },
+])('a token is not lowered if it $what', async ({ mistakes }) => {
   const root = await site.tree({ '.': 'a' });
   const stale = await now();
   await fencedSet(client, root, 'b', stale);
@@ -26,9 +26,7 @@ test.for([
     if (mistake === 'delete') await client.deleteRecursive(root);
     else await client.create(root).then(() => fencedSet(client, root, 'x', stale));
   }
-  // Unless the highest token is that of the last deletion, `undo` stores the current zxid.
-  const token = String(isExact ? latest : await now());
   expect((await site.run(['undo', root, '--at', `0x${latest.toString(16)}`])).code).toBe(0);
-  expect(await site.dump(root)).toEqual({ '.': 'b', token });
+  expect(await site.dump(root)).toEqual({ '.': 'b', token: String(latest) });
   await expect(fencedSet(client, root, 'stale', stale)).rejects.toMatchObject({ code: 'BAD_VERSION' });
 });

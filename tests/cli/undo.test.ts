@@ -1,4 +1,4 @@
-import { readFile, rm } from 'node:fs/promises';
+import { copyFile, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { DoubleBarrier, enqueue, fencedSet, Lock, Queue, runOnce } from '@zkl/client-sdk';
 import { requests } from '@zkl/zookeeper/testing';
@@ -128,11 +128,29 @@ describe('the data of an application', () => {
     expect(await site.dump(root)).toEqual({ '.': null, workers: 'pool', 'workers/count': '5' });
   });
 
-  test('is named in a note if it stays because it looks like a fencing token', async () => {
+  test('is named, with the exit code 4, if it stays because it looks like a fencing token', async () => {
     const root = await site.tree({ token: '1234' });
     const at = await now();
     await site.client.set(`${root}/token`, '9999');
-    expect((await site.run(['undo', root, '--at', at])).stderr).toContain(`newer state of 1 znode (${root}/token)`);
+    const { code, stderr } = await site.run(['undo', root, '--at', at]);
+    expect(stderr).toContain(`newer state of 1 znode (${root}/token)`);
+    expect(code).toBe(4);
+  });
+
+  test('is not found at a path that existed neither then nor now', async () => {
+    const result = await site.run(['undo', site.newPath(), '--at', await now()]);
+    expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('NO_NODE') as unknown });
+  });
+
+  test('returns if a TTL znode was overwritten, or is named after its deletion', async () => {
+    const root = await site.tree({});
+    const banner = `${root}/banner`;
+    await site.client.create(banner, 'good', { ttlMs: 600_000 });
+    await site.client.set(banner, 'oops');
+    expect((await undoLast(root)).code).toBe(0);
+    await site.client.delete(banner);
+    expect((await undoLast(banner)).code).toBe(0);
+    expect(await text(banner)).toBe('good');
   });
 
   test('is not changed by a dry run, which shows the differences and the zxid', async () => {
@@ -163,6 +181,35 @@ describe('the data of an application', () => {
       stderr: expect.stringContaining('HAS_ACL') as unknown,
     });
     expect((await site.run(['undo', root, '--at', at, '--drop-acls'])).code).toBe(0);
+  });
+});
+
+describe('the last lines before the question', () => {
+  async function lastLines(words: readonly string[]) {
+    const { stderr } = await site.run(['undo', ...words], { ask: () => Promise.resolve('n') });
+    return stderr.split('to delete').at(-1)!;
+  }
+
+  test('name the cluster, the time and the source, and mark an earlier undo', async () => {
+    const root = await site.tree(CONFIG);
+    await site.client.deleteRecursive(root);
+    const first = await lastLines([root]);
+    expect(first).toMatch(
+      new RegExp(`${root} on the cluster .*${site.endpoint}\n.* before \\d{4}-.*\n.*change history`),
+    );
+    expect(first).not.toContain('EARLIER UNDO');
+    await undoLast(root);
+    expect(await lastLines([root])).toContain('EARLIER UNDO');
+  });
+
+  test('say that a backup is of another cluster', async () => {
+    const [root, other] = [await site.tree(CONFIG), await startSite(cleanup)];
+    const [own, foreign] = [await backup(), join(other.directory, 'staging.zklb')];
+    await other.client.put(root, 'staging');
+    await other.run(['backup', 'save', foreign]);
+    await site.client.set(root, 'oops');
+    expect(await lastLines([root, '--from', foreign])).toMatch(/state at \d{4}-.*\n.*staging.zklb.*ANOTHER CLUSTER/);
+    expect(await lastLines([root, '--from', own])).not.toContain('ANOTHER');
   });
 });
 
@@ -450,6 +497,39 @@ test('an interrupted undo that has evicted the mistake from the change history i
   expect((await short.run(words)).code).toBe(0);
   expect(await short.dump(root)).toEqual(before);
 });
+
+test.for([1, 2])(
+  'the file of an undo that stops at transaction %i admits no stale holder, and repeats no item',
+  async (stop) => {
+    const short = await startSite(cleanup);
+    const root = await short.tree({ ...numbered(1_100), x: '0' });
+    await enqueue(short.client, `${root}/a`, 'item');
+    const stale = BigInt(await now(short));
+    await fencedSet(short.client, `${root}/x`, '1', stale);
+    await fencedSet(short.client, `${root}/x`, '2', BigInt(await now(short)));
+    const at = await now(short);
+    await short.client.deleteRecursive(root);
+    let file = '';
+    const onOutput = (output: string) => output.includes('--from-file') && (file = fileOf(printed(output, 'import')));
+    // A copy from before the first transaction is what a killed command leaves.
+    const beforeCommit = async (count: number, interrupt: () => void) => {
+      if (count === 1) await copyFile(file, join(short.directory, 'killed.json'));
+      if (count === stop) interrupt();
+    };
+    await short.run(['undo', root, '--at', at], { onOutput, beforeCommit });
+    cleanup.add(() => rm(file, { force: true }));
+    await using session = await short.client.session();
+    if (stop === 2) await (await new Queue(session, `${root}/a`).take()).acknowledge();
+    const source = stop === 2 ? file : join(short.directory, 'killed.json');
+    expect((await short.run(['import', root, '--from-file', source])).code).toBe(0);
+    const values = await short.dump(root);
+    expect(values).toMatchObject({ ...numbered(1_100), x: '2' });
+    expect(Object.values(values).includes('item')).toBe(stop === 1);
+    await expect(fencedSet(short.client, `${root}/x`, 'stale', stale)).rejects.toMatchObject({ code: 'BAD_VERSION' });
+    await short.client.set(root, null);
+    await fencedSet(short.client, `${root}/x`, '3', BigInt(await now(short)));
+  },
+);
 
 test('an undo that evicts the mistake from the change history still knows which znodes were containers', async () => {
   const short = await startSite(cleanup, { limits: { historyChangesMax: 1_000 } });

@@ -32,6 +32,7 @@ export const DEFAULT_PATHS = [
   'packages/cli/src/commands/locks/elect-command.ts',
   'packages/cli/src/commands/schedules/schedule-command.ts',
   'packages/cli/src/commands/znodes/watch-runs.ts',
+  'packages/cli/src/undo',
 ];
 
 /** These select the processes to kill, so a mutant could kill every process of the user. */

@@ -19,6 +19,9 @@ export interface Entry {
   readonly sequence?: number | undefined;
   readonly hasAcl?: boolean;
   readonly hasQuota?: boolean;
+  /** Only in a snapshot with `withZxids`, unless the znode changed while that was read. */
+  readonly czxid?: bigint;
+  readonly mzxid?: bigint;
 }
 
 /** The znodes of a subtree in tree order. It can be iterated more than once. */

@@ -27,8 +27,8 @@ export interface Step {
   /** For `advance`: the counter, and whether sequential names would clash without it. */
   readonly next?: number;
   readonly wouldCollide?: boolean;
-  /** The next two writes, which must be small, belong in the same transaction. */
-  readonly keepsNext?: boolean;
+  /** How many of the next writes, which must be small, belong in the same transaction. */
+  readonly keepsNext?: number;
 }
 
 export interface PlanOptions {
@@ -82,7 +82,10 @@ function kindOf(path: string, wanted: Entry, current: Entry, { prune }: PlanOpti
 }
 
 /** Yields the entries of both trees for each path that either has. */
-function* pairs(left: Iterable<Entry>, right: Iterable<Entry>): Generator<[Entry | undefined, Entry | undefined]> {
+export function* pairs(
+  left: Iterable<Entry>,
+  right: Iterable<Entry>,
+): Generator<[Entry | undefined, Entry | undefined]> {
   const others = right[Symbol.iterator]();
   let other = others.next();
   for (const entry of left) {

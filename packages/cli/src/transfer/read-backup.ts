@@ -41,14 +41,21 @@ export function pathInBackup({ connection }: Context, path: string): string {
   return toAbsolute(connection.settings.clientOptions?.chroot ?? '/', toRelative('/', path));
 }
 
+/** A subtree in a backup. */
+export interface BackupSubtree extends Snapshot {
+  /** The time of the last write that it includes, or 0 if that is unknown. */
+  readonly timeMs: number;
+  readonly clusterUuid: string | undefined;
+}
+
 /**
  * Reads a subtree from a backup file, or from a directory of `backup follow`.
  *
  * @throws CommandError NO_NODE; BackupError.
  */
-export async function readBackupSubtree(from: string, root: string, until: Until | undefined): Promise<Snapshot> {
+export async function readBackupSubtree(from: string, root: string, until: Until | undefined): Promise<BackupSubtree> {
   const { loadBackup } = await import('@zkl/server/backup');
-  const { state, warnings, latestZxid } = await loadBackup(from, until);
+  const { state, head, warnings, latestZxid } = await loadBackup(from, until);
   const moment = describeMoment({ zxid: state.appliedZxid, timeMs: state.lastWriteMs });
   if (state.get(root).kind === 'error')
     throw new CommandError(
@@ -64,6 +71,8 @@ export async function readBackupSubtree(from: string, root: string, until: Until
     root,
     zxid: at,
     notes,
+    timeMs: state.lastWriteMs,
+    clusterUuid: head.history,
     [Symbol.iterator]: () => entriesOf(state, root, attributes),
     [Symbol.dispose]: () => undefined,
   };

@@ -18,7 +18,7 @@ export function requirePath(path: string): void {
 export async function readSubtree(
   context: Context,
   root: string,
-  options: Pick<SnapshotOptions, 'at' | 'withAttributes'>,
+  options: Pick<SnapshotOptions, 'at' | 'withAttributes' | 'withZxids'>,
 ): Promise<Snapshot> {
   const onProgress = progress(context.output, (count) => `read ${count} znodes of ${showName(root)}`);
   return readSnapshot(await context.connection.client(), root, { ...options, call: callOptions(context), onProgress });

@@ -35,6 +35,8 @@ export interface Job {
   readonly inspect?: (step: Step) => void;
   /** Called before the first of several transactions. Returns what to do if the command stops. */
   readonly beforeSplit?: () => Promise<string>;
+  /** Called after each transaction, with the number of writes in it. */
+  readonly onCommitted?: (writes: number) => void;
   /** Called after the last write, with its zxid. Throws if the result is not the wanted one. */
   readonly verify?: (zxid: bigint) => Promise<void>;
   /** Called before the first write, once the differences have been printed. Throws to stop. */
@@ -185,6 +187,7 @@ async function write(
       onSplit: announce,
       onCommitted: (writesCommitted, zxid) => {
         Object.assign(written, { zxid, transactions: written.transactions + 1 });
+        job.onCommitted?.(writesCommitted);
         show((done += writesCommitted));
       },
     });

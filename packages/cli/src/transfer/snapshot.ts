@@ -30,6 +30,7 @@ export interface SnapshotOptions {
   readonly at?: bigint | undefined;
   /** Whether to find the containers, TTLs, quotas and ACLs. */
   readonly withAttributes: boolean;
+  readonly withZxids?: boolean;
   readonly onProgress?: (znodes: number) => void;
 }
 
@@ -178,8 +179,9 @@ class SnapshotReader implements Disposable {
 
   #onZnode(path: string, stat: Stat, data: Uint8Array | null): void {
     const sequence = sequenceOf(stat);
-    if (sequence > 0) this.#spool.add({ path, data, sequence, zxid: stat.pzxid });
-    else this.#spool.add(stat.ephemeralOwner === 0n ? { path, data } : { path, data, ephemeral: true });
+    const entry = this.#options.withZxids ? { path, data, czxid: stat.czxid, mzxid: stat.mzxid } : { path, data };
+    if (sequence > 0) this.#spool.add({ ...entry, sequence, zxid: stat.pzxid });
+    else this.#spool.add(stat.ephemeralOwner === 0n ? entry : { ...entry, ephemeral: true });
     this.#listed += 1;
     this.#need(stat);
   }

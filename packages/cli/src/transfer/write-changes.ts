@@ -4,7 +4,7 @@ import { hexZxid } from '../base/zxid.js';
 import type { Step } from './plan.js';
 
 /** The limits on one transaction, with room for its header. Comparisons count as operations. */
-const OPERATIONS_MAX = 1_024;
+export const OPERATIONS_MAX = 1_024;
 const WRITE_BYTES_MAX = 4 * 1024 * 1024 - 4_096;
 const REPLACED_BYTES_MAX = 16 * 1024 * 1024;
 /** What an operation adds to either size, in addition to its path and data. */
@@ -19,17 +19,16 @@ export class Batcher {
   #replacedBytes = 0;
 
   /** Adds a write, and returns true if it starts a new transaction. */
-  add({ path, wanted, current, copy = '', keepsNext }: Step): boolean {
+  add({ path, wanted, current, copy = '', keepsNext: reserved = 0 }: Step): boolean {
     const pathBytes = Buffer.byteLength(path);
     // The write to an existing znode comes with a comparison, and a copy with a check.
     const operations = (current ? 2 : 1) + (copy ? 1 : 0);
     const pathsBytes = pathBytes * (current ? 2 : 1) + Buffer.byteLength(copy);
     const writeBytes = OPERATION_BYTES + pathsBytes + (wanted?.data?.length ?? 0);
     const replacedBytes = OPERATION_BYTES + pathBytes + (current?.data?.length ?? 0);
-    const reserved = keepsNext ? 2 : 0;
-    const reservedBytes = reserved * (2 * OPERATION_BYTES + pathBytes);
+    const reservedBytes = 2 * reserved * (OPERATION_BYTES + pathBytes);
     const isFull =
-      this.#operations + operations + reserved > OPERATIONS_MAX ||
+      this.#operations + operations + 2 * reserved > OPERATIONS_MAX ||
       this.#writeBytes + writeBytes + reservedBytes > WRITE_BYTES_MAX ||
       this.#replacedBytes + replacedBytes + reservedBytes > REPLACED_BYTES_MAX;
     if (isFull) [this.count, this.#operations, this.#writeBytes, this.#replacedBytes] = [this.count + 1, 0, 0, 0];
@@ -86,10 +85,11 @@ async function commit(client: Client, batch: readonly Step[], options: WriteOpti
     if (branch === 'then') return onCommitted(batch.length, zxid);
   } catch (error) {
     if (!isZklError(error)) throw error;
-    if (error.code === 'MESSAGE_TOO_LARGE' && error.outcome === 'rejected' && batch.length > 1) {
+    const middle = error.code === 'MESSAGE_TOO_LARGE' && error.outcome === 'rejected' ? middleOf(batch) : 0;
+    if (middle > 0) {
       await onSplit();
-      await commit(client, batch.slice(0, batch.length >> 1), options);
-      return commit(client, batch.slice(batch.length >> 1), options);
+      await commit(client, batch.slice(0, middle), options);
+      return commit(client, batch.slice(middle), options);
     }
     const step = batch.find(({ path }) => path === error.path);
     const moved = batch.find(({ copy }) => copy !== undefined && copy === error.path);
@@ -99,6 +99,13 @@ async function commit(client: Client, batch: readonly Step[], options: WriteOpti
     throw step && what ? changed(step, what) : error;
   }
   throw await findChanged(client, batch, call);
+}
+
+/** Where to split a batch without parting the writes that belong together. 0 if there is no way. */
+function middleOf(batch: readonly Step[]): number {
+  const starts: number[] = [];
+  for (let at = 0; at < batch.length; at += 1 + (batch[at]!.keepsNext ?? 0)) starts.push(at);
+  return starts[starts.length >> 1]!;
 }
 
 const CONFLICTS: Readonly<Record<string, string>> = {

@@ -1,19 +1,9 @@
 import { type Client, isZklError } from '@zkl/client-sdk';
 import { type ChangeListing, isJobChild, listChanges, type PastChange } from '@zkl/client-sdk/internal';
 import { callOptions, type Context } from '../framework/context.js';
-import { type Entry, nameOf, parentOf, toAbsolute, toRelative } from '../transfer/entry.js';
+import { type Entry, nameOf, parentOf, toAbsolute } from '../transfer/entry.js';
 import type { Snapshot } from '../transfer/snapshot.js';
-import { RecipeZnodes } from './recipe-znodes.js';
-
-/** A znode as it was when it was deleted. */
-export interface Deletion extends Entry {
-  readonly zxid: bigint;
-  /**
-   * `consumed`: it had expired, or was acknowledged. `bulk`: it was deleted together with its
-   * parent. `single`: nothing shows whether it was a mistake.
-   */
-  readonly cause: 'consumed' | 'bulk' | 'single';
-}
+import { ZnodeChanges } from './znode-changes.js';
 
 /** What one command did: a write, or the transactions of a large import. */
 export interface Operation extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
@@ -30,35 +20,13 @@ const PAUSE_MS_MAX = 2_000;
 
 /** The changes that led to the present state of a subtree, as far as the servers remember them. */
 export class RecentChanges {
-  readonly recipes: RecipeZnodes;
+  readonly znodes: ZnodeChanges;
   /** Undefined if the servers are too old to list changes. */
   readonly listing: ChangeListing | undefined;
-  /** By absolute path, oldest first. */
-  readonly #deletions = new Map<string, Deletion[]>();
-  readonly #changes = new Map<string, PastChange[]>();
-  /** The sets by `fencedSet`, except those of the root, which the user has named. */
-  readonly #fenced = new Set<PastChange>();
 
   private constructor(present: Snapshot, listing: ChangeListing | undefined) {
-    const { root } = present;
-    const changes = listing?.changes ?? [];
     this.listing = listing;
-    this.recipes = new RecipeZnodes(root);
-    for (const entry of present) this.recipes.observe(toAbsolute(root, entry.path), entry);
-    const deleted = new Set(changes.filter(({ type }) => type === 'deleted').map(({ zxid, path }) => `${zxid}${path}`));
-    for (const [at, change] of changes.entries()) {
-      const { path, zxid, previousData: data, deleted: znode } = change;
-      if (this.#changes.get(path)?.push(change) === undefined) this.#changes.set(path, [change]);
-      if (path !== root && isFencedSet(changes, at)) this.#fenced.add(change);
-      if (znode === undefined) continue;
-      const { sequence, container, ttlMs, hasAcl, hasQuota, expired, afterEphemeral } = znode;
-      const isBulk = deleted.has(`${zxid}${parentOf(path)}`);
-      const cause = expired || (afterEphemeral && !isBulk) ? 'consumed' : isBulk ? 'bulk' : 'single';
-      const attributes = { sequence, container, ttlMs: Number(ttlMs) || undefined, hasAcl, hasQuota };
-      const deletion: Deletion = { path: toRelative(root, path), data, ...attributes, zxid, cause };
-      this.recipes.observe(path, deletion);
-      if (this.#deletions.get(path)?.push(deletion) === undefined) this.#deletions.set(path, [deletion]);
-    }
+    this.znodes = new ZnodeChanges(present, listing?.changes ?? []);
   }
 
   /** @param isEnough - Whether one server's change history reaches back far enough. */
@@ -78,21 +46,8 @@ export class RecentChanges {
     if (!isJobChild(nameOf(root)) || parentOf(root) === '') return recent;
     // The root may belong to a job whose record is outside the subtree.
     const [parent] = (await client.multiRead([{ get: parentOf(root) }], call)).answers;
-    if (parent.kind === 'node') recent.recipes.observe(parentOf(root), { path: '', data: parent.node.data });
+    if (parent.kind === 'node') recent.znodes.recipes.observe(parentOf(root), { path: '', data: parent.node.data });
     return recent;
-  }
-
-  /** The deletions of each path after a zxid, oldest first. */
-  *deletionsAfter(zxid: bigint): Generator<Deletion> {
-    for (const deletions of this.#deletions.values()) yield* deletions.filter((each) => each.zxid > zxid);
-  }
-
-  firstChangeAfter(path: string, zxid: bigint): PastChange | undefined {
-    return this.#changes.get(path)?.find((each) => each.zxid > zxid);
-  }
-
-  firstDeletionAfter(path: string, zxid: bigint): Deletion | undefined {
-    return this.#deletions.get(path)?.find((each) => each.zxid > zxid);
   }
 
   /**
@@ -101,26 +56,15 @@ export class RecentChanges {
    */
   *rewind(present: Snapshot, zxid: bigint): Generator<Entry> {
     for (const entry of present) {
-      const path = toAbsolute(present.root, entry.path);
-      const change = this.firstChangeAfter(path, zxid);
-      if (change === undefined) yield entry;
-      else if (change.type === 'set' && !this.firstDeletionAfter(path, zxid))
-        yield { ...entry, data: change.previousData };
+      const changes = this.znodes.after(toAbsolute(present.root, entry.path), zxid);
+      if (changes.length === 0) yield entry;
+      else if (changes.every(({ type }) => type === 'set')) yield { ...entry, data: changes[0]!.before };
     }
-    for (const path of this.#deletions.keys()) {
-      const [change, deletion] = [this.firstChangeAfter(path, zxid), this.firstDeletionAfter(path, zxid)];
-      if (change && deletion && change.type !== 'created') yield { ...deletion, data: change.previousData };
+    for (const path of this.znodes.paths()) {
+      const changes = this.znodes.after(path, zxid);
+      const deleted = changes.find((each) => each.deleted)?.deleted;
+      if (deleted && changes[0]!.type !== 'created') yield { ...deleted, data: changes[0]!.before };
     }
-  }
-
-  /**
-   * Undefined unless `fencedSet` has written the znode after the zxid. `replacedBy` is the change
-   * that followed the last such write.
-   */
-  lastFencedSet(path: string, zxid: bigint): { readonly replacedBy: PastChange | undefined } | undefined {
-    const changes = this.#changes.get(path) ?? [];
-    const at = changes.findLastIndex((each) => each.zxid > zxid && this.#fenced.has(each));
-    return at < 0 ? undefined : { replacedBy: changes[at + 1] };
   }
 
   /** The operations that `undo` can take back, oldest first. The routine of recipes is left out. */
@@ -128,7 +72,7 @@ export class RecentChanges {
     const operations: Operation[] = [];
     let write = { zxid: 0n, timeMs: 0, caller: '', changes: 0, bytes: 0 };
     for (const change of this.listing?.changes ?? []) {
-      if (this.#fenced.has(change) || !this.#canUndo(change)) continue;
+      if (this.znodes.isRoutine(change)) continue;
       const { zxid, timeMs, caller, path } = change;
       if (zxid !== write.zxid) {
         const isLarge = write.changes >= LARGE_CHANGES || write.bytes >= LARGE_BYTES;
@@ -142,21 +86,4 @@ export class RecentChanges {
     }
     return operations;
   }
-
-  #canUndo({ type, path, zxid, dataLength }: PastChange): boolean {
-    const role = this.recipes.roleOf(path);
-    if (role === undefined) return !this.recipes.wasBareContainer(path) || (type === 'set' && dataLength > 0);
-    if (role === 'sequential' && type === 'set') return true;
-    if (type !== 'deleted' || role === 'transient') return false;
-    const cause = this.#deletions.get(path)?.findLast((each) => each.zxid === zxid)?.cause;
-    return role === 'token' || role === 'job' || cause === 'bulk' || (role === 'item' && cause === 'single');
-  }
-}
-
-/** Whether a change is the set in a write that also stores the znode's token, and nothing else. */
-function isFencedSet(changes: readonly PastChange[], at: number): boolean {
-  const { type, path, zxid } = changes[at]!;
-  const [before, token, after] = [changes[at - 1], changes[at + 1], changes[at + 2]];
-  const storesToken = token?.zxid === zxid && token.type !== 'deleted' && token.path === `${path}/token`;
-  return type === 'set' && storesToken && before?.zxid !== zxid && after?.zxid !== zxid;
 }

@@ -1,96 +1,65 @@
-import { isJobChild, RUNNERS, RUNNERS_DATA } from '@zkl/client-sdk/internal';
-import { asText } from '../output/bytes.js';
-import { type Entry, nameOf, parentOf } from '../transfer/entry.js';
+import { isBareContainer, type KeepLatest, LAYOUTS, type Policy, REWIND } from '@zkl/client-sdk/internal';
+import { type Entry, parentOf } from '../transfer/entry.js';
 
-/**
- * The part that a znode plays in a recipe.
- *
- * - `token`: the highest fencing token that `fencedSet` has stored.
- * - `job`, `jobChild`: the record of a scheduled job, and one of its own children.
- * - `item`: an item of a `Queue`.
- * - `sequential`: any other sequential znode, which may be an item of another library's queue, or a
- *   descendant of one.
- * - `ttl`: a TTL znode, such as a claim or the record of `runOnce`.
- * - `transient`: it is valid only for the clients that are running, such as a redlock.
- */
-export type Role = 'token' | 'job' | 'jobChild' | 'item' | 'sequential' | 'ttl' | 'transient';
-
-const QUEUE_ITEM = /\/items\/(?:0x[0-9a-f]+-)*item-\d{10}$/;
-const REDLOCK = /\/redlock\/(?:lock|hash)-[^/]*$/;
 const SUFFIX = /\d{10}$/;
-/** The value by which the path of an election is recognized. */
-const ELECTION = 'election';
+/** In the order of their precedence. */
+const RECIPES = [...new Set(Object.values(LAYOUTS))].filter((layout) => typeof layout === 'function');
 
-/** Parses a stored fencing token. */
-export function tokenOf(data: Entry['data']): bigint | undefined {
-  const text = data && data.length <= 32 ? asText(data)?.trim() : undefined;
-  return text !== undefined && /^[+-]?\d+$/.test(text) ? BigInt(text) : undefined;
-}
+/** A sequential znode may be an item of another library's queue, or a descendant of one. */
+const SEQUENTIAL: KeepLatest = {
+  kind: 'latest',
+  value: 'fixed',
+  authorOf({ type, extent, followsEphemeral }, { isEarlier }) {
+    if (type !== 'deleted') return type === 'set' && isEarlier ? 'other' : 'recipe';
+    if (extent === 'parent') return isEarlier ? 'other' : 'unknown';
+    if (followsEphemeral && extent === 'alone') return 'recipe';
+    return !isEarlier && extent === 'alone' ? 'presumed' : 'unknown';
+  },
+};
 
-/** Parses the record of a scheduled job. */
-export function jobRecordOf(data: Entry['data']): Record<string, unknown> | undefined {
-  const text = data?.[0] === 0x7b ? asText(data) : undefined;
-  if (text?.includes('"cron"') !== true) return undefined;
-  try {
-    const fields = JSON.parse(text) as Record<string, unknown>;
-    return typeof fields['format'] === 'number' && Array.isArray(fields['runs']) ? fields : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
-/** Whether a znode is a container that only holds its children, such as the path of a lock. */
-export function isBareContainer({ container, data }: Entry): boolean {
-  return container === true && (!data?.length || (data.length === ELECTION.length && asText(data) === ELECTION));
-}
-
-/** Whether a znode holds the assignment of `withPartitions`. */
-function isAssignment(name: string, { container, data }: Entry): boolean {
-  return container === true && name === 'workers' && !!data && asText(data)?.startsWith('{"assignment":') === true;
-}
-
-/**
- * Recognizes the znodes of recipes. No znode is marked as one, so this goes by the names and values
- * of all versions that it is shown. All paths are absolute.
- */
+/** Finds the policy of each znode, from all versions that it is shown. All paths are absolute. */
 export class RecipeZnodes {
   readonly #root: string;
-  readonly #roles = new Map<string, Role>();
-  readonly #jobs = new Set<string>();
+  /** Each layout, with the paths that it has marked. A path keeps its first mark. */
+  readonly #layouts = RECIPES.map((layout) => {
+    const marks = new Map<string, Policy>();
+    const mark = (path: string, policy: Policy): void => void (marks.has(path) || marks.set(path, policy));
+    return { layout, marks, mark };
+  });
   readonly #containers = new Set<string>();
   readonly #counters = new Map<string, number>();
+  /** By parent, the lowest number in which a child's name has ended. */
+  readonly #lowestNumbers = new Map<string, number>();
 
-  /** @param root - Is never taken for a sequential znode, because the user has named it. */
   constructor(root: string) {
     this.#root = root;
   }
 
   observe(path: string, entry: Entry): void {
-    const { data, ttlMs, sequence = 0 } = entry;
-    const name = nameOf(path);
-    if (sequence > (this.#counters.get(path) ?? 0)) this.#counters.set(path, sequence);
+    for (const { layout, mark } of this.#layouts) layout(path, entry, mark);
     if (isBareContainer(entry)) this.#containers.add(path);
-    if (jobRecordOf(data) !== undefined) this.#jobs.add(path);
-    else if (name === RUNNERS && data && asText(data) === RUNNERS_DATA) this.#jobs.add(parentOf(path));
-    else if (name === 'token' && tokenOf(data) !== undefined) this.#roles.set(path, 'token');
-    else if (isAssignment(name, entry) || REDLOCK.test(path)) this.#roles.set(path, 'transient');
-    else if (ttlMs !== undefined) this.#roles.set(path, 'ttl');
+    if (entry.sequence && entry.sequence > this.counterOf(path)) this.#counters.set(path, entry.sequence);
+    const number = SUFFIX.exec(path)?.[0];
+    if (number === undefined) return;
+    const parent = parentOf(path) || '/';
+    this.#lowestNumbers.set(parent, Math.min(Number(number), this.#lowestNumbers.get(parent) ?? Infinity));
   }
 
-  /** Undefined for the application's own data. */
-  roleOf(path: string): Role | undefined {
-    if (this.#jobs.has(path)) return 'job';
-    const [parent, name] = [parentOf(path), nameOf(path)];
-    if (this.#jobs.has(parent) && isJobChild(name)) return name === 'run-now' ? 'transient' : 'jobChild';
-    // An old `open` would let the participants of a DoubleBarrier start alone.
-    if (name === 'open' && this.#containers.has(`${parent}/members`)) return 'transient';
-    if (QUEUE_ITEM.test(path)) return 'item';
-    return this.#roles.get(path) ?? (this.#isSequential(path) ? 'sequential' : undefined);
+  policyOf(path: string): Policy {
+    let overlay: KeepLatest | undefined;
+    for (const { marks } of this.#layouts) {
+      const policy = marks.get(path);
+      if (policy === undefined) continue;
+      if (policy.kind !== 'latest' || !policy.isOverlay) return overlaid(overlay, policy);
+      if (path !== this.#root) overlay = policy;
+    }
+    return this.isSequential(path) ? overlaid(overlay, SEQUENTIAL) : (overlay ?? REWIND);
   }
 
-  /** Whether lock holders write the znode with `fencedSet`. */
-  isFenced(path: string): boolean {
-    return path !== this.#root && this.#roles.get(`${path}/token`) === 'token';
+  /** Whether the root goes back in time only because the user has named it. */
+  get isRootRewound(): boolean {
+    const policies = this.#layouts.map(({ marks }) => marks.get(this.#root));
+    return policies.some((policy) => policy?.kind === 'latest' && policy.isOverlay);
   }
 
   /** Whether some version of the znode was a bare container. */
@@ -108,8 +77,23 @@ export class RecipeZnodes {
     return Number(SUFFIX.exec(path)?.[0]) < this.counterOf(parentOf(path) || '/');
   }
 
-  #isSequential(path: string): boolean {
+  hadSequentialChild(path: string): boolean {
+    return (this.#lowestNumbers.get(path) ?? Infinity) < this.counterOf(path);
+  }
+
+  /** Whether the znode or an ancestor is sequential. The root never is: the user has named it. */
+  isSequential(path: string): boolean {
+    if (this.#lowestNumbers.size === 0) return false;
     for (let at = path; at.length > this.#root.length; at = parentOf(at)) if (this.hasIssuedNumber(at)) return true;
     return false;
   }
+}
+
+function overlaid(overlay: KeepLatest | undefined, base: Policy): Policy {
+  if (overlay === undefined || base.kind !== 'latest') return base;
+  return {
+    ...base,
+    value: overlay.value,
+    authorOf: (change, context) => overlay.authorOf?.(change, context) ?? base.authorOf?.(change, context),
+  };
 }

@@ -7,9 +7,8 @@ import { forEachItem, toAbsolute } from '../transfer/entry.js';
 import { isWrite, plan, type Step } from '../transfer/plan.js';
 import { readSubtree } from '../transfer/read-source.js';
 import { changed } from '../transfer/write-changes.js';
-import type { EarlierTree } from './earlier-tree.js';
 import { RecentChanges } from './recent-changes.js';
-import { targetOf } from './target.js';
+import { type EarlierTree, targetOf } from './target.js';
 import { undoSteps } from './undo-steps.js';
 
 /** Locks raise the counters of their parents, which is no change of the data. */
@@ -22,12 +21,12 @@ export async function requireSameWrites(
   since: bigint,
   shown: Iterable<Step>,
 ): Promise<void> {
-  using later = await readSubtree(context, past.root, { withAttributes: true });
+  using later = await readSubtree(context, past.root, { withAttributes: true, withZxids: past.isBackup });
   const recent = await RecentChanges.read(context, later, ({ rememberedAfter }) => rememberedAfter <= past.zxid);
   using target = await targetOf(past, later, recent);
   const unseen = new Map<string, Step>();
   for (const step of shown) if (isChange(step)) unseen.set(step.path, step);
-  await forEachItem(undoSteps(target, later, recent.recipes)(), context.signal, (step) => {
+  await forEachItem(undoSteps(target, later, recent.znodes.recipes)(), context.signal, (step) => {
     if (!isChange(step)) return;
     if (unseen.get(step.path)?.kind !== step.kind) throw changed({ ...step, since }, 'has changed');
     unseen.delete(step.path);
@@ -50,13 +49,13 @@ export async function requireRestored(
   zxids: { readonly since: bigint; readonly written: bigint },
 ): Promise<void> {
   const { root } = past;
-  const { recipes } = recent;
+  const { recipes } = recent.znodes;
   using later = await readSubtree(context, root, { at: zxids.written, withAttributes: true });
   for (const entry of later) recipes.observe(toAbsolute(root, entry.path), entry);
   using target = await targetOf(past, later, recent);
   await forEachItem(plan(target, later, { prune: true }), context.signal, (step) => {
     const { path } = step;
-    const isOfRecipe = recipes.roleOf(path) !== undefined || recipes.wasBareContainer(path) || recipes.isFenced(path);
+    const isOfRecipe = recipes.policyOf(path).kind !== 'rewind' || recipes.wasBareContainer(path);
     if (isChange(step) && !isOfRecipe) throw changed({ ...step, since: zxids.since }, 'has changed');
   });
 }

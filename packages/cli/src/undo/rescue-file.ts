@@ -1,41 +1,49 @@
 import { randomUUID } from 'node:crypto';
-import { rm, writeFile } from 'node:fs/promises';
+import { rename, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { Context } from '../framework/context.js';
 import { commandLine } from '../framework/command-line.js';
 import { refused } from '../transfer/errors.js';
 import type { Entry } from '../transfer/entry.js';
-import type { Step } from '../transfer/plan.js';
+import { isWrite, type Step } from '../transfer/plan.js';
 import { inChunks } from '../transfer/report.js';
+import { OPERATIONS_MAX } from '../transfer/write-changes.js';
 import { exportText } from '../transfer/write-export.js';
 import type { RecipeZnodes } from './recipe-znodes.js';
 
+/** Above every zxid. */
+const TOKEN_MAX = 2n ** 63n - 1n;
+/** How long a command that has stopped waits to learn the outcome of its last transaction. */
+const OUTCOME_TIMEOUT_MS = 2_000;
+
 /**
- * An export of what a large `undo` restores. The command's own writes can evict the mistake from
- * the change history, so after an interruption this file may be the only copy.
+ * An export of what a large `undo` has yet to restore. The command's own writes can evict the
+ * mistake from the change history, so after an interruption this file may be the only copy.
  */
 export class RescueFile {
   /** How to use the file, as a sentence with a leading space. Empty until it is saved. */
   hint = '';
+  /** The number of writes that are known to be committed. */
+  committed = 0;
   readonly #context: Context;
   readonly #root: string;
+  readonly #steps: () => Iterable<Step>;
+  readonly #recipes: RecipeZnodes;
   readonly #file = join(tmpdir(), `zkl-undo-${randomUUID().slice(0, 8)}.json`);
 
-  constructor(context: Context, root: string) {
+  constructor(context: Context, root: string, steps: () => Iterable<Step>, recipes: RecipeZnodes) {
     this.#context = context;
     this.#root = root;
+    this.#steps = steps;
+    this.#recipes = recipes;
   }
 
   /** @throws CommandError TEMPORARY_FILE */
-  async save(steps: Iterable<Step>, recipes: RecipeZnodes): Promise<void> {
+  async save(): Promise<void> {
     const { signal } = this.#context;
     try {
-      await writeFile(this.#file, inChunks(exportText(restoredBy(steps, recipes))), {
-        flag: 'wx',
-        mode: 0o600,
-        signal,
-      });
+      await this.#write(this.#file, new Set(), signal);
     } catch (error) {
       if (signal.aborted) throw error;
       const what = `cannot write ${this.#file}: ${(error as Error).message}`;
@@ -45,15 +53,52 @@ export class RescueFile {
     this.hint = ` If the change history is gone by then, run ${line}.`;
   }
 
+  /**
+   * Removes what has been written, because `import` would bring back an item that has since been
+   * acknowledged, or lower a fenced value. If that fails, the complete file stays.
+   */
+  async trim(): Promise<void> {
+    if (this.hint === '') return;
+    const client = await this.#context.connection.client();
+    const uncertain: string[] = [];
+    let count = 0;
+    for (const { kind, path } of this.#remaining()) {
+      if (++count > OPERATIONS_MAX) break;
+      if (kind === 'create' && this.#recipes.policyOf(path).kind === 'latest') uncertain.push(path);
+    }
+    const exists = (path: string): Promise<unknown> => client.exists(path, { timeoutMs: OUTCOME_TIMEOUT_MS });
+    const stats = await Promise.all(uncertain.map((path) => exists(path).catch(() => undefined)));
+    const next = `${this.#file}.new`;
+    await this.#write(next, new Set(uncertain.filter((_, at) => stats[at])))
+      .then(() => rename(next, this.#file))
+      .catch(() => rm(next, { force: true }));
+  }
+
   async remove(): Promise<void> {
     await rm(this.#file, { force: true });
   }
-}
 
-/** Leaves out tokens and jobs, because `import` would overwrite those that have since advanced. */
-function* restoredBy(steps: Iterable<Step>, recipes: RecipeZnodes): Generator<Entry> {
-  for (const { kind, path, wanted } of steps) {
-    const role = recipes.roleOf(path);
-    if ((kind === 'create' || kind === 'update') && role !== 'token' && role !== 'job') yield wanted!;
+  #write(file: string, omitted: ReadonlySet<string>, signal?: AbortSignal): Promise<void> {
+    return writeFile(file, inChunks(exportText(this.#entries(omitted))), { flag: 'wx', mode: 0o600, signal });
+  }
+
+  *#remaining(): Generator<Step> {
+    let count = 0;
+    for (const step of this.#steps()) if (isWrite(step) && ++count > this.committed) yield step;
+  }
+
+  /**
+   * `import` overwrites whatever has advanced since. So a job's record is left out, and a token is
+   * one that no earlier holder reaches. `fencedSet` takes that for a token from another cluster,
+   * which the next holder replaces.
+   */
+  *#entries(omitted: ReadonlySet<string>): Generator<Entry> {
+    for (const { kind, path, wanted, since } of this.#remaining()) {
+      if ((kind !== 'create' && kind !== 'update') || omitted.has(path)) continue;
+      const policy = this.#recipes.policyOf(path);
+      if (policy.kind === 'latest' && policy.ifForgotten === 'empty') continue;
+      const data = policy.kind === 'latest' ? policy.superseding?.(wanted!.data, TOKEN_MAX, since) : undefined;
+      yield data ? { ...wanted!, data } : wanted!;
+    }
   }
 }

@@ -1,265 +1,184 @@
-/**
- * Decides what a subtree is to be after `undo`. The application's data goes back in time. The
- * znodes of recipes never do, because an old fencing token admits a stale holder, and an old job
- * record or queue item repeats work. If such a znode was deleted, it returns with its last value.
- */
-import { type Entry, isBelow, isSameData, parentOf, toAbsolute, type Tree } from '../transfer/entry.js';
-import { Examples } from '../transfer/report.js';
+/** Builds the subtree that `undo` writes, from the decisions about its znodes. */
+import { isBareContainer } from '@zkl/client-sdk/internal';
+import { type Entry, isBelow, isSameData, parentOf, toAbsolute, toRelative, type Tree } from '../transfer/entry.js';
+import { pairs } from '../transfer/plan.js';
 import { findSkippedSequences } from '../transfer/sequences.js';
 import type { Snapshot } from '../transfer/snapshot.js';
-import { spooled } from '../transfer/spool.js';
-import type { EarlierEntry, EarlierTree } from './earlier-tree.js';
-import type { Deletion, RecentChanges } from './recent-changes.js';
-import { isBareContainer, jobRecordOf, type Role, tokenOf } from './recipe-znodes.js';
+import { type Spool, spooled } from '../transfer/spool.js';
+import { type Circumstances, decide, type Decision, type Versions } from './decide.js';
+import type { RecentChanges } from './recent-changes.js';
+import { Remarks } from './remarks.js';
+import type { ZnodeChanges } from './znode-changes.js';
+
+/** The state that `undo` goes back to. */
+export interface EarlierTree {
+  readonly root: string;
+  readonly zxid: bigint;
+  /** In no particular order. */
+  readonly entries: () => Iterable<Entry>;
+  readonly isBackup: boolean;
+  /** It is from another cluster, so no listed change has led from it to the present. */
+  readonly isForeign: boolean;
+}
 
 /** The subtree that `undo` writes, and how it differs from the earlier state. */
 export interface Target extends Tree {
-  /** Znodes of the earlier state that are missing for another reason than a recipe's routine. */
+  /** The znodes that are missing, or whose value may be wrong. */
   readonly notRestored: readonly string[];
   readonly notes: readonly string[];
+  /** Whether there is a znode in either state, or one that returns or is named. */
+  readonly hasZnodes: boolean;
 }
 
-/** All that is known about one path. */
-interface Versions {
-  /** Absolute. */
+/** An ancestor of the current path. */
+interface Ancestor extends Decision {
+  /** Relative. */
   readonly path: string;
-  past?: EarlierEntry;
-  now?: Entry;
-  /** Those since the earlier state, oldest first. */
-  readonly deletions: Deletion[];
+  /** If `undo` replaces its value: the zxid of its last change. */
+  readonly wrongSince?: bigint | undefined;
+  isAdded?: boolean;
 }
 
-type Fact = Entry & { readonly of: 'past' | 'now' | 'deletion' };
+const FOREIGN_NOTE = 'The backup is of another cluster, or from before a restore.';
+const GAP_NOTE =
+  'The change history does not reach back to the earlier state. Whatever was both created and deleted in between is unknown, such as items, claims and sequence numbers.';
 
-/** What becomes of a znode. Without `entry`, neither it nor a descendant can be written. */
-interface Outcome {
-  readonly entry?: Entry | undefined;
-  /** It is in the target only if a descendant is. */
-  readonly isOptional?: boolean;
-}
-
-/** Every zxid, and so every fencing token that a cluster issues, is above this. */
-const ZXID_MIN = 2n ** 32n;
-
-/** Merges the earlier state, the present one and the deletions in between. */
-export async function targetOf(past: EarlierTree, present: Snapshot, recent: RecentChanges): Promise<Target> {
+/** Merges the earlier state, the present one and the changes in between. */
+export async function targetOf(
+  past: EarlierTree,
+  present: Snapshot,
+  recent: Pick<RecentChanges, 'listing' | 'znodes'>,
+): Promise<Target> {
   const { root } = present;
-  const rules = new Rules(past, present, recent);
-  using facts = await spooled<Fact, Versions>(
-    async (spool) => {
-      for (const entry of past) {
-        recent.recipes.observe(toAbsolute(root, entry.path), entry);
-        spool.add({ ...entry, of: 'past' });
-      }
-      for (const entry of present) spool.add({ ...entry, of: 'now' });
-      for (const deletion of recent.deletionsAfter(past.zxid)) spool.add({ ...deletion, of: 'deletion' });
-    },
-    (sorted) => byPath(root, sorted),
-  );
+  const { listing, znodes } = recent;
+  const until = listing?.rememberedAfter ?? present.zxid;
+  const gap = listing === undefined || until > past.zxid || past.isForeign ? { after: past.zxid, until } : undefined;
+  const builder = new Builder(past.zxid, present, znodes, gap);
+  // An entry without data only brings its path into the merge.
+  using earlier = await spooled<Entry, Entry>(async (spool) => {
+    for (const entry of past.entries()) {
+      if (entry.ephemeral) continue;
+      znodes.recipes.observe(toAbsolute(root, entry.path), entry);
+      spool.add(entry);
+    }
+    for (const path of znodes.paths()) {
+      const [first] = znodes.after(path, past.zxid);
+      if (first && (gap || first.type === 'created')) spool.add({ path: toRelative(root, path), data: undefined });
+    }
+  }, firstOfEachPath);
   const tree = await spooled<Entry, Entry>(
     async (spool) => {
-      /** The ancestors of the current path, outermost first. */
-      const open: (Outcome & { readonly path: string; isAdded?: boolean })[] = [];
-      for (const versions of facts) {
-        const { path, now } = versions;
-        while (open.length > 0 && !isBelow(path, open.at(-1)!.path)) open.pop();
-        const outcome = rules.decide(versions, open.length === 0 || open.at(-1)!.entry !== undefined);
-        open.push({ ...outcome, path });
-        if (now?.ephemeral !== true && (outcome.entry === undefined || outcome.isOptional)) continue;
-        for (const each of open) {
-          if (each.entry === undefined || each.isAdded) continue;
-          each.isAdded = true;
-          spool.add(each.entry);
-        }
-      }
+      for (const [before, now] of pairs(earlier, present))
+        builder.add(spool, (before ?? now!).path, before?.data === undefined ? undefined : before, now);
     },
     (entries) => entries,
   );
-  return { ...tree, notRestored: rules.notRestored, notes: rules.notes() };
+  const { remarks, hasZnodes } = builder;
+  return {
+    ...tree,
+    hasZnodes,
+    notRestored: remarks.losses,
+    notes: [...(gap ? [past.isForeign ? FOREIGN_NOTE : GAP_NOTE] : []), ...remarks.notes()],
+  };
 }
 
-function* byPath(root: string, facts: Iterable<Fact>): Generator<Versions> {
-  let versions: Versions | undefined;
-  for (const fact of facts) {
-    const path = toAbsolute(root, fact.path);
-    if (versions?.path !== path) {
-      if (versions !== undefined) yield versions;
-      versions = { path, deletions: [] };
-    }
-    if (fact.of === 'deletion') versions.deletions.push(fact as Entry as Deletion);
-    else versions[fact.of] = fact;
+function* firstOfEachPath(entries: Iterable<Entry>): Generator<Entry> {
+  let last: string | undefined;
+  for (const entry of entries) {
+    if (entry.path !== last) yield entry;
+    last = entry.path;
   }
-  if (versions !== undefined) yield versions;
 }
 
-/** Decides about each path. It must be given all of them, in tree order. */
-class Rules {
-  readonly notRestored: string[] = [];
-  readonly #fenced = new Examples();
-  readonly #left = new Examples();
-  readonly #counters = new Examples();
-  readonly #quotas = new Examples();
-  readonly #raisedTokens = new Examples();
-  readonly #droppedRuns = new Examples();
-  readonly #recent: RecentChanges;
+/** Must be given all paths, in tree order. */
+class Builder {
+  readonly remarks = new Remarks();
+  hasZnodes = false;
+  readonly #root: string;
   readonly #pastZxid: bigint;
-  readonly #zxid: bigint;
-  /** The change history lacks some of the changes since the earlier state. */
-  readonly #hasGap: boolean;
+  readonly #znodes: ZnodeChanges;
+  readonly #circumstances: Circumstances;
   readonly #skippedSequences: ReadonlyMap<number, boolean>;
   /** The position of the current path among the present persistent znodes. */
   #position = -1;
-  readonly #deletedJobs = new Set<string>();
+  /** Outermost first. */
+  readonly #open: Ancestor[] = [];
 
-  constructor(past: EarlierTree, present: Snapshot, recent: RecentChanges) {
-    this.#recent = recent;
-    this.#pastZxid = past.zxid;
-    this.#zxid = present.zxid;
-    this.#hasGap = recent.listing === undefined || recent.listing.rememberedAfter > past.zxid;
+  constructor(pastZxid: bigint, present: Snapshot, znodes: ZnodeChanges, gap: Circumstances['gap']) {
+    this.#root = present.root;
+    this.#pastZxid = pastZxid;
+    this.#znodes = znodes;
+    this.#circumstances = { presentZxid: present.zxid, gap, authorOf: znodes.authorsAfter(pastZxid) };
     this.#skippedSequences = findSkippedSequences(present);
   }
 
-  decide(versions: Versions, canHaveParent: boolean): Outcome {
-    const { path, past, now, deletions } = versions;
-    if (now !== undefined && !now.ephemeral) this.#position += 1;
-    const role = this.#recent.recipes.roleOf(path);
-    if (now?.ephemeral || !canHaveParent) {
-      if (past !== undefined && role !== 'sequential') this.notRestored.push(path);
-      return {};
+  add(spool: Spool<Entry>, relative: string, past: Entry | undefined, present: Entry | undefined): void {
+    const { recipes } = this.#znodes;
+    const path = toAbsolute(this.#root, relative);
+    const parent = this.#enter(relative);
+    const now = present?.ephemeral ? undefined : present;
+    if (now !== undefined) this.#position += 1;
+    const changes = this.#znodes.after(path, this.#pastZxid);
+    const lastZxid = changes.at(-1)?.zxid ?? 0n;
+    const hasCounter = now ? this.#skippedSequences.has(this.#position) : recipes.hadSequentialChild(path);
+    const parentWrongSince = parent?.wrongSince;
+    const versions = { path, past, now, changes, isNamed: relative === '', hasCounter, parentWrongSince };
+    const decision = decide(recipes.policyOf(path), versions, this.#circumstances);
+    const { entry, isOptional = false } = decision;
+    // A repeated `undo` finds the changes of what an earlier one has moved.
+    const moved = decision.moved?.filter((each) => this.#znodes.after(each.path, this.#pastZxid).length === 0) ?? [];
+    const isWanted = (entry !== undefined && !isOptional) || moved.length > 0;
+    this.hasZnodes ||= isWanted || past !== undefined || present !== undefined;
+
+    const isOrphan = parent !== undefined && parent.entry === undefined;
+    // The descendants of a sequential znode share its fate, which may be that it was consumed.
+    if (!isOrphan || !recipes.isSequential(parentOf(path))) {
+      const isBlocked = isOrphan || present?.ephemeral === true || (parent === undefined && moved.length > 0);
+      const remarks = isBlocked && isWanted ? (['blocked'] as const) : (decision.remarks ?? []);
+      for (const remark of remarks) this.remarks.add(remark, path);
+      this.hasZnodes ||= this.remarks.losses.length > 0;
     }
-    if (role === 'job' && deletions.length > 0) this.#deletedJobs.add(path);
-    const outcome = role === undefined ? this.#ofApplication(versions) : this.#ofRecipe(role, versions);
-    if (outcome.entry === undefined) return outcome;
-    if (now === undefined && outcome.entry.hasQuota) this.#quotas.add(path);
-    const sequence = deletions.reduce((max, each) => Math.max(max, each.sequence ?? 0), past?.sequence ?? 0);
-    const { path: relative, data, container = false, ttlMs, hasAcl = false } = outcome.entry;
-    return { ...outcome, entry: { path: relative, data, container, ttlMs, hasAcl, sequence: sequence || undefined } };
+    if (present?.ephemeral || (!isOrphan && isWanted)) this.#addAncestors(spool);
+    if (isOrphan || present?.ephemeral) return void this.#open.push({ path: relative });
+
+    if (parent !== undefined) for (const each of moved) spool.add({ ...each, path: toRelative(this.#root, each.path) });
+    const isReplaced = entry !== undefined && now !== undefined && !isSameData(entry, now);
+    if (now === undefined && entry?.hasQuota && isWanted) this.remarks.add('quota', path);
+    if (parent === undefined && recipes.isRootRewound && changes.some(({ type }) => type === 'set'))
+      this.remarks.add('fencedRoot', path);
+    const written = entry && toWritten(entry, versions);
+    this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined });
+    if (written !== undefined && !isOptional) this.#addAncestors(spool);
   }
 
-  notes(): string[] {
-    const note = (examples: Examples, noun: string, text: (what: string) => string): string[] =>
-      examples.count === 0 ? [] : [text(examples.describe(noun))];
-    return [
-      ...note(this.#left, 'znode', (what) => `Kept the newer state of ${what} of jobs, queues or locks.`),
-      ...note(
-        this.#fenced,
-        'fenced value',
-        (what) => `Kept what a lock holder has last written to ${what}. To go back further, undo that znode alone.`,
-      ),
-      ...note(this.#counters, 'znode', (what) => `Kept ${what}, whose sequence counter a deletion would reset.`),
-      ...note(
-        this.#raisedTokens,
-        'fencing token',
-        (what) =>
-          `The last value of ${what} is unknown, so the current zxid is stored. Holders must acquire their lock again.`,
-      ),
-      ...note(
-        this.#droppedRuns,
-        'job',
-        (what) => `A run of ${what} was in progress at the deletion. It is not repeated.`,
-      ),
-      ...note(this.#quotas, 'quota', (what) => `Left out ${what}: see \`quota set\`.`),
-    ];
-  }
-
-  #ofApplication(versions: Versions): Outcome {
-    const { path, now, deletions } = versions;
-    const past = versions.past && this.#withLastFencedValue(versions.past, versions);
-    if (past !== undefined && !isBareContainer(past)) {
-      // The cleanup would delete a container again, and its value with it.
-      if (now === undefined) return { entry: { ...past, container: false } };
-      return { entry: isSameData(past, now) ? now : past };
+  /** Returns the parent, unless the path is the root. */
+  #enter(path: string): Ancestor | undefined {
+    const open = this.#open;
+    while (open.length > 0 && !isBelow(path, open.at(-1)!.path)) open.pop();
+    const parent = parentOf(path);
+    if (path !== '' && open.at(-1)?.path !== parent) {
+      // The servers forget the changes of empty containers first.
+      this.#enter(parent);
+      open.push({ path: parent, entry: { path: parent, data: null, container: true } });
     }
-    if (now === undefined) return { entry: past ?? deletions.findLast(isBareContainer), isOptional: true };
-    if (isBareContainer(now)) return { entry: now };
-    if (past !== undefined) return { entry: { ...now, data: past.data } };
-    if (!this.#skippedSequences.has(this.#position)) return { entry: now, isOptional: true };
-    this.#counters.add(path);
-    return { entry: now };
+    return open.at(-1);
   }
 
-  /** What lock holders write is their progress, and going back would repeat their work. */
-  #withLastFencedValue(past: Entry, { path, now }: Versions): Entry {
-    if (!this.#recent.recipes.isFenced(path)) return past;
-    const last = this.#recent.lastFencedSet(path, this.#pastZxid);
-    if (last === undefined && !this.#hasGap) return past;
-    // A holder may have written during the gap, so the oldest value after it counts as theirs.
-    const next = last === undefined ? this.#recent.firstChangeAfter(path, this.#pastZxid) : last.replacedBy;
-    const latest = next === undefined || next.type === 'created' ? now : { data: next.previousData };
-    if (latest === undefined) return past;
-    const entry = { ...past, data: latest.data };
-    if (!isSameData(entry, past)) this.#fenced.add(path);
-    return entry;
-  }
-
-  #ofRecipe(role: Role, versions: Versions): Outcome {
-    const { path, past, now, deletions } = versions;
-    if (role === 'token') return { entry: this.#token(versions) };
-    if (now !== undefined) return { entry: this.#existing(role, versions, now) };
-    const last = deletions.at(-1);
-    if (past === undefined) {
-      // Without a later pause, or a later record of `runOnce`, the job would run.
-      const preventsRun = role === 'ttl' || role === 'jobChild';
-      return preventsRun && last?.cause === 'bulk' ? { entry: last } : {};
+  #addAncestors(spool: Spool<Entry>): void {
+    for (const each of this.#open) {
+      if (each.entry === undefined || each.isAdded) continue;
+      each.isAdded = true;
+      spool.add(each.entry);
     }
-    if (past.isLostItem) return last === undefined ? { entry: past } : {};
-    if (role === 'transient' || (role === 'ttl' && last?.cause === 'consumed')) return {};
-    if (role === 'sequential' && deletions[0]?.cause === 'consumed') return {};
-    if (role === 'ttl' && last === undefined) return { entry: past };
-    // A parent that was deleted issues its numbers again, so the last znode may be another one.
-    const isDisplaced = role === 'item' || (role === 'sequential' && deletions.length > 1 && !isSameData(past, last!));
-    if (last !== undefined && !isDisplaced) {
-      if (role === 'job') return { entry: this.#withoutRunInProgress(path, last) };
-      if (last.cause === 'bulk' || this.#deletedJobs.has(parentOf(path))) return { entry: last };
-      // An operator has resumed the job, or its runner has recorded that.
-      if (role === 'jobChild') return {};
-    }
-    this.notRestored.push(path);
-    // An empty value starts a new record.
-    return role === 'job' ? { entry: { ...past, data: null }, isOptional: true } : {};
-  }
-
-  #existing(role: Role, { path, past, deletions }: Versions, now: Entry): Entry {
-    if (past !== undefined && isSameData(past, now)) return now;
-    if (past !== undefined && (role === 'item' || role === 'sequential')) {
-      if (deletions.length === 0 && !this.#hasGap) return { ...now, data: past.data };
-      if (deletions[0]?.cause !== 'consumed') this.notRestored.push(path);
-    } else if (role !== 'transient') this.#left.add(path);
-    return now;
-  }
-
-  /** The highest token, or a higher one if the last token that was stored is unknown. */
-  #token({ path, past, now, deletions }: Versions): Entry | undefined {
-    let highest: Entry | undefined;
-    for (const version of [past, ...deletions, now]) {
-      const token = tokenOf(version?.data);
-      if (token !== undefined && token >= (tokenOf(highest?.data) ?? token)) highest = version;
-    }
-    // A leading 0 says that a higher token, which was copied from another cluster, is obsolete.
-    if (highest === undefined || highest === now || /^0\d/.test(textOf(now))) {
-      // The znode may be the application's own, and only look like a token.
-      if (now !== undefined && !(past && isSameData(past, now))) this.#left.add(path);
-      return now;
-    }
-    if (now === undefined && past === undefined && deletions.at(-1)?.cause !== 'bulk') return undefined;
-    const token = tokenOf(highest.data)!;
-    const isIssuedHere = token > ZXID_MIN && token <= this.#zxid && !textOf(highest).startsWith('+');
-    if (!isIssuedHere || (highest === deletions.at(-1) && (!this.#hasGap || now === undefined))) return highest;
-    this.#raisedTokens.add(path);
-    return { ...highest, data: Buffer.from(`${textOf(highest).startsWith('0') ? '0' : ''}${this.#zxid}`) };
-  }
-
-  /** The next runner would take that run for one whose instance has died, and repeat it. */
-  #withoutRunInProgress(path: string, job: Entry): Entry {
-    const { current, ...record } = jobRecordOf(job.data) ?? {};
-    if ((current as { readonly token?: string } | undefined)?.token === undefined) return job;
-    this.#droppedRuns.add(path);
-    return { ...job, data: Buffer.from(JSON.stringify(record)) };
   }
 }
 
-function textOf(entry: Entry | undefined): string {
-  return Buffer.from(entry?.data ?? [])
-    .toString()
-    .trim();
+/** Gives a znode the highest sequence counter that it has had. */
+function toWritten(entry: Entry, { past, now, changes }: Versions): Entry {
+  const znode = now && isSameData(entry, now) ? now : entry;
+  const { path, data, ttlMs, hasAcl = false } = znode;
+  // The cleanup would delete a container again, and its value with it.
+  const container = now === undefined ? isBareContainer(znode) : znode.container === true;
+  const sequence = changes.reduce((max, each) => Math.max(max, each.deleted?.sequence ?? 0), past?.sequence ?? 0);
+  return { path, data, container, ttlMs, hasAcl, sequence: sequence || undefined };
 }

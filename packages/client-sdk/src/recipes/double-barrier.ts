@@ -9,6 +9,7 @@ import { limitOf, reasonOf, untilAborted, untilEvent } from './internal/until-ab
 import { INTERNAL_CALL } from '../base/internal-call.js';
 import { handOver, takeOver } from './internal/hand-over.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { MEMBERS, OPEN } from './double-barrier/layout.js';
 
 export type { AcquireOptions } from './internal/holding.js';
 
@@ -57,7 +58,7 @@ export class DoubleBarrier {
     const own = await handOver(this.#session, this.path, join, { signal });
     using either = joinSignals([signal, this.#session.signal]);
     try {
-      this.#open = { path: `${this.path}/open`, czxid: await this.#untilOpen(own.czxid, either.signal) };
+      this.#open = { path: this.path + OPEN, czxid: await this.#untilOpen(own.czxid, either.signal) };
       await takeOver(this.#session, this.path, { signal });
       this.#own = own;
     } catch (error) {
@@ -94,7 +95,7 @@ export class DoubleBarrier {
   }
 
   get #members(): string {
-    return `${this.path}/members`;
+    return this.path + MEMBERS;
   }
 
   /**
@@ -117,7 +118,7 @@ export class DoubleBarrier {
    * czxid.
    */
   async #untilOpen(from: bigint, signal: AbortSignal): Promise<bigint> {
-    const open = `${this.path}/open`;
+    const open = this.path + OPEN;
     const call = { ...PATIENTLY, signal };
     const { stat } = await this.#session.get(this.#members, call);
     if (

@@ -9,6 +9,7 @@ import { INTERNALS } from '../client/internals.js';
 import { internalsOf } from './internal/internals-of.js';
 import { compoundWrite } from '../client/compound-write.js';
 import { checkArguments } from '../base/options/call-arguments.js';
+import { TOKEN } from './fencing/layout.js';
 
 /** The error for a stale fencing token: `BAD_VERSION`, because a later holder has been seen. */
 function staleError(token: bigint, highest: bigint, path?: string): ZklError {
@@ -115,7 +116,7 @@ async function withToken(
   token: bigint,
   addStep: (transaction: Transaction) => Transaction,
 ): Promise<StepResult | undefined> {
-  const tokenPath = `${path}/token`;
+  const tokenPath = path + TOKEN;
   for (;;) {
     const { answers, zxid } = await calls.multiRead([{ get: tokenPath }]);
     const [found] = answers;

@@ -19,6 +19,7 @@ import { Work } from '../engine/work/work.js';
 import { renewedSessions } from './internal/renewed-sessions.js';
 import { sendDueHandovers } from './internal/hand-over.js';
 import { INTERNAL_CALL } from '../base/internal-call.js';
+import { ELECTION_DATA } from './leader-election/layout.js';
 
 export type { AcquireOptions, Holding } from './internal/holding.js';
 
@@ -92,7 +93,7 @@ export class LeaderElection {
     this.path = path;
     this.#lock = new Lock(session, path, { data: options.data });
     // The console tells an election from a lock by this.
-    this.#lock.parentData = 'election';
+    this.#lock.parentData = ELECTION_DATA;
   }
 
   /** Joins the election, and waits until this candidate is the leader. */

@@ -13,6 +13,7 @@ import { ensureFolder, giveBack, PATIENTLY, withFolder, type OwnZnode } from './
 import { diagnosticsOf } from './internal/internals-of.js';
 import { pause } from './internal/lasting.js';
 import { Removal, type OnLoss } from './internal/removal.js';
+import { ITEM_PREFIX } from './queue/layout.js';
 import { queueOf } from './lock-queue/places.js';
 import { limitOf, reasonOf, untilAborted } from './internal/until-aborted.js';
 import { IMPLICIT_CONTAINER } from '../base/implicit-container.js';
@@ -68,7 +69,7 @@ export async function enqueue(calls: Calls, path: string, data: DataInput): Prom
   checkArguments('enqueue(calls, path, data)', undefined, arguments[3]);
   // The caller may reuse its buffer during the wait.
   const copy = data instanceof Uint8Array ? Uint8Array.prototype.slice.call(data) : data;
-  const prefix = `${path}/items/item-`;
+  const prefix = path + ITEM_PREFIX;
   const create = (step: object): Promise<unknown> => calls.create(prefix, copy, { ...step, sequential: true });
   using _ = recipeWrite(calls);
   await handOver(calls, path, () => withFolder(calls, prefix, create), { isItem: true });

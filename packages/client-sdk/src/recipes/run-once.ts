@@ -8,6 +8,7 @@ import { PATIENTLY, withFolder, type OwnZnode } from './internal/own-znode.js';
 import { limitOf, reasonOf } from './internal/until-aborted.js';
 import type { Client } from '../client/api/client.js';
 import { refreshFor, SessionUse } from './internal/shared-session.js';
+import { DONE } from './run-once/layout.js';
 import { Work } from '../engine/work/work.js';
 import { drainOf } from './internal/internals-of.js';
 import { handOver, takeOver } from './internal/hand-over.js';
@@ -84,7 +85,7 @@ export async function runOnce<T>(
     throw badArguments('runOnce cannot change the timeout of a session', 'Pass the client, or omit sessionTimeoutMs');
   checkName('key', key);
   checkName('slot', typeof slot === 'number' && Number.isFinite(slot) ? String(slot) : slot);
-  const done = `${path}/${key}/done/${slot}`;
+  const done = `${path}/${key}${DONE}/${slot}`;
   const terms = { folder: `${path}/${key}/running-${slot}`, prefix: 'lock-', holder: 'function' } as const;
   const use = 'session' in via ? new SessionUse(via, { sessionTimeoutMs }) : undefined;
   try {

@@ -27,7 +27,7 @@ export const undoCommand: CommandSpec = defineCommand({
     'if the subtree changes meanwhile, and prints the command that undoes it. Locks, fencing ' +
     'tokens, what lock holders have written with them, sequence counters, jobs and queues never go ' +
     'back in time: if they were deleted, they ' +
-    'return in their last state. It exits with 4 if some znodes could not be restored safely.',
+    'return in their last state. It exits with 4, and names the znodes, if anything is not back.',
   examples: ['undo /app', 'undo /app --at 1:42 --dry-run', 'undo /app --from followed --at 2026-03-14T09:30Z'],
   isWrite: true,
   options: undoOptions,

@@ -4,6 +4,9 @@
  */
 import type { Assignment, WorkerRecord } from './assignor.js';
 
+/** Follows the path of the group. It has the assignment, and a child for each worker. */
+export const WORKERS = '/workers';
+
 /**
  * The start of the name of a worker's znode. With the prefix of a lock, `zkl locks` would list all
  * workers but the oldest as waiters.

@@ -10,7 +10,7 @@ import { isPassing, pause } from '../internal/lasting.js';
 import { PATIENTLY } from '../internal/own-znode.js';
 import { Removal } from '../internal/removal.js';
 import { coordinate } from './coordinator.js';
-import { formatWorker, parseAssignment, WORKER_PREFIX } from './records.js';
+import { formatWorker, parseAssignment, WORKER_PREFIX, WORKERS } from './records.js';
 import { Work, type Ownership } from '../../engine/work/work.js';
 import { INTERNAL_CALL } from '../../base/internal-call.js';
 
@@ -86,7 +86,7 @@ export class PartitionWorker<P> {
   async #participate(): Promise<void> {
     const [session, { signal }] = [this.#session, this.#ended];
     const { path, rebalanceDelayMs } = this.#settings;
-    const folder = `${path}/workers`;
+    const folder = path + WORKERS;
     const waitsFor = (prefix: string): boolean => prefix === WORKER_PREFIX;
     const terms = {
       folder,

@@ -1,0 +1,52 @@
+/** What `undo` tells about the znodes that do not simply go back. */
+import { Examples } from '../transfer/report.js';
+
+/** With one of these, the result may be incomplete or wrong, and the exit code is 4. */
+const LOSSES = {
+  unknownDeletion: (what) =>
+    `Not restored: ${what}, which may have been consumed or released. If one was not, undo that znode alone.`,
+  unknownValue: (what) =>
+    `Kept the newer state of ${what}, which may be a fencing token or a copied queue item. If it is wrong, set or delete it.`,
+  diverged: (what) =>
+    `After the mistake, clients continued from a wrong state of ${what}. Their last value stays, so work may repeat until you correct it.`,
+  forgotten: (what) =>
+    `The last state of ${what} is beyond the change history. Jobs, items and sequential znodes are not restored. ` +
+    'A fenced value or TTL znode may lack later work, which would then repeat.',
+  blocked: (what) => `Not restored: ${what}, whose path is now an ephemeral znode, or whose parent cannot return.`,
+} satisfies Record<string, (what: string) => string>;
+
+const NOTES = {
+  newer: (what) => `Kept the newer state of ${what} of jobs, queues or locks.`,
+  fenced: (what) => `Kept what a lock holder has last written to ${what}. To go back further, undo that znode alone.`,
+  fencedRoot: (what) =>
+    `${what} is a fenced value, and loses what lock holders have written since. To keep that, undo its parent.`,
+  counter: (what) => `Kept ${what}, whose sequence counter a deletion would reset.`,
+  presumed: (what) => `Left out ${what}, created after the earlier state and then consumed or released.`,
+  raised: (what) => `Raised the fencing token in ${what}. Holders must acquire their lock again.`,
+  droppedRun: (what) => `A run of the job in ${what} was in progress at the deletion. It is not repeated.`,
+  quota: (what) => `Left out the quota of ${what}: see \`quota set\`.`,
+} satisfies Record<string, (what: string) => string>;
+
+export type Remark = keyof typeof LOSSES | keyof typeof NOTES;
+
+/** Collects the remarks about each path. */
+export class Remarks {
+  /** The paths with a remark that makes the result incomplete. */
+  readonly losses: string[] = [];
+  readonly #paths = new Map<string, Examples>();
+
+  /** All remarks about one path must be added in a row. */
+  add(remark: Remark, path: string): void {
+    if (remark in LOSSES && this.losses.at(-1) !== path) this.losses.push(path);
+    if (!this.#paths.has(remark)) this.#paths.set(remark, new Examples());
+    this.#paths.get(remark)!.add(path);
+  }
+
+  /** The losses come last, where they are seen. */
+  notes(): string[] {
+    return Object.entries({ ...NOTES, ...LOSSES }).flatMap(([remark, text]) => {
+      const paths = this.#paths.get(remark);
+      return paths ? [text(paths.describe('znode'))] : [];
+    });
+  }
+}

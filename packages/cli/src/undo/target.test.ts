@@ -1,0 +1,411 @@
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import { describe, expect, test } from 'vitest';
+import { comparePaths, type Entry, isBelow, parentOf } from '../transfer/entry.js';
+import type { Snapshot } from '../transfer/snapshot.js';
+import { targetOf } from './target.js';
+import { undoSteps } from './undo-steps.js';
+import { ZnodeChanges } from './znode-changes.js';
+
+const FIRST_ZXID = 2n ** 32n + 100n;
+/** Fencing tokens of the cluster, in ascending order. */
+const [T1, T2, T3] = [1n, 2n, 3n].map((count) => String(2n ** 32n + count)) as [string, string, string];
+const TTL = { ttlMs: 60_000 };
+const textOf = ({ data }: Entry): string => Buffer.from(data ?? []).toString();
+
+/** The writes to the subtree `/r`, as the servers would list them. Paths are relative. */
+class Story {
+  readonly changes: PastChange[] = [];
+  readonly #tree = new Map<string, Entry>();
+  #past: readonly Entry[] = [];
+  #zxid = FIRST_ZXID;
+  #at = 0n;
+  #rememberedAfter = 0n;
+  #isJoined = false;
+
+  constructor() {
+    this.put('', '');
+  }
+
+  /** Creates a znode and its ancestors, or sets it. */
+  put(path: string, text: string, attributes: Partial<Entry> = {}): this {
+    const old = this.#tree.get(path);
+    if (old === undefined && path !== '') {
+      if (!this.#tree.has(parentOf(path))) this.put(parentOf(path), '');
+      const parent = this.#tree.get(parentOf(path))!;
+      this.#tree.set(parent.path, { ...parent, sequence: (parent.sequence ?? 0) + 1 });
+    }
+    if (attributes.ephemeral !== true) this.#list(old ? 'set' : 'created', path, old, undefined, text.length);
+    const zxid = this.#zxid;
+    this.#tree.set(path, { czxid: zxid, ...old, path, data: Buffer.from(text), ...attributes, mzxid: zxid });
+    return this;
+  }
+
+  /** Deletes a subtree in one write. */
+  remove(path: string, flags: { expired?: boolean; afterEphemeral?: boolean } = {}): this {
+    const doomed = this.#entries().filter((each) => each.path === path || isBelow(each.path, path));
+    return this.together(() => {
+      for (const each of doomed.reverse()) {
+        const { sequence = 0, container = false, ttlMs = 0 } = each;
+        const deleted = { sequence, container, ttlMs: BigInt(ttlMs), ...flags } as PastChange['deleted'];
+        this.#list('deleted', each.path, each, deleted, 0);
+        this.#tree.delete(each.path);
+      }
+    });
+  }
+
+  removeOneByOne(path: string): this {
+    for (const each of this.#entries().reverse()) if (isBelow(each.path, path)) this.remove(each.path);
+    return this.remove(path);
+  }
+
+  together(write: (story: this) => unknown): this {
+    const wasJoined = this.#isJoined;
+    if (!wasJoined) this.#zxid += 1n;
+    this.#isJoined = true;
+    write(this);
+    this.#isJoined = wasJoined;
+    return this;
+  }
+
+  fenced(path: string, text: string, token: string): this {
+    return this.together(() => this.put(path, text).put(`${path}/token`, token));
+  }
+
+  /** Marks the state that `undo` goes back to. */
+  at(): this {
+    [this.#at, this.#past] = [this.#zxid, this.#entries()];
+    return this;
+  }
+
+  /** The servers forget all changes so far. */
+  forget(): this {
+    [this.#rememberedAfter, this.changes.length] = [this.#zxid, 0];
+    return this;
+  }
+
+  get zxid(): bigint {
+    return this.#zxid;
+  }
+
+  read(): { present: Snapshot; znodes: ZnodeChanges } {
+    const disposable = { root: '/r', zxid: this.#zxid, notes: [], [Symbol.dispose]: () => undefined };
+    const present = Object.assign(this.#entries(), disposable);
+    return { present, znodes: new ZnodeChanges(present, this.changes) };
+  }
+
+  async undo() {
+    const { present, znodes } = this.read();
+    const listing = { changes: this.changes, rememberedAfter: this.#rememberedAfter } as Partial<ChangeListing>;
+    const past = { root: '/r', zxid: this.#at, entries: () => this.#past, isBackup: false, isForeign: false };
+    using target = await targetOf(past, present, { listing: listing as ChangeListing, znodes });
+    return {
+      values: Object.fromEntries([...target].filter(textOf).map((each) => [each.path, textOf(each)])),
+      named: target.notRestored.map((path) => path.slice('/r'.length)),
+      notes: target.notes.join('\n'),
+      steps: [...undoSteps(target, present, znodes.recipes)()].filter(({ kind }) => kind !== 'unchanged'),
+    };
+  }
+
+  #entries(): Entry[] {
+    return [...this.#tree.values()].sort((a, b) => comparePaths(a.path, b.path));
+  }
+
+  #list(
+    type: PastChange['type'],
+    path: string,
+    old: Entry | undefined,
+    deleted: PastChange['deleted'],
+    dataLength: number,
+  ): void {
+    if (!this.#isJoined) this.#zxid += 1n;
+    const previousData = old?.data ?? null;
+    this.changes.push({
+      type,
+      path: `/r${path}`,
+      zxid: this.#zxid,
+      timeMs: 0,
+      caller: '',
+      dataLength,
+      previousData,
+      deleted,
+    });
+  }
+}
+
+/** What happens, the values after `undo` unless they are empty, and the paths that it names. */
+type Row = readonly [what: string, tell: (story: Story) => Story, values: Record<string, unknown>, named?: string[]];
+
+function check(rows: readonly Row[]): void {
+  test.for(rows)('%s', async ([, tell, values, named = []]) => {
+    const result = await tell(new Story()).undo();
+    expect({ values: result.values, named: result.named }).toEqual({ values, named });
+  });
+}
+
+describe("the application's data", () => {
+  check([
+    [
+      'goes back',
+      (s) => s.put('/a', '1').put('/b', '1').at().put('/a', '2').remove('/b').put('/c', '2'),
+      { '/a': '1', '/b': '1' },
+    ],
+    ['that came later does not return', (s) => s.at().put('/a/b', '1').remove('/a'), {}],
+    [
+      'cannot replace an ephemeral znode',
+      (s) => s.put('/a/b', '1').at().remove('/a').put('/a', '', { ephemeral: true }),
+      {},
+      ['/a', '/a/b'],
+    ],
+  ]);
+});
+
+describe('a fenced znode', () => {
+  const at1 = (s: Story): Story => s.put('/x', '0').fenced('/x', '1', T1).at();
+  const at50 = (s: Story): Story => at1(s).fenced('/x', '50', T2);
+  const latest = { '/x': '50', '/x/token': T2 };
+  const raised = expect.toSatisfy((token: string) => BigInt(token) > FIRST_ZXID) as unknown;
+  check([
+    ['keeps its progress', at50, latest],
+    ['returns after an overwrite', (s) => at50(s).put('/x', 'oops').put('/x/token', 'oops'), latest],
+    ['returns after a deletion znode by znode', (s) => at50(s).removeOneByOne('/x'), latest],
+    ['returns although it came later', (s) => s.at().put('/x', '0').fenced('/x', '50', T2).remove('/x'), latest],
+    ['replaces what the service has created again', (s) => at50(s).remove('/x').put('/x', '0'), latest],
+    ['drops the write of a stale holder', (s) => at50(s).remove('/x/token').fenced('/x', 'stale', T1), latest],
+    ['is not named after an earlier undo', (s) => at50(s).remove('/x').put('/x', '50').put('/x/token', T2), latest],
+    [
+      'is named if holders have started again',
+      (s) => at50(s).remove('/x').put('/x', '0').fenced('/x', '1', T3),
+      { '/x': '1', '/x/token': T3 },
+      ['/x'],
+    ],
+    [
+      'stops a holder that has read the wrong value',
+      (s) => at50(s).put('/x', '0').put('/x/token', T3),
+      { '/x': '50', '/x/token': raised },
+    ],
+    [
+      'accepts the first token after a move',
+      (s) =>
+        s
+          .put('/x/token', `${2n ** 40n}`)
+          .at()
+          .put('/x/token', `0${T1}`),
+      { '/x/token': `0${T1}` },
+    ],
+    [
+      'accepts no lower token after that',
+      (s) => s.put('/x/token', `0${T2}`).at().put('/x/token', `0${T1}`),
+      { '/x/token': `0${T2}` },
+    ],
+    [
+      "is named if it may be the application's",
+      (s) => s.put('/token', '12').at().put('/token', '99'),
+      { '/token': '99' },
+      ['/token'],
+    ],
+    ['keeps progress that is forgotten', (s) => at50(s).forget(), latest],
+    ['returns with progress that is forgotten', (s) => at50(s).forget().remove('/x'), latest],
+    [
+      'is named after a forgotten overwrite',
+      (s) => at50(s).put('/x', 'oops').forget(),
+      { ...latest, '/x': 'oops' },
+      ['/x'],
+    ],
+    [
+      'is named after a forgotten deletion',
+      (s) => at50(s).remove('/x').forget(),
+      { '/x': '1', '/x/token': raised },
+      ['/x'],
+    ],
+    [
+      'is named after a forgotten new start',
+      (s) => at50(s).remove('/x').put('/x', '0').fenced('/x', '1', T1).forget(),
+      { '/x': '1', '/x/token': raised },
+      ['/x'],
+    ],
+    [
+      "keeps another cluster's token",
+      (s) => s.put('/x/token', `+${T1}`).at().remove('/x/token').forget(),
+      { '/x/token': `+${T1}` },
+      ['/x/token'],
+    ],
+  ]);
+});
+
+describe('a queue', () => {
+  const [A, B] = ['/items/item-0000000000', '/items/item-0000000001'];
+  const ACKNOWLEDGED = { afterEphemeral: true };
+  const itemsAfter = async (story: Story): Promise<string[]> => Object.values((await story.undo()).values);
+
+  test('gets back what was not acknowledged, also if it came later', async () => {
+    const story = new Story().put(A, 'a').at().put(B, 'b').remove(A, ACKNOWLEDGED).put(B, 'oops').remove('/items');
+    const renamed = `/items/0x${story.zxid.toString(16)}-item-0000000001`;
+    expect(await story.undo()).toMatchObject({ values: { [renamed]: 'b' }, named: [] });
+    expect(await itemsAfter(story.put(renamed, 'b'))).toEqual(['b']);
+    expect(await itemsAfter(story.remove(renamed, ACKNOWLEDGED))).toEqual([]);
+  });
+
+  test('takes no batch of deletions for an acknowledgement', async () => {
+    const story = new Story().put(A, 'a').put(B, 'b').at();
+    expect(await itemsAfter(story.together((s) => s.remove(A, ACKNOWLEDGED).remove(B)))).toEqual(['a', 'b']);
+  });
+
+  check([
+    [
+      'names an item that was delivered with a wrong value',
+      (s) => s.put(A, 'a').at().put(A, 'oops').remove(A, ACKNOWLEDGED),
+      {},
+      [A],
+    ],
+    [
+      'names copied items',
+      (s) =>
+        s
+          .put('/items', '')
+          .at()
+          .together(() => s.put(A, 'a').put(B, 'b')),
+      { [A]: 'a', [B]: 'b' },
+      [A, B],
+    ],
+    ['names an item whose end is forgotten', (s) => s.put(A, 'a').at().remove(A).forget(), {}, [A]],
+  ]);
+});
+
+describe('a job', () => {
+  const record = (plannedAt: number, more = {}): string =>
+    JSON.stringify({ format: 1, cron: '* * * * *', runs: [], plannedAt, ...more });
+  const [PAUSED, PAST, PERIOD] = ['/j/paused', '/j/resumed-0000000001', '{"from":1,"until":2}'];
+  const at2 = (s: Story): Story => s.put('/j', record(1)).at().put('/j', record(2));
+  const resume = (s: Story): Story =>
+    at2(s)
+      .put(PAUSED, 'p')
+      .together(() => s.remove(PAUSED).put(PAST, PERIOD));
+  check([
+    [
+      'that came later returns with its pause',
+      (s) => s.at().put('/j', record(2)).put(PAUSED, 'p').put('/j/run-now', 'r').removeOneByOne('/j'),
+      { '/j': record(2), [PAUSED]: 'p' },
+    ],
+    ['that was resumed returns without it', (s) => resume(s).removeOneByOne('/j'), { '/j': record(2), [PAST]: PERIOD }],
+    [
+      'loses a past pause that is on record',
+      (s) => resume(s).together(() => s.put('/j', record(3)).remove(PAST)),
+      { '/j': record(3) },
+    ],
+    ['gets its record back after an import of an old one', (s) => at2(s).put('/j', record(1)), { '/j': record(2) }],
+    [
+      'follows a step of the clock',
+      (s) => at2(s).put('/j', record(1, { clockStep: {} })),
+      { '/j': record(1, { clockStep: {} }) },
+    ],
+    [
+      'drops a run in progress',
+      (s) =>
+        at2(s)
+          .put('/j', record(3, { current: { token: '5' } }))
+          .remove('/j'),
+      { '/j': record(3) },
+    ],
+    [
+      'is named if an instance has created it again',
+      (s) => at2(s).remove('/j').put('/j', record(9)),
+      { '/j': record(9) },
+      ['/j'],
+    ],
+    [
+      'is named if its last record is forgotten',
+      (s) => s.put('/j/own', 'x').put('/j', record(1)).at().remove('/j').forget(),
+      { '/j/own': 'x' },
+      ['/j'],
+    ],
+  ]);
+});
+
+describe('a TTL znode', () => {
+  check([
+    ['gets its value back', (s) => s.put('/t', 'good', TTL).at().put('/t', 'oops'), { '/t': 'good' }],
+    [
+      'keeps the value of a later owner',
+      (s) => s.put('/t', 'a', TTL).at().remove('/t', { expired: true }).put('/t', 'b', TTL).put('/t', 'c'),
+      { '/t': 'c' },
+    ],
+    ['returns with its parent', (s) => s.at().put('/p/t', 'a', TTL).remove('/p'), { '/p/t': 'a' }],
+    [
+      'is named if it was deleted alone',
+      (s) => s.put('/t', 'a', TTL).at().put('/claim', '', TTL).remove('/t').remove('/claim'),
+      {},
+      ['/claim', '/t'],
+    ],
+    ['is not named once it is back', (s) => s.put('/t', 'a', TTL).at().remove('/t').put('/t', 'a', TTL), { '/t': 'a' }],
+    ['is not named if it was a later lease', (s) => s.at().put('/t', 'owner', TTL).remove('/t'), {}],
+    [
+      'returns if it is a record of runOnce',
+      (s) => s.at().put('/done/1', T1, TTL).remove('/done/1'),
+      { '/done/1': T1 },
+    ],
+    [
+      'keeps the progress of lock holders',
+      (s) => s.put('/t', '0', TTL).at().fenced('/t', '1', T1),
+      { '/t': '1', '/t/token': T1 },
+    ],
+    [
+      'returns, and is named, if its end is forgotten',
+      (s) => s.put('/t', 'a', TTL).at().remove('/t').forget(),
+      { '/t': 'a' },
+      ['/t'],
+    ],
+  ]);
+});
+
+describe('a sequential znode of another library', () => {
+  const TASK = '/q/task-0000000000';
+  check([
+    ['returns with its parent', (s) => s.put(`${TASK}/params`, 'p').at().remove('/q'), { [`${TASK}/params`]: 'p' }],
+    [
+      'does not return through its child',
+      (s) => s.put(TASK, 'a').put(`${TASK}/params`, 'p').at().remove(TASK),
+      {},
+      [TASK],
+    ],
+    ['that came later keeps its state', (s) => s.at().put(TASK, 'pending').put(TASK, 'done'), { [TASK]: 'done' }],
+    ['that came later counts as consumed', (s) => s.at().put(`${TASK}/token`, T1).remove(TASK), {}],
+    ['is named if its parent was deleted next', (s) => s.at().put(TASK, 'a').removeOneByOne('/q'), {}, [TASK]],
+    [
+      'is named if another has its name',
+      (s) => s.put(TASK, 'a').at().remove('/q').put(TASK, 'b'),
+      { [TASK]: 'b' },
+      [TASK],
+    ],
+  ]);
+
+  test('leaves its counter, although its parent came later', async () => {
+    const { steps } = await new Story().at().put(TASK, 'a').remove(TASK).remove('/q').undo();
+    expect(steps).toContainEqual(expect.objectContaining({ kind: 'advance', path: '/r/q', next: 1 }));
+  });
+});
+
+test('guarded znodes are written first, each in one transaction with its guards', async () => {
+  const job = JSON.stringify({ format: 1, cron: '', runs: [] });
+  const story = new Story()
+    .put('/a', 'a')
+    .put('/j', job)
+    .put('/j/paused', 'p')
+    .put('/x/child', 'c')
+    .fenced('/x', '1', T1);
+  const { steps } = await story.at().remove('').undo();
+  expect(steps.map(({ path, keepsNext = 0 }) => `${path} ${keepsNext}`)).toEqual([
+    '/r 0',
+    '/r/j 1',
+    '/r/j/paused 0',
+    '/r/x 1',
+    '/r/x/token 0',
+    '/r/a 0',
+    '/r/x/child 0',
+  ]);
+});
+
+test('a write that brings back earlier values looks like an undo', () => {
+  const story = new Story().put('/a', 'good').put('/a', 'oops').put('/a', 'good').remove('/a').put('/a', 'good');
+  const { znodes } = story.read();
+  expect(story.changes.slice(1).map((change) => znodes.isUndo(change))).toEqual([false, false, true, false, true]);
+});

@@ -1,0 +1,90 @@
+import { hexZxid } from '../base/zxid.js';
+import { commandLine } from '../framework/command-line.js';
+import { canConfirm, confirm } from '../framework/confirm.js';
+import type { Context } from '../framework/context.js';
+import { CommandError, EXIT_UNKNOWN } from '../output/explain-error.js';
+import { runPlan } from '../transfer/run-plan.js';
+import type { Snapshot } from '../transfer/snapshot.js';
+import type { TransferOptions } from '../transfer/transfer-options.js';
+import type { RecentChanges } from './recent-changes.js';
+import { requireRestored, requireSameWrites } from './require-writes.js';
+import { RescueFile } from './rescue-file.js';
+import type { EarlierTree, Target } from './target.js';
+import { undoLine } from './undo-line.js';
+import { undoSteps } from './undo-steps.js';
+
+/** An `undo` that has been decided. */
+export interface Undo {
+  readonly past: EarlierTree;
+  readonly present: Snapshot;
+  readonly recent: RecentChanges;
+  readonly target: Target;
+  readonly notes: readonly string[];
+  /** Returns the last lines before the question. */
+  readonly describe: () => readonly string[];
+  readonly options: TransferOptions;
+  /** The words of the options that a repeated command needs too. */
+  readonly kept: readonly string[];
+  readonly beganMs: number;
+}
+
+/** Shows the differences, asks on a terminal, and writes them. @returns The exit code. */
+export async function writeUndo(context: Context, undo: Undo): Promise<number> {
+  const { output } = context;
+  const { past, present, recent, target, options, kept, beganMs } = undo;
+  const { root, zxid: at } = past;
+  const { recipes } = recent.znodes;
+  const steps = undoSteps(target, present, recipes);
+  const again = undoLine(context, root, at, ...kept);
+  const rescue = new RescueFile(context, root, steps, recipes);
+  let isWritten = false;
+  try {
+    const code = await runPlan(context, {
+      result: {
+        command: 'undo',
+        path: root,
+        at: hexZxid(at),
+        undoAt: hexZxid(present.zxid),
+        notRestored: target.notRestored,
+      },
+      destination: present,
+      options,
+      beganMs,
+      steps,
+      review: () => Promise.resolve(undo.notes),
+      confirm: canConfirm(context)
+        ? async () => {
+            for (const line of undo.describe()) output.note(line);
+            await confirm(context, 'Apply these changes?');
+            await requireSameWrites(context, past, present.zxid, steps());
+          }
+        : undefined,
+      beforeSplit: async () => {
+        if (!past.isBackup) await rescue.save();
+        return `If the command stops, run ${again}.${rescue.hint}`;
+      },
+      onCommitted: (writes) => (rescue.committed += writes),
+      verify: async (zxid) => {
+        isWritten = true;
+        await requireRestored(context, past, recent, { since: present.zxid, written: zxid });
+      },
+      get resumeHint(): string {
+        return `Run ${again} to finish.${rescue.hint}`;
+      },
+      changedHint: () =>
+        `Stop the client that writes there, or undo a smaller subtree. Then review the differences with ${undoLine(context, root, at, ...kept, '--dry-run')}.${rescue.hint}`,
+    });
+    await rescue.remove();
+    if (isWritten) output.note(reversalHint(context, root, present.zxid, recent));
+    return code;
+  } catch (error) {
+    await (error instanceof CommandError && error.exitCode === EXIT_UNKNOWN ? rescue.trim() : rescue.remove());
+    throw error;
+  }
+}
+
+/** With servers before release 0.11, only `export` can read the earlier state. */
+function reversalHint(context: Context, root: string, before: bigint, { listing }: RecentChanges): string {
+  if (listing !== undefined) return `${undoLine(context, root, before)} undoes this`;
+  return `${commandLine(context, ['export', root, '--at', hexZxid(before)])} has the values from before this`;
+}

@@ -1,0 +1,151 @@
+import type { Author, PastChange, Value, ZnodeChange } from '@zkl/client-sdk/internal';
+import { type Entry, isBelow, parentOf, toAbsolute, toRelative } from '../transfer/entry.js';
+import type { Snapshot } from '../transfer/snapshot.js';
+import { authorOf, type Change, isSameValue } from './decide.js';
+import { RecipeZnodes } from './recipe-znodes.js';
+
+type Draft = { -readonly [Key in keyof Change]: Change[Key] };
+
+/** The listed changes of a subtree by znode, each with its result and its author. */
+export class ZnodeChanges {
+  readonly recipes: RecipeZnodes;
+  readonly #root: string;
+  /** By absolute path, oldest first. */
+  readonly #byPath = new Map<string, Draft[]>();
+  readonly #listedAuthorOf = this.authorsAfter(0n);
+
+  constructor(present: Snapshot, listed: readonly PastChange[]) {
+    const { root } = present;
+    this.#root = root;
+    this.recipes = new RecipeZnodes(root);
+    const writes: Draft[][] = [];
+    for (const past of listed) {
+      if (writes.at(-1)?.[0]!.zxid !== past.zxid) writes.push([]);
+      const change = toChange(root, past, writes.at(-1)!);
+      writes.at(-1)!.push(change);
+      const earlier = this.#byPath.get(change.path);
+      if (earlier === undefined) this.#byPath.set(change.path, [change]);
+      // The servers list only the value that a change has replaced.
+      else earlier[earlier.push(change) - 2]!.after = change.before;
+    }
+    for (const entry of present) {
+      const path = toAbsolute(root, entry.path);
+      this.recipes.observe(path, entry);
+      const last = this.#byPath.get(path)?.at(-1);
+      if (last !== undefined && last.type !== 'deleted') last.after = entry.data;
+    }
+    for (const write of writes)
+      for (const { type, path, before, deleted } of write)
+        if (type !== 'created') this.recipes.observe(path, deleted ?? { path, data: before });
+    findExtents(writes);
+  }
+
+  /** The changes of a znode after a zxid, oldest first. */
+  after(path: string, zxid: bigint): readonly Change[] {
+    const changes = this.#byPath.get(path) ?? [];
+    return (changes[0]?.zxid ?? 0n) > zxid ? changes : changes.filter((each) => each.zxid > zxid);
+  }
+
+  /** The absolute paths that have a change. */
+  paths(): Iterable<string> {
+    return this.#byPath.keys();
+  }
+
+  /** Returns the author of any change after a zxid, judged by the changes since then. */
+  authorsAfter(zxid: bigint): (change: ZnodeChange) => Author {
+    const authors = new Map<ZnodeChange, Author>();
+    const find = (wanted: ZnodeChange): Author => {
+      const known = authors.get(wanted);
+      if (known !== undefined) return known;
+      const policy = this.recipes.policyOf(wanted.path);
+      if (policy.kind !== 'latest') return policy.kind === 'never' ? 'recipe' : 'other';
+      const changes = this.after(wanted.path, zxid);
+      let kept: Value = changes[0]?.before;
+      for (const change of changes) {
+        const author = authorOf(policy, change, { kept, isEarlier: true, authorOf: find });
+        authors.set(change, author);
+        if (author !== 'other') kept = change.after;
+      }
+      return authors.get(wanted) ?? 'unknown';
+    };
+    return find;
+  }
+
+  /** Whether a change is a recipe's own work, or looks like that, and so is no mistake to list. */
+  isRoutine({ type, path, zxid, dataLength }: PastChange): boolean {
+    if (this.recipes.policyOf(path).kind === 'rewind')
+      return this.recipes.wasBareContainer(path) && (type !== 'set' || dataLength === 0);
+    const change = this.#find(path, zxid, type);
+    const author = this.#listedAuthorOf(change);
+    if (author !== 'unknown') return author !== 'other';
+    return type === 'deleted' ? change.extent === 'alone' && path !== this.#root : type === 'set';
+  }
+
+  /** Whether a write has only brought back what its znodes had before, as `undo` does. */
+  isUndo({ path, zxid, type }: Pick<PastChange, 'path' | 'zxid' | 'type'>): boolean {
+    const written = this.#find(path, zxid, type).write.filter(
+      (change) => change.type !== 'deleted' && this.#listedAuthorOf(change) === 'other',
+    );
+    const isReturn = (change: ZnodeChange): boolean =>
+      this.#byPath.get(change.path)!.some((each) => each.zxid < zxid && isSameValue(each.before, change.after));
+    return (
+      written.length > 0 && written.every((change) => !isSameValue(change.before, change.after) && isReturn(change))
+    );
+  }
+
+  /** A busy znode has many changes, so this is a binary search. */
+  #find(path: string, zxid: bigint, type: Change['type']): Change {
+    const changes = this.#byPath.get(path)!;
+    let [low, high] = [0, changes.length - 1];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (changes[middle]!.zxid < zxid) low = middle + 1;
+      else high = middle;
+    }
+    while (changes[low]!.type !== type) low += 1;
+    return changes[low]!;
+  }
+}
+
+function toChange(root: string, { type, path, zxid, previousData, deleted }: PastChange, write: Draft[]): Draft {
+  return {
+    type,
+    path,
+    zxid,
+    write,
+    before: type === 'created' ? undefined : previousData,
+    after: type === 'deleted' ? undefined : null,
+    followsEphemeral: deleted?.afterEphemeral === true,
+    isExpiry: deleted?.expired === true,
+    extent: undefined,
+    deleted: deleted && toEntry(toRelative(root, path), previousData, deleted),
+  };
+}
+
+function toEntry(path: string, data: Value, znode: NonNullable<PastChange['deleted']>): Entry {
+  const { sequence, container, ttlMs, hasAcl, hasQuota } = znode;
+  return { path, data, sequence, container, ttlMs: Number(ttlMs) || undefined, hasAcl, hasQuota };
+}
+
+/**
+ * ZooKeeper's clients delete a subtree znode by znode. So a deletion is also part of a larger one
+ * if an ancestor is deleted by a write of its own before anything new is created. Containers do
+ * not count, because the servers delete those.
+ */
+function findExtents(writes: readonly Draft[][]): void {
+  const dismantled = new Set<string>();
+  const hasDismantledAncestor = (path: string): boolean =>
+    path !== '' && (dismantled.has(parentOf(path)) || hasDismantledAncestor(parentOf(path)));
+  for (const write of writes.toReversed()) {
+    const deletions = write.filter(({ deleted }) => deleted);
+    const parents = new Set(deletions.filter(({ deleted }) => deleted!.sequence).map(({ path }) => path));
+    for (const change of deletions) {
+      const { path } = change;
+      const isOutside = (other: Draft): boolean => other.path !== path && !isBelow(other.path, path);
+      if (parents.has(parentOf(path))) change.extent = 'parent';
+      else change.extent = write.some(isOutside) || hasDismantledAncestor(path) ? 'larger' : 'alone';
+    }
+    if (write.some(({ type }) => type === 'created')) dismantled.clear();
+    if (write.length === 1 && deletions[0]?.deleted!.container === false) dismantled.add(deletions[0].path);
+  }
+}

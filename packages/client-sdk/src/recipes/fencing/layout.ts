@@ -1,0 +1,67 @@
+import { decodeText } from '../../engine/codec/data.js';
+import { type KeepLatest, type Layout, parentOf, type Value, type ZnodeChange } from '../internal/layout.js';
+
+/** Follows the path of a fenced znode. That child has the highest fencing token. */
+export const TOKEN = '/token';
+
+/** Every zxid, and so every fencing token that a cluster issues, is above this. */
+const ZXID_MIN = 0x1_0000_0000n;
+const TOKEN_BYTES_MAX = 32;
+
+/** `nextTokenText` explains the prefixes. */
+function parseToken(value: Value): { token: bigint; isExternal: boolean; hasMoved: boolean } | undefined {
+  const text = value && value.length <= TOKEN_BYTES_MAX ? decodeText(value).trim() : '';
+  if (!/^[+-]?\d+$/.test(text)) return undefined;
+  return { token: BigInt(text), isExternal: text.startsWith('+'), hasMoved: /^0\d/.test(text) };
+}
+
+/** The token's change, if the write is one of `fencedSet`. */
+function tokenChangeOf({ write }: ZnodeChange): ZnodeChange | undefined {
+  const [value, token] = write;
+  return write.length === 2 && value?.type === 'set' && token?.path === value.path + TOKEN ? token : undefined;
+}
+
+/** A lower token would admit a stale holder. */
+const HIGHEST_TOKEN: KeepLatest = {
+  kind: 'latest',
+  value: 'independent',
+  guardsParent: true,
+  ifForgotten: 'earlier',
+  authorOf(change, { kept }) {
+    const [highest, next] = [parseToken(kept), parseToken(change.after)];
+    if (next === undefined) return 'other';
+    if (highest !== undefined && next.token < highest.token)
+      return next.hasMoved && !highest.hasMoved ? 'recipe' : 'other';
+    const isZxid = next.token > ZXID_MIN && next.token <= (change.zxid ?? next.token);
+    // Any other number may be the application's own.
+    return isZxid || next.isExternal || tokenChangeOf(change) ? 'recipe' : 'unknown';
+  },
+  superseding(known, zxid, presentZxid) {
+    const { token = 0n, isExternal, hasMoved } = parseToken(known) ?? {};
+    if (isExternal === true || token <= ZXID_MIN || token > presentZxid) return undefined;
+    return new TextEncoder().encode(`${hasMoved === true ? '0' : ''}${zxid > token ? zxid : token}`);
+  },
+};
+
+/** What lock holders write is their progress, and going back would repeat their work. */
+function fencedValue(tokenMzxid: bigint | undefined): KeepLatest {
+  return {
+    kind: 'latest',
+    value: 'progress',
+    isOverlay: true,
+    ifForgotten: 'earlier',
+    authorOf(change, { authorOf }) {
+      // The application creates the znode, with a value from which holders would start again.
+      if (change.type !== 'set') return change.type === 'created' ? 'other' : undefined;
+      if (change.write.length === 0) return (change.zxid ?? tokenMzxid) === tokenMzxid ? 'recipe' : 'unknown';
+      const token = tokenChangeOf(change);
+      return token !== undefined && authorOf(token) === 'recipe' ? 'recipe' : undefined;
+    },
+  };
+}
+
+export const fencingLayout: Layout = (path, { data, mzxid }, mark) => {
+  if (!path.endsWith(TOKEN) || parseToken(data) === undefined) return;
+  mark(path, HIGHEST_TOKEN);
+  mark(parentOf(path), fencedValue(mzxid));
+};

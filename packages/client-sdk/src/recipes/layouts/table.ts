@@ -1,0 +1,44 @@
+import { claimLayout } from '../claim/layout.js';
+import { doubleBarrierLayout } from '../double-barrier/layout.js';
+import { fencingLayout } from '../fencing/layout.js';
+import { partitionsLayout } from '../partitions/layout.js';
+import { queueLayout } from '../queue/layout.js';
+import { runOnceLayout } from '../run-once/layout.js';
+import { scheduleLayout } from '../schedule/layout.js';
+import { type Layout, NEVER } from '../internal/layout.js';
+
+/** The locks of the package `@zkl/redlock`, whose holders may have ended. */
+const redlockLayout: Layout = (path, _, mark) => {
+  if (/\/redlock\/(?:lock|hash)-[^/]*$/.test(path)) mark(path, NEVER);
+};
+
+/**
+ * What each recipe stores, by the name of its file. If two layouts mark a path, the first applies.
+ *
+ * - `ephemeral`: only ephemeral znodes, in containers without a value of the application.
+ * - `plain`: znodes like the application's own, which go back in time with those.
+ */
+export const LAYOUTS = {
+  schedule: scheduleLayout,
+  'double-barrier': doubleBarrierLayout,
+  partitions: partitionsLayout,
+  redlock: redlockLayout,
+  queue: queueLayout,
+  fencing: fencingLayout,
+  'run-once': runOnceLayout,
+  claim: claimLayout,
+  'only-one': claimLayout,
+  barrier: 'plain',
+  counter: 'plain',
+  'live-value': 'plain',
+  group: 'ephemeral',
+  'leader-election': 'ephemeral',
+  lease: 'ephemeral',
+  lock: 'ephemeral',
+  'multi-lock': 'ephemeral',
+  'persistent-ephemeral': 'ephemeral',
+  'read-write-lock': 'ephemeral',
+  semaphore: 'ephemeral',
+  'service-discovery': 'ephemeral',
+  'with-lock': 'ephemeral',
+} as const satisfies Record<string, Layout | 'ephemeral' | 'plain'>;

@@ -1,0 +1,79 @@
+import { decodeText } from '../../engine/codec/data.js';
+import { type KeepLatest, type Layout, NEVER, parentOf, type Value } from '../internal/layout.js';
+import { type JobRecord, parseObject } from './job-record.js';
+import { INSTANCES, LISTED_DATA, PAUSED, RESUMED, RUN_NOW, RUNNERS, RUNNERS_DATA } from './job-znodes.js';
+
+const OPENING_BRACE = 0x7b;
+const PAST_PAUSE_PATH = /\/resumed-\d{10}$/;
+
+/** Unlike `parseRecord`, it also accepts the formats of later releases. */
+function recordOf(value: Value): JobRecord | undefined {
+  const text = value?.[0] === OPENING_BRACE ? decodeText(value) : '';
+  if (!text.includes('"cron"')) return undefined;
+  const fields = parseObject(text);
+  return typeof fields['format'] === 'number' && Array.isArray(fields['runs'])
+    ? (fields as unknown as JobRecord)
+    : undefined;
+}
+
+/** An older record would run its times again. */
+const RECORD: KeepLatest = {
+  kind: 'latest',
+  value: 'progress',
+  // An empty value starts a new record.
+  ifForgotten: 'empty',
+  authorOf({ type, after }, { kept }) {
+    const record = recordOf(after);
+    if (record === undefined) return 'other';
+    const isOlder = (record.plannedAt ?? Infinity) < (recordOf(kept)?.plannedAt ?? 0);
+    return type === 'set' && isOlder && record.clockStep === undefined ? 'other' : 'recipe';
+  },
+  afterDeletion(kept) {
+    const { current, ...record } = recordOf(kept) ?? {};
+    if (current?.token === undefined) return undefined;
+    // The next runner would take that run for one whose instance has died, and repeat it.
+    return new TextEncoder().encode(JSON.stringify(record));
+  },
+};
+
+/** `resume` replaces it with a past pause. */
+const PAUSE: KeepLatest = {
+  kind: 'latest',
+  value: 'fixed',
+  guardsParent: true,
+  authorOf({ type, path, write: [, next] }) {
+    const isResumed = type === 'deleted' && next?.type === 'created';
+    return isResumed && next.path.startsWith(`${parentOf(path)}/${RESUMED}`) ? 'recipe' : undefined;
+  },
+};
+
+/** A runner deletes it in the write that records its times as skipped. */
+const PAST_PAUSE: KeepLatest = {
+  kind: 'latest',
+  value: 'fixed',
+  guardsParent: true,
+  authorOf: ({ type, path, write: [first] }, { authorOf }) =>
+    type === 'deleted' && first?.type === 'set' && first.path === parentOf(path) ? authorOf(first) : undefined,
+};
+
+/** The parents of the ephemeral znodes of instances. */
+const PARENT: KeepLatest = {
+  kind: 'latest',
+  value: 'independent',
+  authorOf: ({ type, path, after = null }) =>
+    type === 'set' && path.endsWith(INSTANCES) && (after === null || decodeText(after) === LISTED_DATA)
+      ? 'recipe'
+      : undefined,
+};
+
+export const scheduleLayout: Layout = (path, { data = null }, mark) => {
+  if (PAST_PAUSE_PATH.test(path) && 'until' in parseObject(decodeText(data))) return mark(path, PAST_PAUSE);
+  const isQueue = path.endsWith(`/${RUNNERS}`) && decodeText(data) === RUNNERS_DATA;
+  if (!isQueue && recordOf(data) === undefined) return;
+  const job = isQueue ? parentOf(path) : path;
+  mark(job, RECORD);
+  mark(`${job}/${INSTANCES}`, PARENT);
+  mark(`${job}/${RUNNERS}`, PARENT);
+  mark(`${job}/${PAUSED}`, PAUSE);
+  mark(`${job}/${RUN_NOW}`, NEVER);
+};
