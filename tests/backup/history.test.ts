@@ -164,10 +164,10 @@ it('znodes can be exported from a single backup file, and unusable input is expl
   await writeFile(join(directory, 'other'), 'no backup');
   for (const [words, message] of [
     [['history', '/a', '--from', file], 'not a directory that `zkl backup follow` has written'],
-    [['history', '/a', '--since', '1:2'], 'require --from'],
+    [['history', '/a', '--since', '09:30'], 'it has no date'],
     [['export', '/none', '--from', file], 'there was no znode /none'],
     [['export', '/a', '--from', file, '--at', 'yesterday'], '--at yesterday: give a time with its zone'],
-    [['export', '/a', '--at', '2026-03-14T09:30Z'], 'A time requires --from'],
+    [['export', '/a', '--at', '2026-03-14T09:30Z'], 'there was no znode /a'],
     [['export', '/a', '--from', join(directory, 'other')], 'other'],
   ] as const) {
     const { code, stdout, stderr } = await run(words);

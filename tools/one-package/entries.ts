@@ -18,6 +18,8 @@ const OMITTED = [
   'server/testing',
   'server/internal/launch',
   'server/internal/policy',
+  'server/internal/moment',
+  'server/internal/data-directory',
   'testing/virtual-time',
   'consensus/testing',
   'consensus/internal',

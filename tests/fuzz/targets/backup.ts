@@ -44,8 +44,21 @@ const NOW_MS = Date.UTC(2026, 5, 1);
 
 const until: FuzzTarget = {
   name: 'restore-until',
-  covers: ['packages/server/src/backup/restore/parse-until.ts'],
-  valid: fc.constantFrom('2026-03-14T09:30:00Z', '2026-02-28 23:59+01:00', '0x100000002', '31:700').map(bytesOfText),
+  covers: [
+    'packages/server/src/backup/restore/parse-until.ts',
+    'packages/server/src/base/pasted-moment.ts',
+    'packages/server/src/base/pasted-time.ts',
+  ],
+  valid: fc
+    .constantFrom(
+      '2026-03-14T09:30:00Z',
+      '2026-02-28 23:59+01:00',
+      '0x100000002 (1:2)',
+      '31:700',
+      '10m ago',
+      'Sat Mar 14 09:30:00 UTC 2026',
+    )
+    .map(bytesOfText),
   run: (input) => {
     try {
       const read = parseUntil(textOf(input), NOW_MS);

@@ -12,6 +12,11 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     reason: 'It needs a case for every method, and `InspectService` has new ones.',
   })),
   {
+    file: 'tests/backup/history.test.ts',
+    test: 'znodes can be exported from a single backup file, and unusable input is explained',
+    reason: '`history --since`, and `export --at` with a time, no longer require `--from`.',
+  },
+  {
     file: 'tests/cli/status-through-one.test.ts',
     test: '`status` shows all servers even if only one can be reached',
     reason: 'It imports the internal definition of `status`, which has moved to a file of its own.',

@@ -1,5 +1,6 @@
 import { isZklError, type NodeClientOptions } from '@zkl/client-sdk';
 import { parseEndpoints } from '@zkl/client-sdk/internal';
+import { readZxid } from '@zkl/server/internal/moment';
 import { UsageError } from '../output/explain-error.js';
 
 /** Returns a parser for an integer in `min .. max`. The parser throws UsageError. */
@@ -24,12 +25,9 @@ export function consistency(text: string): 'linearizable' | 'local' {
 
 /** A zxid as this program prints it: `0x100000002`, or `1:2` (epoch:counter). @throws UsageError */
 export function zxid(text: string): bigint {
-  const pair = /^(\d{1,10}):(\d{1,10})$/.exec(text);
-  if (pair) {
-    const [epoch, counter] = [BigInt(pair[1] ?? 0), BigInt(pair[2] ?? 0)];
-    if (epoch < 1n << 32n && counter < 1n << 32n) return (epoch << 32n) | counter;
-  }
-  if (/^0x[0-9a-f]{1,16}$/i.test(text)) return BigInt(text);
+  const read = readZxid(text);
+  // A small decimal number is rather a version or a counter.
+  if (typeof read === 'bigint' && read < 2n ** 64n && (read >= 2n ** 32n || /[x:]/i.test(text))) return read;
   throw new UsageError(
     `"${text}" is not a zxid`,
     'Use the format that zkl prints: 0x100000002, or 1:2 for epoch:counter.',

@@ -1,35 +1,14 @@
-import type { LoadedBackup, Moment, Until } from '@zkl/server/backup';
+import type { LoadedBackup, Moment } from '@zkl/server/backup';
 import { formatZxid } from '../base/zxid.js';
 import type { Context } from '../framework/context.js';
-import { zxid } from '../framework/option-parsers.js';
 import { CommandError, UsageError } from '../output/explain-error.js';
 import { type Entry, toAbsolute, toRelative } from './entry.js';
+import { type GivenMoment, toBigint } from './moment.js';
 import { sequenceOf } from './sequences.js';
 import type { Snapshot } from './snapshot.js';
 
 type State = LoadedBackup['state'];
 type Znode = Exclude<ReturnType<State['get']>, { kind: 'error' }>;
-
-/** Whether the value of an option has the form of a zxid, and so is not a time. */
-export function isZxidLike(text: string): boolean {
-  return /^(?:0x|\d+:\d+$)/i.test(text);
-}
-
-/** Parses a zxid, or a time with its zone. @throws UsageError */
-export async function parseMoment(option: string, text: string): Promise<Until> {
-  const { parseUntil } = await import('@zkl/server/backup');
-  const given = isZxidLike(text) ? zxid(text) : text;
-  try {
-    return parseUntil(given, Date.now());
-  } catch (error) {
-    throw new UsageError((error as Error).message.replace('--until', option), 'See `help` for the usage.');
-  }
-}
-
-/** Converts a zxid of the server's packages to the form that the client uses. */
-export function toBigint({ epoch, counter }: Moment['zxid']): bigint {
-  return (BigInt(epoch) << 32n) | BigInt(counter);
-}
 
 /** Such as `zxid 0x100000002 (1:2), written 2026-03-14T09:30:00.000Z`. */
 export function describeMoment({ zxid: at, timeMs }: Moment): string {
@@ -48,14 +27,35 @@ export interface BackupSubtree extends Snapshot {
   readonly clusterUuid: string | undefined;
 }
 
+/** The functions that read the kind of source which `--from` names. */
+export async function readerOf(from: string) {
+  const { BackupError, loadBackup, replayChanges } = await import('@zkl/server/backup');
+  const { isDataDirectory, loadDataDirectory, replayDataDirectory } =
+    await import('@zkl/server/internal/data-directory');
+  const isDirectory = await isDataDirectory(from);
+  const load = isDirectory ? loadDataDirectory : loadBackup;
+  return {
+    replay: isDirectory ? replayDataDirectory : replayChanges,
+    /** It fails for a zxid that the source does not have, which settles what `9:30` means. */
+    load: (until: GivenMoment | undefined): ReturnType<typeof loadDataDirectory> =>
+      load(from, until).catch((error: unknown) => {
+        if (until?.ambiguity === undefined || !(error instanceof BackupError)) throw error;
+        throw new UsageError(until.ambiguity.message, `As a zxid, it fails: ${error.message}.`);
+      }),
+  };
+}
+
 /**
- * Reads a subtree from a backup file, or from a directory of `backup follow`.
+ * Reads a subtree from a backup file, a directory of `backup follow`, or a data directory.
  *
  * @throws CommandError NO_NODE; BackupError.
  */
-export async function readBackupSubtree(from: string, root: string, until: Until | undefined): Promise<BackupSubtree> {
-  const { loadBackup } = await import('@zkl/server/backup');
-  const { state, head, warnings, latestZxid } = await loadBackup(from, until);
+export async function readBackupSubtree(
+  from: string,
+  root: string,
+  until: GivenMoment | undefined,
+): Promise<BackupSubtree> {
+  const { state, head, warnings, latestZxid } = await (await readerOf(from)).load(until);
   const moment = describeMoment({ zxid: state.appliedZxid, timeMs: state.lastWriteMs });
   if (state.get(root).kind === 'error')
     throw new CommandError(

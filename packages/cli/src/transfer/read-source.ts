@@ -50,7 +50,12 @@ export class Source implements Iterable<Entry>, Disposable {
 
   /** @throws CommandError NO_NODE, and what `readSnapshot` throws. */
   static async read(context: Context, root: string, at?: bigint): Promise<Source> {
-    const snapshot = await readSubtree(context, root, { at, withAttributes: true });
+    return Source.of(await readSubtree(context, root, { at, withAttributes: true }), at);
+  }
+
+  /** Takes over a snapshot. @throws CommandError NO_NODE if it is empty. */
+  static of(snapshot: Snapshot, at: bigint | undefined): Source {
+    const { root } = snapshot;
     const [top] = snapshot;
     if (top !== undefined) return new Source(snapshot);
     snapshot[Symbol.dispose]();

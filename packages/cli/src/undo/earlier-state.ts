@@ -3,21 +3,59 @@ import { stat } from 'node:fs/promises';
 import type { ChangeListing } from '@zkl/client-sdk/internal';
 import type { Until } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../base/zxid.js';
+import { canConfirm } from '../framework/confirm.js';
 import type { Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
 import { commandLine } from '../framework/command-line.js';
 import { type CommandError, UsageError } from '../output/explain-error.js';
 import { refused } from '../transfer/errors.js';
-import { toBigint } from '../transfer/read-backup.js';
-import type { Operation, RecentChanges } from './recent-changes.js';
+import { toBigint } from '../transfer/moment.js';
+import { showNotes } from '../transfer/report.js';
+import type { Snapshot } from '../transfer/snapshot.js';
+import { describeOperation, type Doubts, doubtsAbout } from './doubts.js';
+import type { Operation } from './operations.js';
+import type { RecentChanges } from './recent-changes.js';
 import { undoLine } from './undo-line.js';
 
 const OPERATIONS_SHOWN = 5;
-const USE_BACKUP = 'Pass --from with a backup file, or with a directory of `backup follow` and --at.';
+export const USE_BACKUP =
+  "Pass --from with a backup file, a directory of `backup follow`, or a copy of a server's data directory. Make that copy now, before the server trims its log. For a directory, `history <path> -R --from` shows the zxids.";
 
 /** Whether a change history has every change after that moment. */
 export function reaches({ rememberedAfter, sinceMs }: ChangeListing, until: Until): boolean {
   return 'zxid' in until ? rememberedAfter <= toBigint(until.zxid) : sinceMs <= until.timeMs;
+}
+
+/** What `undo` has read and was given. `kept` are the options that a printed command repeats. */
+interface Request {
+  readonly present: Snapshot;
+  readonly until: Until | undefined;
+  readonly backup: Pick<Snapshot, 'zxid'> | undefined;
+  readonly dryRun: boolean | undefined;
+  readonly kept: readonly string[];
+}
+
+/** Chooses the zxid to go back to, and lists the last changes if the user may want another. */
+export function chooseMoment(
+  context: Context,
+  recent: RecentChanges,
+  { present, until, backup, dryRun, kept }: Request,
+): { readonly at: bigint; readonly doubts: Doubts } {
+  const at = backup?.zxid ?? earlierZxid(present.root, recent, until, present.zxid);
+  const operations = recent.operations();
+  const takesNothingBack = (operations.at(-1)?.writes.at(-1)?.zxid ?? 0n) <= at;
+  if (takesNothingBack || (until === undefined && backup === undefined)) showOperations(context, recent, operations);
+  const doubts = doubtsAbout(recent.listing, operations, at, until);
+  if (until !== undefined || dryRun === true || canConfirm(context)) return { at, doubts };
+  showNotes(context.output, doubts.notes);
+  throw atRequired(context, present.root, at, kept);
+}
+
+/** @throws CommandError UNIMPLEMENTED */
+export function requireListing({ listing }: RecentChanges): ChangeListing {
+  if (listing !== undefined) return listing;
+  const what = 'servers before release 0.11 do not list the changes of a subtree';
+  throw refused('UNIMPLEMENTED', what, `Upgrade them. ${USE_BACKUP.replace('Pass', 'Or pass')}`);
 }
 
 /**
@@ -31,13 +69,7 @@ export function earlierZxid(
   until: Until | undefined,
   presentZxid: bigint,
 ): bigint {
-  const { listing } = recent;
-  if (listing === undefined)
-    throw refused(
-      'UNIMPLEMENTED',
-      'servers before release 0.11 do not list the changes of a subtree',
-      `Upgrade them. ${USE_BACKUP.replace('Pass', 'Or pass')}`,
-    );
+  const listing = requireListing(recent);
   if (until === undefined) {
     const last = recent.operations().at(-1);
     if (last !== undefined) return last.zxid - 1n;
@@ -65,28 +97,37 @@ function historyGone(problem: string, { rememberedAfter, sinceMs }: ChangeListin
 }
 
 /** Lists the last operations, each with the `--at` that undoes it and all later ones. */
-export function showOperations({ output }: Context, operations: readonly Operation[]): void {
-  if (operations.length > 0) output.note('the last changes, each with the option that goes back to before it:');
-  for (const { zxid, timeMs, caller, counts, example } of operations.slice(-OPERATIONS_SHOWN)) {
-    const kinds = Object.entries(counts).filter(([, count]) => count > 0);
-    const what = kinds.map(([type, count]) => `${count} ${type}`).join(', ');
-    const more = counts.created + counts.set + counts.deleted > 1 ? ', ...' : '';
+export function showOperations(
+  { output }: Context,
+  { znodes }: RecentChanges,
+  operations: readonly Operation[],
+  limit = OPERATIONS_SHOWN,
+): void {
+  if (operations.length > 0)
+    output.note('the last changes, each with the option of `undo` that goes back to before it:');
+  if (operations.length > limit)
+    output.note(`  ... ${operations.length - limit} earlier: see \`history <path> -R --limit <n>\``);
+  for (const operation of operations.slice(-limit)) {
+    const { zxid, timeMs, caller, isCut, writes } = operation;
+    const [first] = writes[0]!.counted;
+    const undo = first && znodes.isUndo(first) ? ', looks like an undo' : '';
     const when = new Date(timeMs).toISOString();
+    const cut = isCut === 'no' ? '' : `, ${isCut} the rest of an earlier change`;
     output.note(
-      `  --at ${hexZxid(zxid - 1n)}  ${when}  ${showName(caller) || '-'}  ${what} (${showName(example)}${more})`,
+      `  --at ${hexZxid(zxid - 1n)}  ${when}  ${showName(caller) || '-'}  ${describeOperation(operation)}${undo}${cut}`,
     );
   }
 }
 
 /** In a script, the last change may be another one than its author has in mind. */
-export function atRequired(context: Context, root: string, at: bigint, options: readonly string[]): UsageError {
+function atRequired(context: Context, root: string, at: bigint, options: readonly string[]): UsageError {
   return new UsageError(
     'without a terminal to ask on, undo requires --at; nothing was changed',
     `Review the differences with --dry-run, then run ${undoLine(context, root, at, ...options)}.`,
   );
 }
 
-/** The end of a followed directory already includes the mistake. @throws UsageError */
+/** The end of a log already includes the mistake. @throws UsageError */
 export async function requireFile(context: Context, root: string, from: string): Promise<void> {
   if ((await stat(from).catch(() => undefined))?.isDirectory() !== true) return;
   const history = commandLine(context, ['history', root, '-R', '--from', from]);

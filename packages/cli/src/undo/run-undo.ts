@@ -4,11 +4,12 @@ import type { Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
 import { commandLine } from '../framework/command-line.js';
 import { refused } from '../transfer/errors.js';
-import { parseMoment, pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
+import { parseMoment, requireUnambiguous } from '../transfer/moment.js';
+import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';
 import { EXIT_DIFFERENT } from '../transfer/run-plan.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
-import { atRequired, earlierZxid, reaches, requireFile, showOperations } from './earlier-state.js';
+import { chooseMoment, reaches, requireFile } from './earlier-state.js';
 import { describeUndo, readClusterName } from './question.js';
 import { RecentChanges } from './recent-changes.js';
 import { type EarlierTree, targetOf } from './target.js';
@@ -28,17 +29,16 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const fromWords = from === undefined ? [] : ['--from', from];
   const kept = [...fromWords, ...(options.dropAcls ? ['--drop-acls'] : [])];
   requirePath(root);
-  const until = options.at === undefined ? undefined : await parseMoment('--at', options.at);
+  const until = options.at === undefined ? undefined : parseMoment('--at', options.at);
   if (from !== undefined && until === undefined) await requireFile(context, root, from);
+  if (from === undefined) await requireUnambiguous(context, root, until);
   // Loading a backup takes long, so it comes before the present state is read.
   const backup = from === undefined ? undefined : await readBackupSubtree(from, pathInBackup(context, root), until);
   using present = await readSubtree(context, root, { withAttributes: true, withZxids: backup !== undefined });
   const recent = await RecentChanges.read(context, present, (listing) =>
     backup ? listing.rememberedAfter <= backup.zxid : until !== undefined && reaches(listing, until),
   );
-  const at = backup?.zxid ?? earlierZxid(root, recent, until, present.zxid);
-  if (until === undefined && backup === undefined) showOperations(context, recent.operations());
-  if (until === undefined && dryRun !== true && !canConfirm(context)) throw atRequired(context, root, at, kept);
+  const { at, doubts } = chooseMoment(context, recent, { present, until, backup, dryRun, kept });
   const cluster = backup || canConfirm(context) ? await readClusterName(context) : undefined;
   const past: EarlierTree = {
     root,
@@ -56,8 +56,8 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const isPartial = target.notRestored.length > 0;
   const source = commandLine(context, ['export', root, '--at', hexZxid(at), ...fromWords]);
   const whereToLook = `Not everything is back. --json lists these znodes, ${source} has their earlier values, and \`history <path>\` their later ones.`;
-  const notes = [...(backup?.notes ?? []), ...target.notes, ...(isPartial ? [whereToLook] : [])];
+  const notes = [...(backup?.notes ?? []), ...target.notes, ...(isPartial ? [whereToLook] : []), ...doubts.notes];
   const describe = (): string[] => describeUndo(cluster!, past, recent, backup && { ...backup, from: from! });
   const code = await writeUndo(context, { past, present, recent, target, notes, describe, options, kept, beganMs });
-  return isPartial && dryRun !== true ? EXIT_DIFFERENT : code;
+  return (isPartial || doubts.isIncomplete) && dryRun !== true ? EXIT_DIFFERENT : code;
 }

@@ -26,7 +26,8 @@ export class ZnodeChanges {
       const earlier = this.#byPath.get(change.path);
       if (earlier === undefined) this.#byPath.set(change.path, [change]);
       // The servers list only the value that a change has replaced.
-      else earlier[earlier.push(change) - 2]!.after = change.before;
+      else if (earlier.at(-1)!.type !== 'deleted') earlier.at(-1)!.after = change.before;
+      earlier?.push(change);
     }
     for (const entry of present) {
       const path = toAbsolute(root, entry.path);

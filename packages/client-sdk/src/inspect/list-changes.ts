@@ -30,6 +30,12 @@ export interface ChangeListing {
   readonly changes: readonly PastChange[];
   readonly rememberedAfter: bigint;
   readonly sinceMs: number;
+  /** Up to this zxid, changes of empty containers are missing. */
+  readonly archivedThrough: bigint;
+  /** Up to this zxid, changes of TTL znodes and of containers with a value may be missing too. */
+  readonly partialThrough: bigint;
+  /** The last zxid of each recent epoch that has ended. Servers of release 0.11 report none. */
+  readonly epochEnds: readonly bigint[];
 }
 
 /**
@@ -51,7 +57,7 @@ export async function listChanges(
   const soon = { ...options, timeoutMs: OTHER_TIMEOUT_MS };
   const listAt = (endpoint?: Endpoint): Promise<ChangeListing> =>
     allPages(caller, until, (cursor) => {
-      const request = { path: caller.rooted(path), cursor, atLeastZxid: until };
+      const request = { path: caller.rooted(path), cursor, atLeastZxid: until, withArchive: true };
       const method = InspectService.method.listChanges;
       const result = (reply: ListChangesResponse): ListChangesResponse => reply;
       const question = { method, isNew: true, path, request: () => request, result };
@@ -78,7 +84,8 @@ async function allPages(
   ask: (cursor: string) => Promise<ListChangesResponse>,
 ): Promise<ChangeListing> {
   const found: ProtoChange[] = [];
-  let rememberedAfter = 0n;
+  const epochEnds: bigint[] = [];
+  let [rememberedAfter, archivedThrough, partialThrough] = [0n, 0n, 0n];
   let sinceMs = 0;
   let cursor = '';
   do {
@@ -86,6 +93,9 @@ async function allPages(
     found.push(...page.changes);
     // Changes can be evicted between two pages, or another server can respond.
     if (page.rememberedAfterZxid > rememberedAfter) rememberedAfter = page.rememberedAfterZxid;
+    if (page.archivedThroughZxid > archivedThrough) archivedThrough = page.archivedThroughZxid;
+    if (page.partialThroughZxid > partialThrough) partialThrough = page.partialThroughZxid;
+    epochEnds.push(...page.epochEndZxids);
     sinceMs = Math.max(sinceMs, page.changesSinceMs);
     cursor = page.nextCursor;
   } while (cursor !== '' && (found.at(-1)?.zxid ?? 0n) <= until);
@@ -101,5 +111,5 @@ async function allPages(
       previousData,
       deleted,
     }));
-  return { changes, rememberedAfter, sinceMs };
+  return { changes, rememberedAfter, sinceMs, archivedThrough, partialThrough, epochEnds };
 }

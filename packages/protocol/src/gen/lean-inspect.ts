@@ -118,6 +118,7 @@ const registry = /*@__PURE__*/ describeOutline({
       path: 9,
       cursor: 9,
       atLeastZxid: 4,
+      withArchive: 8,
     },
     ListChangesResponse: {
       header: "ResponseHeader",
@@ -125,6 +126,9 @@ const registry = /*@__PURE__*/ describeOutline({
       nextCursor: 9,
       rememberedAfterZxid: 4,
       changesSinceMs: 1,
+      archivedThroughZxid: 4,
+      partialThroughZxid: 4,
+      epochEndZxids: [8,4,"repeated"],
     },
     EndSessionRequest: {
       sessionId: 4,

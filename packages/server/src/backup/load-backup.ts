@@ -20,7 +20,7 @@ import { withFrames } from './frames.js';
 import { beginLog } from './heads.js';
 import { decodeLog, type LogVisitor } from './log-file.js';
 import { searchFollowFiles } from './search-follow-files.js';
-import { isAfter, momentOf, showMoment, writesWanted, type Until } from './until.js';
+import { isAfter, isEpochStart, momentOf, showMoment, writesWanted, type Until } from './until.js';
 
 /** A restored state, and the header of the backup file that it is based on. */
 export interface LoadedBackup extends RestoredFile {
@@ -42,6 +42,7 @@ export async function loadBackup(path: string, until?: Until): Promise<LoadedBac
   const loaded = (await isFollowFolder(path)) ? await loadFolder(path, until) : await loadFile(path, until);
   const last = momentOf(loaded.state);
   if (until === undefined || !('zxid' in until) || sameZxid(last.zxid, until.zxid)) return loaded;
+  if (isEpochStart(until.zxid) && compareZxid(loaded.latestZxid, until.zxid) > 0) return loaded;
   throw unusable(`${path} has no write ${formatZxid(until.zxid)}: the last one before it is ${showMoment(last)}`);
 }
 

@@ -11,8 +11,8 @@ import { momentOf, type Moment, type Until } from './until.js';
  * The change history must hold the changes of one block. A block can delete every znode of the
  * backup, so their number is added. Memory is allocated only as it is used.
  */
-const BLOCK_CHANGES_MAX = 400_000;
-const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
+export const BLOCK_CHANGES_MAX = 400_000;
+export const BLOCK_BYTES_MAX = 256 * 1024 * 1024;
 
 /** Receives the contents of a directory in order. An exception ends the replay. */
 export interface ChangeVisitor {

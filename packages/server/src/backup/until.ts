@@ -25,6 +25,11 @@ export function isAfter({ zxid, timeMs }: Moment, until: Until | undefined): boo
   return 'zxid' in until ? compareZxid(zxid, until.zxid) > 0 : timeMs > until.timeMs;
 }
 
+/** `zkl undo` prints such a zxid for the state before the first write of an epoch. */
+export function isEpochStart({ counter }: Zxid): boolean {
+  return counter === 0;
+}
+
 /** Returns how many writes of a block are at or before `last`. Zero or negative means none. */
 export function writesWanted(block: Block, last: Zxid | undefined): number {
   if (last === undefined || compareZxid(endOf(block), last) <= 0) return block.count;

@@ -3,6 +3,7 @@ import { describe, expect, it } from 'vitest';
 import { asCaller, compareZxids, encodeCommand, LEVEL_OF_CALLERS, type Command, type Zxid } from '@zkl/wire';
 import { bytesOf, Feeder } from '../testing/blocks.js';
 import { ChangeHistory, type ChangeHistoryOptions } from './change-history.js';
+import { ChangeView } from './change-view.js';
 import { pastVersions, type PastVersion, type PastVersionsOptions } from './past-versions.js';
 
 const ALL = { until: undefined, limit: 1_000, bytesMax: 1e9 };
@@ -170,6 +171,21 @@ describe('changes of persistent znodes that the history has evicted', () => {
     const tree = new Tree({ changesMax: 40 });
     for (let i = 0; i <= 40; i++) tree.apply(create(`/${i}`, ''));
     expect([...tree.history.archivedOf(bytesOf('/0'))]).toEqual([]);
+  });
+
+  it('are read in order and without a gap after the floor of the archive', () => {
+    const tree = new Tree({ changesMax: 40 });
+    const { archive } = tree.history;
+    const written: number[] = [];
+    const view = new ChangeView();
+    for (let i = 0; i < 30; i++) {
+      tree.apply(create(`/${i}`, 'x'));
+      written.push(tree.history.last.counter);
+      churn(tree, 21);
+      const read = Array.from({ length: archive.length }, (_, index) => archive.read(index, view) && view.counter);
+      expect(read).toEqual(written.slice(-4));
+      expect(archive.floor.counter).toBe(written.at(-5) ?? 0);
+    }
   });
 
   it('keep their caller', () => {

@@ -1,42 +1,49 @@
-import type { ChangeVisitor, Moment } from '@zkl/server/backup';
+import type { ChangeVisitor } from '@zkl/server/backup';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
 import type { Context } from '../../framework/context.js';
 import { jsonValue, showName, showValue } from '../../output/bytes.js';
 import { countOf } from '../../output/stat.js';
 import { isBelow, toAbsolute, toRelative } from '../../transfer/entry.js';
-import { describeMoment, parseMoment, pathInBackup, toBigint, znodesOf } from '../../transfer/read-backup.js';
+import { parseMoment, toBigint } from '../../transfer/moment.js';
+import { describeMoment, pathInBackup, readerOf, znodesOf } from '../../transfer/read-backup.js';
 import { requirePath } from '../../transfer/read-source.js';
 import { showNotes } from '../../transfer/report.js';
 
-/** The options of `history --from`. */
-export interface BackupHistoryOptions {
-  readonly from: string;
+/** The options of a `history` that lists changes rather than versions. */
+export interface ChangeListOptions {
   readonly since?: string | undefined;
   readonly recursive?: boolean | undefined;
   readonly hideValues?: boolean | undefined;
 }
 
 /** A change, or for `existing` a value whose change is not in the directory. */
-interface Line extends Moment {
+interface Line {
+  readonly zxid: bigint;
+  readonly timeMs: number;
   readonly change: 'created' | 'set' | 'deleted' | 'existing';
   readonly path: string;
   readonly caller: string;
   readonly data: Uint8Array | null;
 }
 
-/** Prints the changes at a path that a directory of `backup follow` has, oldest first. */
-export async function showBackupHistory(context: Context, path: string, options: BackupHistoryOptions): Promise<void> {
+/** Prints the changes at a path that the log in a directory has, oldest first. */
+export async function showBackupHistory(
+  context: Context,
+  path: string,
+  options: ChangeListOptions & { readonly from: string },
+): Promise<void> {
   const { output, signal } = context;
   requirePath(path);
   const stored = pathInBackup(context, path);
-  const { replayChanges } = await import('@zkl/server/backup');
-  const since = options.since === undefined ? undefined : await parseMoment('--since', options.since);
+  const reader = await readerOf(options.from);
+  const since = options.since === undefined ? undefined : parseMoment('--since', options.since);
+  if (since?.ambiguity !== undefined) await reader.load(since);
   const counts = { changes: 0, gaps: 0 };
   /** Each znode's last version before the range that is shown. */
   const earlier = new Map<string, Line>();
   const showEarlier = (): void => {
-    const lines = [...earlier.values()].sort((a, b) => Number(toBigint(a.zxid) - toBigint(b.zxid)));
-    for (const line of lines) show(context, line, options);
+    const lines = [...earlier.values()].sort((a, b) => Number(a.zxid - b.zxid));
+    for (const line of lines) showChange(context, line, options);
     earlier.clear();
   };
   /** Passes on the changes of the znodes that were asked for. */
@@ -47,13 +54,13 @@ export async function showBackupHistory(context: Context, path: string, options:
       if (view.path !== stored && !(options.recursive === true && isBelow(view.path, stored))) return;
       const changed = toAbsolute(path, toRelative(stored, view.path));
       const { type: change, zxid, caller, data } = view;
-      onLine({ change, path: changed, zxid, timeMs, caller, data: data?.slice() ?? null });
+      onLine({ change, path: changed, zxid: toBigint(zxid), timeMs, caller, data: data?.slice() ?? null });
     };
-  const { from, to, warnings } = await replayChanges(options.from, since, {
+  const { from, to, warnings } = await reader.replay(options.from, since, {
     onState: (state) => {
       if (state.get(stored).kind === 'error') return;
       for (const { path: relative, data, stat } of znodesOf(state, stored)) {
-        const line = { path: toAbsolute(path, relative), zxid: stat.mzxid, timeMs: stat.mtimeMs };
+        const line = { path: toAbsolute(path, relative), zxid: toBigint(stat.mzxid), timeMs: stat.mtimeMs };
         earlier.set(line.path, { ...line, change: 'existing', caller: '', data: data?.slice() ?? null });
         if (options.recursive !== true) break;
       }
@@ -64,7 +71,7 @@ export async function showBackupHistory(context: Context, path: string, options:
     }),
     onChange: forLines((line) => {
       showEarlier();
-      show(context, line, options);
+      showChange(context, line, options);
       counts.changes += 1;
     }),
     onGap: (after, through) => {
@@ -88,13 +95,14 @@ export async function showBackupHistory(context: Context, path: string, options:
   });
 }
 
-function show(
+/** Prints one change. */
+export function showChange(
   { output }: Context,
-  { change, path, zxid, timeMs, caller, data }: Line,
-  { hideValues }: BackupHistoryOptions,
+  { change, path, zxid: at, timeMs, caller, data }: Line,
+  { hideValues }: ChangeListOptions,
 ): void {
   const { style } = output;
-  const [at, time] = [toBigint(zxid), new Date(timeMs).toISOString()];
+  const time = new Date(timeMs).toISOString();
   const value = change === 'deleted' || hideValues === true ? undefined : jsonValue(data);
   output.verbatim({ command: 'history', path, at: hexZxid(at), time, caller: caller || null, change, ...value }, () =>
     [

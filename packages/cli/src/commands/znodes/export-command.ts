@@ -4,24 +4,24 @@ import { renameFile } from '../../base/rename-file.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { answer, type Context } from '../../framework/context.js';
-import { zxid } from '../../framework/option-parsers.js';
 import { showName } from '../../output/bytes.js';
-import { CommandError, UsageError } from '../../output/explain-error.js';
+import { CommandError } from '../../output/explain-error.js';
 import type { JsonObject } from '../../output/output.js';
 import { countOf } from '../../output/stat.js';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
-import { isZxidLike, parseMoment, pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
+import { parseMoment } from '../../transfer/moment.js';
+import { pathInBackup, readBackupSubtree } from '../../transfer/read-backup.js';
 import { requirePath, Source } from '../../transfer/read-source.js';
 import { Examples, inChunks, printAll, showNotes } from '../../transfer/report.js';
 import { exportText } from '../../transfer/write-export.js';
 import { limitGarbage } from './limit-garbage.js';
 
 const exportOptions = [
-  { flags: '--at <zxid>', summary: 'export the state at this zxid or, with --from, at this time' },
+  { flags: '--at <zxid|time>', summary: 'export the state at this zxid or time' },
   {
     flags: '--from <backup>',
     type: 'file',
-    summary: 'read a backup file or a directory of `backup follow` instead of the cluster',
+    summary: 'read a backup file, a directory of `backup follow` or a copy of a data directory instead of the cluster',
   },
   { flags: '--all-counters', summary: 'also keep the sequence counters of znodes that have no sequential child now' },
   {
@@ -54,13 +54,13 @@ export const exportCommand: CommandSpec = defineCommand({
 });
 
 async function readSource(context: Context, path: string, { at, from }: Options): Promise<Source> {
+  const until = at === undefined ? undefined : parseMoment('--at', at);
   if (from !== undefined) {
     requirePath(path);
-    const until = at === undefined ? undefined : await parseMoment('--at', at);
     return new Source({ ...(await readBackupSubtree(from, pathInBackup(context, path), until)), root: path });
   }
-  if (at === undefined || isZxidLike(at)) return Source.read(context, path, at === undefined ? undefined : zxid(at));
-  throw new UsageError(`"${at}" is not a zxid`, 'Use the format that zkl prints, such as 1:2. A time requires --from.');
+  if (until === undefined) return Source.read(context, path);
+  return (await import('../../undo/earlier-source.js')).readEarlierSource(context, path, until);
 }
 
 async function exportSubtree(context: Context, path: string, options: Options): Promise<void> {

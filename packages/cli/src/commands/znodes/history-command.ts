@@ -8,8 +8,6 @@ import { type CommandSpec, defineCommand, type OptionSpec } from '../../framewor
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, type Context } from '../../framework/context.js';
 import { integerIn } from '../../framework/option-parsers.js';
-import { parentOf } from '../../transfer/entry.js';
-import { undoLine } from '../../undo/undo-line.js';
 import { showBackupHistory } from './backup-history.js';
 import { readOptions, toReadOptions } from './register-commands.js';
 import { resolvePath } from '../../framework/znode-paths.js';
@@ -17,16 +15,16 @@ import { resolvePath } from '../../framework/znode-paths.js';
 const historyOptions = [
   {
     flags: '--limit <n>',
-    summary: 'maximum number of versions (default: 100)',
+    summary: 'maximum number of versions or changes (default: 100)',
     parse: integerIn('--limit', 1, 10_000),
   },
   {
     flags: '--from <directory>',
     type: 'directory',
-    summary: 'read a directory of `backup follow` instead of the cluster',
+    summary: 'read a directory of `backup follow`, or a copy of a data directory, instead of the cluster',
   },
-  { flags: '--since <zxid|time>', summary: 'with --from: start at the versions that were current then' },
-  { flags: '-R, --recursive', summary: 'with --from: also show the changes below the path' },
+  { flags: '--since <zxid|time>', summary: 'list the changes after this zxid or time' },
+  { flags: '-R, --recursive', summary: 'list the changes at and below the path, and how to undo them' },
   { flags: '--hide-values', summary: 'leave out the values, as for secrets' },
   ...readOptions,
 ] as const satisfies readonly OptionSpec[];
@@ -42,10 +40,15 @@ export const historyCommand: CommandSpec = defineCommand({
     'write had no name in the policy, or if you lack the right observe. Servers keep the last ' +
     '100,000 changes of the whole tree, up to 64 MiB, in memory only, and the last line shows how ' +
     'far back that reaches. Locks do not displace the latest writes to persistent znodes. ' +
-    '--from replays a directory of `backup follow` instead, ' +
-    'oldest first. That needs no server, but about as much memory as one. `get --at` reads one ' +
+    '-R, --since and --from list changes instead, oldest first. --from replays the log in a ' +
+    'directory, and begins with the versions that were current at --since. That needs no server, but about as much memory as one. `get --at` reads one ' +
     'version in full, `set --from-zxid` restores it, and `undo` a whole subtree.',
-  examples: ['history /app/config', 'history /app -R --from followed --since 2026-03-14T09:30Z', 'history 10'],
+  examples: [
+    'history /app/config',
+    'history /app -R',
+    'history /app -R --from followed --since 2026-03-14T09:30Z',
+    'history 10',
+  ],
   argTypes: ['unresolvedZnode'],
   options: historyOptions,
   run: async (context, [what = '20'], options) =>
@@ -66,7 +69,7 @@ async function showVersions(
     throw new UsageError('--limit does not work with --from', 'Use --since, or pipe the output to tail.');
   if (from !== undefined) return showBackupHistory(context, path, { from, since, recursive, hideValues });
   if (since !== undefined || recursive === true)
-    throw new UsageError('--since and --recursive require --from', 'Name a directory of `backup follow` with --from.');
+    return (await import('./recent-history.js')).showRecentChanges(context, path, options);
   const client = await connection.client();
   const limit = options.limit;
   const found = await client.history(path, { ...toReadOptions(options), limit, ...callOptions(context) });
@@ -86,22 +89,10 @@ async function showVersions(
   // A lock may already have created the path again, without a value.
   const [newest, earlier] = versions;
   const deletedAt = [newest, newest?.data ? undefined : earlier].find((each) => each && !each.stat)?.zxid;
-  if (deletedAt !== undefined && !output.json) {
-    const top = await topOfDeletion(context, path, deletedAt);
-    output.note(`${undoLine(context, top, deletedAt - 1n)} restores the subtree as it was just before the deletion`);
-  }
+  if (deletedAt !== undefined && !output.json)
+    await (await import('./recent-history.js')).showUndoOfDeletion(context, path, deletedAt);
   if (!output.json && versions.length > 0 && versions.every(({ caller }) => caller === undefined))
     output.note(output.style.quiet('callers are shown for recent changes, with a policy and the right observe'));
-}
-
-/** The highest readable ancestor that was deleted in the same write, or else the path itself. */
-async function topOfDeletion(context: Context, path: string, zxid: bigint): Promise<string> {
-  const parent = parentOf(path);
-  if (parent === '') return path;
-  const client = await context.connection.client();
-  const found = await client.history(parent, { until: zxid, limit: 1, ...callOptions(context) }).catch(() => undefined);
-  const [version] = found?.versions ?? [];
-  return version?.zxid === zxid && version.stat === undefined ? topOfDeletion(context, parent, zxid) : path;
 }
 
 function formatVersion(

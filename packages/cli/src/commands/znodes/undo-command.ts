@@ -9,7 +9,7 @@ const undoOptions = [
   {
     flags: '--from <backup>',
     type: 'file',
-    summary: 'take the earlier state from a backup file or a directory of `backup follow`',
+    summary: 'take the earlier state from a backup file, a directory of `backup follow`, or a copy of a data directory',
   },
   { flags: '--dry-run', summary: 'print the differences, and change nothing' },
   { flags: '--hide-values', summary: 'print only the paths of the differences, as for secrets' },

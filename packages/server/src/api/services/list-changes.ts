@@ -1,9 +1,9 @@
 import { create } from '@bufbuild/protobuf';
+import { compareZxid, type Zxid } from '@zkl/consensus';
 import * as p from '@zkl/protocol';
-import { ChangeView } from '@zkl/state-machine';
+import { type ChangeHistory, ChangeView } from '@zkl/state-machine';
 import { badArguments, type Failure } from '../../base/failure.js';
 import { zxidToBigint } from '../../base/zxid-codec.js';
-import type { ChangeSource } from '../../coordination/watch/change-source.js';
 
 /** These limits keep a page within a few milliseconds of the event loop. */
 const VISITS_MAX = 10_000;
@@ -17,17 +17,23 @@ const TYPES = { created: p.ChangeType.CREATED, set: p.ChangeType.SET, deleted: p
  * that write, which are the same on every server.
  */
 export function listChanges(
-  history: ChangeSource,
-  { path: root, cursor }: Pick<p.ListChangesRequest, 'path' | 'cursor'>,
+  history: ChangeHistory,
+  { path: root, cursor, withArchive }: Pick<p.ListChangesRequest, 'path' | 'cursor' | 'withArchive'>,
   showsCallers: boolean,
 ): p.ListChangesResponse | Failure {
-  const start = startOf(history, cursor);
+  const floor = withArchive ? history.archive.floor : history.floor;
+  const start = startOf(history, floor, cursor);
   if (start === undefined) return badArguments('The cursor is not the next_cursor of a page.');
-  const page = create(p.ListChangesResponseSchema, { rememberedAfterZxid: zxidToBigint(history.floor) });
+  const page = create(p.ListChangesResponseSchema, { rememberedAfterZxid: zxidToBigint(floor) });
+  if (cursor === '') page.epochEndZxids = history.epochEnds.map(zxidToBigint);
+  if (withArchive) {
+    page.archivedThroughZxid = zxidToBigint(history.floor);
+    page.partialThroughZxid = zxidToBigint(history.archive.lostValuesThrough(Buffer.from(root)));
+  }
   const prefix = root === '/' ? root : `${root}/`;
   const view = new ChangeView();
   let bytes = 0;
-  for (let position = start; history.read(position, view); position++) {
+  for (let position = start; read(history, position, view); position++) {
     if (position - start === VISITS_MAX || page.changes.length === PAGE_CHANGES_MAX || bytes >= PAGE_BYTES_MAX) {
       page.nextCursor = `${view.epoch}:${view.counter}:${view.index}`;
       break;
@@ -36,25 +42,33 @@ export function listChanges(
     const { path } = view;
     if (path !== root && !path.startsWith(prefix)) continue;
     const change = toMessage(view, path, showsCallers);
-    if (change.deleted) change.deleted.afterEphemeral = view.index > 0 && isEphemeralDeletion(history, position - 1);
     page.changes.push(change);
     bytes += view.pathBytes.length + (change.previousData?.length ?? 0);
   }
   return page;
 }
 
-function startOf(history: ChangeSource, cursor: string): number | undefined {
-  const oldest = history.positionAfter(history.floor);
-  if (cursor === '') return oldest;
-  if (!/^\d{1,10}:[1-9]\d{0,9}:\d{1,10}$/.test(cursor)) return undefined;
-  const [epoch = 0, counter = 0, index = 0] = cursor.split(':').map(Number);
-  const write = history.positionAfter({ epoch, counter: counter - 1 });
-  return write === undefined ? oldest : write + index;
+/** The archived changes take the positions directly before the history's first. */
+function read(history: ChangeHistory, position: number, view: ChangeView): boolean {
+  const { first, archive } = history;
+  return position < first ? archive.read(position - first + archive.length, view) : history.read(position, view);
 }
 
-function isEphemeralDeletion(history: ChangeSource, position: number): boolean {
+/** The position of the first change that is after `floor`, and not before the cursor. */
+function startOf(history: ChangeHistory, floor: Zxid, cursor: string): number | undefined {
+  if (cursor !== '' && !/^\d{1,10}:[1-9]\d{0,9}:\d{1,10}$/.test(cursor)) return undefined;
+  const [epoch = 0, counter = 0, index = 0] = cursor.split(':').map(Number);
   const view = new ChangeView();
-  return history.read(position, view) && view.isEphemeral && view.type === 'deleted';
+  let [low, high] = [history.first - history.archive.length, history.end];
+  while (low < high) {
+    const middle = Math.floor((low + high) / 2);
+    read(history, middle, view);
+    const { zxid } = view;
+    if (compareZxid(zxid, floor) > 0 && (compareZxid(zxid, { epoch, counter }) || view.index - index) >= 0)
+      high = middle;
+    else low = middle + 1;
+  }
+  return low;
 }
 
 function toMessage(view: ChangeView, path: string, showsCaller: boolean): p.PastChange {
@@ -72,6 +86,11 @@ function toMessage(view: ChangeView, path: string, showsCaller: boolean): p.Past
   if (attributes === undefined) return change;
   const { ttlMs } = attributes;
   const expired = ttlMs > 0 && view.timeMs - view.stat.mtimeMs >= ttlMs;
-  change.deleted = create(p.DeletedZnodeSchema, { ...attributes, ttlMs: BigInt(ttlMs), expired });
+  change.deleted = create(p.DeletedZnodeSchema, {
+    ...attributes,
+    ttlMs: BigInt(ttlMs),
+    expired,
+    afterEphemeral: view.isAfterEphemeral,
+  });
   return change;
 }

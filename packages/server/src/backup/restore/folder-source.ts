@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto';
 import { compareZxid, formatZxid, minZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { readStoppedFolder, type StoppedFolder } from '@zkl/log-store';
-import { ZnodeStateMachine } from '@zkl/state-machine';
+import { type ChangeHistory, ZnodeStateMachine } from '@zkl/state-machine';
 import type { ClusterLimits } from '@zkl/wire';
 import { TimeSearch } from '../time-search.js';
-import { momentOf, writesWanted, type Until } from '../until.js';
+import { isEpochStart, momentOf, writesWanted, type Until } from '../until.js';
 import { ServerError } from '../../base/server-error.js';
 import { hexOf } from '../../replica/identity/ids.js';
 import { isUnfinishedOldRestore } from '../../replica/identity/recovered-log.js';
@@ -20,9 +20,23 @@ import { oldMembersOf, type Source } from './source.js';
  *   recorded its own.
  */
 export async function readFolderSource(path: string, configured: ClusterLimits, until?: Until): Promise<Source> {
-  const folder = await readStoppedFolder(path);
+  return sourceOf(path, await readStoppedFolder(path), configured, until);
+}
+
+/** The limits for replaying the log of a data directory. */
+export function replayLimitsOf(folder: StoppedFolder, configured: ClusterLimits): ClusterLimits {
   const { valueBytesMax, sessionsMax } = limitsOf(folder.notes.get('limits')) ?? configured;
-  const limits = { valueBytesMax, sessionsMax };
+  return { valueBytesMax, sessionsMax };
+}
+
+/** Like `readFolderSource`, for a directory that is scanned already. */
+export async function sourceOf(
+  path: string,
+  folder: StoppedFolder,
+  configured: ClusterLimits,
+  until: Until | undefined,
+): Promise<Source> {
+  const limits = replayLimitsOf(folder, configured);
   const asked = until !== undefined && 'zxid' in until ? until.zxid : undefined;
   const search =
     until !== undefined && 'timeMs' in until ? await searchFolder(folder, limits, until.timeMs) : undefined;
@@ -40,7 +54,7 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
       `${path} is damaged: ${damage}. Use another data directory or a backup. To restore the readable part, add --until ${end}`,
     );
   }
-  if (asked !== undefined && !sameZxid(asked, state.appliedZxid)) {
+  if (asked !== undefined && !sameZxid(asked, state.appliedZxid) && !(isCut && isEpochStart(asked))) {
     throw new ServerError('CONFIGURATION', `${path} has no write ${formatZxid(asked)}: the last before it is ${end}`);
   }
   return {
@@ -55,12 +69,14 @@ export async function readFolderSource(path: string, configured: ClusterLimits, 
     ...oldMembersOf(folder.memberLists.map(({ list }) => list)),
     ...(folder.memberLists.length === 0 && { memberIds: folder.notes.get('members')?.split(',').map(Number) ?? [] }),
     maxSessionTimeoutMs: 0,
-    warnings: [
-      ...(found?.warnings ?? []),
-      ...(damage === '' ? [] : [`${path} is damaged: ${damage}`]),
-      ...missingWritesWarnings(path, folder),
-    ],
+    warnings: [...(found?.warnings ?? []), ...warningsAbout(path, folder)],
   };
+}
+
+/** Why the directory may lack acknowledged writes. */
+export function warningsAbout(path: string, folder: StoppedFolder): string[] {
+  const damage = folder.damage.length === 0 ? [] : [`${path} is damaged: ${folder.damage.join('; ')}`];
+  return [...damage, ...missingWritesWarnings(path, folder)];
 }
 
 /** Warns if the cluster may have acknowledged writes without this directory. */
@@ -84,20 +100,24 @@ function missingWritesWarnings(path: string, { identity, hardState, notes, membe
 type Snapshot = StoppedFolder['snapshots'][number];
 
 /** The newest snapshot, and the older ones that the log continues, newest first. */
-function usableSnapshots({ snapshots, firstZxid }: StoppedFolder): Snapshot[] {
+export function usableSnapshots({ snapshots, firstZxid }: StoppedFolder): Snapshot[] {
   return snapshots.filter(({ zxid }, at) => at === 0 || compareZxid(zxid, firstZxid) >= 0);
 }
 
 /** Loads a snapshot, or without one returns the empty state. */
-async function stateOf(snapshot: Snapshot | undefined, limits: ClusterLimits): Promise<ZnodeStateMachine> {
-  const state = new ZnodeStateMachine({ limits, hashSeed: randomInt(2 ** 32) });
+export async function stateOf(
+  snapshot: Snapshot | undefined,
+  limits: ClusterLimits,
+  history?: ChangeHistory,
+): Promise<ZnodeStateMachine> {
+  const state = new ZnodeStateMachine({ limits, hashSeed: randomInt(2 ** 32), ...(history && { history }) });
   const reader = await snapshot?.open({ reuseBuffers: true });
   if (reader !== undefined) await state.restore(reader.chunks).finally(() => reader.close());
   return state;
 }
 
 /** Searches all states that the directory can restore for a time. */
-async function searchFolder(folder: StoppedFolder, limits: ClusterLimits, timeMs: number): Promise<TimeSearch> {
+export async function searchFolder(folder: StoppedFolder, limits: ClusterLimits, timeMs: number): Promise<TimeSearch> {
   const search = new TimeSearch(timeMs);
   const addBlocks = async (after: Zxid): Promise<void> => {
     for await (const block of folder.blocksAfter(after)) search.addBlock(block);

@@ -1,11 +1,10 @@
+import { readZxid } from '../../base/pasted-moment.js';
 import { ServerError } from '../../base/server-error.js';
 import { zxidFromBigint } from '../../base/zxid-codec.js';
 import type { RestoreRequest } from './restore-types.js';
 
 /** It keeps zxids within a signed 64-bit integer, with headroom for future elections. */
 const EPOCH_MAX = 2_000_000_000;
-/** The forms in which a token is printed: decimal, with the `n` of a bigint, or hexadecimal. */
-const TOKEN = /^(?:(\d{1,40})n?|(0x[\da-f]{1,40}))$/i;
 
 /**
  * The latest epoch of the old cluster that the operator knows of, from `afterEpoch` and
@@ -20,17 +19,17 @@ export function knownEpochOf({ afterEpoch, afterToken }: RestoreRequest): number
 }
 
 function epochOfToken(given: bigint | string): number {
-  const [, decimal, hex] =
-    typeof given === 'string' || typeof given === 'bigint' ? (TOKEN.exec(String(given).trim()) ?? []) : [];
-  const digits = decimal ?? hex;
+  const token = typeof given === 'string' || typeof given === 'bigint' ? readZxid(String(given)) : undefined;
   // The message does not repeat the text, which may be a bearer token.
-  if (digits === undefined)
-    refuse('--after-token must be a fencing token with all its digits, such as 281492156579847 or 0x1000400000007');
-  const token = BigInt(digits);
-  if (token >> 32n > EPOCH_MAX) refuse(`--after-token ${digits} is too large for a fencing token: check its digits`);
+  if (typeof token !== 'bigint') {
+    const rule =
+      '--after-token must be a fencing token with all its digits, such as 281492156579847 or 0x1000400000007';
+    refuse(token === undefined ? rule : `${rule}: ${token.problem}`);
+  }
+  if (token >> 32n > EPOCH_MAX) refuse(`--after-token ${token} is too large for a fencing token: check its digits`);
   const { epoch } = zxidFromBigint(token);
   if (epoch === 0)
-    refuse(`--after-token ${digits} is too small for a fencing token of zkl: for an epoch, use --after-epoch`);
+    refuse(`--after-token ${token} is too small for a fencing token of zkl: for an epoch, use --after-epoch`);
   return epoch;
 }
 

@@ -11,9 +11,8 @@ it.each(['0x1000100000002', '65537:2', 0x1_0001_0000_0002n])('reads the zxid %s'
   expect(parseUntil(given, timeMs)).toEqual({ zxid: { epoch: 65_537, counter: 2 } });
 });
 
-it.each(['', '14:30', '1773480600', '2026-03-14T09:30', '2026-02-30T09:30Z', '2026-03-14T25:00Z', '0x0', -1n])(
-  'refuses "%s"',
-  (given) => expect(() => parseUntil(given, timeMs)).toThrow('give a time with its zone'),
+it.each(['', '14:30', '09:30', '2026-03-14T09:30', '0x0', -1n])('refuses "%s"', (given) =>
+  expect(() => parseUntil(given, timeMs)).toThrow('give a time with its zone'),
 );
 
 it.each(['0:100', '1:4294967296', '4294967296:1', '1:100:1', 1n << 64n, new Date(-1), 7 as never])(

@@ -118,4 +118,12 @@ export class RecentActivity {
     const view = new ChangeView();
     return history.read(history.first, view) ? Math.min(view.timeMs, Date.now()) : this.#restoredAtMs;
   }
+
+  /** Like `changesSinceMs`, for the changes that the archive keeps. */
+  get archivedSinceMs(): number {
+    const { archive } = this.#replica.history;
+    if (archive.floor.epoch === 0) return 0;
+    const view = new ChangeView();
+    return Math.min(archive.floorTimeMs ?? (archive.read(0, view) ? view.timeMs : this.changesSinceMs), Date.now());
+  }
 }

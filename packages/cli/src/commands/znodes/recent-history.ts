@@ -1,0 +1,120 @@
+/** What `history` shows of a whole subtree, from the servers' change history. */
+import { isZklError } from '@zkl/client-sdk';
+import type { PastChange } from '@zkl/client-sdk/internal';
+import { formatZxid, hexZxid } from '../../base/zxid.js';
+import { callOptions, type Context } from '../../framework/context.js';
+import { countOf } from '../../output/stat.js';
+import { isBelow, parentOf, toAbsolute } from '../../transfer/entry.js';
+import { parseMoment, requireUnambiguous, toBigint } from '../../transfer/moment.js';
+import { readSubtree, requirePath } from '../../transfer/read-source.js';
+import { showNotes } from '../../transfer/report.js';
+import { doubtsAbout, operationAt, partialNote } from '../../undo/doubts.js';
+import { reaches, requireListing, showOperations, USE_BACKUP } from '../../undo/earlier-state.js';
+import { RecentChanges } from '../../undo/recent-changes.js';
+import { undoLine } from '../../undo/undo-line.js';
+import { type ChangeListOptions, showChange } from './backup-history.js';
+
+const LIMIT_DEFAULT = 100;
+
+/** Prints the last changes at or below a path, oldest first, and then how to undo them. */
+export async function showRecentChanges(
+  context: Context,
+  path: string,
+  options: ChangeListOptions & { readonly limit?: number | undefined },
+): Promise<void> {
+  const { output } = context;
+  const { limit = LIMIT_DEFAULT, recursive } = options;
+  requirePath(path);
+  const since = options.since === undefined ? undefined : parseMoment('--since', options.since);
+  await requireUnambiguous(context, path, since);
+  using present = await readSubtree(context, path, { withAttributes: true });
+  const recent = await RecentChanges.read(context, present, (each) => since !== undefined && reaches(each, since));
+  const listing = requireListing(recent);
+  const isWanted = ({ zxid, timeMs }: Pick<PastChange, 'zxid' | 'timeMs'>): boolean =>
+    since === undefined || ('zxid' in since ? zxid > toBigint(since.zxid) : timeMs > since.timeMs);
+  const changes = listing.changes.filter((each) => isWanted(each) && (recursive === true || each.path === path));
+  const shown = changes.slice(-limit);
+  // A change has only the value that it replaced. Its own is that of the next one, or the present.
+  const values = new Map<string, Uint8Array | null>(shown.map((each) => [each.path, null]));
+  for (const { path: relative, data = null } of present)
+    if (values.has(toAbsolute(path, relative))) values.set(toAbsolute(path, relative), data);
+  const lines = shown.toReversed().map((change) => {
+    const data = values.get(change.path) ?? null;
+    values.set(change.path, change.previousData);
+    return { ...change, change: change.type, data };
+  });
+  for (const line of lines.reverse()) showChange(context, line, options);
+  const { rememberedAfter } = listing;
+  const more = changes.length > shown.length;
+  const notes = [partialNote(listing, rememberedAfter)].filter((note) => note !== undefined);
+  showNotes(output, notes);
+  const range = { rememberedAfter: hexZxid(rememberedAfter), zxid: hexZxid(present.zxid) };
+  output.answer({ command: 'history', path, changes: shown.length, more, ...range, notes }, () => {
+    const count = `${more ? `the last ${shown.length} of ` : ''}${countOf(changes.length, 'change', 'changes')}`;
+    const start = rememberedAfter === 0n ? 'every change' : `every change after zxid ${formatZxid(rememberedAfter)}`;
+    return output.style.quiet(`${count}${more ? ': see --limit' : ''}; the change history has ${start}`);
+  });
+  if (output.json || recursive !== true) return;
+  const operations = recent.operations().filter(({ writes }) => isWanted(writes.at(-1)!));
+  showOperations(context, recent, operations, limit);
+}
+
+/** Prints the command that takes back the whole operation which deleted `path` at `zxid`. */
+export async function showUndoOfDeletion(context: Context, path: string, zxid: bigint): Promise<void> {
+  const { output } = context;
+  const { top, atOnce } = await deletedAncestors(context, path, zxid);
+  const recent = await readChanges(context, top);
+  if (recent?.listing === undefined) {
+    const line = undoLine(context, atOnce, zxid - 1n);
+    return output.note(`${line} goes back to before this write. Earlier writes of the same deletion are unknown.`);
+  }
+  const { listing } = recent;
+  if (zxid <= listing.rememberedAfter)
+    return output.note(`the deletion has left the change history, so \`undo\` needs another source. ${USE_BACKUP}`);
+  const operations = recent.operations();
+  const operation = operationAt(operations, zxid);
+  let root = atOnce;
+  for (const { changes } of operation?.writes ?? [])
+    for (const each of changes) if (each.type === 'deleted' && isBelow(root, each.path)) root = each.path;
+  const at = (operation?.zxid ?? zxid) - 1n;
+  const { notes, isIncomplete } = doubtsAbout(listing, operations, at, undefined);
+  const effect = isIncomplete
+    ? 'restores a part of the subtree'
+    : 'restores the subtree as it was just before the deletion';
+  output.note(`${undoLine(context, root, at)} ${effect}`);
+  showNotes(output, notes);
+}
+
+/** Undefined if the caller may not read all of the subtree. */
+async function readChanges(context: Context, root: string): Promise<RecentChanges | undefined> {
+  try {
+    using present = await readSubtree(context, root, { withAttributes: true });
+    return await RecentChanges.read(context, present, () => false);
+  } catch (error) {
+    if (isZklError(error, 'NO_AUTH')) return undefined;
+    throw error;
+  }
+}
+
+/** The highest readable ancestors that were deleted since `zxid`, and in that very write. */
+async function deletedAncestors(
+  context: Context,
+  path: string,
+  zxid: bigint,
+): Promise<{ top: string; atOnce: string }> {
+  const client = await context.connection.client();
+  const found = { top: path, atOnce: path };
+  for (let parent = parentOf(path); parent !== ''; parent = parentOf(parent)) {
+    const versionsOf = async (range: { until?: bigint; limit: number }) =>
+      (await client.history(parent, { ...range, ...callOptions(context) }).catch(() => undefined))?.versions ?? [];
+    const versions = [
+      ...(await versionsOf({ until: zxid, limit: 1 })),
+      ...(await versionsOf({ limit: LIMIT_DEFAULT })),
+    ];
+    const deletion = versions.find((each) => each.stat === undefined && (each.zxid ?? 0n) >= zxid);
+    if (deletion === undefined) break;
+    found.top = parent;
+    if (deletion.zxid === zxid) found.atOnce = parent;
+  }
+  return found;
+}

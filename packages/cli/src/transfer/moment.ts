@@ -1,0 +1,55 @@
+/** The values of `--at` and `--since`. */
+import { isZklError } from '@zkl/client-sdk';
+import { type ChangeListing, listChanges } from '@zkl/client-sdk/internal';
+import type { Until } from '@zkl/server/backup';
+import { clockProblem, readMoment } from '@zkl/server/internal/moment';
+import { counterOf, epochOf, hexZxid } from '../base/zxid.js';
+import { callOptions, type Context } from '../framework/context.js';
+import { showName } from '../output/bytes.js';
+import { UsageError } from '../output/explain-error.js';
+
+/** For a text such as `9:30`, `ambiguity` is the error to throw unless that write exists. */
+export type GivenMoment = Until & { readonly ambiguity?: UsageError };
+
+/** Parses a zxid or a time. @throws UsageError */
+export function parseMoment(option: string, text: string): GivenMoment {
+  const refusal = (problem: string): UsageError =>
+    new UsageError(`${option} ${showName(text)}: ${problem}`, '`history <path> -R` lists zxids and times.');
+  const read = readMoment(text, Date.now());
+  if ('problem' in read) throw refusal(read.problem);
+  if ('timeMs' in read) return read;
+  const zxid = { epoch: epochOf(read.zxid), counter: counterOf(read.zxid) };
+  return read.mayBeClock ? { zxid, ambiguity: refusal(clockProblem(read.zxid)) } : { zxid };
+}
+
+/** Converts a zxid of the server's packages to the form that the client uses. */
+export function toBigint({ epoch, counter }: { readonly epoch: number; readonly counter: number }): bigint {
+  return (BigInt(epoch) << 32n) | BigInt(counter);
+}
+
+/** Refuses a zxid that could be a time of day, unless the cluster shows that it has that write. */
+export async function requireUnambiguous(context: Context, root: string, moment?: GivenMoment): Promise<void> {
+  if (moment?.ambiguity === undefined || !('zxid' in moment)) return;
+  const at = toBigint(moment.zxid);
+  if (!(await hasWrite(context, root, at))) throw moment.ambiguity;
+  context.output.note(`${epochOf(at)}:${counterOf(at)} is read as the zxid ${hexZxid(at)}, not as a time of day`);
+}
+
+async function hasWrite(context: Context, root: string, at: bigint): Promise<boolean> {
+  const client = await context.connection.client();
+  const call = callOptions(context);
+  const { zxid: present } = await client.multiRead([{ get: root }], call);
+  // The counters of an epoch have no gaps.
+  const implies = (zxid: bigint): boolean => zxid >= at && epochOf(zxid) === epochOf(at);
+  const isShown = ({ epochEnds, rememberedAfter, changes }: ChangeListing): boolean =>
+    [rememberedAfter, ...epochEnds].some(implies) || changes.some(({ zxid }) => implies(zxid));
+  if (implies(present)) return true;
+  // With servers of release 0.11, only a later change shows it, which may be in another subtree.
+  for (const path of at > present ? [] : new Set([root, '/'])) {
+    const listing = await listChanges(client, path, present, isShown, call).catch((error: unknown) => {
+      if (!isZklError(error, 'UNIMPLEMENTED') && !isZklError(error, 'NO_AUTH')) throw error;
+    });
+    if (listing !== undefined && isShown(listing)) return true;
+  }
+  return false;
+}

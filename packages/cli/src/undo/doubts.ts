@@ -1,0 +1,155 @@
+/** Says where the state that `undo` goes back to may not be the one before the whole mistake. */
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import type { Until } from '@zkl/server/backup';
+import { hexZxid } from '../base/zxid.js';
+import { showName } from '../output/bytes.js';
+import { countOf } from '../output/stat.js';
+import { parentOf } from '../transfer/entry.js';
+import { isAlone, isLarge, isLoss, type Operation, SLOW_PAUSE_MS_MAX, type Write } from './operations.js';
+
+export interface Doubts {
+  readonly notes: readonly string[];
+  /** Some of the mistake probably stays, so the exit code must not be 0. */
+  readonly isIncomplete: boolean;
+}
+
+interface Doubt {
+  readonly note: string;
+  readonly isIncomplete?: boolean;
+}
+
+/** @param given - What the user has asked for. Undefined if zkl has chosen `at`. */
+export function doubtsAbout(
+  listing: ChangeListing | undefined,
+  operations: readonly Operation[],
+  at: bigint,
+  given: Until | undefined,
+): Doubts {
+  if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
+  const first = earliest(operations.filter((each) => lastOf(each).zxid > at));
+  const doubts = [
+    given && namedItself(operations, at, given),
+    first &&
+      (inside(first, at) ?? earlierDeletions(listing, operations, first, at) ?? earlierPart(operations, first, at)),
+    first && given === undefined ? joined(operations, first) : undefined,
+    first && cut(first, at),
+  ].filter((doubt) => doubt !== undefined);
+  const partial = partialNote(listing, at);
+  if (partial !== undefined) doubts.push({ note: partial, isIncomplete: true });
+  return { notes: doubts.map(({ note }) => note), isIncomplete: doubts.some(({ isIncomplete }) => isIncomplete) };
+}
+
+/** People paste the zxid or the time of the mistake itself, which is the state after it. */
+function namedItself(operations: readonly Operation[], at: bigint, given: Until): Doubt | undefined {
+  const named = operations.find((each) => {
+    const { zxid, timeMs } = lastOf(each);
+    return 'zxid' in given ? zxid === at : timeMs === given.timeMs;
+  });
+  if (named === undefined) return undefined;
+  return {
+    note: `The change at that very moment stays: ${describeOperation(named)}. ${optionBefore(named)} goes back to before it.`,
+  };
+}
+
+function inside(operation: Operation, at: bigint): Doubt | undefined {
+  if (operation.zxid > at) return undefined;
+  return {
+    note: `That moment is within a change: ${describeOperation(operation)}. ${optionBefore(operation)} goes back to before all of it.`,
+  };
+}
+
+function joined(operations: readonly Operation[], operation: Operation): Doubt | undefined {
+  const last = lastOf(operation);
+  if (last.zxid === operation.zxid) return undefined;
+  const between = operations.filter(({ zxid }) => zxid > operation.zxid && zxid < last.zxid).length;
+  const others =
+    between === 0 ? '' : `, and ${countOf(between, 'other change', 'other changes')} of that time would go back too`;
+  return {
+    note: `${operation.writes.length} writes from ${timeOf(operation)} to ${timeOf(last)} count as one change${others}. ${optionBefore(last)} takes back only the last.`,
+  };
+}
+
+function cut(operation: Operation, at: bigint): Doubt | undefined {
+  const { isCut, zxid } = operation;
+  if (isCut === 'no' || at < zxid - 1n) return undefined;
+  return {
+    note: `The change at ${timeOf(operation)} ${isCut} began before the change history does, and what it did until then is not restored. For all of it, pass --from with a backup or a copy of a data directory.`,
+    isIncomplete: isCut === 'probably',
+  };
+}
+
+/** Undefined unless the listing may lack values that have changed since `at`. */
+export function partialNote({ partialThrough }: ChangeListing, at: bigint): string | undefined {
+  if (at >= partialThrough) return undefined;
+  return `Up to zxid ${hexZxid(partialThrough)}, the servers have forgotten changes of TTL znodes or of containers with a value, so those may be missing or newer. A backup or a copy of a data directory has them: see --from.`;
+}
+
+/** Finds the deletions before `at` that emptied a znode which the operation deletes alone. */
+function earlierDeletions(
+  { changes }: ChangeListing,
+  operations: readonly Operation[],
+  operation: Operation,
+  at: bigint,
+): Doubt | undefined {
+  const emptied = new Set(operation.writes.filter(isAlone).map((write) => write.changes[0]!.path));
+  const lost = new Map<string, PastChange>();
+  for (const change of emptied.size === 0 ? [] : changes) {
+    if (change.zxid > at) break;
+    lost.delete(change.path);
+    let above = isLoss(change) ? parentOf(change.path) : '';
+    while (above !== '' && !emptied.has(above)) above = parentOf(above);
+    if (above !== '') lost.set(change.path, change);
+  }
+  const [oldest] = lost.values();
+  if (oldest === undefined) return undefined;
+  const start = operationAt(operations, oldest.zxid) ?? oldest;
+  const what = `${countOf(lost.size, 'znode', 'znodes')}, such as ${showName(oldest.path)}`;
+  const newest = [...lost.values()].at(-1)!;
+  return {
+    note: `Deleted before this change, from ${timeOf(oldest)} on, and not restored: ${what}. ${optionBefore(start)} goes back to before that.`,
+    isIncomplete: newest.caller === operation.caller && operation.timeMs - newest.timeMs <= SLOW_PAUSE_MS_MAX,
+  };
+}
+
+/** Finds an operation shortly before `at` that this one may continue. */
+function earlierPart(operations: readonly Operation[], operation: Operation, at: bigint): Doubt | undefined {
+  let start = operation;
+  for (const each of operations.toReversed()) {
+    const last = lastOf(each);
+    if (last.zxid > at || each.caller !== operation.caller || start.timeMs - last.timeMs > SLOW_PAUSE_MS_MAX) continue;
+    if (each.writes.some(isLarge) || (each.counts.deleted > 0 && start.counts.deleted > 0)) start = each;
+  }
+  if (start === operation) return undefined;
+  return {
+    note: `The same caller made similar changes shortly before, from ${timeOf(start)} on, which stay. If they are part of the mistake, pass ${optionBefore(start)}.`,
+  };
+}
+
+/** The operation that a write belongs to. */
+export function operationAt(operations: readonly Operation[], zxid: bigint): Operation | undefined {
+  return operations.find(({ writes }) => writes.some((write) => write.zxid === zxid));
+}
+
+function earliest(operations: readonly Operation[]): Operation | undefined {
+  return operations.reduce<Operation | undefined>((min, each) => (min && min.zxid < each.zxid ? min : each), undefined);
+}
+
+/** Such as `31 deleted in 31 writes (/app/a, ...)`. */
+export function describeOperation({ counts, writes, example }: Operation): string {
+  const kinds = Object.entries(counts).filter(([, count]) => count > 0);
+  const what = kinds.map(([type, count]) => `${count} ${type}`).join(', ');
+  const more = counts.created + counts.set + counts.deleted > 1 ? ', ...' : '';
+  return `${what}${writes.length > 1 ? ` in ${writes.length} writes` : ''} (${showName(example)}${more})`;
+}
+
+function lastOf({ writes }: Operation): Write {
+  return writes.at(-1)!;
+}
+
+function optionBefore({ zxid }: Pick<PastChange, 'zxid'>): string {
+  return `--at ${hexZxid(zxid - 1n)}`;
+}
+
+function timeOf({ timeMs }: Pick<PastChange, 'timeMs'>): string {
+  return new Date(timeMs).toISOString();
+}

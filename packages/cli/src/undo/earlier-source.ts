@@ -1,0 +1,36 @@
+import type { Context } from '../framework/context.js';
+import { CommandError } from '../output/explain-error.js';
+import type { Entry } from '../transfer/entry.js';
+import { type GivenMoment, requireUnambiguous, toBigint } from '../transfer/moment.js';
+import { readSubtree, Source } from '../transfer/read-source.js';
+import { spooled } from '../transfer/spool.js';
+import { earlierZxid, reaches } from './earlier-state.js';
+import { partialNote } from './doubts.js';
+import { RecentChanges } from './recent-changes.js';
+
+/**
+ * The subtree for `export --at`, as far back as `undo` reaches. A watch from that zxid is tried
+ * first, because it needs less memory and also works with servers before release 0.11.
+ */
+export async function readEarlierSource(context: Context, root: string, until: GivenMoment): Promise<Source> {
+  await requireUnambiguous(context, root, until);
+  let gone: CommandError | undefined;
+  try {
+    if ('zxid' in until) return await Source.read(context, root, toBigint(until.zxid));
+  } catch (error) {
+    if (!(error instanceof CommandError) || error.code !== 'HISTORY_GONE') throw error;
+    gone = error;
+  }
+  using present = await readSubtree(context, root, { withAttributes: true });
+  const recent = await RecentChanges.read(context, present, (listing) => reaches(listing, until));
+  if (gone !== undefined && recent.listing === undefined) throw gone;
+  const zxid = earlierZxid(root, recent, until, present.zxid);
+  const tree = await spooled<Entry, Entry>(
+    async (spool) => {
+      for (const entry of recent.rewind(present, zxid)) spool.add(entry);
+    },
+    (entries) => entries,
+  );
+  const notes = [partialNote(recent.listing!, zxid)].filter((note) => note !== undefined);
+  return Source.of({ ...tree, root, zxid, notes }, zxid);
+}

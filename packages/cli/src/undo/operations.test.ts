@@ -1,0 +1,177 @@
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import { describe, expect, it } from 'vitest';
+import { doubtsAbout } from './doubts.js';
+import { operationsOf } from './operations.js';
+
+const EPOCH = 1n << 32n;
+
+/** Builds a listing. A change is `+path`, `=path`, or `-path counter`. */
+class Log {
+  readonly changes: PastChange[] = [];
+  zxid = EPOCH;
+  timeMs = 1_000_000;
+  caller = '';
+  forgotten = { rememberedAfter: 0n, sinceMs: 0 };
+
+  /** @returns The `--at` before the write. */
+  write(...changes: string[]): bigint {
+    for (const text of changes) {
+      const [path = '', sequence = 0] = text.slice(1).split(' ');
+      const type = text[0] === '+' ? 'created' : text[0] === '=' ? 'set' : 'deleted';
+      const deleted = type === 'deleted' ? ({ sequence: Number(sequence) } as PastChange['deleted']) : undefined;
+      const { timeMs, caller } = this;
+      this.changes.push({
+        type,
+        path,
+        zxid: this.zxid + 1n,
+        timeMs,
+        caller,
+        dataLength: 0,
+        previousData: null,
+        deleted,
+      });
+    }
+    return this.zxid++;
+  }
+
+  /** One write for each change, with a pause after each. */
+  each(changes: readonly string[], pauseMs = 1): bigint {
+    const at = this.zxid;
+    for (const change of changes) {
+      this.write(change);
+      this.timeMs += pauseMs;
+    }
+    return at;
+  }
+
+  forget(): void {
+    this.changes.length = 0;
+    this.forgotten = { rememberedAfter: this.zxid, sinceMs: this.timeMs };
+  }
+
+  /** What `undo /app` does with this `--at`, or without one. */
+  undo(given?: bigint) {
+    const rest = { archivedThrough: 0n, partialThrough: 0n, epochEnds: [] };
+    const listing: ChangeListing = { changes: this.changes, ...this.forgotten, ...rest };
+    const operations = operationsOf('/app', listing, ({ path }) => path.includes('routine'));
+    const at = given ?? operations.at(-1)!.zxid - 1n;
+    const until = given === undefined ? undefined : { zxid: { epoch: 1, counter: Number(given - EPOCH) } };
+    const { notes, isIncomplete } = doubtsAbout(listing, operations, at, until);
+    const offered = [...notes.join().matchAll(/--at (0x\w+)/g)].map(([, zxid]) => BigInt(zxid!));
+    return { at, offered, isIncomplete, notes: notes.join() };
+  }
+}
+
+const many = (count: number, prefix: string): string[] => Array.from({ length: count }, (_, n) => `${prefix}${n}`);
+
+describe('a deletion znode by znode is one change', () => {
+  it.each([1, 20_000])('with pauses of %i ms, and its last write is offered alone', (pauseMs) => {
+    const log = new Log();
+    log.each(['=/app/a0'], 100_000);
+    const at = log.each([...many(30, '-/app/a'), '-/app 30'], pauseMs);
+    expect(log.undo()).toMatchObject({ at, offered: [log.zxid - 1n], isIncomplete: false });
+  });
+
+  it('although other clients write and create meanwhile, and its znodes are those of a recipe', () => {
+    const log = new Log();
+    const at = log.each([...many(30, '-/app/routine'), '=/app/a', '+/app/new', '-/app/a', '-/app/new', '-/app 32']);
+    expect(log.undo()).toMatchObject({ at, notes: expect.stringContaining('2 other changes') as unknown });
+  });
+
+  it('also if the parent stays', () => {
+    const log = new Log();
+    const at = log.each(many(30, '-/app/a'));
+    log.write('-/app/b/c', '-/app/b 1');
+    expect(log.undo().at).toBe(at);
+  });
+
+  it('and a moment within it is pointed out', () => {
+    const log = new Log();
+    const at = log.each([...many(30, '-/app/a'), '-/app 30']);
+    expect(log.undo(at + 9n).offered).toEqual([at]);
+  });
+});
+
+describe('earlier deletions stay apart, and are offered,', () => {
+  it('before a recursive deletion', () => {
+    const log = new Log();
+    const before = log.each(many(30, '-/app/tmp/'), 1_000);
+    const at = log.write('-/app/tmp 30', '-/app 1');
+    expect(log.undo()).toMatchObject({ at, offered: [before], isIncomplete: false });
+  });
+
+  it.each([
+    { pauseMs: 5_000, isIncomplete: true },
+    { pauseMs: 100_000, isIncomplete: false },
+  ])('$pauseMs ms before a fast deletion (exit code 4: $isIncomplete)', ({ pauseMs, isIncomplete }) => {
+    const log = new Log();
+    const before = log.each(many(30, '-/app/a'), pauseMs);
+    const at = log.each([...many(30, '-/app/b'), '-/app 60']);
+    expect(log.undo()).toMatchObject({ at, offered: [before, log.zxid - 1n], isIncomplete });
+  });
+
+  it('if another caller made them', () => {
+    const log = new Log();
+    const before = log.write('-/app/a');
+    log.caller = 'anna';
+    const at = log.write('-/app 1');
+    expect(log.undo()).toMatchObject({ at, offered: [before] });
+  });
+
+  it('if an application creates and deletes all the time', () => {
+    const log = new Log();
+    log.each(many(500, '/app/t').flatMap((path) => [`+${path}`, `-${path}`]));
+    const at = log.each([...many(30, '-/app/a'), '-/app 530']);
+    expect(at - log.undo().at).toBeLessThan(20n);
+  });
+});
+
+describe('the transactions of an apply', () => {
+  it('are one change, across an election and the writes of others', () => {
+    const log = new Log();
+    const at = log.write(...many(512, '-/app/a'));
+    log.timeMs += 30_000;
+    log.each(['=/app/x']);
+    log.write(...many(512, '-/app/b'));
+    log.each(['=/app/x']);
+    log.write(...many(7, '-/app/c'));
+    expect(log.undo().at).toBe(at);
+  });
+
+  it('are apart from a deletion of what they created, and from a later change', () => {
+    for (const [pauseMs, changes] of [
+      [1, ['-/app/a1']],
+      [3_000, ['=/app/a1']],
+    ] as const) {
+      const log = new Log();
+      const before = log.write(...many(300, '+/app/a'));
+      log.timeMs += pauseMs;
+      const at = log.write(...changes);
+      expect(log.undo()).toMatchObject({ at, offered: [before] });
+    }
+  });
+});
+
+it('the zxid of the mistake itself is pointed out, although another change has followed', () => {
+  const log = new Log();
+  const at = log.each(['-/app/a', '=/app/b']);
+  expect(log.undo(at + 1n).offered).toEqual([at]);
+});
+
+it.each([
+  ['two transactions', [many(512, '-/app/a'), many(9, '-/app/b')], 0, true],
+  ['the last transaction', [many(9, '-/app/b')], 0, true],
+  ['the last znodes of a subtree', [['-/app/a'], ['-/app 30']], 0, true],
+  ['the top of a subtree', [['-/app 30']], 0, true],
+  ['a whole subtree', [['-/app/a'], ['-/app 1']], 0, false],
+  ['one value', [['=/app/a']], 0, false],
+  ['a fast deletion long after', [['-/app/a'], ['-/app 30']], 30_000, false],
+])('at the start of the change history, undoing %s', (_, writes, pauseMs, isIncomplete) => {
+  const log = new Log();
+  log.write('-/app/forgotten');
+  log.forget();
+  log.timeMs += pauseMs;
+  for (const changes of writes) log.write(...changes);
+  const { at } = log.undo();
+  expect([log.undo().isIncomplete, log.undo(at).isIncomplete]).toEqual([isIncomplete, isIncomplete]);
+});

@@ -1,0 +1,230 @@
+/**
+ * Groups the writes to a subtree into operations: what one command or script did. No write says
+ * which command it belongs to, so this is a guess, and `doubts.ts` names the alternatives.
+ */
+import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
+import { epochOf } from '../base/zxid.js';
+import { isBelow, parentOf } from '../transfer/entry.js';
+
+/** The changes of one zxid. */
+export interface Write extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
+  readonly changes: readonly PastChange[];
+  /** Those that are not the routine of a recipe. */
+  readonly counted: readonly PastChange[];
+}
+
+/** `zxid` and `timeMs` are those of its first write. */
+export interface Operation extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
+  /** Oldest first. Writes of other operations may lie between them. */
+  readonly writes: readonly Write[];
+  readonly counts: Record<PastChange['type'], number>;
+  /** The path of one of its changes. */
+  readonly example: string;
+  /** Whether it began before the change history does. */
+  readonly isCut: 'no' | 'possibly' | 'probably';
+}
+
+/** A write that is at least this large may be one of several transactions of a command. */
+const LARGE_CHANGES = 256;
+const LARGE_BYTES = 2 * 1024 * 1024;
+/** The longest pause between the writes of one command. */
+const PAUSE_MS_MAX = 2_000;
+/** The same while there is other evidence that a command continues, such as after an election. */
+export const SLOW_PAUSE_MS_MAX = 60_000;
+/** From this many writes on, an operation has a pace, and a much longer pause ends it. */
+const PACE_WRITES = 10;
+const PACE_FACTOR = 10;
+/** How many operations may come between two transactions of one command. */
+const BETWEEN_MAX = 1_000;
+/** `apply` ends a transaction at 1,024 operations, or up to four before that. */
+const FULL_OPERATIONS = { min: 1_020, max: 1_024 };
+
+/** An operation whose earlier writes are still being collected. */
+class Group {
+  /** Newest first. */
+  readonly writes: Write[] = [];
+  #longestPauseMs = 0;
+  #creations = 0;
+  #isEmptying = false;
+  #isTopCreated = false;
+
+  get first(): Write {
+    return this.writes.at(-1)!;
+  }
+
+  /** The longest pause that fits its writes so far. */
+  get paceMs(): number {
+    return Math.min(SLOW_PAUSE_MS_MAX, Math.max(PAUSE_MS_MAX, PACE_FACTOR * this.#longestPauseMs));
+  }
+
+  /**
+   * A deletion cannot have begun before its znodes existed, which ends it where an application
+   * creates and deletes all the time. But clients may add a few to a subtree that is being emptied.
+   */
+  get isClosed(): boolean {
+    return this.#isTopCreated || this.#creations > (this.#isEmptying ? 3 + this.writes.length / 10 : 0);
+  }
+
+  accepts({ caller, timeMs }: Write, pauseMs: number): boolean {
+    return !this.isClosed && caller === this.first.caller && this.first.timeMs - timeMs <= pauseMs;
+  }
+
+  add(write: Write): void {
+    this.#longestPauseMs = Math.max(this.#longestPauseMs, (this.writes.at(-1) ?? write).timeMs - write.timeMs);
+    this.#isEmptying ||= isAlone(write) && write.changes[0]!.deleted!.sequence > 0;
+    this.writes.push(write);
+  }
+
+  /** An earlier write has created a znode that it deletes. */
+  onCreated(path: string): void {
+    this.#creations += 1;
+    this.#isTopCreated ||= path === topOf(this.writes[0]!);
+  }
+}
+
+/**
+ * The operations, ordered by their last write. A write belongs to a later operation of its caller
+ * in three cases:
+ *
+ * - It deletes below a znode that the operation deletes alone, as ZooKeeper's clients delete a
+ *   subtree. Other writes may come between.
+ * - It is large, like each transaction of an `apply` except the last.
+ * - It is one of consecutive deletions, as in a loop over the children of a znode.
+ */
+export function operationsOf(
+  root: string,
+  listing: ChangeListing,
+  isRoutine: (change: PastChange) => boolean,
+): Operation[] {
+  const groups: Group[] = [];
+  const deletedBy = new Map<string, Group>();
+  const deletedAloneBy = new Map<string, Group>();
+  /** The group of the next counted write. */
+  let next: Group | undefined;
+  for (const write of writesOf(listing.changes, isRoutine).reverse()) {
+    for (const { type, path } of write.changes) {
+      if (type !== 'created') continue;
+      deletedBy.get(path)?.onCreated(path);
+      deletedBy.delete(path);
+      deletedAloneBy.delete(path);
+    }
+    let group =
+      emptiedFor(write, deletedAloneBy) ?? (isLarge(write) ? continuation(write, groups) : loopOf(write, next));
+    if (group === undefined && write.counted.length === 0) continue;
+    if (group === undefined) groups.push((group = new Group()));
+    group.add(write);
+    for (const change of write.changes) if (isLoss(change)) deletedBy.set(change.path, group);
+    if (isAlone(write)) deletedAloneBy.set(topOf(write), group);
+    if (write.counted.length > 0) next = group;
+  }
+  return groups.reverse().map((group) => {
+    const writes = group.writes.toReversed();
+    const { zxid, timeMs, caller } = group.first;
+    const changes = writes.flatMap((write) => (write.counted.length > 0 ? write.counted : write.changes));
+    const counts = { created: 0, set: 0, deleted: 0 };
+    for (const { type } of changes) counts[type] += 1;
+    const mayBeCut = !group.isClosed && (writes.length > 1 || group === next);
+    const isCut = mayBeCut ? judgeStart(root, writes, group.paceMs, listing) : 'no';
+    return { zxid, timeMs, caller, writes, counts, example: changes[0]!.path, isCut };
+  });
+}
+
+/** The operation that deletes an ancestor of what this write deletes. */
+function emptiedFor(write: Write, deletedAloneBy: ReadonlyMap<string, Group>): Group | undefined {
+  if (!deletesOnly(write.changes) || !write.changes.some(isLoss)) return undefined;
+  for (let above = parentOf(topOf(write)); above !== ''; above = parentOf(above)) {
+    const group = deletedAloneBy.get(above);
+    if (group?.accepts(write, group.writes.length < PACE_WRITES ? SLOW_PAUSE_MS_MAX : group.paceMs)) return group;
+  }
+  return undefined;
+}
+
+/** The operation that continues a large write. Writes of other clients may come between. */
+function continuation(write: Write, groups: readonly Group[]): Group | undefined {
+  const operations = write.changes.reduce((sum, { type }) => sum + (type === 'created' ? 1 : 2), 0);
+  const isFull = operations >= FULL_OPERATIONS.min && operations <= FULL_OPERATIONS.max;
+  const pauseMs = isFull ? SLOW_PAUSE_MS_MAX : PAUSE_MS_MAX;
+  const later = groups
+    .slice(-BETWEEN_MAX)
+    .filter((group) => group.accepts(write, pauseMs))
+    .sort((a, b) => Number(a.first.zxid - b.first.zxid));
+  const near = later.filter(({ first }) => first.timeMs - later[0]!.first.timeMs <= PAUSE_MS_MAX);
+  return near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
+}
+
+/** The next operation, if both it and this write delete as one loop would. */
+function loopOf(write: Write, next: Group | undefined): Group | undefined {
+  if (!next?.accepts(write, PAUSE_MS_MAX) || !deletesOnly(write.counted) || !deletesOnly(next.first.counted))
+    return undefined;
+  // A recursive deletion is complete by itself, unless a loop runs it for each child.
+  return isAlone(next.first) || parentOf(topOf(write)) === parentOf(topOf(next.first)) ? next : undefined;
+}
+
+/** A write deletes children before their parent. */
+function topOf({ changes }: Write): string {
+  return changes.at(-1)!.path;
+}
+
+/** Whether a write deletes one znode and nothing else. */
+export function isAlone({ changes }: Write): boolean {
+  return changes.length === 1 && changes[0]!.type === 'deleted';
+}
+
+export function isLarge({ counted }: Write): boolean {
+  const bytes = counted.reduce((sum, each) => sum + each.dataLength + (each.previousData?.length ?? 0), 0);
+  return counted.length >= LARGE_CHANGES || bytes >= LARGE_BYTES;
+}
+
+/** Whether a change is a deletion, other than an expiry, an acknowledgement or a cleanup. */
+export function isLoss({ deleted, previousData }: PastChange): boolean {
+  return (
+    deleted !== undefined &&
+    !deleted.expired &&
+    !deleted.afterEphemeral &&
+    !(deleted.container && !previousData?.length)
+  );
+}
+
+function deletesOnly(changes: readonly PastChange[]): boolean {
+  return changes.length > 0 && changes.every(({ type }) => type === 'deleted');
+}
+
+function writesOf(changes: readonly PastChange[], isRoutine: (change: PastChange) => boolean): Write[] {
+  const writes: (Write & { changes: PastChange[]; counted: PastChange[] })[] = [];
+  for (const change of changes) {
+    const { zxid, timeMs, caller } = change;
+    if (writes.at(-1)?.zxid !== zxid) writes.push({ zxid, timeMs, caller, changes: [], counted: [] });
+    writes.at(-1)!.changes.push(change);
+    if (!isRoutine(change)) writes.at(-1)!.counted.push(change);
+  }
+  return writes;
+}
+
+/** Judges whether the writes are the remainder of an operation that began before the listing. */
+function judgeStart(
+  root: string,
+  writes: readonly Write[],
+  paceMs: number,
+  listing: ChangeListing,
+): Operation['isCut'] {
+  const { rememberedAfter, sinceMs } = listing;
+  const first = writes[0]!;
+  if (rememberedAfter === 0n || first.timeMs - sinceMs > SLOW_PAUSE_MS_MAX) return 'no';
+  const changes = writes.flatMap((write) => write.changes);
+  const deletedChildren = new Map<string, number>();
+  for (const { type, path } of changes)
+    if (type === 'deleted') deletedChildren.set(parentOf(path), (deletedChildren.get(parentOf(path)) ?? 0) + 1);
+  // The sequence counter of a znode is the number of children that it has ever had.
+  const lacksChildren = ({ path, deleted }: PastChange): boolean =>
+    (deleted?.sequence ?? 0) > (deletedChildren.get(path) ?? 0);
+  const top = changes.at(-1)!;
+  if (top.type === 'deleted' && top.path === root && !changes.some(lacksChildren)) return 'no';
+  const isEmptiedBefore = writes.some((write) => isAlone(write) && lacksChildren(write.changes[0]!));
+  if (first.timeMs - sinceMs > paceMs) return isEmptiedBefore ? 'possibly' : 'no';
+  // The history of a restarted server begins at a snapshot, which is rarely within a command.
+  if (epochOf(first.zxid) !== epochOf(rememberedAfter)) return 'possibly';
+  const isOneZnode = writes.length === 1 && changes.every(({ path }) => path === top.path || isBelow(path, top.path));
+  return isEmptiedBefore || !isOneZnode || (top.type === 'deleted' && first.zxid === rememberedAfter + 1n)
+    ? 'probably'
+    : 'possibly';
+}

@@ -1,0 +1,69 @@
+import { compareZxids, type Zxid } from '@zkl/wire';
+import * as c from './change-fields.js';
+
+const SLOTS = 4_096;
+export const SLASH = 0x2f;
+const HASH_START = 0x811c9dc5 | 0;
+
+/**
+ * For each subtree, the last change of a TTL znode, or of a container with a value, that neither
+ * the change history nor its archive has. Subtrees share the slots of a hash table, so the answer
+ * may be too late, but never too early.
+ *
+ * A change is noted for each ancestor. The names of leases are countless and would fill the table,
+ * so for the znode itself there is one slot that it shares with its siblings.
+ */
+export class LostValues {
+  /** The epoch and the counter of each slot. */
+  readonly #zxids = new Uint32Array(2 * SLOTS);
+
+  /** Takes a change that is evicted and not archived. */
+  onLost(rows: Int32Array, at: number, ring: Uint8Array): void {
+    if (rows[at + c.OWNER_COUNTER] !== 0) return;
+    const hadTtl = rows[at + c.TYPE] === c.TYPE_DELETED && (rows[at + c.DELETED_FLAGS]! & c.FLAG_CONTAINER) === 0;
+    if (!hadTtl && rows[at + c.DATA_LENGTH]! <= 0 && rows[at + c.PREVIOUS_LENGTH]! <= 0) return;
+    const start = rows[at + c.PATH]!;
+    let hash = HASH_START;
+    let parent = hash;
+    for (let i = start; i < start + rows[at + c.PATH_LENGTH]!; i++) {
+      if (ring[i] === SLASH) this.#note((parent = hash), rows, at);
+      hash = mix(hash, ring[i]!);
+    }
+    this.#note(mix(parent, SLASH), rows, at);
+  }
+
+  through(root: Uint8Array): Zxid {
+    if (root.length === 1) return this.#zxidOf(HASH_START);
+    const below = this.#zxidOf(hashOf(root));
+    const own = this.#zxidOf(hashOf(root, 0, root.lastIndexOf(SLASH) + 1));
+    return compareZxids(below, own) > 0 ? below : own;
+  }
+
+  clear(): void {
+    this.#zxids.fill(0);
+  }
+
+  #note(hash: number, rows: Int32Array, at: number): void {
+    this.#zxids[slotOf(hash)] = rows[at + c.EPOCH]!;
+    this.#zxids[slotOf(hash) + 1] = rows[at + c.COUNTER]!;
+  }
+
+  #zxidOf(hash: number): Zxid {
+    return { epoch: this.#zxids[slotOf(hash)]!, counter: this.#zxids[slotOf(hash) + 1]! };
+  }
+}
+
+export function hashOf(bytes: Uint8Array, start = 0, end = bytes.length): number {
+  let hash = HASH_START;
+  for (let i = start; i < end; i++) hash = mix(hash, bytes[i]!);
+  return hash;
+}
+
+/** One step of FNV-1a. */
+function mix(hash: number, byte: number): number {
+  return Math.imul(hash ^ byte, 0x01000193);
+}
+
+function slotOf(hash: number): number {
+  return 2 * ((hash ^ (hash >>> 16)) & (SLOTS - 1));
+}
