@@ -232,6 +232,14 @@ describe('a fenced znode', () => {
   ]);
 });
 
+test('a fenced value that the user names goes back, with a note if that loses progress', async () => {
+  const story = new Story().fenced('', '1', T1).at().put('', 'oops');
+  expect(await story.undo()).toMatchObject({ values: { '': '1' }, notes: '' });
+  const { values, notes } = await story.fenced('', '2', T2).undo();
+  expect(values).toEqual({ '': '1', '/token': T2 });
+  expect(notes).toContain('loses what lock holders have written');
+});
+
 describe('a queue', () => {
   const [A, B] = ['/items/item-0000000000', '/items/item-0000000001'];
   const ACKNOWLEDGED = { afterEphemeral: true };

@@ -5,7 +5,7 @@ import { pairs } from '../transfer/plan.js';
 import { findSkippedSequences } from '../transfer/sequences.js';
 import type { Snapshot } from '../transfer/snapshot.js';
 import { type Spool, spooled } from '../transfer/spool.js';
-import { type Circumstances, decide, type Decision, type Versions } from './decide.js';
+import { type Change, type Circumstances, decide, type Decision, type Versions } from './decide.js';
 import type { RecentChanges } from './recent-changes.js';
 import { Remarks } from './remarks.js';
 import type { ZnodeChanges } from './znode-changes.js';
@@ -144,7 +144,7 @@ class Builder {
     if (parent !== undefined) for (const each of moved) spool.add({ ...each, path: toRelative(this.#root, each.path) });
     const isReplaced = entry !== undefined && now !== undefined && !isSameData(entry, now);
     if (now === undefined && entry?.hasQuota && isWanted) this.remarks.add('quota', path);
-    if (parent === undefined && recipes.isRootRewound && changes.some(({ type }) => type === 'set'))
+    if (parent === undefined && recipes.isRootRewound && (this.#circumstances.gap || changes.some(isFencedSet)))
       this.remarks.add('fencedRoot', path);
     const written = entry && toWritten(entry, versions);
     this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined });
@@ -171,6 +171,11 @@ class Builder {
       spool.add(each.entry);
     }
   }
+}
+
+/** `fencedSet` also writes a child of the znode. */
+function isFencedSet({ type, path, write }: Change): boolean {
+  return type === 'set' && write.some((other) => isBelow(other.path, path));
 }
 
 /** Gives a znode the highest sequence counter that it has had. */
