@@ -1,8 +1,10 @@
+import { toJson } from '@bufbuild/protobuf';
 import { ConnectError, createClient, type Client, type Transport } from '@connectrpc/connect';
 import { createConnectTransport } from '@connectrpc/connect-node';
 import {
   ChangeType,
   ResetReason,
+  WatchBatchSchema,
   WatchScope,
   WatchService,
   ZnodeService,
@@ -222,6 +224,63 @@ describe('watches on one server', () => {
       expect(server.status().watches).toBe(21);
     },
   );
+});
+
+describe('large batches', () => {
+  const transports = {
+    gRPC: connectTo,
+    'Connect in binary': (_: Cleanup, baseUrl: string) => createConnectTransport({ baseUrl, httpVersion: '1.1' }),
+    'Connect in JSON': (_: Cleanup, baseUrl: string) =>
+      createConnectTransport({ baseUrl, httpVersion: '1.1', useBinaryFormat: false }),
+  };
+
+  it('arrive whole and in order in every protocol, when each turn serves one watch', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { dependencies: { bounds: { delivery: { turnBytes: 1 } } } });
+    const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
+    await znodes.create({ path: '/a' });
+    const request = { ...SUBTREE, withStat: true, withData: true, withPreviousData: true, progressIntervalMs: 600_000 };
+    const watches = await Promise.all(
+      Object.values(transports).map((connect) => TestWatch.start(cleanup, connect(cleanup, baseUrl), request)),
+    );
+    await Promise.all(
+      Array.from({ length: 100 }, (_, i) => znodes.create({ path: `/a/${i}`, data: new Uint8Array(2_000) })),
+    );
+    await znodes.deleteRecursive({ path: '/a' });
+    await znodes.create({ path: '/last' });
+    await until('all events', () => watches.every(({ events }) => events.length === 202));
+    const [first, ...others] = watches.map(({ batches }) => batches.map((batch) => toJson(WatchBatchSchema, batch)));
+    expect(watches[0]!.batches.slice(-2).map(({ events }) => events.length)).toEqual([101, 1]);
+    for (const batches of others) expect(batches).toEqual(first);
+  });
+
+  it('that exceed the limit of a Connect message give a reset, also at a resumption', async () => {
+    await using cleanup = new Cleanup();
+    const { baseUrl } = await startServer(cleanup, { limits: { valueBytesMax: 1 << 20, historyBytesMax: 64 << 20 } });
+    const znodes = createClient(ZnodeService, connectTo(cleanup, baseUrl));
+    let fromZxid = (await znodes.create({ path: '/a' })).header!.zxid;
+    for (let i = 0; i < 14; i += 1)
+      fromZxid = (await znodes.create({ path: `/a/${i}`, data: new Uint8Array(1 << 20) })).header!.zxid;
+    const request = { ...SUBTREE, path: '/a', withPreviousData: true, fromZxid, progressIntervalMs: 600_000 };
+    const startAll = (): Promise<TestWatch[]> =>
+      Promise.all(
+        Object.values(transports).map((connect) => TestWatch.start(cleanup, connect(cleanup, baseUrl), request)),
+      );
+    const live = await startAll();
+    await znodes.deleteRecursive({ path: '/a' });
+    const watches = [...live, ...(await startAll())];
+    await until('the deletion', () => watches.every(({ batches, closed }) => batches.length > 0 || closed));
+    await znodes.create({ path: '/a' });
+    await until('the next event', () => watches.every(({ batches, closed }) => batches.length > 1 || closed));
+    const seen = watches.map(
+      ({ batches, error }) => error ?? batches.map((one) => one.snapshot?.reason ?? `${one.events.length} events`),
+    );
+    const [whole, reset] = [
+      ['15 events', '1 events'],
+      [ResetReason.TOO_SLOW, '1 events'],
+    ];
+    expect(seen).toEqual([whole, reset, reset, whole, reset, reset]);
+  });
 });
 
 describe('watches in a cluster', () => {

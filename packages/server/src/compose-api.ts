@@ -157,7 +157,7 @@ function serviceDependencies(
 }
 
 function streamHandlers({ unary, coordination, shutdownSignal }: RoutesDependencies): StreamHandlers {
-  const { hub, streams } = coordination;
+  const { streams } = coordination;
   const context = {
     header: (zxid: Zxid): ResponseHeader => unary.header(zxid),
     leaderId: () => unary.leaderId,
@@ -169,6 +169,6 @@ function streamHandlers({ unary, coordination, shutdownSignal }: RoutesDependenc
   return {
     attach: (stream, permit) => serveAttach(stream, streams, context, permit),
     exchange: (stream, permit) => serveExchange(stream, streams, context, permit),
-    watch: (stream, permit) => serveWatch(stream, unary, hub, shutdownSignal, permit),
+    watch: (stream, permit) => serveWatch(stream, unary, streams, shutdownSignal, permit),
   };
 }

@@ -4,6 +4,7 @@ import type { PeerLimits } from '../peer/peer-limits.js';
 import type { IdentityDelays } from '../replica/identity/identity-delays.js';
 import type { WriteWindowLimits } from './request/write-window.js';
 import type { StreamLimits } from './stream/stream-limits.js';
+import type { DeliveryLimits } from './watch/delivery-queue.js';
 
 /**
  * Internal queue limits and delays that have no option. Only tests and the simulator change them.
@@ -11,6 +12,8 @@ import type { StreamLimits } from './stream/stream-limits.js';
 export interface ServerBounds {
   /** The limits on pending operations, responses and events in one session stream. */
   readonly stream: StreamLimits;
+  /** The limits on the watch events of all streams together. */
+  readonly delivery?: Partial<DeliveryLimits> | undefined;
   readonly window?: WriteWindowLimits | undefined;
   /** The approximate size of one piece of the initial snapshot that a watch receives. */
   readonly snapshotPieceBytes: number;

@@ -13,6 +13,7 @@ import { STREAM_LAYOUT, type StreamHello } from '../coordination/stream/stream-a
 import type { StepLeader, StreamPort, StreamStep, StreamWelcome } from '../coordination/stream/stream-output.js';
 import type { Permit } from '../security/auth/permit.js';
 import { SECRET, type TestCoordination } from './test-coordination.js';
+import { decodeBatch } from './test-tree.js';
 
 /** The client of a `SessionStream`. It records its input as text, such as `welcome, node`. */
 export class TestStream implements StreamPort {
@@ -74,7 +75,7 @@ export class TestStream implements StreamPort {
 
   step({ events, replies, pong, leader }: StreamStep): void {
     const before = this.#log.length;
-    for (const { message } of events) {
+    for (const message of events.flatMap(({ batches, ids }) => batches.map((batch) => decodeBatch(batch, ids)))) {
       const paths = (message.snapshot?.nodes ?? message.events).map(({ path }) => path).join(' ');
       const text = message.failure?.code ?? (message.snapshot ? `snapshot ${paths}` : paths || 'progress');
       this.#log.push(`${message.watchIds.join('+') || 'hint'}: ${text}`);

@@ -95,6 +95,7 @@ export interface ResetEvent {
    * - `requested`: the watch has the option `snapshot`.
    * - `historyGone`: the missed changes have dropped out of the change history of every server.
    * - `tooSlow`: the client fell so far behind that the server stopped buffering events for it.
+   *   In a browser, the events of one write may also have been too large for a message.
    * - `otherHistory`: the cluster's data were replaced or restored from a backup. Earlier zxids are
    *   not comparable with the new ones.
    */

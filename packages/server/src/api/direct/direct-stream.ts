@@ -1,4 +1,6 @@
 import type { ConnectError } from '@connectrpc/connect';
+import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
+import { batchFrameHead } from '../rpc/event-frames.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 
 /** Unsent bytes in the socket at which the connection's streams stop being writable. */
@@ -49,6 +51,11 @@ export class DirectStream implements RpcStream {
 
   send(frame: Uint8Array): void {
     if (!this.#isOver) this.#carrier.send(this.#id, frame);
+  }
+
+  sendBatch(batch: EncodedBatch, ids: readonly number[]): void {
+    this.send(batchFrameHead(batch, ids));
+    this.send(batch.body);
   }
 
   pause(): void {

@@ -7,6 +7,8 @@ import type { PartialRequest, PartialRequests } from '../rpc/partial-requests.js
 import { rejected } from '../../base/failure.js';
 import type { Holding } from '../../coordination/owners/holding.js';
 import { tooLarge } from '../rpc/request-limits.js';
+import type { EncodedBatch } from '../../coordination/watch/shared-events.js';
+import { batchFrameHead } from '../rpc/event-frames.js';
 import type { RpcStream, RpcStreamEvents } from '../rpc/rpc-stream.js';
 import { trailersOf } from './trailers.js';
 
@@ -77,6 +79,11 @@ export class GrpcStream implements RpcStream {
     if (this.#ended || this.#stream.destroyed) return;
     this.#stream.write(frame);
     this.#holding.onWritten(this.#stream, frame);
+  }
+
+  sendBatch(batch: EncodedBatch, ids: readonly number[]): void {
+    this.send(batchFrameHead(batch, ids));
+    this.send(batch.body);
   }
 
   /** Stops reading, so that HTTP/2 flow control holds the client back. */

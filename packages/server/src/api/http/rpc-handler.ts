@@ -15,6 +15,7 @@ import type { Permit } from '../../security/auth/permit.js';
 import type { Holding } from '../../coordination/owners/holding.js';
 import { chargeCall, CONNECT_CALL_BYTES } from '../rpc/call-charges.js';
 import { toConnectError } from '../rpc/connect-error.js';
+import { ENCODED_RESPONSES, EncodedResponses } from '../rpc/encoded-responses.js';
 import { CALL_HOLDING, JSON_RESPONSE, PERMIT, REMOTE_ADDRESS, RpcCall } from '../rpc/rpc-call.js';
 import { reportRefusal, type WrapHandler } from '../rpc/wrapped-router.js';
 import { BINARY_OPTIONS, requestBytesMax } from '../rpc/request-limits.js';
@@ -37,6 +38,7 @@ export interface RpcHandlerOptions extends ConnectRouterOptions {
   readonly logger: Logger;
   readonly partialRequests: PartialRequests;
   readonly readMaxBytes: number;
+  readonly writeMaxBytes: number;
   /** Limit on the memory that the running calls of one caller gain by decompression, in bytes. */
   readonly expandedBytesMax: number;
 }
@@ -101,8 +103,11 @@ export function createRpcHandler({
           throw refusal;
         },
       };
-      serve(handler, request, response, partialRequests, permit, rules, charged.holding).catch((error: unknown) =>
-        onFailed(logger, handler, error, response),
+      const encoded = load.isStream
+        ? new EncodedResponses(request.headers['content-type'] ?? '', options.writeMaxBytes)
+        : undefined;
+      serve(handler, request, response, partialRequests, permit, rules, charged.holding, encoded).catch(
+        (error: unknown) => onFailed(logger, handler, error, response),
       );
     },
   };
@@ -116,12 +121,13 @@ async function serve(
   permit: Permit | undefined,
   rules: BodyRules,
   holding: Holding,
+  encoded: EncodedResponses | undefined,
 ): Promise<void> {
   // HTTP/1.0 allows a request without `Host`, but Connect needs one to build a URL. No service uses
   // it.
   request.headers.host ??= 'localhost';
   const values = createContextValues().set(PERMIT, permit).set(REMOTE_ADDRESS, request.socket.remoteAddress);
-  values.set(CALL_HOLDING, holding);
+  values.set(CALL_HOLDING, holding).set(ENCODED_RESPONSES, encoded);
   const universal = universalRequestFromNodeRequest(request, response, undefined, values);
   dropOversizedTimeout(universal.header);
   const streams = handler.method.methodKind === 'bidi_streaming' || handler.method.methodKind === 'client_streaming';
@@ -139,6 +145,7 @@ async function serve(
     answer.header?.set('content-length', String(json.body.length));
     answer.body = createAsyncIterable([json.body]);
   }
+  if (encoded !== undefined && answer.body !== undefined) answer.body = encoded.replaceIn(answer.body);
   if (answer.status === 405) answer.header?.set('allow', handler.allowedMethods.join(', '));
   const { body, ...head } = toText?.(answer) ?? answer;
   await universalResponseToNodeResponse(body ? { ...head, body: whileUnsent(body, holding) } : head, response);

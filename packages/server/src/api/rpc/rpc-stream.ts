@@ -1,5 +1,6 @@
 import type { ConnectError } from '@connectrpc/connect';
 import type { Permit } from '../../security/auth/permit.js';
+import type { EncodedBatch, EventBatch } from '../../coordination/watch/shared-events.js';
 
 /** The handler of a streaming method. It must call `stream.open`. */
 export type OpenStream = (stream: RpcStream, permit: Permit | undefined) => void;
@@ -36,8 +37,15 @@ export interface RpcStream {
   readonly remoteAddress?: string | undefined;
   /** False while the send buffer is full. The handler should then wait for `onWritable`. */
   readonly writable: boolean;
-  /** Sends one already framed message, so that many streams can share the same bytes. */
+  /**
+   * Sends an already framed message, so that many streams can share the same bytes. A Watch call
+   * also passes several consecutive frames.
+   */
   send(frame: Uint8Array): void;
+  /** Has the effect of sending `batchFrame(batch, ids)`, but is cheaper for a large batch. */
+  sendBatch?(batch: EncodedBatch, ids: readonly number[]): void;
+  /** False if the batch exceeds the protocol's size limit of a message. Default: true. */
+  fits?(batch: EventBatch): boolean;
   /** Stops reading until `resume` is called, which applies backpressure to the client. */
   pause(): void;
   resume(): void;

@@ -1,9 +1,10 @@
 import { expect, it } from 'vitest';
+import { DeliveryQueue } from '../watch/delivery-queue.js';
 import { STREAM_LIMITS } from './stream-limits.js';
 import { StreamOutput, type StreamOutputEvents, type StreamPort } from './stream-output.js';
 
 const outputOf = (step: () => void): StreamOutput =>
-  new StreamOutput({ step } as unknown as StreamPort, STREAM_LIMITS, {} as StreamOutputEvents);
+  new StreamOutput({ step } as unknown as StreamPort, STREAM_LIMITS, new DeliveryQueue(), {} as StreamOutputEvents);
 
 it('sends and releases its buffer once if the port closes the stream inside step', () => {
   let steps = 0;

@@ -1,5 +1,6 @@
 import type { ChangeSource } from './change-source.js';
 import { ChangeDispatcher, type ChangeDispatcherEvents } from './change-dispatcher.js';
+import type { DeliveryQueue } from './delivery-queue.js';
 import type { HistoryIndex } from './history-index.js';
 import type { Watcher } from './watcher.js';
 
@@ -7,7 +8,7 @@ import type { Watcher } from './watcher.js';
 const STEP = 64;
 
 /** Callbacks from a `CatchUp` to the watch hub. */
-export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onDelivered'> {
+export interface CatchUpEvents extends Pick<ChangeDispatcherEvents, 'onDelivered' | 'onOversized'> {
   /** The watch has reached the end of the change history, and the hub takes it over again. */
   onCaughtUp(watcher: Watcher): void;
   /** The next change that the watch needs has been evicted from the change history. */
@@ -31,15 +32,19 @@ export class CatchUp {
   #ahead: Watcher[] = [];
   #nextRound: Watcher[] = [];
 
-  constructor(source: ChangeSource, historyIndex: HistoryIndex, events: CatchUpEvents) {
+  constructor(source: ChangeSource, historyIndex: HistoryIndex, delivery: DeliveryQueue, events: CatchUpEvents) {
     this.#source = source;
     this.#historyIndex = historyIndex;
     this.#events = events;
-    this.#dispatcher = new ChangeDispatcher(source, {
+    this.#dispatcher = new ChangeDispatcher(source, delivery, {
       onDelivered: (changes) => events.onDelivered(changes),
       onFull: (watcher, position) => {
         this.#leave(watcher);
         watcher.cursor = position;
+      },
+      onOversized: (watcher) => {
+        this.#leave(watcher);
+        events.onOversized(watcher);
       },
     });
   }
@@ -92,7 +97,7 @@ export class CatchUp {
       this.#nextRound = [];
     }
     const next = this.#ahead.at(-1);
-    if (next !== undefined) this.#dispatcher.position = next.cursor;
+    this.#dispatcher.restartAt(next?.cursor ?? this.#source.end);
     return next !== undefined;
   }
 

@@ -25,9 +25,14 @@ export interface WatchSpec {
   readonly reportGaps?: boolean;
 }
 
+/** The bits of `flagsOf`. */
+export const FLAG_DATA = 1;
+export const FLAG_STAT = 2;
+export const FLAG_PREVIOUS = 4;
+
 /** Encodes a watch's optional event fields as three bits. Watches with equal bits share events. */
 export function flagsOf({ withData, withStat, withPrevious }: WatchSpec): number {
-  return (withData ? 1 : 0) | (withStat ? 2 : 0) | (withPrevious ? 4 : 0);
+  return (withData ? FLAG_DATA : 0) | (withStat ? FLAG_STAT : 0) | (withPrevious ? FLAG_PREVIOUS : 0);
 }
 
 /** Returns the path of a znode's parent, or undefined for the root. */

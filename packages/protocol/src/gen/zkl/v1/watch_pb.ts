@@ -409,7 +409,8 @@ export const ResetReason = {
   HISTORY_GONE: 2,
 
   /**
-   * The watcher read too slowly, and its unread changes were dropped from the change history.
+   * The watcher read too slowly, and its unread changes were dropped from the change history. Or
+   * the events of one write exceed the size limit of a Connect or gRPC-Web message.
    *
    * @generated from enum value: RESET_REASON_TOO_SLOW = 3;
    */

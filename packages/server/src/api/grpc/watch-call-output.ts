@@ -1,0 +1,124 @@
+import { toBinary } from '@bufbuild/protobuf';
+import type { Zxid } from '@zkl/consensus';
+import { WatchBatchSchema, type WatchBatch } from '@zkl/protocol';
+import type { ErrorCode } from '@zkl/wire';
+import { rejected, type Failure } from '../../base/failure.js';
+import { EventBuffer } from '../../coordination/stream/event-buffer.js';
+import type { DeliveryQueue } from '../../coordination/watch/delivery-queue.js';
+import type { EncodedBatch, EventBatch, EventRun } from '../../coordination/watch/shared-events.js';
+import { progressToProto, snapshotToProto } from '../../coordination/watch/watch-messages.js';
+import type { SnapshotPiece, Watcher, WatchSink } from '../../coordination/watch/watcher.js';
+import { toConnectError } from '../rpc/connect-error.js';
+import { eventsFrame, isLarge, sendBatch } from '../rpc/event-frames.js';
+import type { RpcStream } from '../rpc/rpc-stream.js';
+
+/** A message for each of these batches, or a large batch. All calls that send a run share them. */
+const PARTS = new WeakMap<readonly EncodedBatch[], readonly (Uint8Array | EncodedBatch)[]>();
+
+/** What a `WatchCallOutput` needs from its call. */
+export interface WatchCall {
+  /** The output was full and has been sent. */
+  onWritable(): void;
+  leaderId(): number;
+}
+
+/** Sends the output of one `WatchService.Watch` call, in turns of the server's `DeliveryQueue`. */
+export class WatchCallOutput implements WatchSink {
+  readonly #rpc: RpcStream;
+  readonly #delivery: DeliveryQueue;
+  readonly #call: WatchCall;
+  /** Empty unless the call is in the delivery queue. */
+  readonly #events = new EventBuffer();
+
+  constructor(rpc: RpcStream, delivery: DeliveryQueue, call: WatchCall) {
+    this.#rpc = rpc;
+    this.#delivery = delivery;
+    this.#call = call;
+  }
+
+  get writable(): boolean {
+    const { bytes } = this.#events;
+    return (bytes === 0 || this.#delivery.hasSpace(bytes)) && this.#rpc.writable;
+  }
+
+  fits(batch: EventBatch): boolean {
+    return this.#rpc.fits?.(batch) ?? true;
+  }
+
+  events(watcher: Watcher, run: EventRun): void {
+    this.#events.addRun(run, watcher.id);
+    this.#flushOrWait();
+  }
+
+  progress(_watcher: Watcher, zxid: Zxid): void {
+    this.#pushMessage(progressToProto(zxid));
+  }
+
+  snapshot(watcher: Watcher, piece: SnapshotPiece): void {
+    this.#pushMessage(snapshotToProto(piece, watcher.spec.withData));
+  }
+
+  fail(_watcher: Watcher, code: ErrorCode): void {
+    this.end(rejected(code));
+  }
+
+  caughtUp(): void {
+    // Nothing to do: unlike a session stream, this stream holds back no replies until the watch
+    // catches up.
+  }
+
+  fellBehind(): void {
+    // Nothing to record: the stream has only this watch, and resumes it on every `onWritable`.
+  }
+
+  /** Sends the output that waits, and then the error. */
+  end(failure: Failure): void {
+    this.#flush();
+    this.#rpc.end(toConnectError(failure, this.#call.leaderId()));
+  }
+
+  #pushMessage(message: WatchBatch): void {
+    this.#events.addMessage(toBinary(WatchBatchSchema, message), []);
+    this.#flushOrWait();
+  }
+
+  #flushOrWait(): void {
+    if (this.#delivery.maySend) this.#flush();
+    else this.#delivery.wait(this.#onTurn);
+  }
+
+  readonly #onTurn = (): void => {
+    this.#flush();
+    if (this.#rpc.writable) this.#call.onWritable();
+  };
+
+  #flush(): void {
+    for (const { batches, bytes } of this.#events.take()) {
+      this.#delivery.onSent(bytes);
+      for (const part of partsOf(batches)) {
+        if ('body' in part) sendBatch(this.#rpc, part, []);
+        else this.#rpc.send(part);
+      }
+    }
+  }
+}
+
+/** Joins the frames of consecutive small batches, so that they take one write. */
+function partsOf(batches: readonly EncodedBatch[]): readonly (Uint8Array | EncodedBatch)[] {
+  const known = PARTS.get(batches);
+  if (known !== undefined) return known;
+  const parts: (Uint8Array | EncodedBatch)[] = [];
+  const frames: Buffer[] = [];
+  const joinFrames = (): void => {
+    if (frames.length > 0) parts.push(frames.length === 1 ? frames.pop()! : Buffer.concat(frames.splice(0)));
+  };
+  for (const batch of batches) {
+    if (isLarge(batch)) {
+      joinFrames();
+      parts.push(batch);
+    } else frames.push(eventsFrame([{ batches: [batch], ids: [] }]));
+  }
+  joinFrames();
+  PARTS.set(batches, parts);
+  return parts;
+}

@@ -1,0 +1,102 @@
+/** The limits on the watch events of all clients together. */
+export interface DeliveryLimits {
+  /** The work of one turn of the event loop, as bytes sent. The last send may exceed it. */
+  readonly turnBytes: number;
+  /** The approximate size of the changes that are handed to each watch at once. */
+  readonly roundBytes: number;
+  /** Above this backlog, the leader delays new writes until the waiting clients were served. */
+  readonly backlogBytesPause: number;
+  /** With this backlog, waiting clients get no more events, and catch up from the history. */
+  readonly backlogBytesMax: number;
+  /** The same for the events of one waiting client. */
+  readonly waitingBytesMax: number;
+}
+
+/** The production limits. A turn takes about 20 ms. */
+export const DELIVERY_LIMITS: DeliveryLimits = {
+  turnBytes: 8 * 1024 * 1024,
+  roundBytes: 64 * 1024,
+  backlogBytesPause: 128 * 1024,
+  backlogBytesMax: 64 * 1024 * 1024,
+  waitingBytesMax: 2 * 1024 * 1024,
+};
+
+/** A write to a socket takes about as long as sending this many more bytes. */
+const SEND_BYTES = 8 * 1024;
+
+/**
+ * Spreads the sending of watch events over turns of the event loop, for all protocols, first come,
+ * first served. A client that waits here holds only references to events, which are encoded once
+ * and no longer depend on the change history.
+ *
+ * The *backlog* is the size of the events that were encoded since the first client in the queue
+ * began to wait. It bounds the memory that waiting adds, however many clients share those events.
+ */
+export class DeliveryQueue {
+  readonly limits: DeliveryLimits;
+  /** Each task, with the value of `#encodedBytes` when it began to wait. */
+  readonly #waiting = new Map<() => void, number>();
+  #encodedBytes = 0;
+  #backlogStart = 0;
+  #usedBytes = 0;
+  #isTurnDue = false;
+
+  constructor(limits: Partial<DeliveryLimits> = {}) {
+    this.limits = { ...DELIVERY_LIMITS, ...limits };
+  }
+
+  /** False if a client with events must `wait`. */
+  get maySend(): boolean {
+    return this.#waiting.size === 0 && this.#usedBytes < this.limits.turnBytes;
+  }
+
+  /** True if writes produce events faster than they are sent. */
+  get isCongested(): boolean {
+    return this.#backlogBytes > this.limits.backlogBytesPause;
+  }
+
+  /** Whether a client that waits with this many bytes of events may be given more. */
+  hasSpace(waitingBytes: number): boolean {
+    return waitingBytes < this.limits.waitingBytesMax && this.#backlogBytes < this.limits.backlogBytesMax;
+  }
+
+  get #backlogBytes(): number {
+    return this.#waiting.size === 0 ? 0 : this.#encodedBytes - this.#backlogStart;
+  }
+
+  /** Counts new events, once for all clients that share them. */
+  onEncoded(bytes: number): void {
+    this.#encodedBytes += bytes;
+  }
+
+  /** Charges messages of this total size to the current turn. */
+  onSent(bytes: number, messages = 1): void {
+    this.#usedBytes += messages * SEND_BYTES + bytes;
+    // Scheduling nothing for the first half saves a single write an iteration of the event loop.
+    if (2 * this.#usedBytes >= this.limits.turnBytes) this.#scheduleTurn();
+  }
+
+  /** Runs `task` in a later turn, after all tasks that wait now. It must call `onSent` itself. */
+  wait(task: () => void): void {
+    if (this.#waiting.size === 0) this.#backlogStart = this.#encodedBytes;
+    if (!this.#waiting.has(task)) this.#waiting.set(task, this.#encodedBytes);
+    this.#scheduleTurn();
+  }
+
+  #scheduleTurn(): void {
+    if (this.#isTurnDue) return;
+    this.#isTurnDue = true;
+    setImmediate(() => this.#runTurn());
+  }
+
+  #runTurn(): void {
+    this.#isTurnDue = false;
+    this.#usedBytes = 0;
+    for (const [task, encodedBytes] of this.#waiting) {
+      this.#backlogStart = encodedBytes;
+      if (this.#usedBytes >= this.limits.turnBytes) return;
+      this.#waiting.delete(task);
+      task();
+    }
+  }
+}
