@@ -35,7 +35,7 @@ export class FrontEnd<Socket extends ClientSocket = ClientSocket> {
       limits,
       counters: new Counters(),
       log: new ThrottledLog(host.logger, host.runtime),
-      watches: new WatchTable(host.changes, limits, () => this.#onHistoryGap()),
+      watches: new WatchTable(host, limits, () => this.#onHistoryGap()),
       operations: new ByteWriter(65_536),
       onClosed: (socket) => {
         this.#connections.delete(socket);

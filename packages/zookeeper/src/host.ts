@@ -22,6 +22,7 @@ export interface Host<Socket extends ClientSocket = ClientSocket> {
   readonly runtime: Runtime;
   readonly logger: HostLogger;
   readonly changes: Pick<ChangeHistory, 'first' | 'end' | 'read'>;
+  readonly delivery: Delivery;
   readonly appliedZxid: Zxid;
   /** False once the server has had no quorum for `timing.leaderGraceMs`. Closes all connections. */
   readonly isServing: boolean;
@@ -33,6 +34,18 @@ export interface Host<Socket extends ClientSocket = ClientSocket> {
   status(socket: Socket): HostStatus | undefined;
   /** Called once for each connection. It must not call `events` before `attach` is called. */
   link(socket: Socket, events: LinkEvents): Link;
+}
+
+/** Spreads the watch events of all the server's protocols over turns of the event loop. */
+export interface Delivery {
+  /** False if a connection with events must `wait`. */
+  readonly maySend: boolean;
+  /** Runs `task` in a later turn, in which it may send. Ignores a task that already waits. */
+  wait(task: () => void): void;
+  /** Counts new events, once for all connections that share them. */
+  onEncoded(bytes: number): void;
+  /** Charges a socket write to the current turn. */
+  onSent(bytes: number): void;
 }
 
 /** The server's logger. The front end limits the rate of its own lines. */

@@ -2,6 +2,7 @@ export type {
   AttachedSession,
   ClientSocket,
   ConnectRequest,
+  Delivery,
   Host,
   HostLogger,
   HostStatus,

@@ -31,6 +31,10 @@ export interface FrontEndLimits {
   readonly unsentBytesMax: number;
   /** The same for its unsent bytes and waiting requests together. */
   readonly bufferedBytesMax: number;
+  /** Up to this many events are copied to a connection at once, instead of keeping their log. */
+  readonly copiedEventsMax: number;
+  /** The watch events that a connection sends before other connections have their turn. */
+  readonly sliceEventsMax: number;
   /** The size limit of a list of names, and of a multiRead response. */
   readonly responseBytesMax: number;
   /** The number of paths that a connection may watch. The server's memory budget limits all. */
@@ -62,6 +66,8 @@ export const DEFAULT_FRONT_END_LIMITS: FrontEndLimits = {
   unsentBytesPause: MIB / 2,
   unsentBytesMax: 64 * MIB,
   bufferedBytesMax: 256 * MIB,
+  copiedEventsMax: 8,
+  sliceEventsMax: 16_384,
   responseBytesMax: 16 * MIB,
   watchesMax: 1_000_000,
   watchBytesMax: 256 * MIB,

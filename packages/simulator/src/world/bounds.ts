@@ -53,6 +53,7 @@ export function drawWorldBounds(seed: number): WorldBounds {
         replyBytesMax: random.pick([0, 100, stream.replyBytesMax]),
         eventBytesMax: random.pick([1, 100, 1_000, stream.eventBytesMax]),
       },
+      delivery: drawDelivery(seed),
       snapshotPieceBytes: random.pick([1, 1_000, server.snapshotPieceBytes]),
       indexSegmentChanges: new Random(seed, 2_341).pick([2, 5, 16, undefined]),
       touchesMax: random.pick([1, 2, server.touchesMax]),
@@ -85,5 +86,18 @@ export function drawWorldBounds(seed: number): WorldBounds {
     channelBytesMax: random.pick([1, 300, usual.channelBytesMax]),
     socketBytesMax: random.pick([1, usual.socketBytesMax]),
     receivedBytesMax: random.pick([1, usual.receivedBytesMax]),
+  };
+}
+
+/** Limits with which watch events wait for later turns. The seeds that tests name draw none. */
+function drawDelivery(seed: number): ServerBounds['delivery'] {
+  const random = new Random(seed, 2_406);
+  if (!random.chance(0.4)) return undefined;
+  return {
+    turnBytes: random.pick([1, 1, 20_000]),
+    roundBytes: random.pick([1, 200, 1 << 16]),
+    backlogBytesPause: random.pick([0, 50, 1 << 17]),
+    backlogBytesMax: random.pick([50, 1 << 26, 1 << 26]),
+    waitingBytesMax: random.pick([1, 300, 1 << 21]),
   };
 }

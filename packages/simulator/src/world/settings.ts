@@ -228,6 +228,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
   const servers = random.pick(SIZES);
   const electionTimeoutMs = random.pick([200, 300, 500]);
   const hasBugs = (options.plantedBugs?.size ?? 0) > 0;
+  const bounds = drawWorldBounds(seed);
   const drawn: WorldSettings = {
     seed,
     servers: options.servers ?? servers,
@@ -269,7 +270,7 @@ export function drawWorldSettings(seed: number, options: DrawWorldOptions = {}):
     unaryShare: random.pick([0, 0, 0.3]),
     historyChanges: random.pick([20, 100, 5_000]),
     streamBytesMax: random.pick([1, 300, 4_000, 262_144]),
-    bounds: { ...drawWorldBounds(seed), ...(hasBugs && { loadMs: 0 }) },
+    bounds: hasBugs ? { ...bounds, loadMs: 0, server: { ...bounds.server, delivery: undefined } } : bounds,
     requestsInFlightMax: random.pick([4, 8_192, 8_192]),
     segmentBytes: random.pick([4_096, 8_192, 65_536]),
     cacheBytes: random.pick([0, 2_000, 1 << 20]),

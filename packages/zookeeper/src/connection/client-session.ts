@@ -1,9 +1,10 @@
 import { decodeReplies, PERMISSION_READ, type Acl, type Zxid } from '@zkl/wire';
 import type { AttachedSession, Link } from '../host.js';
-import { JuteError, type JuteReader, type JuteWriter } from '../jute.js';
+import { JuteError, type JuteReader } from '../jute.js';
 import { AuthIds } from '../operations/auth-ids.js';
 import { EMPTY, type ClientContext, type Response } from '../operations/client-context.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
+import type { PendingEvents } from '../watches/event-log.js';
 import type { WatchTable } from '../watches/watch-table.js';
 import { Fifo } from './fifo.js';
 import type { FrameOutput } from './frame-output.js';
@@ -105,6 +106,10 @@ export class ClientSession implements ClientContext {
     return this.#state === 'open' && this.#pings.length < this.#shared.limits.requestsMax && this.queue.hasRoom;
   }
 
+  get isSessionClosed(): boolean {
+    return this.#state === 'sessionClosed';
+  }
+
   /** After `closeSession`, no heartbeat can be confirmed, and there is no session to trust. */
   allowsOutput(nowMs: number): boolean {
     return this.#state === 'sessionClosed' || this.heartbeats.allowsOutput(nowMs);
@@ -133,15 +138,19 @@ export class ClientSession implements ClientContext {
     if (!hasResponses) this.#connection.close('a write failed with an error that ZooKeeper lacks');
   }
 
-  /** Authorizes an event when it is sent, because grants and ACLs can change at any time. */
-  onEvent(type: number, path: string, acl: Acl, frame: JuteWriter): void {
+  onEvents(events: PendingEvents): void {
     try {
-      const isAllowed =
-        this.auth.allows(acl, PERMISSION_READ) && this.link.maySee(path, type === EVENT.childrenChanged);
-      if (isAllowed) this.queue.addEvent(frame);
+      this.queue.addEvents(events);
     } catch (error) {
       this.#connection.fail(error);
     }
+  }
+
+  /** Authorizes an event when it is sent, because grants and ACLs can change at any time. */
+  admitEvent(type: number, path: string, acl: Acl): boolean {
+    const isAllowed = this.auth.allows(acl, PERMISSION_READ) && this.link.maySee(path, type === EVENT.childrenChanged);
+    if (isAllowed) this.#shared.counters.framesSent += 1;
+    return isAllowed;
   }
 
   /** Adds all responses that are ready to the output. */

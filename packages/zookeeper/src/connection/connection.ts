@@ -29,13 +29,19 @@ export class Connection implements SessionConnection {
   #isPaused = true;
   #isInputEnded = false;
   #isRunDue = false;
+  /** True while the server's delivery queue lets this connection send events. */
+  #hasTurn = false;
   #isClosed = false;
 
   constructor(shared: SharedState, socket: ClientSocket, createLink: (events: LinkEvents) => Link) {
     this.#shared = shared;
     this.#socket = socket;
     this.#acceptedAtMs = shared.host.runtime.nowMs();
-    this.output = new FrameOutput(socket);
+    this.output = new FrameOutput(
+      socket,
+      shared,
+      (type, path, acl) => this.#session?.admitEvent(type, path, acl) === true,
+    );
     this.link = createLink({
       onAttached: (attached) => this.#handle(() => this.#onAttached(attached)),
       onReplies: (replies) => this.#handle(() => this.#session?.onReplies(replies, this.#nowMs())),
@@ -116,13 +122,16 @@ export class Connection implements SessionConnection {
     const shared = this.#shared;
     const session = this.#session;
     if (session === undefined) this.#logRefused(reason);
-    if (session?.allowsOutput(this.#nowMs()) ?? true) this.output.flush();
+    // All connections may close at once, so each sends one slice. Whatever follows an unsent event
+    // is dropped too, and the client recovers as from any lost connection.
+    const eventsMax = session?.isSessionClosed === true ? Infinity : shared.limits.sliceEventsMax;
+    if (session?.allowsOutput(this.#nowMs()) ?? true) this.output.flush(eventsMax);
     this.#partialFrame?.end();
     session?.close();
     // The socket may linger, and its listeners must not keep the buffers in memory.
     this.#session = undefined;
     this.#input.clear();
-    this.output.frames.take();
+    this.output.clear();
     shared.onClosed(this.#socket);
     try {
       this.link.close();
@@ -159,7 +168,7 @@ export class Connection implements SessionConnection {
 
   #abort(reason: string): void {
     if (this.#isClosed) return;
-    this.output.frames.take();
+    this.output.clear();
     this.close(reason);
     this.#socket.destroy();
   }
@@ -232,17 +241,24 @@ export class Connection implements SessionConnection {
     const { output } = this;
     const { host, limits } = this.#shared;
     const session = this.#session;
-    if (session === undefined || output.frames.length === 0 || output.isBlocked) return;
+    if (session === undefined || output.isEmpty || output.isBlocked) return;
     // The clock is read again, because the process may have been suspended since `#run` began.
     if (!session.allowsOutput(this.#nowMs())) return;
+    if (output.hasEvents && !this.#hasTurn && !host.delivery.maySend) return host.delivery.wait(this.#onTurn);
     const wasFull = session.queue.unsentBytes >= limits.unsentBytesPause;
-    output.flush();
-    if (wasFull) host.runtime.nextTurn(() => this.wake());
+    output.flush(limits.sliceEventsMax);
+    if (wasFull || !output.isEmpty) host.runtime.nextTurn(() => this.wake());
   }
+
+  readonly #onTurn = (): void => {
+    this.#hasTurn = true;
+    this.#run();
+    this.#hasTurn = false;
+  };
 
   #controlInput(isStarved: boolean): void {
     const buffered = this.#input.bufferedBytes;
-    const isDone = this.outstanding === 0 && this.output.frames.length === 0;
+    const isDone = this.outstanding === 0 && this.output.isEmpty;
     if (isStarved && this.#isInputEnded && isDone) return this.close('the client closed the connection');
     // A connecting socket is read on, so that its end is noticed.
     const shouldPause = !isStarved && buffered > (this.#isAttached ? 0 : this.#shared.limits.requestBytesMax);

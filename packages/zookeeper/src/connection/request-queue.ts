@@ -5,6 +5,7 @@ import { EMPTY, type ClientContext, type Response } from '../operations/client-c
 import { errorNumber } from '../operations/error-numbers.js';
 import { writeResult } from '../operations/writes.js';
 import { ERROR, JAVA_FRAME_BYTES_MAX, OP } from '../protocol.js';
+import type { PendingEvents } from '../watches/event-log.js';
 import { Fifo } from './fifo.js';
 import type { FrameOutput } from './frame-output.js';
 import type { Request } from './request.js';
@@ -51,6 +52,7 @@ export class RequestQueue {
   #lastHeldRead: Request | undefined;
   readonly #held = new JuteWriter();
   #heldStart = 0;
+  #heldEventBytes = 0;
   #sequence = 0;
   #lastReadSequence = 0;
   #sentZxid: Zxid;
@@ -72,7 +74,7 @@ export class RequestQueue {
   }
 
   get unsentBytes(): number {
-    return this.#output.unsentBytes + this.#held.length - this.#heldStart;
+    return this.#output.unsentBytes + this.#held.length - this.#heldStart + this.#heldEventBytes;
   }
 
   get hasWaitingReads(): boolean {
@@ -129,11 +131,13 @@ export class RequestQueue {
     this.#writeFrame(this.#output.frames, xid, zxid, EMPTY);
   }
 
-  addEvent(frame: JuteWriter): void {
+  addEvents(events: PendingEvents): void {
     const last = this.#lastHeldRead;
-    (last === undefined ? this.#output.frames : this.#held).raw(frame.bytes, 0, frame.length);
-    if (last !== undefined) last.heldBytes += frame.length;
-    this.#shared.counters.framesSent += 1;
+    if (last === undefined) this.#output.addEvents(events);
+    else {
+      (last.heldEvents ??= []).push(events);
+      this.#heldEventBytes += events.bytes;
+    }
     this.#events.onOutput();
   }
 
@@ -214,6 +218,10 @@ export class RequestQueue {
     this.#output.frames.raw(held.bytes, this.#heldStart, (this.#heldStart += request.heldBytes));
     const { epoch, counter } = this.#raiseSentZxid(zxid);
     this.#output.frames.setInt(header + 8, epoch).setInt(header + 12, counter);
+    for (const events of request.heldEvents ?? []) {
+      this.#heldEventBytes -= events.bytes;
+      this.#output.addEvents(events);
+    }
     this.#heldReads.shift();
     if (this.#lastHeldRead === request) {
       this.#lastHeldRead = undefined;

@@ -5,6 +5,7 @@ import type { ClientContext, Read, Response } from '../operations/client-context
 import { decodeRead } from '../operations/reads.js';
 import { decodeWrite, type Write } from '../operations/writes.js';
 import { ERROR, OP } from '../protocol.js';
+import type { PendingEvents } from '../watches/event-log.js';
 
 /** A decoded operation or path takes up to 20 times its encoded size. */
 const PART_BYTES = 256;
@@ -26,8 +27,9 @@ export class Request {
   steps: ReadSteps<Response> | undefined;
   /** For a write: the last large read before it, which cannot run at an ordering barrier. */
   largeRead: Request | undefined;
-  /** For a read that ran at a barrier: the size of its response and of the events after it. */
+  /** For a read that ran at a barrier: the size of its response, and the events after it. */
   heldBytes = 0;
+  heldEvents: PendingEvents[] | undefined;
   /** For such a read: the last zxid applied when it ran. */
   readZxid: Zxid | undefined;
   write: Write | undefined;

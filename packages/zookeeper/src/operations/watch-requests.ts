@@ -4,6 +4,7 @@ import type { ReadSteps } from '@zkl/state-machine';
 import { compareZxids, OPEN_ACL, QUERY_EXISTS, type Zxid } from '@zkl/wire';
 import { JuteError, JuteReader } from '../jute.js';
 import { ERROR, EVENT, OP } from '../protocol.js';
+import { singleEvent } from '../watches/event-log.js';
 import { WATCH } from '../watches/watch-table.js';
 import { EMPTY, STEP_ITEMS, type ClientContext, type Read, type Response } from './client-context.js';
 import { isSystemPath, systemZnode } from '../system-znodes.js';
@@ -76,7 +77,7 @@ function* setWatches(
       const path = body.text();
       const type = missedEvent(client, list, path, lastSeen);
       // The ACL of a deleted znode is gone. Any read reveals that a znode does not exist.
-      if (type !== undefined) client.onEvent(type, path, link.aclOf(path) ?? OPEN_ACL, watches.eventFrame(type, path));
+      if (type !== undefined) client.onEvents(singleEvent(type, path, link.aclOf(path) ?? OPEN_ACL));
       else if (!watches.add(client, path, WATCH[list === 'exists' ? 'data' : list])) return ERROR.systemError;
     }
   }

@@ -1,7 +1,7 @@
 import { ChangeHistory, OrderingBarriers, ZnodeStateMachine } from '@zkl/state-machine';
 import { ByteWriter, encodeCommand, LEVEL_OF_ZOOKEEPER, type Command, type Result, type Zxid } from '@zkl/wire';
 import { FrontEnd } from '../front-end.js';
-import type { Host, HostLogger, HostStatus, LinkEvents, PartialFrame } from '../host.js';
+import type { Delivery, Host, HostLogger, HostStatus, LinkEvents, PartialFrame } from '../host.js';
 import type { FrontEndLimits } from '../limits.js';
 import { GLOBAL_RUNTIME, type Runtime } from '../runtime.js';
 import { MemoryLink } from './memory-link.js';
@@ -17,6 +17,17 @@ export interface MemoryConnection {
 }
 
 const VALUE_BYTES_MAX = 1_048_576;
+
+function deliveryOf(host: Pick<MemoryHost, 'sendsLeft' | 'waitingSends'>): Delivery {
+  return {
+    get maySend() {
+      return host.sendsLeft > 0;
+    },
+    wait: (task) => host.waitingSends.add(task),
+    onEncoded: () => undefined,
+    onSent: () => (host.sendsLeft -= 1),
+  };
+}
 
 /**
  * A front end on the real state machine, without consensus, network or real time. A test decides
@@ -53,6 +64,10 @@ export class MemoryHost implements Host<MemorySocket> {
     warn: (fields) => this.lines.push(fields),
     error: (fields) => this.lines.push(fields),
   };
+  /** How many more socket writes may have events, and the connections that wait for more. */
+  sendsLeft = Infinity;
+  readonly waitingSends = new Set<() => void>();
+  readonly delivery: Delivery = deliveryOf(this);
   #onTick: (() => void) | undefined;
   readonly #proposals: {
     readonly bytes: Uint8Array | undefined;
@@ -117,6 +132,13 @@ export class MemoryHost implements Host<MemorySocket> {
   /** Applies writes of a native client at once, as one block ahead of all waiting writes. */
   apply(...commands: Command[]): readonly Result[] {
     return this.#applyBlock(commands.map((command) => encodeCommand(command)));
+  }
+
+  /** Lets each connection that waits with events send once. */
+  runWaitingSends(): void {
+    const tasks = [...this.waitingSends];
+    this.waitingSends.clear();
+    for (const task of tasks) task();
   }
 
   /** Waits until everything that needs no time has happened. */

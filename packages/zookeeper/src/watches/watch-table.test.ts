@@ -104,6 +104,62 @@ describe('an event', () => {
   });
 });
 
+describe('many events', () => {
+  const paths = Array.from({ length: 25 }, (_, index) => `/a/${index}`);
+  const created = paths.map((path) => `created ${path}`);
+
+  it('are sent in slices when the server gives a turn, and no response overtakes them', async () => {
+    const { host, writer, client } = await start({ sliceEventsMax: 10 });
+    const clients = [client, (await host.connect()).client];
+    for (const one of clients) await one.call(r.addWatch('/a', true));
+    host.sendsLeft = 0;
+    await writer.call(r.multi(...paths.map((path) => r.create(path))));
+    let eventsBeforeResponse = 0;
+    void client.call(r.exists('/a/0')).then(() => (eventsBeforeResponse = client.events.length));
+    const counts = [];
+    for (let turn = 0; turn < 3; turn++) {
+      await host.settle();
+      counts.push([...clients.map(({ events }) => events.length), eventsBeforeResponse]);
+      host.runWaitingSends();
+    }
+    await host.settle();
+    expect(counts).toEqual([0, 10, 20].map((count) => [count, count, 0]));
+    expect(eventsBeforeResponse).toBe(25);
+    for (const one of clients) expect(await takeEvents(one)).toEqual(created);
+  });
+
+  it('are merged in order for several watches, and are each authorized', async () => {
+    const { writer, client, link } = await start({ sliceEventsMax: 7 });
+    const watches = [r.addWatch('/a'), r.addWatch('/a', true), r.addWatch('/', true), r.exists('/a/3', true)];
+    for (const request of watches) await client.send<unknown>(request);
+    link.isGranted = (path) => path !== '/a/5';
+    await writer.call(r.multi(...paths.map((path) => r.create(path))));
+    const expected = created.flatMap((event) => [event, 'childrenChanged /a']);
+    expect(await takeEvents(client)).toEqual(expected.filter((event) => event !== 'created /a/5'));
+  });
+
+  it('do not cost a connection its session while they wait', async () => {
+    const { host, writer, client, connected } = await start();
+    await client.call(r.addWatch('/a', true));
+    host.sendsLeft = 0;
+    await writer.call(r.multi(...paths.map((path) => r.create(path))));
+    for (let ping = 0; ping < 8; ping++) {
+      void client.send(r.ping());
+      await host.passTime(connected!.timeoutMs / 4, connected!.timeoutMs / 8);
+    }
+    host.runWaitingSends();
+    expect([client.isClosed, client.events.length]).toEqual([false, 25]);
+  });
+
+  it('count against the limit of unsent bytes before they are copied', async () => {
+    const { host, writer, client } = await start({ unsentBytesMax: 800 });
+    await client.call(r.addWatch('/a', true));
+    host.sendsLeft = 0;
+    await writer.call(r.multi(...paths.map((path) => r.create(path))));
+    expect([client.isClosed, writer.isClosed]).toEqual([true, false]);
+  });
+});
+
 describe('setWatches', () => {
   it('reports missed changes that the client may see, and sets the other watches', async () => {
     const { host, writer } = await start();

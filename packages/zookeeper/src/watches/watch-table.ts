@@ -1,11 +1,11 @@
 import { ChangeView } from '@zkl/state-machine';
-import { PATH_BYTES_MAX, type Acl } from '@zkl/wire';
+import { PATH_BYTES_MAX } from '@zkl/wire';
 import type { Host, Link } from '../host.js';
-import { JuteWriter } from '../jute.js';
 import type { FrontEndLimits } from '../limits.js';
 import type { Runtime } from '../runtime.js';
 import { isSystemPath } from '../system-znodes.js';
-import { ERROR, EVENT, STATE_CONNECTED, XID } from '../protocol.js';
+import { EVENT } from '../protocol.js';
+import { EventLog, PendingEvents } from './event-log.js';
 
 /** The kinds of watches, one bit each. Child and data watches fire once. */
 export const WATCH = { child: 1, data: 2, persistent: 4, recursive: 8, any: 15 } as const;
@@ -22,15 +22,20 @@ export interface Watcher {
   readonly link: Pick<Link, 'takeWatch' | 'releaseWatch'>;
   /** A connection can close in the middle of a request that sets watches. */
   readonly isClosed: boolean;
-  /**
-   * Must not throw.
-   *
-   * @param acl - The ACL that the znode had at the time of the change.
-   * @param frame - The encoded event, valid only during the call.
-   */
-  onEvent(type: number, path: string, acl: Acl, frame: JuteWriter): void;
+  /** Receives its events of one `dispatch`. Must not throw. */
+  onEvents(events: PendingEvents): void;
 }
 
+/** What the watches on one path have matched during a `dispatch`. */
+interface PathMatches {
+  /** The kinds of watches that the path still has. */
+  kinds: number;
+  /** The indexes of the events for all its persistent watches, and for all its recursive ones. */
+  readonly persistent: number[];
+  readonly recursive: number[];
+}
+
+type WatchHost = Pick<Host, 'changes' | 'delivery'>;
 type WatchLimits = Pick<FrontEndLimits, 'watchesMax' | 'watchBytesMax'>;
 
 /** A `Map` throws at 2^24 entries, which the budget of a large heap would allow. */
@@ -44,26 +49,32 @@ function bytesOf(path: string): number {
   return 170 + 2 * path.length;
 }
 
-/** The watches of all ZooKeeper clients of a server. It follows the server's change history. */
+/**
+ * The watches of all ZooKeeper clients of a server. It follows the server's change history, and
+ * takes time for each change and for each watch, but not for each pair of them.
+ */
 export class WatchTable {
   /** The number of pairs of a watcher and a path. */
   size = 0;
-  readonly #changes: Host['changes'];
+  readonly #host: WatchHost;
   readonly #limits: WatchLimits;
   readonly #onGap: () => void;
   /** Most paths have one watcher, and a set for each would triple the memory. */
   readonly #byPath = new Map<string, Watcher | Set<Watcher>>();
   readonly #view = new ChangeView();
-  readonly #frame = new JuteWriter();
+  /** The events of the current `dispatch`, and who gets them. */
+  #log = new EventLog();
+  readonly #matches = new Map<string, PathMatches>();
+  readonly #fired = new Map<Watcher, number[]>();
   #recursiveCount = 0;
   #position: number;
 
   /** @param onGap - Called if changes were dropped from the history before they were read. */
-  constructor(changes: Host['changes'], limits: WatchLimits, onGap: () => void) {
-    this.#changes = changes;
+  constructor(host: WatchHost, limits: WatchLimits, onGap: () => void) {
+    this.#host = host;
     this.#limits = limits;
     this.#onGap = onGap;
-    this.#position = changes.end;
+    this.#position = host.changes.end;
   }
 
   /** Adds a watch. Returns false if a limit refuses it. */
@@ -114,9 +125,9 @@ export class WatchTable {
     step();
   }
 
-  /** Sends the events of all changes applied so far. Must precede every response and new watch. */
+  /** Queues the events of all changes applied so far. Must precede every response and new watch. */
   dispatch(): void {
-    const changes = this.#changes;
+    const { changes } = this.#host;
     const view = this.#view;
     const { end } = changes;
     let position = this.#position;
@@ -134,45 +145,84 @@ export class WatchTable {
         this.#notify(EVENT.childrenChanged, parentOf(path), WATCH.child);
       }
     }
+    this.#deliver();
   }
 
-  /**
-   * Encodes an event into a buffer that the next call reuses. Its zxid is -1, as in ZooKeeper 3.8,
-   * so that no client takes a transaction as seen after the first of its events.
-   */
-  eventFrame(type: number, path: string): JuteWriter {
-    const frame = this.#frame;
-    frame.length = 0;
-    const start = frame.beginFrame();
-    return frame.int(XID.event).long(-1).int(ERROR.ok).int(type).int(STATE_CONNECTED).text(path).endFrame(start);
-  }
-
-  /** Sends one event to each watcher of the current change, however many of its watches match. */
+  /** Adds an event of the current change to the log, if a watch matches it. */
   #notify(type: number, path: string, oneShotKinds: number): void {
     const isOfParent = type === EVENT.childrenChanged;
-    let watchers = this.#collect(path, oneShotKinds | WATCH.persistent | (isOfParent ? 0 : WATCH.recursive));
-    for (let ancestor = path; !isOfParent && this.#recursiveCount > 0 && ancestor !== '/';) {
-      ancestor = parentOf(ancestor);
-      watchers = this.#collect(ancestor, WATCH.recursive, watchers);
+    const index = this.#log.length;
+    let isMatched = false;
+    const own = this.#matchesAt(path);
+    if (own !== undefined) {
+      isMatched = (own.kinds & (oneShotKinds | WATCH.persistent)) !== 0;
+      if ((own.kinds & oneShotKinds) !== 0) this.#fire(path, oneShotKinds, index);
+      own.kinds &= ~oneShotKinds;
+      if ((own.kinds & WATCH.persistent) !== 0) own.persistent.push(index);
     }
-    if (watchers === undefined) return;
-    const acl = isOfParent ? this.#view.parentAcl : this.#view.acl;
-    const frame = this.eventFrame(type, path);
-    for (const watcher of watchers) {
-      this.remove(watcher, path, oneShotKinds);
-      if (!watcher.isClosed) watcher.onEvent(type, path, acl, frame);
+    for (let top = path; !isOfParent && this.#recursiveCount > 0; top = parentOf(top)) {
+      const matches = top === path ? own : this.#matchesAt(top);
+      if (matches !== undefined && (matches.kinds & WATCH.recursive) !== 0) {
+        matches.recursive.push(index);
+        isMatched = true;
+      }
+      if (top === '/') break;
+    }
+    if (isMatched) this.#log.add(type, path, isOfParent ? this.#view.parentAcl : this.#view.acl);
+  }
+
+  #matchesAt(path: string): PathMatches | undefined {
+    if (!this.#byPath.has(path)) return undefined;
+    let matches = this.#matches.get(path);
+    if (matches === undefined) {
+      matches = { kinds: 0, persistent: [], recursive: [] };
+      for (const watcher of this.#watchersAt(path)) matches.kinds |= watcher.watchedPaths.get(path)!;
+      this.#matches.set(path, matches);
+    }
+    return matches;
+  }
+
+  /** Removes the watches of these kinds, and notes the event for their watchers. */
+  #fire(path: string, kinds: number, index: number): void {
+    for (const watcher of this.#watchersAt(path)) {
+      if ((watcher.watchedPaths.get(path)! & kinds) === 0) continue;
+      this.remove(watcher, path, kinds);
+      append(this.#fired, watcher, index);
     }
   }
 
-  #collect(path: string, kinds: number, found?: Set<Watcher>): Set<Watcher> | undefined {
-    const all = this.#byPath.get(path);
-    if (all === undefined) return found;
-    let watchers = found;
-    for (const watcher of all instanceof Set ? all : [all]) {
-      if ((watcher.watchedPaths.get(path)! & kinds) !== 0) (watchers ??= new Set()).add(watcher);
+  /** Gives each watcher the lists of events that its watches have matched. */
+  #deliver(): void {
+    if (this.#matches.size === 0) return;
+    const lists = new Map<Watcher, number[][]>();
+    for (const [watcher, indexes] of this.#fired) lists.set(watcher, [indexes]);
+    for (const [path, { persistent, recursive }] of this.#matches) {
+      if (persistent.length + recursive.length === 0) continue;
+      for (const watcher of this.#watchersAt(path)) {
+        const kinds = watcher.watchedPaths.get(path)!;
+        if ((kinds & WATCH.persistent) !== 0 && persistent.length > 0) append(lists, watcher, persistent);
+        if ((kinds & WATCH.recursive) !== 0 && recursive.length > 0) append(lists, watcher, recursive);
+      }
     }
-    return watchers;
+    this.#matches.clear();
+    if (lists.size === 0) return;
+    const log = this.#log;
+    this.#log = new EventLog();
+    this.#fired.clear();
+    this.#host.delivery.onEncoded(log.bytes);
+    for (const [watcher, own] of lists) if (!watcher.isClosed) watcher.onEvents(new PendingEvents(log, own));
   }
+
+  #watchersAt(path: string): Iterable<Watcher> {
+    const all = this.#byPath.get(path);
+    return all instanceof Set ? all : all === undefined ? [] : [all];
+  }
+}
+
+function append<Item>(lists: Map<Watcher, Item[]>, watcher: Watcher, item: Item): void {
+  const list = lists.get(watcher);
+  if (list === undefined) lists.set(watcher, [item]);
+  else list.push(item);
 }
 
 /** The path of a znode's parent. */

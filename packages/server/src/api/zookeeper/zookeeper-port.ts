@@ -99,6 +99,7 @@ export class ZooKeeperPort {
       runtime: GLOBAL_RUNTIME,
       logger,
       changes: replica.history,
+      delivery: coordination.streams.delivery,
       get appliedZxid() {
         return state.appliedZxid;
       },

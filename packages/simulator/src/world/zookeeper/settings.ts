@@ -87,7 +87,7 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
       locks: random.chance(0.6),
     },
     servers: drawn.members === undefined ? (options.servers ?? size) : drawn.servers,
-    bounds: { ...drawn.bounds, server: { ...drawn.bounds.server, zookeeper: drawLimits(random, drawn.seed) } },
+    bounds: { ...drawn.bounds, server: { ...drawn.bounds.server, zookeeper: drawLimits(random, drawn) } },
     faults: { ...drawn.faults, ...Object.fromEntries(stressed.map((kind) => [kind, random.between(2, 6)])) },
     faultEvery: Math.min(drawn.faultEvery, UNITS_PER_MS * random.pick([150, 300, 500])),
     // The protocol has no cluster UUID, so its clients cannot tell a standalone server from theirs.
@@ -111,7 +111,8 @@ export function drawZooKeeper<S extends ChangedSettings & { readonly seed: numbe
   return { ...drawn, ...changed, ...(random.chance(0.1) ? {} : NO_FINAL_SCENARIO) };
 }
 
-function drawLimits(random: Random, seed: number): FrontEndLimits {
+function drawLimits(random: Random, { seed, bounds }: { seed: number; bounds: WorldBounds }): FrontEndLimits {
+  const hasSmallTurns = bounds.server.delivery !== undefined;
   const draw = (name: keyof FrontEndLimits, rate: number, ...small: number[]): number =>
     random.chance(rate) ? random.pick(small) : DEFAULT_FRONT_END_LIMITS[name];
   return {
@@ -126,6 +127,8 @@ function drawLimits(random: Random, seed: number): FrontEndLimits {
     unsentBytesPause: draw('unsentBytesPause', 0.4, 1, 300),
     unsentBytesMax: draw('unsentBytesMax', 0.1, 600, 2_000),
     bufferedBytesMax: draw('bufferedBytesMax', 0.1, 1_000, 3_000),
+    copiedEventsMax: hasSmallTurns ? 0 : DEFAULT_FRONT_END_LIMITS.copiedEventsMax,
+    sliceEventsMax: hasSmallTurns ? new Random(seed, 3_004).pick([1, 3]) : DEFAULT_FRONT_END_LIMITS.sliceEventsMax,
     responseBytesMax: draw('responseBytesMax', 0.1, 80),
     watchesMax: draw('watchesMax', 0.1, 2, 4),
     watchBytesMax: DEFAULT_FRONT_END_LIMITS.watchBytesMax,
