@@ -17,14 +17,16 @@ export async function withCluster<T>(
     /** The text of a policy file. Requires `tls`; the cluster's client is the caller `zkl:ops`. */
     readonly policy?: string | undefined;
     readonly serverArgs?: readonly string[] | undefined;
+    /** Default: a new bundle of this tree's server. */
+    readonly serverProgram?: string | undefined;
     readonly environment?: Readonly<Record<string, string>> | undefined;
   },
   body: (cluster: ProcessCluster) => Promise<T>,
 ): Promise<T> {
   const folder = await mkdtemp(join(tmpdir(), 'zkl-bench-'));
-  const { servers: size, serverArgs = [], environment, policy } = options;
+  const { servers: size, serverArgs = [], environment, policy, serverProgram } = options;
   if (policy !== undefined) await writeFile(join(folder, 'policy.yaml'), policy);
-  const server = await buildProgram('@zkl/server', 'zkl-server');
+  const server = serverProgram === undefined ? await buildProgram('@zkl/server', 'zkl-server') : undefined;
   try {
     const cluster = await startProcessCluster({
       folder,
@@ -32,7 +34,7 @@ export async function withCluster<T>(
       tls: options.tls,
       policy: policy !== undefined,
       environment,
-      serverProgram: server.program,
+      serverProgram: server?.program ?? serverProgram,
       serverArgs: ['--log-level', 'warn', ...serverArgs],
     });
     try {
@@ -41,7 +43,7 @@ export async function withCluster<T>(
       await cluster.destroy();
     }
   } finally {
-    await server.remove();
+    await server?.remove();
   }
 }
 

@@ -1,23 +1,19 @@
-import { readFile, rm } from 'node:fs/promises';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { createClient, type Client } from '@zkl/client-sdk';
 import { serverCpuMs, withCluster } from './bench-cluster.js';
+import { TurnProbe } from './turn-probe.js';
 
 const SCRAPE_INTERVAL_MS = 15_000;
 const INSTANCES = 3;
 const CONCURRENT_WRITES = 100;
 
 /** What scrapes cost a leader whose jobs have full records. The first loads the client's code. */
-export function benchJobMetrics(
+export async function benchJobMetrics(
   { jobs, scrapes }: { readonly jobs: number; readonly scrapes: number },
   print: (line: string) => void,
 ): Promise<void> {
-  const file = join(tmpdir(), `zkl-bench-turn-${process.pid}`);
-  const preload = new URL('longest-turn.mjs', import.meta.url).href;
-  const environment = { NODE_OPTIONS: `--import ${preload}`, LONGEST_TURN_FILE: file };
-  return withCluster({ servers: 1, environment }, async (cluster) => {
+  using probe = new TurnProbe();
+  await withCluster({ servers: 1, environment: probe.environment }, async (cluster) => {
     await using client = createClient({ endpoints: cluster.endpoints, timeoutMs: 60_000 });
     await storeJobs(client, jobs);
     const url = new URL('/metrics', cluster.endpoints[0]!.replace(/^(\w+:\/\/)?/, 'http://'));
@@ -25,16 +21,16 @@ export function benchJobMetrics(
     await sleep(SCRAPE_INTERVAL_MS);
     print('| scrape | jobs counted | response, ms | CPU of the server, ms | longest turn, ms of CPU |');
     for (let scrape = 1; scrape <= scrapes; scrape++) {
-      await rm(file);
+      await probe.reset(cluster);
       const [beforeMs, startMs] = [await cpuMs(), performance.now()];
       const text = await (await fetch(url)).text();
       const responseMs = performance.now() - startMs;
       // A count that is late continues after the response.
       await sleep(SCRAPE_INTERVAL_MS);
-      const figures = [responseMs, (await cpuMs()) - beforeMs, Number(await readFile(file, 'utf8'))].map(Math.round);
+      const figures = [responseMs, (await cpuMs()) - beforeMs, probe.longestMs(cluster)].map(Math.round);
       print(`| ${[scrape, /^zkl_jobs\{.* (\d+)$/m.exec(text)?.[1] ?? 'none yet', ...figures].join(' | ')} |`);
     }
-  }).finally(() => rm(file, { force: true }));
+  });
 }
 
 /** Each job has 20 failures with the longest error that a record keeps. */

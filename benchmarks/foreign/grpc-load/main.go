@@ -88,7 +88,11 @@ func main() {
 	case "locks":
 		runLocks(pool)
 	case "idle":
-		runIdle(given, pool)
+		runIdle(given)
+	case "deploy":
+		runDeploy(given)
+	case "expiry":
+		runExpiry(given)
 	default:
 		fail("unknown mode %q", mode)
 	}

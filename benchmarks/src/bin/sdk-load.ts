@@ -4,13 +4,22 @@
  */
 import { SdkClients } from '../sdk-load/clients.js';
 import { runFill } from '../sdk-load/fill.js';
+import { runDeploy, runExpiry } from '../sdk-load/fleet.js';
 import { runFlow } from '../sdk-load/flow.js';
 import { runIdle } from '../sdk-load/idle.js';
 import { runLoad } from '../sdk-load/load.js';
 import { parseArguments, onInputEnd } from '../sdk-load/protocol.js';
 import { runWatch } from '../sdk-load/watch.js';
 
-const modes = { load: runLoad, fill: runFill, flow: runFlow, watch: runWatch, idle: runIdle };
+const modes = {
+  load: runLoad,
+  fill: runFill,
+  flow: runFlow,
+  watch: runWatch,
+  idle: runIdle,
+  deploy: runDeploy,
+  expiry: runExpiry,
+};
 
 const args = parseArguments(process.argv.slice(2));
 const mode = args.text('mode', 'load');

@@ -28,6 +28,10 @@ export interface Settings {
   /** Leaders frozen per round. */
   readonly freezes: number;
   readonly sessions: number;
+  /** For the row `deploy`. */
+  readonly instances: number;
+  /** For the row `expiry`. */
+  readonly ephemerals: number;
   /** How long the row `snapshot` observes the leader. */
   readonly snapshotSeconds: number;
   /** Each connection has 100 of them. */
@@ -50,6 +54,8 @@ export const fullSettings: Settings = {
   kills: 3,
   freezes: 2,
   sessions: 10_000,
+  instances: 1_000,
+  ephemerals: 200_000,
   snapshotSeconds: 40,
   watchers: 10_000,
   clusterSizes: [3, 5, 7, 9],
@@ -69,6 +75,8 @@ export const quickSettings: Settings = {
   kills: 2,
   freezes: 1,
   sessions: 300,
+  instances: 100,
+  ephemerals: 5_000,
   snapshotSeconds: 10,
   watchers: 2_000,
   clusterSizes: [3, 5],

@@ -1,5 +1,6 @@
 import { spreadOfMetric, type Results } from '../results.js';
 import { LIGHT_RATE } from '../rows/load-rows.js';
+import { fullSettings } from '../settings.js';
 
 /** The titles of the page's plots, by file name. */
 export const PLOTS = {
@@ -22,7 +23,11 @@ export interface PageLine {
 /** The lines of the page for which the run has a figure. */
 export function pageLines(results: Results): PageLine[] {
   const count = (value: number): string => value.toLocaleString('en');
-  const { znodes, valueBytes, entries, sessions, watchers } = results.settings;
+  // The file of an earlier run may lack the newer settings.
+  const { znodes, valueBytes, entries, sessions, watchers, instances, ephemerals } = {
+    ...fullSettings,
+    ...results.settings,
+  };
   const tailRate = Math.round((spreadOfMetric(results, 'tail', 'zkl', 'rate')?.max ?? 0) / 100) * 100;
   const lines: [row: string, metric: string, label: string, unit: string, plot?: keyof typeof PLOTS][] = [
     ['writes-64', 'rate', 'One client, 64 in flight', 'writes/s', 'writes'],
@@ -50,6 +55,10 @@ export function pageLines(results: Results): PageLine[] {
     ['failover-kill', 'median', 'Leader killed, longest pause in writes', 'ms', 'failover'],
     ['failover-kill', 'slowestWrite', 'Leader killed, slowest write', 'ms', 'failover'],
     ['failover-freeze', 'median', 'Leader frozen, longest pause in writes', 'ms', 'failover'],
+    ['deploy', 'longestWait', `A deploy of ${count(instances)} instances, slowest unrelated write`, 'ms'],
+    ['deploy', 'elections', 'That deploy', 'elections'],
+    ['expiry', 'longestWait', `${count(ephemerals)} ephemerals expire, slowest unrelated write`, 'ms'],
+    ['expiry', 'elections', 'That expiry', 'elections'],
     ['restart', 'allMs', `Restart of all servers after ${count(entries)} writes`, 'ms'],
     ['memory', 'residentMb', `Memory of a server with ${count(znodes)} znodes of ${valueBytes} bytes`, 'MB', 'memory'],
     ['idle', 'kbEach', `Cluster memory per idle session, with ${count(sessions)} sessions`, 'KB', 'memory'],

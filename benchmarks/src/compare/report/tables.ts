@@ -14,6 +14,7 @@ const HEADER = ['measurement', ...PRODUCTS.map((system) => PRODUCT_TITLES[system
 
 /** At most three significant digits, because runs differ by more than the fourth. */
 export function formatNumber(value: number): string {
+  if (value === 0) return '0';
   return value.toLocaleString('en', { minimumSignificantDigits: 2, maximumSignificantDigits: 3 });
 }
 

@@ -1,5 +1,6 @@
 import { snapshot, transfer } from './background.js';
 import { failover } from './failover.js';
+import { deploy, expiry } from './fleet.js';
 import { flood } from './flood.js';
 import { idle } from './idle.js';
 import { clusterSizes, cold, loadRows, single, tls } from './load-rows.js';
@@ -13,7 +14,15 @@ type GroupsByName = Readonly<Record<string, readonly RowGroup[]>>;
  * They come first, while no other servers occupy memory.
  */
 const slow: GroupsByName = { memory: [memory], idle: [idle] };
-const everyRound: GroupsByName = { restart: [restart], flood: [flood], failover: [failover], tls: [tls], ...loadRows };
+const everyRound: GroupsByName = {
+  restart: [restart],
+  flood: [flood],
+  failover: [failover],
+  deploy: [deploy],
+  expiry: [expiry],
+  tls: [tls],
+  ...loadRows,
+};
 const onRequest: GroupsByName = {
   cold: [cold],
   single: [single],

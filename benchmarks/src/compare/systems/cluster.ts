@@ -103,6 +103,14 @@ export class Cluster implements AsyncDisposable {
     throw new Error(`no server of ${this.system} leads`);
   }
 
+  /** The leader's epoch or Raft term. @throws Error if it does not report one. */
+  async epoch(): Promise<number> {
+    const leader = await this.leader();
+    const epoch = await this.#kind.epoch(this.#places.find(({ id }) => id === leader)!);
+    if (Number.isNaN(epoch)) throw new Error(`the leader of ${this.system} did not report its epoch`);
+    return epoch;
+  }
+
   /** Sends a signal to a server; resolves when it is gone if the signal is SIGKILL. */
   async signal(id: number, signal: 'SIGKILL' | 'SIGSTOP' | 'SIGCONT' | 'SIGUSR2'): Promise<void> {
     const child = this.#processes.get(id);

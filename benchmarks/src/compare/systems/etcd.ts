@@ -27,6 +27,10 @@ export function etcdServers(program: string): ServerKind {
       };
       return { command: program, args: Object.entries(flags).map(([name, value]) => `--${name}=${value}`) };
     },
+    async epoch(place) {
+      const text = await askHttp(`${clientUrl(place)}/v3/maintenance/status`, { method: 'POST', body: '{}' });
+      return Number(/"raftTerm":\s*"(\d+)"/.exec(text)?.[1]);
+    },
     async role(place) {
       const text = await askHttp(`${clientUrl(place)}/metrics`);
       if (metricIn(text, 'etcd_server_has_leader') !== 1) return undefined;

@@ -41,6 +41,8 @@ export interface ServerKind {
   /** Creates the server's files and returns its command. Called before each start. */
   prepare(place: Place, all: readonly Place[]): Promise<Launch>;
   role(place: Place): Promise<Role>;
+  /** The epoch or Raft term, which each election raises; NaN if the server does not respond. */
+  epoch(place: Place): Promise<number>;
   /** `host:port` for clients. */
   endpoint(place: Place): string;
 }

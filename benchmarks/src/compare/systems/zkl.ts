@@ -7,6 +7,12 @@ import { policyWith } from '../../policy-with.js';
 import { keyOf } from '../../sdk-load/protocol.js';
 import { askHttp, metricIn, type Place, type Role, type ServerKind } from './system.js';
 
+interface Status {
+  readonly serving?: boolean;
+  readonly role?: string;
+  readonly epoch?: number;
+}
+
 const endpoint = ({ ports }: Place): string => `127.0.0.1:${ports[0]}`;
 
 /**
@@ -32,7 +38,12 @@ export function zklServers(program: string, extra: readonly string[] = []): Serv
         args: [...SERVER_NODE_FLAGS, program, ...flags, ...first, '--log-level', 'warn', ...extra],
       };
     },
-    role: (place) => roleInStatus(endpoint(place)),
+    async role(place) {
+      const { serving, role } = await statusOf(place);
+      if (serving !== true) return undefined;
+      return role === 'ROLE_LEADING' ? 'leading' : 'following';
+    },
+    epoch: async (place) => Number((await statusOf(place)).epoch),
   };
 }
 
@@ -69,12 +80,10 @@ export function secureZklServers(program: string, grants: number): ServerKind {
 }
 
 /** Polling the metrics instead would take CPU time from a server whose start is being timed. */
-async function roleInStatus(address: string): Promise<Role> {
+async function statusOf(place: Place): Promise<Status> {
   const request = { method: 'POST', headers: { 'content-type': 'application/json' }, body: '{}' };
-  const text = await askHttp(`http://${address}/zkl.v1.ClusterService/Status`, request);
-  const status = JSON.parse(text || '{}') as { readonly serving?: boolean; readonly role?: string };
-  if (status.serving !== true) return undefined;
-  return status.role === 'ROLE_LEADING' ? 'leading' : 'following';
+  const text = await askHttp(`http://${endpoint(place)}/zkl.v1.ClusterService/Status`, request);
+  return JSON.parse(text || '{}') as Status;
 }
 
 async function roleInMetrics(address: string): Promise<Role> {

@@ -29,6 +29,10 @@ export function zookeeperServers({ java, classPath }: JavaHome): ServerKind {
       const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain';
       return { command: java, args: ['-cp', classPath, ...quiet, main, config] };
     },
+    async epoch({ ports }) {
+      // The epoch is the upper half of the zxid.
+      return Math.floor(Number(/^Zxid: (\w+)$/m.exec(await fourLetters('srvr', ports[0] ?? 0))?.[1]) / 2 ** 32);
+    },
     async role({ ports }) {
       const mode = /^Mode: (\w+)$/m.exec(await fourLetters('srvr', ports[0] ?? 0))?.[1];
       return mode === 'leader' ? 'leading' : mode === 'follower' ? 'following' : undefined;
