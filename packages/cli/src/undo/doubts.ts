@@ -113,10 +113,15 @@ function earlierDeletions(
 
 /** Finds an operation shortly before `at` that this one may continue. */
 function earlierPart(operations: readonly Operation[], operation: Operation, at: bigint): Doubt | undefined {
+  const deleted = new Set(operation.writes.flatMap(({ changes }) => changes.filter(isLoss).map(({ path }) => path)));
+  const hasCreatedThem = ({ changes }: Write): boolean =>
+    changes.some(({ type, path }) => type === 'created' && deleted.has(path));
   let start = operation;
   for (const each of operations.toReversed()) {
     const last = lastOf(each);
     if (last.zxid > at || each.caller !== operation.caller || start.timeMs - last.timeMs > SLOW_PAUSE_MS_MAX) continue;
+    // Going back further would delete the znodes that are to return.
+    if (each.writes.some(hasCreatedThem)) break;
     if (each.writes.some(isLarge) || (each.counts.deleted > 0 && start.counts.deleted > 0)) start = each;
   }
   if (start === operation) return undefined;

@@ -147,7 +147,7 @@ describe('the transactions of an apply', () => {
       const before = log.write(...many(300, '+/app/a'));
       log.timeMs += pauseMs;
       const at = log.write(...changes);
-      expect(log.undo()).toMatchObject({ at, offered: [before] });
+      expect(log.undo()).toMatchObject({ at, offered: pauseMs === 1 ? [] : [before] });
     }
   });
 });
