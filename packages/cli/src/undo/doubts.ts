@@ -92,11 +92,14 @@ function earlierDeletions(
   at: bigint,
 ): Doubt | undefined {
   const emptied = new Set(operation.writes.filter(isAlone).map((write) => write.changes[0]!.path));
+  if (emptied.size === 0) return undefined;
+  // A write that also creates or sets is no part of a deletion. A job ends its pause that way.
+  const mixed = new Set(changes.filter(({ type }) => type !== 'deleted').map(({ zxid }) => zxid));
   const lost = new Map<string, PastChange>();
-  for (const change of emptied.size === 0 ? [] : changes) {
+  for (const change of changes) {
     if (change.zxid > at) break;
     lost.delete(change.path);
-    let above = isLoss(change) ? parentOf(change.path) : '';
+    let above = isLoss(change) && !mixed.has(change.zxid) ? parentOf(change.path) : '';
     while (above !== '' && !emptied.has(above)) above = parentOf(above);
     if (above !== '') lost.set(change.path, change);
   }
