@@ -15,6 +15,7 @@ import {
   RELEASE_0_8,
   RELEASE_0_9,
   RELEASE_0_10,
+  RELEASE_0_11,
 } from './release-source.js';
 
 const TIMEOUT_MS = 600_000;
@@ -31,6 +32,7 @@ describe
     RELEASE_0_8,
     RELEASE_0_9,
     RELEASE_0_10,
+    RELEASE_0_11,
   ])('clients of release $name and of this release', (release) => {
   let last: BuiltRelease;
   let now: ServerProgram;

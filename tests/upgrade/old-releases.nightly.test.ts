@@ -9,7 +9,6 @@ import { BuiltRelease } from './programs.js';
 import { startRelease } from './release-servers.js';
 import {
   isInHistory,
-  PREVIOUS_RELEASE,
   RELEASE_0_1,
   RELEASE_0_2,
   RELEASE_0_3,
@@ -19,6 +18,8 @@ import {
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
+  RELEASE_0_10,
+  RELEASE_0_11,
   type Release,
 } from './release-source.js';
 
@@ -32,7 +33,8 @@ const RELEASES = [
   RELEASE_0_7,
   RELEASE_0_8,
   RELEASE_0_9,
-  PREVIOUS_RELEASE,
+  RELEASE_0_10,
+  RELEASE_0_11,
 ];
 
 async function build(release: Release): Promise<BuiltRelease> {
@@ -55,7 +57,7 @@ describe.skipIf(!isInHistory(RELEASE_0_1.commit))('earlier releases', () => {
     async (release) => expectRollingUpgrade(await build(release), { createClient, Lock }),
   );
 
-  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9])(
+  it.each([RELEASE_0_6, RELEASE_0_7, RELEASE_0_8, RELEASE_0_9, RELEASE_0_11])(
     'in a rolling upgrade from release $name, no call of a current client fails, and a job has no gap',
     async (release) => {
       const built = await build(release);

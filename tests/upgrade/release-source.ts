@@ -24,6 +24,7 @@ export const RELEASE_0_7: Release = { name: '0.7', commit: '3f0b3fee' };
 export const RELEASE_0_8: Release = { name: '0.8', commit: 'a1207e13' };
 export const RELEASE_0_9: Release = { name: '0.9', commit: 'cc16e62d' };
 export const RELEASE_0_10: Release = { name: '0.10', commit: '3f5d72fd' };
+export const RELEASE_0_11: Release = { name: '0.11', commit: 'eb67f8f6' };
 
 /**
  * The release from which operators upgrade. The rolling upgrade that gates a merge starts here.
