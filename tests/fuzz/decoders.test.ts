@@ -18,6 +18,7 @@ const EXEMPT: Readonly<Record<string, string>> = {
   'packages/server/src/api/rpc/framework-errors.ts':
     "reads the body of an error that Connect has made; the endpoints' target goes through it",
   'packages/server/src/api/services/connect-stream.ts': 'decodes the messages that the server has just encoded',
+  'packages/server/src/api/services/json-frames.ts': 'decodes the messages that the server has just encoded',
   'packages/cli/src/cluster/server-program.ts': 'reads the manifest of an installed package',
   'packages/cli/src/kubernetes/kubernetes-api.ts':
     "JSON.parse and a zod schema on the API server's response; any failure becomes one error",

@@ -10,6 +10,7 @@ import {
 } from '@zkl/wire';
 import fc from 'fast-check';
 import { isDeepStrictEqual } from 'node:util';
+import { endOfWrite } from '../../../packages/state-machine/src/committed-block.js';
 import { WordHasher } from '../../../packages/state-machine/src/store/hash.js';
 import { HEADER_BYTES } from '../../../packages/state-machine/src/snapshot/snapshot-format.js';
 import { blockOf } from '../../../packages/state-machine/src/testing/blocks.js';
@@ -140,6 +141,7 @@ const apply: FuzzTarget = {
     'rules/write-applier',
     'rules/transaction-applier',
     'rules/session-applier',
+    'rules/work-estimator',
     'rules/rules',
     'exactly-once/exactly-once',
   ].map((file) => `packages/state-machine/src/${file}.ts`),
@@ -154,6 +156,10 @@ const apply: FuzzTarget = {
     must(results.length === block.count, 'not one result for each write');
     for (const result of results)
       must(isDeepStrictEqual(decodeResult(encodeResult(result)), result), 'a result that cannot be told');
+    for (let at = 0, end: number; (end = endOfWrite(input, at)) >= 0; at = end) {
+      const work = machine.workOf(input.subarray(at + 4, end), 5);
+      must(Number.isInteger(work) && work >= 1 && work <= 5, 'an estimate is out of range');
+    }
     const again = new ZnodeStateMachine({ limits: LIMITS, lookaheadZnodesMin: 1 });
     must(isDeepStrictEqual(again.apply(block), results) && again.digest === machine.digest, 'two servers disagree');
     const quiet = new ZnodeStateMachine({ limits: LIMITS });
