@@ -5,7 +5,7 @@ import { hexZxid } from '../base/zxid.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import { parentOf } from '../transfer/entry.js';
-import { isAlone, isLarge, isLoss, type Operation, SLOW_PAUSE_MS_MAX, type Write } from './operations.js';
+import { areSiblings, isAlone, isLarge, isLoss, type Operation, SLOW_PAUSE_MS_MAX, type Write } from './operations.js';
 
 export interface Doubts {
   readonly notes: readonly string[];
@@ -120,17 +120,30 @@ function earlierPart(operations: readonly Operation[], operation: Operation, at:
   const hasCreatedThem = ({ changes }: Write): boolean =>
     changes.some(({ type, path }) => type === 'created' && deleted.has(path));
   let start = operation;
+  let isIncomplete = false;
   for (const each of operations.toReversed()) {
     const last = lastOf(each);
     if (last.zxid > at || each.caller !== operation.caller || start.timeMs - last.timeMs > SLOW_PAUSE_MS_MAX) continue;
     // Going back further would delete the znodes that are to return.
     if (each.writes.some(hasCreatedThem)) break;
+    isIncomplete ||= operation.timeMs - last.timeMs <= SLOW_PAUSE_MS_MAX && isResumed(each, operation);
     if (each.writes.some(isLarge) || (each.counts.deleted > 0 && start.counts.deleted > 0)) start = each;
   }
   if (start === operation) return undefined;
   return {
     note: `The same caller made similar changes shortly before, from ${timeOf(start)} on, which stay. If they are part of the mistake, pass ${optionBefore(start)}.`,
+    isIncomplete,
   };
+}
+
+/** Whether two operations look like one loop, or one `apply`, with a pause in it. */
+function isResumed(earlier: Operation, later: Operation): boolean {
+  const [before, after] = [lastOf(earlier), later.writes[0]!];
+  if (!isLarge(before) || !isLarge(after))
+    return earlier.writes.length > 1 && later.writes.length > 1 && areSiblings(before, lastOf(later));
+  // One command writes no znode twice.
+  const paths = new Set(before.counted.map(({ path }) => path));
+  return before.counted.at(-1)!.type === after.counted[0]!.type && !after.counted.some(({ path }) => paths.has(path));
 }
 
 /** The operation that a write belongs to. */

@@ -1,6 +1,7 @@
 import type { Context } from '../framework/context.js';
 import { CommandError } from '../output/explain-error.js';
 import type { Entry } from '../transfer/entry.js';
+import { refused } from '../transfer/errors.js';
 import { type GivenMoment, requireUnambiguous, toBigint } from '../transfer/moment.js';
 import { readSubtree, Source } from '../transfer/read-source.js';
 import { spooled } from '../transfer/spool.js';
@@ -25,12 +26,13 @@ export async function readEarlierSource(context: Context, root: string, until: G
   const recent = await RecentChanges.read(context, present, (listing) => reaches(listing, until));
   if (gone !== undefined && recent.listing === undefined) throw gone;
   const zxid = earlierZxid(root, recent, until, present.zxid);
+  const partial = partialNote(recent.listing!, zxid);
+  if (partial !== undefined) throw refused('HISTORY_GONE', `the earlier state of ${root} is incomplete`, partial);
   const tree = await spooled<Entry, Entry>(
     async (spool) => {
       for (const entry of recent.rewind(present, zxid)) spool.add(entry);
     },
     (entries) => entries,
   );
-  const notes = [partialNote(recent.listing!, zxid)].filter((note) => note !== undefined);
-  return Source.of({ ...tree, root, zxid, notes }, zxid);
+  return Source.of({ ...tree, root, zxid, notes: [] }, zxid);
 }

@@ -175,3 +175,43 @@ it.each([
   const { at } = log.undo();
   expect([log.undo().isIncomplete, log.undo(at).isIncomplete]).toEqual([isIncomplete, isIncomplete]);
 });
+
+describe('a loop of deletions', () => {
+  it('does not include a deletion below another parent', () => {
+    const log = new Log();
+    log.each(many(200, '-/app/s/'), 1_000);
+    const at = log.write('-/app/cfg');
+    expect(log.undo()).toMatchObject({ at, isIncomplete: false });
+  });
+
+  it('may delete each child znode by znode', () => {
+    const log = new Log();
+    const at = log.each(many(5, '-/app/a').flatMap((child) => [`${child}/x`, `${child} 1`]));
+    expect(log.undo().at).toBe(at);
+  });
+
+  it('goes back a minute at most, and its start is offered', () => {
+    const log = new Log();
+    const before = log.each(many(200, '-/app/s/'), 1_000);
+    expect(log.undo()).toMatchObject({ at: log.zxid - 61n, offered: [before, log.zxid - 1n], isIncomplete: true });
+  });
+
+  it('is incomplete after a pause', () => {
+    const log = new Log();
+    const before = log.each(many(20, '-/app/a'));
+    log.timeMs += 3_000;
+    const at = log.each(many(10, '-/app/b'));
+    expect([log.undo(), log.undo(before)]).toMatchObject([{ at, isIncomplete: true }, { isIncomplete: false }]);
+  });
+});
+
+it.each([
+  ['=/app/b', true],
+  ['=/app/a', false],
+])('a large write of %s after a pause (exit code 4: %s)', (prefix, isIncomplete) => {
+  const log = new Log();
+  log.write(...many(300, '=/app/a'));
+  log.timeMs += 3_000;
+  const at = log.write(...many(300, prefix));
+  expect(log.undo()).toMatchObject({ at, isIncomplete });
+});

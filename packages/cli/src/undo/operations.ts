@@ -154,10 +154,16 @@ function continuation(write: Write, groups: readonly Group[]): Group | undefined
 
 /** The next operation, if both it and this write delete as one loop would. */
 function loopOf(write: Write, next: Group | undefined): Group | undefined {
-  if (!next?.accepts(write, PAUSE_MS_MAX) || !deletesOnly(write.counted) || !deletesOnly(next.first.counted))
-    return undefined;
-  // A recursive deletion is complete by itself, unless a loop runs it for each child.
-  return isAlone(next.first) || parentOf(topOf(write)) === parentOf(topOf(next.first)) ? next : undefined;
+  if (!next?.accepts(write, PAUSE_MS_MAX)) return undefined;
+  const last = next.writes[0]!;
+  // A periodic cleanup looks like a loop that has no start.
+  if (last.timeMs - write.timeMs > SLOW_PAUSE_MS_MAX) return undefined;
+  return areSiblings(write, next.first) || areSiblings(write, last) ? next : undefined;
+}
+
+/** Whether two writes delete children of the same znode, and do nothing else. */
+export function areSiblings(a: Write, b: Write): boolean {
+  return deletesOnly(a.counted) && deletesOnly(b.counted) && parentOf(topOf(a)) === parentOf(topOf(b));
 }
 
 /** A write deletes children before their parent. */

@@ -1,5 +1,4 @@
 /** What `history` shows of a whole subtree, from the servers' change history. */
-import { isZklError } from '@zkl/client-sdk';
 import type { PastChange } from '@zkl/client-sdk/internal';
 import { formatZxid, hexZxid } from '../../base/zxid.js';
 import { callOptions, type Context } from '../../framework/context.js';
@@ -63,7 +62,7 @@ export async function showRecentChanges(
 export async function showUndoOfDeletion(context: Context, path: string, zxid: bigint): Promise<void> {
   const { output } = context;
   const { top, atOnce } = await deletedAncestors(context, path, zxid);
-  const recent = await readChanges(context, top);
+  const recent = await readChanges(context, top, zxid);
   if (recent?.listing === undefined) {
     const line = undoLine(context, atOnce, zxid - 1n);
     return output.note(`${line} goes back to before this write. Earlier writes of the same deletion are unknown.`);
@@ -85,14 +84,14 @@ export async function showUndoOfDeletion(context: Context, path: string, zxid: b
   showNotes(output, notes);
 }
 
-/** Undefined if the caller may not read all of the subtree. */
-async function readChanges(context: Context, root: string): Promise<RecentChanges | undefined> {
+/** Undefined if the subtree cannot be read. The command has its answer, so a hint must not fail it. */
+async function readChanges(context: Context, root: string, zxid: bigint): Promise<RecentChanges | undefined> {
   try {
     using present = await readSubtree(context, root, { withAttributes: true });
-    return await RecentChanges.read(context, present, () => false);
+    return await RecentChanges.read(context, present, ({ rememberedAfter }) => rememberedAfter < zxid);
   } catch (error) {
-    if (isZklError(error, 'NO_AUTH')) return undefined;
-    throw error;
+    if (callOptions(context).signal?.aborted === true) throw error;
+    return undefined;
   }
 }
 

@@ -19,7 +19,9 @@ export function knownEpochOf({ afterEpoch, afterToken }: RestoreRequest): number
 }
 
 function epochOfToken(given: bigint | string): number {
-  const token = typeof given === 'string' || typeof given === 'bigint' ? readZxid(String(given)) : undefined;
+  const text = typeof given === 'string' || typeof given === 'bigint' ? String(given).trim() : '';
+  // Tokens are printed in decimal, and a moved one is stored with a leading zero.
+  const token = /^\d{1,40}n?$/.test(text) ? BigInt(text.replace('n', '')) : readZxid(text);
   // The message does not repeat the text, which may be a bearer token.
   if (typeof token !== 'bigint') {
     const rule =

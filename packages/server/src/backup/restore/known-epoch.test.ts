@@ -1,0 +1,12 @@
+import { expect, it } from 'vitest';
+import { knownEpochOf } from './known-epoch.js';
+import type { RestoreRequest } from './restore-types.js';
+
+it.each([
+  ['0281492156579847', 65_540],
+  ['0x1000400000007', 65_540],
+  ['4401000000', 1],
+  [4_401_000_000n, 1],
+])('the fencing token %s is of epoch %i', (afterToken, epoch) => {
+  expect(knownEpochOf({ afterToken } as RestoreRequest)).toBe(epoch);
+});
