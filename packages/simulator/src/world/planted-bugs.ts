@@ -331,7 +331,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   bug('read-confirms-a-given-up-write', 20, ['no-write-after-handover'], GIVING_UP),
   bug('lease-skips-exclusions', 50, ['no-write-after-handover'], GIVING_UP),
   bug('watch-is-paused-at-once', 20, ['handover-shows-writes'], { ...GIVING_UP, finalScenario: 'handover' }),
-  bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once'], {
+  bug('client-follows-any-address', 10, ['answers-are-history', 'exactly-once', 'real-time-order'], {
     ...WITH_OPERATOR_ERRORS,
     operatorErrors: ['alone'],
     othersPauseIfAlone: true,
@@ -364,7 +364,7 @@ export const PLANTED_WORLD_BUGS: readonly PlantedWorldBug[] = [
   zookeeperBug(
     'zookeeper-no-fence',
     1,
-    ['zookeeper-no-late-write'],
+    ['zookeeper-no-late-write', 'client-order'],
     { moveRate: 0.5, sessionTimeoutMs: 900 },
     {
       faults: only('isolate'),
