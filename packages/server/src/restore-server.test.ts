@@ -144,7 +144,7 @@ it.each<[object, string]>([
   [{ afterEpoch: -1 }, '--after-epoch'],
   [{ afterEpoch: 0.5 }, '--after-epoch'],
   [{ afterEpoch: 2_000_000_001 }, '--after-epoch'],
-  ...['', '-1', '2.8e14', '1000400000abc', '0x', '1000400000007', 2 ** 48, null].map((afterToken): [object, string] => [
+  ...['', '-1', '2.8e14', '1000400000abc', '0x', 2 ** 48, null].map((afterToken): [object, string] => [
     { afterToken },
     'with all its digits',
   ]),

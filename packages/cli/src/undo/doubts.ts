@@ -1,7 +1,7 @@
 /** Says where the state that `undo` goes back to may not be the one before the whole mistake. */
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import type { Until } from '@zkl/server/backup';
-import { hexZxid } from '../base/zxid.js';
+import { epochOf, hexZxid } from '../base/zxid.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
 import { parentOf } from '../transfer/entry.js';
@@ -18,12 +18,16 @@ interface Doubt {
   readonly isIncomplete?: boolean;
 }
 
-/** @param given - What the user has asked for. Undefined if zkl has chosen `at`. */
+/**
+ * @param given - What the user has asked for. Undefined if zkl has chosen `at`.
+ * @param isBackup - The earlier state is that of a backup, and so lacks no value.
+ */
 export function doubtsAbout(
   listing: ChangeListing | undefined,
   operations: readonly Operation[],
   at: bigint,
   given: Until | undefined,
+  isBackup = false,
 ): Doubts {
   if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
   const first = earliest(operations.filter((each) => lastOf(each).zxid > at));
@@ -34,9 +38,14 @@ export function doubtsAbout(
     first && given === undefined ? joined(operations, first) : undefined,
     first && cut(first, at),
   ].filter((doubt) => doubt !== undefined);
-  const partial = partialNote(listing, at);
+  const partial = isBackup ? undefined : partialNote(listing, at);
   if (partial !== undefined) doubts.push({ note: partial, isIncomplete: true });
   return { notes: doubts.map(({ note }) => note), isIncomplete: doubts.some(({ isIncomplete }) => isIncomplete) };
+}
+
+/** Whether a write was in a leader's log only, and its epoch has ended without it. */
+export function wasDiscarded({ epochEnds }: Pick<ChangeListing, 'epochEnds'>, zxid: bigint): boolean {
+  return epochEnds.some((end) => epochOf(end) === epochOf(zxid) && end < zxid);
 }
 
 /** People paste the zxid or the time of the mistake itself, which is the state after it. */

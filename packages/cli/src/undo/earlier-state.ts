@@ -45,7 +45,7 @@ export function chooseMoment(
   const operations = recent.operations();
   const takesNothingBack = (operations.at(-1)?.writes.at(-1)?.zxid ?? 0n) <= at;
   if (takesNothingBack || (until === undefined && backup === undefined)) showOperations(context, recent, operations);
-  const doubts = doubtsAbout(recent.listing, operations, at, until);
+  const doubts = doubtsAbout(recent.listing, operations, at, until, backup !== undefined);
   if (until !== undefined || dryRun === true || canConfirm(context)) return { at, doubts };
   showNotes(context.output, doubts.notes);
   throw atRequired(context, present.root, at, kept);

@@ -1,6 +1,6 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout } from './doubts.js';
+import { doubtsAbout, wasDiscarded } from './doubts.js';
 import { operationsOf } from './operations.js';
 
 const EPOCH = 1n << 32n;
@@ -214,4 +214,16 @@ it.each([
   log.timeMs += 3_000;
   const at = log.write(...many(300, prefix));
   expect(log.undo()).toMatchObject({ at, isIncomplete });
+});
+
+it('forgotten values of TTL znodes leave the earlier state incomplete, unless a backup has it', () => {
+  const zxids = { rememberedAfter: 0n, archivedThrough: EPOCH + 9n, partialThrough: EPOCH + 9n };
+  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [], ...zxids };
+  expect(doubtsAbout(listing, [], EPOCH, undefined).isIncomplete).toBe(true);
+  expect(doubtsAbout(listing, [], EPOCH, undefined, true)).toEqual({ notes: [], isIncomplete: false });
+});
+
+it('a write was discarded if its epoch ended before it', () => {
+  const zxids = [EPOCH + 5n, EPOCH + 6n, 2n * EPOCH + 1n];
+  expect(zxids.map((zxid) => wasDiscarded({ epochEnds: [EPOCH + 5n] }, zxid))).toEqual([false, true, false]);
 });

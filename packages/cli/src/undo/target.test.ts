@@ -417,3 +417,19 @@ test('a write that brings back earlier values looks like an undo', () => {
   const { znodes } = story.read();
   expect(story.changes.slice(1).map((change) => znodes.isUndo(change))).toEqual([false, false, true, false, true]);
 });
+
+test('a lease of a backup is named if its release is forgotten and later changes of plain data are not', async () => {
+  const story = new Story().put('/lease', 'a', TTL);
+  const [zxid, entries] = [story.zxid, [...story.read().present]];
+  story.remove('/lease').put('/lease', 'b', TTL).forget();
+  const { present, znodes } = story.read();
+  const listing = {
+    changes: story.changes,
+    rememberedAfter: 0n,
+    partialThrough: story.zxid,
+  } as unknown as ChangeListing;
+  const past = { root: '/r', zxid, entries: () => entries, isBackup: true, isForeign: false };
+  using target = await targetOf(past, present, { listing, znodes });
+  expect(target.notRestored).toEqual(['/r/lease']);
+  expect([...target].map(textOf)).toEqual(['', 'b']);
+});

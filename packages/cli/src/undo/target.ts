@@ -53,7 +53,9 @@ export async function targetOf(
   const { listing, znodes } = recent;
   const until = listing?.rememberedAfter ?? present.zxid;
   const gap = listing === undefined || until > past.zxid || past.isForeign ? { after: past.zxid, until } : undefined;
-  const builder = new Builder(past.zxid, present, znodes, gap);
+  const partialThrough = listing?.partialThrough ?? 0n;
+  const ttlGap = past.isBackup && partialThrough > past.zxid ? { after: past.zxid, until: partialThrough } : undefined;
+  const builder = new Builder(past.zxid, present, znodes, gap, ttlGap);
   // An entry without data only brings its path into the merge.
   using earlier = await spooled<Entry, Entry>(async (spool) => {
     for (const entry of past.entries()) {
@@ -98,17 +100,26 @@ class Builder {
   readonly #pastZxid: bigint;
   readonly #znodes: ZnodeChanges;
   readonly #circumstances: Circumstances;
+  /** The servers forget the changes of TTL znodes earlier than others. */
+  readonly #ttlCircumstances: Circumstances;
   readonly #skippedSequences: ReadonlyMap<number, boolean>;
   /** The position of the current path among the present persistent znodes. */
   #position = -1;
   /** Outermost first. */
   readonly #open: Ancestor[] = [];
 
-  constructor(pastZxid: bigint, present: Snapshot, znodes: ZnodeChanges, gap: Circumstances['gap']) {
+  constructor(
+    pastZxid: bigint,
+    present: Snapshot,
+    znodes: ZnodeChanges,
+    gap: Circumstances['gap'],
+    ttlGap: Circumstances['gap'],
+  ) {
     this.#root = present.root;
     this.#pastZxid = pastZxid;
     this.#znodes = znodes;
     this.#circumstances = { presentZxid: present.zxid, gap, authorOf: znodes.authorsAfter(pastZxid) };
+    this.#ttlCircumstances = { ...this.#circumstances, gap: gap ?? ttlGap };
     this.#skippedSequences = findSkippedSequences(present);
   }
 
@@ -123,7 +134,8 @@ class Builder {
     const hasCounter = now ? this.#skippedSequences.has(this.#position) : recipes.hadSequentialChild(path);
     const parentWrongSince = parent?.wrongSince;
     const versions = { path, past, now, changes, isNamed: relative === '', hasCounter, parentWrongSince };
-    const decision = decide(recipes.policyOf(path), versions, this.#circumstances);
+    const circumstances = past?.ttlMs === undefined ? this.#circumstances : this.#ttlCircumstances;
+    const decision = decide(recipes.policyOf(path), versions, circumstances);
     const { entry, isOptional = false } = decision;
     // A repeated `undo` finds the changes of what an earlier one has moved.
     const moved = decision.moved?.filter((each) => this.#znodes.after(each.path, this.#pastZxid).length === 0) ?? [];
