@@ -1,6 +1,6 @@
 import { cp, readdir, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { DoubleBarrier, withLock } from '@zkl/client-sdk';
+import { DoubleBarrier, LeaderElection, withLock } from '@zkl/client-sdk';
 import { requests } from '@zkl/zookeeper/testing';
 import { describe, expect, test } from 'vitest';
 import { splitWords } from '../../packages/cli/src/input/split-words.js';
@@ -56,6 +56,22 @@ describe('a deletion znode by znode', () => {
   });
 });
 
+test('the last line before the question counts the writes, and offers the last one alone', async () => {
+  await using cleanup = new Cleanup();
+  const site = await startSite(cleanup);
+  const root = await site.tree({ ...numbered(5), cfg: 'mine' });
+  await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${root}/${name}`)));
+  const at = await now(site);
+  await site.client.delete(`${root}/cfg`);
+  const declined = await site.run(['undo', root], { ask: () => Promise.resolve('n') });
+  expect(declined.stderr).toMatch(
+    new RegExp(`change history\\n.* 6 writes made within \\d+ s. --at ${at} takes back only`),
+  );
+  const accepted = await site.run(['undo', root, '--at', at], { ask: () => Promise.resolve('y') });
+  expect(accepted.stderr).not.toContain('writes made within');
+  expect(await site.dump(root)).toEqual({ '.': null, cfg: 'mine' });
+});
+
 describe('after locks have filled the change history', () => {
   test('a deleted subtree returns with its containers and TTL znodes, and can be exported', async () => {
     await using cleanup = new Cleanup();
@@ -85,6 +101,20 @@ describe('after locks have filled the change history', () => {
     await useLocks(site);
     expect(await site.run(['undo', root, '--at', at])).toMatchObject({ code: 4, stderr: containing('TTL znodes') });
     expect((await site.run(['undo', other, '--at', at])).code).toBe(0);
+    expect(await site.dump(root)).toMatchObject(CONFIG);
+  });
+
+  test('a forgotten election, in the subtree or beside it, fails neither `export --at` nor `undo`', async () => {
+    await using cleanup = new Cleanup();
+    const site = await startSite(cleanup, SHORT);
+    const root = await site.tree(CONFIG);
+    const at = await now(site);
+    await site.client.set(root, 'bad');
+    await using session = await site.client.session();
+    for (const path of ['/election', `${root}/election`]) await new LeaderElection(session, path).lead();
+    await useLocks(site);
+    expect(await site.run(['export', root, '--at', at])).toMatchObject({ code: 0, stdout: containing('"root"') });
+    expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
     expect(await site.dump(root)).toMatchObject(CONFIG);
   });
 
@@ -142,6 +172,11 @@ test('`history -R` lists the changes of a subtree with their values, and how to 
   const { stdout, stderr } = await site.run(['history', root, '-R', '--limit', '2', '--hide-values']);
   expect([stdout.includes('"last"'), stdout]).toEqual([false, containing('the last 2 of 8 changes')]);
   expect(stderr).toMatch(new RegExp(`--at ${hex(BigInt(since) + 2n)} .* 2 deleted`));
+  for (const words of [
+    ['-R', '--consistency', 'local'],
+    ['--since', since, '--at-least', since],
+  ])
+    expect(await site.run(['history', root, ...words])).toMatchObject({ code: 2, stderr: containing('do not work') });
 });
 
 async function restartable(cleanup: Cleanup) {

@@ -1,8 +1,9 @@
 /** The last lines before the question, which may be all that a tired person reads. */
 import { isZklError } from '@zkl/client-sdk';
-import { formatZxid } from '../base/zxid.js';
+import { formatZxid, hexZxid } from '../base/zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
+import type { Operation } from './operations.js';
 import type { RecentChanges } from './recent-changes.js';
 import type { EarlierTree } from './target.js';
 
@@ -31,9 +32,10 @@ export async function readClusterName(context: Context): Promise<ClusterName> {
 export function describeUndo(
   cluster: ClusterName,
   { root, zxid, isForeign }: EarlierTree,
-  { listing, znodes }: RecentChanges,
+  recent: RecentChanges,
   backup: { readonly from: string; readonly timeMs: number } | undefined,
 ): string[] {
+  const { listing, znodes } = recent;
   const first = listing?.changes.find((change) => change.zxid > zxid && !znodes.isRoutine(change));
   const next = first ?? listing?.changes.find((change) => change.zxid > zxid);
   const timeMs = backup?.timeMs ?? next?.timeMs ?? 0;
@@ -44,7 +46,20 @@ export function describeUndo(
     `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,
     `from ${backup ? backup.from + origin : "the servers' change history"}`,
   ];
+  if (backup === undefined) lines.push(...describeExtent(recent.operations(), zxid));
   if (backup === undefined && first !== undefined && znodes.isUndo(first))
     lines.push('The change at that time looks like an EARLIER UNDO. Taking it back repeats the mistake.');
   return lines.map(showName);
+}
+
+/** A deletion among those of a cleanup job looks like the end of a loop. Only the user knows. */
+function describeExtent(operations: readonly Operation[], at: bigint): string[] {
+  const writes = operations.flatMap((each) => each.writes).filter(({ zxid }) => zxid > at);
+  if (writes.length < 2) return [];
+  const first = writes.reduce((a, b) => (a.zxid < b.zxid ? a : b));
+  const last = writes.at(-1)!;
+  const seconds = Math.max(1, Math.ceil((last.timeMs - first.timeMs) / 1_000));
+  return [
+    `That takes back ${writes.length} writes made within ${seconds} s. --at ${hexZxid(last.zxid - 1n)} takes back only the last.`,
+  ];
 }

@@ -5,6 +5,8 @@ import { hashOf, LostValues, SLASH } from './lost-values.js';
 
 /** The approximate memory of an archived change, apart from its path, data and caller. */
 const OVERHEAD_BYTES = 700;
+/** Dropping extras takes a pass over the archive, so it leaves only this part of their limits. */
+const EXTRAS_KEPT_SHARE = 7 / 8;
 
 /** A copy of a change's row, whose offsets point into `bytes`. */
 interface ArchivedChange {
@@ -21,6 +23,9 @@ export type ArchiveReader = Pick<ChangeArchive, 'floor' | 'floorTimeMs' | 'lengt
  *
  * The limits include the persistent changes that the history still holds. A load of persistent
  * writes therefore leaves the archive empty, and copies nothing.
+ *
+ * The *extras* are the deletions of containers and TTL znodes that belong to a change of a
+ * persistent znode. They have the same limits once more, so that they displace only each other.
  *
  * Together with the history, `changesOf` a path have no gap, or a read at a past zxid would be
  * wrong: if a change is not archived, all earlier ones of its path are left out there.
@@ -40,6 +45,8 @@ export class ChangeArchive {
   readonly #awaited = new Set<number>();
   #count = 0;
   #bytes = 0;
+  #extraCount = 0;
+  #extraBytes = 0;
   #clearedAt: { readonly zxid: Zxid; readonly timeMs?: number | undefined } = { zxid: ZXID_ZERO };
   /** The row of the last change that was dropped, if `#hasDropped`. */
   readonly #floorRow = new Int32Array(c.STRIDE);
@@ -90,8 +97,10 @@ export class ChangeArchive {
 
   /** Counts a change that the history has recorded in the row at `at`. */
   onRecorded(rows: Int32Array, at: number, isPersistent: boolean): void {
-    rows[at + c.ARCHIVE_BYTES] = 0;
-    if (isPersistent) this.#reserve(rows, at);
+    const bytes = isPersistent ? OVERHEAD_BYTES + lengthOf(rows, at) : 0;
+    rows[at + c.ARCHIVE_BYTES] = bytes;
+    if (isPersistent) this.#count += 1;
+    this.#bytes += bytes;
   }
 
   /**
@@ -102,39 +111,46 @@ export class ChangeArchive {
    */
   onDeleted(rows: Int32Array, at: number, earlier: number): void {
     if (rows[at + c.EPOCH] === this.#deletingEpoch && rows[at + c.COUNTER] === this.#deletingCounter)
-      return this.#reserve(rows, at);
+      return markExtra(rows, at);
     if (rows[at + c.ARCHIVE_BYTES] === 0) return;
     this.#deletingEpoch = rows[at + c.EPOCH]!;
     this.#deletingCounter = rows[at + c.COUNTER]!;
     for (let left = earlier, row = at; left > 0; left--) {
       row = (row === 0 ? rows.length : row) - c.STRIDE;
-      if (rows[row + c.TYPE] === c.TYPE_DELETED) this.#reserve(rows, row);
+      if (rows[row + c.TYPE] === c.TYPE_DELETED) markExtra(rows, row);
     }
   }
 
   /** Stops counting a change that is rolled back or dropped. */
   onRemoved(rows: Int32Array, at: number): void {
     const bytes = rows[at + c.ARCHIVE_BYTES]!;
-    if (bytes !== 0) this.#count -= 1;
+    if (bytes <= 0) return;
+    this.#count -= 1;
     this.#bytes -= bytes;
   }
 
   /** Takes the history's oldest change. Its bytes in `ring` must not be overwritten yet. */
   onEvicted(rows: Int32Array, at: number, ring: Uint8Array): void {
     const pathHash = rows[at + c.PATH_HASH]!;
-    if (rows[at + c.TYPE] === c.TYPE_DELETED && this.#awaited.size > 0) this.#reserveIfAwaited(rows, at, ring);
+    if (rows[at + c.TYPE] === c.TYPE_DELETED && this.#awaited.size > 0) this.#markIfAwaited(rows, at, ring);
     if (rows[at + c.ARCHIVE_BYTES] === 0) {
       this.#byPathHash.delete(pathHash);
       return this.#lostValues.onLost(rows, at, ring);
     }
-    while (this.length > 0 && this.#isOverLimit) this.#dropOldest();
-    if (this.#isOverLimit) return this.#drop(rows, at);
+    const isExtra = rows[at + c.ARCHIVE_BYTES] === c.ARCHIVE_EXTRA;
+    if (!isExtra) {
+      while (this.length > 0 && this.#isOverLimit) this.#dropOldest();
+      if (this.#isOverLimit) return this.#drop(rows, at);
+    }
     const change = copyOf(rows, at, ring);
     this.#changes.push(change);
     this.#awaitContainers(change);
     const earlier = this.#byPathHash.get(pathHash);
     if (earlier === undefined) this.#byPathHash.set(pathHash, [change]);
     else earlier.push(change);
+    if (!isExtra) return;
+    this.#countExtra(change, 1);
+    if (this.#extrasExceed(1)) this.#dropOldestExtras();
   }
 
   /** Forgets all changes, up to `floor`. The history must be empty too. */
@@ -144,6 +160,7 @@ export class ChangeArchive {
     this.#lostValues.clear();
     this.#awaited.clear();
     this.#count = this.#bytes = this.#dropped = this.#deletingEpoch = this.#deletingCounter = 0;
+    this.#extraCount = this.#extraBytes = 0;
     this.#clearedAt = { zxid: floor, timeMs };
     this.#hasDropped = false;
   }
@@ -152,26 +169,43 @@ export class ChangeArchive {
     return this.#count > this.#changesMax || this.#bytes > this.#bytesMax;
   }
 
-  #reserve(rows: Int32Array, at: number): void {
-    if (rows[at + c.ARCHIVE_BYTES] !== 0 || rows[at + c.OWNER_COUNTER] !== 0) return;
-    const bytes = OVERHEAD_BYTES + lengthOf(rows, at);
-    rows[at + c.ARCHIVE_BYTES] = bytes;
-    this.#count += 1;
-    this.#bytes += bytes;
+  #extrasExceed(share: number): boolean {
+    return this.#extraCount > share * this.#changesMax || this.#extraBytes > share * this.#bytesMax;
+  }
+
+  #countExtra({ bytes }: ArchivedChange, sign: 1 | -1): void {
+    this.#extraCount += sign;
+    this.#extraBytes += sign * (OVERHEAD_BYTES + bytes.length);
+  }
+
+  /** The floor stays. Even an empty container counts as lost, because `undo` needed it. */
+  #dropOldestExtras(): void {
+    this.#changes = this.#changes.filter((change) => {
+      if (change === undefined) return false;
+      const { row, bytes } = change;
+      if (row[c.ARCHIVE_BYTES] !== c.ARCHIVE_EXTRA || !this.#extrasExceed(EXTRAS_KEPT_SHARE)) return true;
+      this.#countExtra(change, -1);
+      this.#lostValues.add(row, 0, bytes);
+      const ofPath = this.#byPathHash.get(row[c.PATH_HASH]!);
+      ofPath?.splice(0, ofPath.indexOf(change) + 1);
+      if (ofPath?.length === 0) this.#byPathHash.delete(row[c.PATH_HASH]!);
+      return false;
+    });
+    this.#dropped = 0;
   }
 
   /**
    * A container is needed to restore its children, and its counter shows which were sequential. An
    * empty znode may be the marker of a recipe, which only the container beside it shows.
    */
-  #reserveIfAwaited(rows: Int32Array, at: number, ring: Uint8Array): void {
+  #markIfAwaited(rows: Int32Array, at: number, ring: Uint8Array): void {
     if (rows[at + c.OWNER_COUNTER] !== 0 || rows[at + c.ARCHIVE_BYTES] !== 0) return;
     const start = rows[at + c.PATH]!;
     const end = start + rows[at + c.PATH_LENGTH]!;
     const isAwaited =
       this.#awaited.delete(hashOf(ring, start, end)) ||
       this.#awaited.delete(hashOf(ring, start, ring.lastIndexOf(SLASH, end - 1) + 1));
-    if (isAwaited) this.#reserve(rows, at);
+    if (isAwaited) markExtra(rows, at);
   }
 
   #awaitContainers({ row, bytes }: ArchivedChange): void {
@@ -198,6 +232,7 @@ export class ChangeArchive {
     const ofPath = this.#byPathHash.get(pathHash);
     if (ofPath?.[0] === oldest) ofPath.shift();
     if (ofPath?.length === 0) this.#byPathHash.delete(pathHash);
+    if (oldest.row[c.ARCHIVE_BYTES] === c.ARCHIVE_EXTRA) this.#countExtra(oldest, -1);
     this.#drop(oldest.row, 0);
   }
 
@@ -207,6 +242,11 @@ export class ChangeArchive {
     this.#hasDropped = true;
     this.onRemoved(rows, at);
   }
+}
+
+function markExtra(rows: Int32Array, at: number): void {
+  if (rows[at + c.ARCHIVE_BYTES] === 0 && rows[at + c.OWNER_COUNTER] === 0)
+    rows[at + c.ARCHIVE_BYTES] = c.ARCHIVE_EXTRA;
 }
 
 function viewOf(row: Int32Array, bytes: Uint8Array = new Uint8Array(0)): ChangeView {

@@ -1,4 +1,5 @@
 import { compareZxids, type Zxid } from '@zkl/wire';
+import { ELECTION_MARK } from '../locks/lock-names.js';
 import * as c from './change-fields.js';
 
 const SLOTS = 4_096;
@@ -19,9 +20,11 @@ export class LostValues {
 
   /** Takes a change that is evicted and not archived. */
   onLost(rows: Int32Array, at: number, ring: Uint8Array): void {
-    if (rows[at + c.OWNER_COUNTER] !== 0) return;
-    const hadTtl = rows[at + c.TYPE] === c.TYPE_DELETED && (rows[at + c.DELETED_FLAGS]! & c.FLAG_CONTAINER) === 0;
-    if (!hadTtl && rows[at + c.DATA_LENGTH]! <= 0 && rows[at + c.PREVIOUS_LENGTH]! <= 0) return;
+    if (rows[at + c.OWNER_COUNTER] === 0 && hasValue(rows, at, ring)) this.add(rows, at, ring);
+  }
+
+  /** Notes a change, whatever its value. */
+  add(rows: Int32Array, at: number, ring: Uint8Array): void {
     const start = rows[at + c.PATH]!;
     let hash = HASH_START;
     let parent = hash;
@@ -44,13 +47,32 @@ export class LostValues {
   }
 
   #note(hash: number, rows: Int32Array, at: number): void {
-    this.#zxids[slotOf(hash)] = rows[at + c.EPOCH]!;
-    this.#zxids[slotOf(hash) + 1] = rows[at + c.COUNTER]!;
+    const zxids = this.#zxids;
+    const slot = slotOf(hash);
+    const epoch = rows[at + c.EPOCH]! >>> 0;
+    const counter = rows[at + c.COUNTER]! >>> 0;
+    // The archive drops changes that are older than those which the history evicts.
+    if ((epoch - zxids[slot]! || counter - zxids[slot + 1]!) <= 0) return;
+    zxids[slot] = epoch;
+    zxids[slot + 1] = counter;
   }
 
   #zxidOf(hash: number): Zxid {
     return { epoch: this.#zxids[slotOf(hash)]!, counter: this.#zxids[slotOf(hash) + 1]! };
   }
+}
+
+/** The mark with which an election creates its container is no value: `undo` never restores it. */
+function hasValue(rows: Int32Array, at: number, ring: Uint8Array): boolean {
+  const type = rows[at + c.TYPE];
+  if (type === c.TYPE_SET) return rows[at + c.DATA_LENGTH]! > 0 || rows[at + c.PREVIOUS_LENGTH]! > 0;
+  const isDeletion = type === c.TYPE_DELETED;
+  if (isDeletion && (rows[at + c.DELETED_FLAGS]! & c.FLAG_CONTAINER) === 0) return true;
+  const start = rows[at + (isDeletion ? c.PREVIOUS : c.DATA)]!;
+  const length = rows[at + (isDeletion ? c.PREVIOUS_LENGTH : c.DATA_LENGTH)]!;
+  if (length !== ELECTION_MARK.length) return length > 0;
+  for (let i = 0; i < length; i++) if (ring[start + i] !== ELECTION_MARK.charCodeAt(i)) return true;
+  return false;
 }
 
 export function hashOf(bytes: Uint8Array, start = 0, end = bytes.length): number {

@@ -188,6 +188,62 @@ describe('changes of persistent znodes that the history has evicted', () => {
     }
   });
 
+  const lease = (path: string, text = '') => ({ ...create(path, text), mode: 'ttl', ttlMs: 1e6 }) satisfies Command;
+  const lostThrough = (tree: Tree, root: string): number =>
+    tree.history.archive.lostValuesThrough(bytesOf(root)).counter;
+
+  it.each([
+    ['TTL znodes', lease],
+    ['containers', container],
+  ])('are not displaced by %s that are deleted with a persistent znode', (_, make) => {
+    const tree = new Tree({ changesMax: 100, bytesMax: 1 << 20 });
+    tree.apply(create('/a', 'good'));
+    for (let i = 0; i < 5; i++) tree.apply(set('/a', `${i}`));
+    const before = tree.versions('/a');
+    const deleteWith = (parent: string, count: number): number => {
+      const paths = Array.from({ length: count }, (__, i) => `${parent}/${i}`);
+      for (const command of [create(parent, ''), ...paths.map((path) => make(path))]) tree.apply(command);
+      tree.transact({ then: [...paths, parent].map(remove) });
+      const { counter } = tree;
+      churn(tree, 60);
+      return counter;
+    };
+    const large = deleteWith('/large', 30);
+    deleteWith('/small', 3);
+    expect(tree.versions('/a')).toEqual(before);
+    expect(tree.history.archive.floor.counter).toBe(0);
+    expect(tree.history.archive.length).toBeLessThanOrEqual(20);
+    expect([lostThrough(tree, '/large'), lostThrough(tree, '/small')]).toEqual([large, 0]);
+    expect([...tree.history.archivedOf(bytesOf('/large/0'))]).toEqual([]);
+    expect([...tree.history.archivedOf(bytesOf('/small/0'))]).toHaveLength(1);
+  });
+
+  it('still lack a later value of a TTL znode when an earlier deletion is dropped', () => {
+    const tree = new Tree({ changesMax: 40 });
+    const deleteWith = (parent: string, names: readonly number[]): void => {
+      const paths = names.map((i) => `${parent}/${i}`);
+      for (const command of [create(parent, ''), ...paths.map((path) => lease(path))]) tree.apply(command);
+      tree.transact({ then: [...paths, parent].map(remove) });
+    };
+    deleteWith('/a', [0, 1, 2]);
+    tree.apply(lease('/lease', 'mine'));
+    const { counter } = tree;
+    deleteWith('/b', [0, 1]);
+    churn(tree, 40);
+    expect([lostThrough(tree, '/a/0') > 0, lostThrough(tree, '/')]).toEqual([true, counter]);
+  });
+
+  it.each([
+    ["an election's container", container('/x', 'election'), 0],
+    ['a container with another value', container('/x', 'electron'), 2],
+    ['a TTL znode', lease('/x', 'election'), 2],
+  ])('lack a value, or none, once %s is forgotten', (_, command, counter) => {
+    const tree = new Tree({ changesMax: 40 });
+    for (const each of [command, remove('/x')]) tree.apply(each);
+    churn(tree, 40);
+    expect([lostThrough(tree, '/'), lostThrough(tree, '/x')]).toEqual([counter, counter]);
+  });
+
   it('keep their caller', () => {
     const tree = new Tree({ changesMax: 40 });
     tree.raiseLevel(LEVEL_OF_CALLERS);

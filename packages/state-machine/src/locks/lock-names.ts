@@ -32,7 +32,7 @@ export const SEMAPHORE_LAYOUTS: readonly { readonly permits: string; readonly qu
 /**
  * The data that the SDK gives the parent znode of an election, whose entries are those of a lock.
  */
-const ELECTION_MARK = 'election';
+export const ELECTION_MARK = 'election';
 
 /** The same for the queue of the instances of a scheduled job. */
 export const SCHEDULE_MARK = 'schedule';

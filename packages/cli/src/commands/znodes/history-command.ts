@@ -68,8 +68,14 @@ async function showVersions(
   if (from !== undefined && options.limit !== undefined)
     throw new UsageError('--limit does not work with --from', 'Use --since, or pipe the output to tail.');
   if (from !== undefined) return showBackupHistory(context, path, { from, since, recursive, hideValues });
-  if (since !== undefined || recursive === true)
+  if (since !== undefined || recursive === true) {
+    if (options.consistency === 'local' || options.atLeast !== undefined)
+      throw new UsageError(
+        '--consistency local and --at-least do not work with --recursive or --since',
+        'Leave them out: the list has every acknowledged write. Without a quorum, pass --from with a copy of a data directory.',
+      );
     return (await import('./recent-history.js')).showRecentChanges(context, path, options);
+  }
   const client = await connection.client();
   const limit = options.limit;
   const found = await client.history(path, { ...toReadOptions(options), limit, ...callOptions(context) });
