@@ -148,6 +148,21 @@ it('delays writes while the backlog grows, for one round of the waiting streams'
   expect(counts).toEqual([1, 1, 1, 1, 2]);
 });
 
+it('delays no write for watches that catch up', async () => {
+  await start({ backlogBytesPause: 5, roundBytes: 1 }, '/none');
+  const from = server.create('/a');
+  for (let i = 0; i < 20; i++) server.create(`/a/${i}`);
+  server.isManual = true;
+  for (const client of clients) client.send({ kind: 'watch', watch: { id: 2, path: '/a', scope: 'subtree', from } });
+  let log = '';
+  for (let turn = 1; turn <= 30; turn++) {
+    log += (await nextTurn())[2]!;
+    server.coordination.propose(encodeCommand(create('/b')), () => undefined);
+    expect(server.proposals).toHaveLength(turn);
+  }
+  expect(log).toContain('2: /a/19');
+});
+
 it('holds no write beyond the end of its leadership', async () => {
   await start({ backlogBytesPause: 5 });
   server.isManual = true;

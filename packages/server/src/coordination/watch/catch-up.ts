@@ -37,6 +37,7 @@ export class CatchUp {
     this.#historyIndex = historyIndex;
     this.#events = events;
     this.#dispatcher = new ChangeDispatcher(source, delivery, {
+      onEncoded: (bytes) => delivery.onEncoded(bytes, false),
       onDelivered: (changes) => events.onDelivered(changes),
       onFull: (watcher, position) => {
         this.#leave(watcher);

@@ -21,6 +21,12 @@ export const DELIVERY_LIMITS: DeliveryLimits = {
   waitingBytesMax: 2 * 1024 * 1024,
 };
 
+/** The size of all events encoded so far, and of those that are not for a catch-up. */
+interface Encoded {
+  readonly bytes: number;
+  readonly liveBytes: number;
+}
+
 /** A write to a socket takes about as long as sending this many more bytes. */
 const SEND_BYTES = 8 * 1024;
 
@@ -34,10 +40,10 @@ const SEND_BYTES = 8 * 1024;
  */
 export class DeliveryQueue {
   readonly limits: DeliveryLimits;
-  /** Each task, with the value of `#encodedBytes` when it began to wait. */
-  readonly #waiting = new Map<() => void, number>();
-  #encodedBytes = 0;
-  #backlogStart = 0;
+  /** Each task, with the value of `#encoded` when it began to wait. */
+  readonly #waiting = new Map<() => void, Encoded>();
+  #encoded: Encoded = { bytes: 0, liveBytes: 0 };
+  #backlogStart = this.#encoded;
   #usedBytes = 0;
   #isTurnDue = false;
 
@@ -50,9 +56,10 @@ export class DeliveryQueue {
     return this.#waiting.size === 0 && this.#usedBytes < this.limits.turnBytes;
   }
 
-  /** True if writes produce events faster than they are sent. */
+  /** True if writes produce events faster than they are sent. A catch-up must not delay writes. */
   get isCongested(): boolean {
-    return this.#backlogBytes > this.limits.backlogBytesPause;
+    const liveBytes = this.#encoded.liveBytes - this.#backlogStart.liveBytes;
+    return this.#waiting.size > 0 && liveBytes > this.limits.backlogBytesPause;
   }
 
   /** Whether a client that waits with this many bytes of events may be given more. */
@@ -61,12 +68,13 @@ export class DeliveryQueue {
   }
 
   get #backlogBytes(): number {
-    return this.#waiting.size === 0 ? 0 : this.#encodedBytes - this.#backlogStart;
+    return this.#waiting.size === 0 ? 0 : this.#encoded.bytes - this.#backlogStart.bytes;
   }
 
   /** Counts new events, once for all clients that share them. */
-  onEncoded(bytes: number): void {
-    this.#encodedBytes += bytes;
+  onEncoded(bytes: number, isLive: boolean = true): void {
+    const before = this.#encoded;
+    this.#encoded = { bytes: before.bytes + bytes, liveBytes: before.liveBytes + (isLive ? bytes : 0) };
   }
 
   /** Charges messages of this total size to the current turn. */
@@ -78,8 +86,8 @@ export class DeliveryQueue {
 
   /** Runs `task` in a later turn, after all tasks that wait now. It must call `onSent` itself. */
   wait(task: () => void): void {
-    if (this.#waiting.size === 0) this.#backlogStart = this.#encodedBytes;
-    if (!this.#waiting.has(task)) this.#waiting.set(task, this.#encodedBytes);
+    if (this.#waiting.size === 0) this.#backlogStart = this.#encoded;
+    if (!this.#waiting.has(task)) this.#waiting.set(task, this.#encoded);
     this.#scheduleTurn();
   }
 
@@ -92,8 +100,8 @@ export class DeliveryQueue {
   #runTurn(): void {
     this.#isTurnDue = false;
     this.#usedBytes = 0;
-    for (const [task, encodedBytes] of this.#waiting) {
-      this.#backlogStart = encodedBytes;
+    for (const [task, encoded] of this.#waiting) {
+      this.#backlogStart = encoded;
       if (this.#usedBytes >= this.limits.turnBytes) return;
       this.#waiting.delete(task);
       task();
