@@ -10,6 +10,9 @@ import (
 // txnOpsMax is etcd's default limit on the operations of one transaction.
 const txnOpsMax = 128
 
+const keepAliveAttemptsMax = 20
+const keepAliveRetryDelay = 200 * time.Millisecond
+
 // leaseSession is a lease of etcd, with a connection of its own and a keep-alive stream.
 type leaseSession struct {
 	*pool
@@ -33,9 +36,23 @@ func (s *leaseSession) stream(method string) grpc.ClientStream {
 	return stream
 }
 
+// heartbeat opens another stream if the server has ended this one, as etcd's client does.
 func (s *leaseSession) heartbeat() {
 	request, response := flag(nil, 1, s.id), []byte(nil)
-	if s.keepAlive.SendMsg(&request) != nil || s.keepAlive.RecvMsg(&response) != nil {
+	for attempt := 1; ; attempt++ {
+		// A failure of the send is reported by the receive.
+		_ = s.keepAlive.SendMsg(&request)
+		err := s.keepAlive.RecvMsg(&response)
+		if err == nil {
+			break
+		}
+		if attempt == keepAliveAttemptsMax {
+			fail("a lease cannot be renewed: %v", err)
+		}
+		time.Sleep(keepAliveRetryDelay)
+		s.keepAlive = s.stream("/etcdserverpb.Lease/LeaseKeepAlive")
+	}
+	if numberIn(response, 3) == 0 {
 		fail("a lease was lost")
 	}
 }
