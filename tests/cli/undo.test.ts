@@ -169,6 +169,23 @@ describe('the data of an application', () => {
     expect(result).toMatchObject({ code: 2, stderr: expect.stringContaining('requires --at') as unknown });
   });
 
+  test('is named, with the limits that a backup has, until its quota is set again', async () => {
+    const root = await site.tree(CONFIG);
+    await site.client.setQuota(root, { countHard: 777, bytesSoft: 5_000 });
+    const [from, at] = [await backup(), await now()];
+    const undo = (...options: string[]) => site.run(['undo', root, '--at', at, ...options]);
+    await site.client.deleteRecursive(root);
+    await site.client.put(`${root}/flags`, 'default');
+    const first = await undo();
+    expect(first).toMatchObject({ code: 4, stderr: expect.stringContaining(`quota of 1 znode (${root})`) as unknown });
+    expect(await site.dump(root)).toEqual(CONFIG);
+    const { stdout, stderr } = await undo('--from', from, '--dry-run');
+    expect(stderr).toContain(`(${root} --count-hard 777 --bytes-soft 5000)`);
+    expect(stdout).toContain('no changes: 4 znodes unchanged, but see the notes');
+    await site.client.setQuota(root, { countHard: 777 });
+    expect(await undo()).toMatchObject({ code: 0, stdout: expect.stringContaining('up to date') as unknown });
+  });
+
   test('is not restored without its ACL, unless the user agrees', async () => {
     const root = await site.tree({});
     const { client: zookeeper } = await openSession(cleanup, site.endpoint);

@@ -19,6 +19,8 @@ export interface Entry {
   readonly sequence?: number | undefined;
   readonly hasAcl?: boolean;
   readonly hasQuota?: boolean;
+  /** Only in a backup: its limits, as the options of `quota set`. */
+  readonly quotaOptions?: string | undefined;
   /** Only in a snapshot with `withZxids`, unless the znode changed while that was read. */
   readonly czxid?: bigint;
   readonly mzxid?: bigint;

@@ -83,11 +83,20 @@ function attributesOf(state: State, root: string): ReadonlyMap<string, Partial<E
   let cursor: string | undefined;
   do {
     const { found, next } = state.scanAttributes(root, cursor);
-    for (const { path, container, ttlMs, hasQuota, hasAcl } of found)
-      attributes.set(toRelative(root, path), { container, ttlMs: ttlMs || undefined, hasQuota, hasAcl });
+    for (const { path, container, ttlMs, hasQuota, hasAcl } of found) {
+      const quotaOptions = hasQuota ? quotaOptionsOf(state.quota(path)) : undefined;
+      attributes.set(toRelative(root, path), { container, ttlMs: ttlMs || undefined, hasQuota, quotaOptions, hasAcl });
+    }
     cursor = next;
   } while (cursor !== undefined);
   return attributes;
+}
+
+function quotaOptionsOf(answer: ReturnType<State['quota']>): string {
+  return Object.entries((answer.kind === 'quota' && answer.quota) || {})
+    .filter(([, limit]) => limit !== undefined)
+    .map(([name, limit]) => `--${name.replace(/[A-Z]/, '-$&').toLowerCase()} ${String(limit)}`)
+    .join(' ');
 }
 
 function* entriesOf(state: State, root: string, attributes: ReadonlyMap<string, Partial<Entry>>): Generator<Entry> {

@@ -43,6 +43,8 @@ export interface Job {
   readonly confirm?: (() => Promise<void>) | undefined;
   /** For `cp` and `mv`: the result in place of the list of writes. A dry run then shows no data. */
   readonly summary?: () => string;
+  /** Follows the number of znodes if nothing changes. Default: `up to date`. */
+  readonly unchangedText?: string | undefined;
   /** What to do if the command has stopped after a part of its writes. */
   readonly resumeHint: string;
   /** What to do if another client has changed a znode meanwhile. */
@@ -106,7 +108,7 @@ export async function runPlan(context: Context, job: Job): Promise<number> {
   const counts = { created: create.count, updated: update.count, deleted: remove.count, unchanged: unchanged.count };
   const object = { ...job.result, dryRun, ...counts, transactions: written.transactions, notes };
   await answer(context, { zxid: written.zxid, elapsedMs: performance.now() - job.beganMs }, object, () => [
-    count > 0 && !dryRun && job.summary ? job.summary() : summarize(totals, dryRun, transactions),
+    count > 0 && !dryRun && job.summary ? job.summary() : summarize(totals, dryRun, transactions, job.unchangedText),
   ]);
   return exitCode;
 }
@@ -142,9 +144,9 @@ async function survey(
   return { totals, transactions: batcher.count };
 }
 
-function summarize(totals: Totals, dryRun: boolean, transactions: number): string {
+function summarize(totals: Totals, dryRun: boolean, transactions: number, unchangedText = 'up to date'): string {
   const { create, update, delete: remove, unchanged } = totals;
-  if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode', 'znodes')} up to date`;
+  if (transactions === 0) return `no changes: ${countOf(unchanged.count, 'znode', 'znodes')} ${unchangedText}`;
   if (dryRun) return `dry run: ${describePlan(totals, transactions)}`;
   return `${create.count} created, ${update.count} updated, ${remove.count} deleted, ${unchanged.count} unchanged${describeCounters(totals, 'advanced')}`;
 }

@@ -113,6 +113,7 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
       const usesValue = type === 'deleted' ? policy.returnsAt !== undefined : policy.value !== 'independent';
       if (usesValue && kept !== undefined && !isSameValue(before, kept)) remarks.add('diverged');
       if (author === 'presumed') remarks.add('presumed');
+      else if (author === 'recipe' && change.followsEphemeral) remarks.add('acknowledged');
       if (doubtful && (!doubtful.deleted || isSameValue(after, doubtful.before))) doubtful = undefined;
     }
     kept = after;
@@ -121,11 +122,13 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
   // It may be newer than the listed changes.
   if (kept === undefined) kept = valueOf(now);
   if (doubtful !== undefined) remarks.add(doubtful.deleted ? 'unknownDeletion' : 'unknownValue');
+  const isUsedSince = (zxid: bigint): boolean =>
+    versions.changes.some((each) => each.zxid >= zxid && circumstances.authorOf(each) === 'recipe');
   // A holder that has read the wrong value would overwrite the right one.
-  const hasStaleReader =
-    parentWrongSince !== undefined &&
-    versions.changes.some((each) => each.zxid > parentWrongSince && circumstances.authorOf(each) === 'recipe');
+  const hasStaleReader = parentWrongSince !== undefined && isUsedSince(parentWrongSince + 1n);
   const raised = hasStaleReader ? policy.superseding?.(kept, presentZxid, presentZxid) : undefined;
+  if (raised === undefined && policy.superseding && parentWrongSince !== undefined && isUsedSince(parentWrongSince))
+    remarks.add('admitted');
   if (raised !== undefined || (start.isRaised && kept === start.kept)) remarks.add('raised');
   else if (remarks.size === 0 && now !== undefined && !isSameValue(kept, valueOf(past)))
     remarks.add(policy.isOverlay ? 'fenced' : 'newer');

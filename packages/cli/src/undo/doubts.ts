@@ -125,9 +125,9 @@ function earlierDeletions(
 
 /** Finds an operation shortly before `at` that this one may continue. */
 function earlierPart(operations: readonly Operation[], operation: Operation, at: bigint): Doubt | undefined {
-  const deleted = new Set(operation.writes.flatMap(({ changes }) => changes.filter(isLoss).map(({ path }) => path)));
+  const damaged = new Set(damagedPaths(operation));
   const hasCreatedThem = ({ changes }: Write): boolean =>
-    changes.some(({ type, path }) => type === 'created' && deleted.has(path));
+    changes.some(({ type, path }) => type === 'created' && damaged.has(path));
   let start = operation;
   let isIncomplete = false;
   for (const each of operations.toReversed()) {
@@ -136,13 +136,24 @@ function earlierPart(operations: readonly Operation[], operation: Operation, at:
     // Going back further would delete the znodes that are to return.
     if (each.writes.some(hasCreatedThem)) break;
     isIncomplete ||= operation.timeMs - last.timeMs <= SLOW_PAUSE_MS_MAX && isResumed(each, operation);
-    if (each.writes.some(isLarge) || (each.counts.deleted > 0 && start.counts.deleted > 0)) start = each;
+    if (each.writes.some(isLarge) || (each.counts.deleted > 0 && start.counts.deleted > 0)) {
+      start = each;
+      for (const path of damagedPaths(each)) damaged.add(path);
+    }
   }
   if (start === operation) return undefined;
   return {
-    note: `The same caller made similar changes shortly before, from ${timeOf(start)} on, which stay. If they are part of the mistake, pass ${optionBefore(start)}.`,
+    note: `Some changes shortly before stay, from ${timeOf(start)} on, beginning with ${describeOperation(start)}. If they are part of the mistake, pass ${optionBefore(start)}.`,
     isIncomplete,
   };
+}
+
+/** What an operation deletes, or overwrites in bulk. One `set` may correct a wrong creation. */
+function damagedPaths({ writes }: Operation): string[] {
+  return writes.flatMap((write) => {
+    const isBulk = isLarge(write);
+    return write.changes.filter((each) => isLoss(each) || (isBulk && each.type === 'set')).map(({ path }) => path);
+  });
 }
 
 /** Whether two operations look like one loop, or one `apply`, with a pause in it. */

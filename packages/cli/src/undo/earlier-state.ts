@@ -99,7 +99,7 @@ function historyGone(problem: string, { rememberedAfter, sinceMs }: ChangeListin
 /** Lists the last operations, each with the `--at` that undoes it and all later ones. */
 export function showOperations(
   { output }: Context,
-  { znodes }: RecentChanges,
+  { listing, znodes }: RecentChanges,
   operations: readonly Operation[],
   limit = OPERATIONS_SHOWN,
 ): void {
@@ -110,13 +110,16 @@ export function showOperations(
   for (const operation of operations.slice(-limit)) {
     const { zxid, timeMs, caller, isCut, writes } = operation;
     const [first] = writes[0]!.counted;
-    const undo = first && znodes.isUndo(first) ? ', looks like an undo' : '';
+    const undo = first && znodes.isUndo(first) ? ', restored earlier values' : '';
     const when = new Date(timeMs).toISOString();
     const cut = isCut === 'no' ? '' : `, ${isCut} the rest of an earlier change`;
     output.note(
       `  --at ${hexZxid(zxid - 1n)}  ${when}  ${showName(caller) || '-'}  ${describeOperation(operation)}${undo}${cut}`,
     );
   }
+  const fenced = listing?.changes.findLast((change) => znodes.isFencedWrite(change));
+  if (fenced !== undefined)
+    output.note(`the writes of lock holders are listed only for the znode itself, such as ${showName(fenced.path)}`);
 }
 
 /** In a script, the last change may be another one than its author has in mind. */

@@ -152,6 +152,17 @@ describe('the transactions of an apply', () => {
   });
 });
 
+it('the creation of znodes is not offered as the start of their overwrite', () => {
+  const log = new Log();
+  log.write(...many(300, '+/app/a'));
+  log.timeMs += 3_000;
+  const at = log.write(...many(300, '=/app/a'));
+  expect(log.undo()).toMatchObject({ at, offered: [] });
+  log.timeMs += 3_000;
+  log.write('=/app/b');
+  expect(log.undo()).toMatchObject({ offered: [at], notes: expect.stringContaining('300 set') as unknown });
+});
+
 it('the zxid of the mistake itself is pointed out, although another change has followed', () => {
   const log = new Log();
   const at = log.each(['-/app/a', '=/app/b']);

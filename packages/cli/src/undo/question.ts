@@ -44,11 +44,11 @@ export function describeUndo(
   const lines = [
     `${root} on ${cluster.text}`,
     `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,
-    `from ${backup ? backup.from + origin : "the servers' change history"}`,
+    `from ${backup ? backup.from + origin : "the servers' change history, which lacks changes of quotas and ACLs"}`,
   ];
   if (backup === undefined) lines.push(...describeExtent(recent.operations(), zxid));
   if (backup === undefined && first !== undefined && znodes.isUndo(first))
-    lines.push('The change at that time looks like an EARLIER UNDO. Taking it back repeats the mistake.');
+    lines.push('That change restored earlier values. If it was an EARLIER UNDO, taking it back repeats the mistake.');
   return lines.map(showName);
 }
 

@@ -8,11 +8,15 @@ const LOSSES = {
   unknownValue: (what) =>
     `Kept the newer state of ${what}, which may be a fencing token or a copied queue item. If it is wrong, set or delete it.`,
   diverged: (what) =>
-    `After the mistake, clients continued from a wrong state of ${what}. Their last value stays, so work may repeat until you correct it.`,
+    `After the mistake, clients continued from a wrong state of ${what}. Their last value stays, and lacks what was there before, such as a count or a job's earlier runs. ` +
+    '`history <path>` shows both values. If work would repeat without the earlier one, set a value that includes it.',
   forgotten: (what) =>
     `The last state of ${what} is beyond the change history. Jobs, items and sequential znodes are not restored. ` +
     'A fenced value or TTL znode may lack later work, which would then repeat.',
   blocked: (what) => `Not restored: ${what}, whose path is now an ephemeral znode, or whose parent cannot return.`,
+  ttl: (what) => `A client has created ${what} again, and so added or removed a TTL. Only a new znode can change that.`,
+  quota: (what) =>
+    `Not restored: the quota of ${what}. Use \`quota set\`. Only a backup has the limits, which \`undo --from\` shows here.`,
 } satisfies Record<string, (what: string) => string>;
 
 const NOTES = {
@@ -23,8 +27,11 @@ const NOTES = {
   counter: (what) => `Kept ${what}, whose sequence counter a deletion would reset.`,
   presumed: (what) => `Left out ${what}, created after the earlier state and then consumed or released.`,
   raised: (what) => `Raised the fencing token in ${what}. Holders must acquire their lock again.`,
+  admitted: (what) =>
+    `The fencing token in ${what} still admits the holder of the value that goes back. If that holder may write again, acquire the lock and call \`fencedGet\`.`,
+  acknowledged: (what) =>
+    `Left out ${what}, which consumers have acknowledged since. If an item was not processed, enqueue it again: \`history <path>\` has its value.`,
   droppedRun: (what) => `A run of the job in ${what} was in progress at the deletion. It is not repeated.`,
-  quota: (what) => `Left out the quota of ${what}: see \`quota set\`.`,
 } satisfies Record<string, (what: string) => string>;
 
 export type Remark = keyof typeof LOSSES | keyof typeof NOTES;
@@ -36,10 +43,10 @@ export class Remarks {
   readonly #paths = new Map<string, Examples>();
 
   /** All remarks about one path must be added in a row. */
-  add(remark: Remark, path: string): void {
+  add(remark: Remark, path: string, detail?: string): void {
     if (remark in LOSSES && this.losses.at(-1) !== path) this.losses.push(path);
     if (!this.#paths.has(remark)) this.#paths.set(remark, new Examples());
-    this.#paths.get(remark)!.add(path);
+    this.#paths.get(remark)!.add(detail ? `${path} ${detail}` : path);
   }
 
   /** The losses come last, where they are seen. */

@@ -45,8 +45,15 @@ class Story {
     const doomed = this.#entries().filter((each) => each.path === path || isBelow(each.path, path));
     return this.together(() => {
       for (const each of doomed.reverse()) {
-        const { sequence = 0, container = false, ttlMs = 0 } = each;
-        const deleted = { sequence, container, ttlMs: BigInt(ttlMs), ...flags } as PastChange['deleted'];
+        const { sequence = 0, container = false, ttlMs = 0, hasQuota, hasAcl } = each;
+        const deleted = {
+          sequence,
+          container,
+          ttlMs: BigInt(ttlMs),
+          hasQuota,
+          hasAcl,
+          ...flags,
+        } as PastChange['deleted'];
         this.#list('deleted', each.path, each, deleted, 0);
         this.#tree.delete(each.path);
       }
@@ -102,6 +109,7 @@ class Story {
       values: Object.fromEntries([...target].filter(textOf).map((each) => [each.path, textOf(each)])),
       named: target.notRestored.map((path) => path.slice('/r'.length)),
       notes: target.notes.join('\n'),
+      entries: [...target],
       steps: [...undoSteps(target, present, znodes.recipes)()].filter(({ kind }) => kind !== 'unchanged'),
     };
   }
@@ -157,6 +165,23 @@ describe("the application's data", () => {
       ['/a', '/a/b'],
     ],
   ]);
+});
+
+describe('a deleted znode', () => {
+  const deleted = (s: Story, attributes: Partial<Entry>): Story => s.put('/a', '1', attributes).at().remove('/a');
+  const [QUOTA, BACK] = [{ hasQuota: true }, { '/a': '1' }];
+  check([
+    ['is named if it had a quota', (s) => deleted(s, QUOTA), BACK, ['/a']],
+    ['is named if it was created again without its quota', (s) => deleted(s, QUOTA).put('/a', '1'), BACK, ['/a']],
+    ['is not named once it has a quota again', (s) => deleted(s, QUOTA).put('/a', '2', QUOTA), BACK],
+    ['is named if it was created again without its TTL', (s) => deleted(s, TTL).put('/a', '1'), BACK, ['/a']],
+    ['is named if it was created again with a TTL', (s) => deleted(s, {}).put('/a', '1', TTL), BACK, ['/a']],
+  ]);
+
+  test.for([{ hasAcl: true }, { container: true }])('still needs %o if it has its value again', async (attributes) => {
+    const { entries } = await deleted(new Story(), attributes).put('/a', '1').undo();
+    expect(entries.at(-1)).toMatchObject(attributes);
+  });
 });
 
 describe('a fenced znode', () => {
@@ -240,6 +265,25 @@ test('a fenced value that the user names goes back, with a note if that loses pr
   expect(notes).toContain('loses what lock holders have written');
 });
 
+test('a note says if the holder that wrote a wrong value can still write', async () => {
+  const story = new Story().fenced('', '1', T1).at().fenced('', 'oops', T2);
+  expect((await story.undo()).notes).toContain('(/r/token) still admits');
+  const { notes } = await story.put('/token', T3).undo();
+  expect(notes).toContain('Raised');
+  expect(notes).not.toContain('still admits');
+});
+
+test("a holder's write is pointed out, unless it is of the named znode and so is listed", () => {
+  const story = new Story().put('/x', '0').fenced('/x', '1', T1).put('/x', 'oops').fenced('', '1', T1);
+  const { znodes } = story.read();
+  expect(story.changes.filter((each) => znodes.isFencedWrite(each))).toEqual([story.changes[2]]);
+});
+
+test('a note says what a value lacks from which clients have continued', async () => {
+  const story = new Story().put('/x', '0').fenced('/x', '50', T1).at().put('/x', '0').fenced('/x', '1', T2);
+  expect((await story.undo()).notes).toMatch(/\(\/r\/x\).* lacks what was there before.*`history <path>`/);
+});
+
 describe('a queue', () => {
   const [A, B] = ['/items/item-0000000000', '/items/item-0000000001'];
   const ACKNOWLEDGED = { afterEphemeral: true };
@@ -251,6 +295,13 @@ describe('a queue', () => {
     expect(await story.undo()).toMatchObject({ values: { [renamed]: 'b' }, named: [] });
     expect(await itemsAfter(story.put(renamed, 'b'))).toEqual(['b']);
     expect(await itemsAfter(story.remove(renamed, ACKNOWLEDGED))).toEqual([]);
+  });
+
+  test('leaves out acknowledged items, with a note', async () => {
+    const story = new Story().put(A, 'a').at().put(B, 'b').remove(A, ACKNOWLEDGED).remove(B, ACKNOWLEDGED);
+    const { named, notes } = await story.undo();
+    expect(named).toEqual([]);
+    expect(notes).toContain(`Left out 2 znodes (/r${A}, /r${B}), which consumers have acknowledged`);
   });
 
   test('takes no batch of deletions for an acknowledgement', async () => {
@@ -416,6 +467,13 @@ test('a write that brings back earlier values looks like an undo', () => {
   const story = new Story().put('/a', 'good').put('/a', 'oops').put('/a', 'good').remove('/a').put('/a', 'good');
   const { znodes } = story.read();
   expect(story.changes.slice(1).map((change) => znodes.isUndo(change))).toEqual([false, false, true, false, true]);
+});
+
+test('a counter that repeats its steps does not look like an undo', () => {
+  const story = new Story();
+  for (const count of ['1', '2', '3', '1', '2', '3']) story.put('/n', count);
+  const { znodes } = story.read();
+  expect(story.changes.slice(-3).map((change) => znodes.isUndo(change))).toEqual([true, false, false]);
 });
 
 test('a lease of a backup is named if its release is forgotten and later changes of plain data are not', async () => {

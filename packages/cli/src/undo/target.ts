@@ -155,10 +155,12 @@ class Builder {
 
     if (parent !== undefined) for (const each of moved) spool.add({ ...each, path: toRelative(this.#root, each.path) });
     const isReplaced = entry !== undefined && now !== undefined && !isSameData(entry, now);
-    if (now === undefined && entry?.hasQuota && isWanted) this.remarks.add('quota', path);
+    if (isWanted && (past ?? entry)?.hasQuota && !now?.hasQuota) this.remarks.add('quota', path, past?.quotaOptions);
+    if (isWanted && past && now && !past.ttlMs !== !now.ttlMs && !changes.some(({ isExpiry }) => isExpiry))
+      this.remarks.add('ttl', path);
     if (parent === undefined && recipes.isRootRewound && (this.#circumstances.gap || changes.some(isFencedSet)))
       this.remarks.add('fencedRoot', path);
-    const written = entry && toWritten(entry, versions);
+    const written = entry && toWritten(entry, versions, this.#pastZxid);
     this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined });
     if (written !== undefined && !isOptional) this.#addAncestors(spool);
   }
@@ -191,8 +193,10 @@ function isFencedSet({ type, path, write }: Change): boolean {
 }
 
 /** Gives a znode the highest sequence counter that it has had. */
-function toWritten(entry: Entry, { past, now, changes }: Versions): Entry {
-  const znode = now && isSameData(entry, now) ? now : entry;
+function toWritten(entry: Entry, { past, now, changes }: Versions, pastZxid: bigint): Entry {
+  // A znode that was created again may have the right value, but lack its ACL or its kind.
+  const isRecreated = (now?.czxid ?? 0n) > pastZxid || changes.some(({ deleted }) => deleted);
+  const znode = now && !isRecreated && isSameData(entry, now) ? now : entry;
   const { path, data, ttlMs, hasAcl = false } = znode;
   // The cleanup would delete a container again, and its value with it.
   const container = now === undefined ? isBareContainer(znode) : znode.container === true;

@@ -51,6 +51,7 @@ export async function writeUndo(context: Context, undo: Undo): Promise<number> {
       options,
       beganMs,
       steps,
+      unchangedText: undo.notes.length > 0 ? 'unchanged, but see the notes' : undefined,
       review: () => Promise.resolve(undo.notes),
       confirm: canConfirm(context)
         ? async () => {

@@ -82,13 +82,26 @@ export class ZnodeChanges {
     return type === 'deleted' ? change.extent === 'alone' && path !== this.#root : type === 'set';
   }
 
-  /** Whether a write has only brought back what its znodes had before, as `undo` does. */
+  /** Whether a lock holder has written a value that goes back only if the user names its path. */
+  isFencedWrite({ type, path, zxid }: PastChange): boolean {
+    if (type !== 'set' || path === this.#root) return false;
+    const policy = this.recipes.policyOf(path);
+    return (
+      policy.kind === 'latest' && !!policy.isOverlay && this.#listedAuthorOf(this.#find(path, zxid, type)) === 'recipe'
+    );
+  }
+
+  /** Whether a write has only brought back earlier values, as `undo` or an `import` does. */
   isUndo({ path, zxid, type }: Pick<PastChange, 'path' | 'zxid' | 'type'>): boolean {
     const written = this.#find(path, zxid, type).write.filter(
       (change) => change.type !== 'deleted' && this.#listedAuthorOf(change) === 'other',
     );
-    const isReturn = (change: ZnodeChange): boolean =>
-      this.#byPath.get(change.path)!.some((each) => each.zxid < zxid && isSameValue(each.before, change.after));
+    const isReturn = ({ path: changed, before, after }: ZnodeChange): boolean => {
+      const earlier = this.#byPath.get(changed)!.filter((each) => each.zxid < zxid);
+      // A counter that has gone back repeats its steps, and so also gets values that it had before.
+      const isRepeated = earlier.some((each) => isSameValue(each.before, before) && isSameValue(each.after, after));
+      return earlier.slice(isRepeated ? -1 : 0).some((each) => isSameValue(each.before, after));
+    };
     return (
       written.length > 0 && written.every((change) => !isSameValue(change.before, change.after) && isReturn(change))
     );
