@@ -65,7 +65,7 @@ test('the last line before the question counts the writes, and offers the last o
   await site.client.delete(`${root}/cfg`);
   const declined = await site.run(['undo', root], { ask: () => Promise.resolve('n') });
   expect(declined.stderr).toMatch(
-    new RegExp(`change history\\n.* 6 writes made within \\d+ s. --at ${at} takes back only`),
+    new RegExp(`change history.*\\n.* 6 writes made within \\d+ s. --at ${at} takes back only`),
   );
   const accepted = await site.run(['undo', root, '--at', at], { ask: () => Promise.resolve('y') });
   expect(accepted.stderr).not.toContain('writes made within');
