@@ -142,12 +142,23 @@ describe('the data of an application', () => {
     expect(result).toMatchObject({ code: 1, stderr: expect.stringContaining('NO_NODE') as unknown });
   });
 
-  test('returns if a TTL znode was overwritten, or is named after its deletion', async () => {
+  test('stays deleted if the undo of its creation is repeated', async () => {
+    const [root, at] = [site.newPath(), await now()];
+    await site.client.put(root, 'oops');
+    expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
+    const again = await site.run(['undo', root, '--at', at]);
+    expect(again).toMatchObject({ code: 0, stderr: expect.stringContaining('already deleted') as unknown });
+  });
+
+  test('returns if it is a TTL znode that is named after an overwrite or its deletion', async () => {
     const root = await site.tree({});
     const banner = `${root}/banner`;
     await site.client.create(banner, 'good', { ttlMs: 600_000 });
+    const at = await now();
     await site.client.set(banner, 'oops');
-    expect((await undoLast(root)).code).toBe(0);
+    expect((await site.run(['undo', root, '--at', at])).code).toBe(4);
+    expect(await text(banner)).toBe('oops');
+    expect((await undoLast(banner)).code).toBe(0);
     await site.client.delete(banner);
     expect((await undoLast(banner)).code).toBe(0);
     expect(await text(banner)).toBe('good');
@@ -496,7 +507,8 @@ test('a deleted fenced value does not go back to the backup, although its writes
   await fencedSet(short.client, `${root}/progress`, '2', BigInt(await now(short)));
   await short.tree(numbered(1_000));
   await short.client.deleteRecursive(root);
-  expect((await short.run(['undo', root, '--at', at, '--from', from])).code).toBe(0);
+  // A forgotten overwrite would look the same, so the value is named.
+  expect((await short.run(['undo', root, '--at', at, '--from', from])).code).toBe(4);
   expect(await short.dump(root)).toMatchObject({ progress: '2' });
 });
 

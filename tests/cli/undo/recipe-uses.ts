@@ -172,12 +172,14 @@ function job({ client, random, path }: Scene): Use {
 export function foreignQueue({ client, random, path }: Scene): Use {
   const [open, consumed] = [new Map<string, number>(), new Set<string>()];
   let last = '';
+  let firstStep = Infinity;
   const add = async (data: string): Promise<string> => {
     await client.create(path, null, { parents: true, ifAbsent: true });
     return (await client.create(`${path}/task-`, data, { sequential: true })).path;
   };
   return {
     async step(step) {
+      firstStep = Math.min(firstStep, step);
       const [first] = await childrenOf(client, path);
       if (first === undefined || random.below(3) > 0) {
         last = [last, await add(`task ${step}`)].sort()[1]!;
@@ -194,7 +196,10 @@ export function foreignQueue({ client, random, path }: Scene): Use {
       // Nothing tells the deletion of a later task from its consumption.
       const earlier = [...open].filter(([, step]) => step < from).map(([task]) => task);
       if (isComplete) expect(tasks).toEqual(expect.arrayContaining(earlier));
-      if (isComplete) expect((await add('next')) > last, 'the sequence counter has not fallen').toBe(true);
+      // Nor does anything tell the deletion of a later parent from the end of its use.
+      const isLeftOut = firstStep >= from && (await client.exists(path)) === undefined;
+      if (isComplete && !isLeftOut)
+        expect((await add('next')) > last, 'the sequence counter has not fallen').toBe(true);
     },
   };
 }

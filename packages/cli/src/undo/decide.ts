@@ -30,9 +30,9 @@ export interface Versions {
   readonly now?: Entry | undefined;
   /** Those since the earlier state, oldest first. */
   readonly changes: readonly Change[];
-  /** The user has named this path, and so takes its deletion for a mistake. */
-  readonly isNamed?: boolean;
-  /** Its sequence counter would be lost with it. */
+  /** The user has named this path, and so takes a doubtful change of it for a mistake. */
+  readonly isNamed: boolean;
+  /** It exists, and its sequence counter would be lost with it. */
   readonly hasCounter?: boolean;
   /** The zxid since which its parent has had a value that `undo` replaces. */
   readonly parentWrongSince?: bigint | undefined;
@@ -99,7 +99,7 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
     const { type, before, after } = change;
     // Such as the write of an earlier `undo`.
     if (type !== 'deleted' && isSameValue(after, kept)) continue;
-    let author = authorOf(policy, change, { kept, isEarlier, authorOf: circumstances.authorOf });
+    let author = authorOf(policy, change, { kept, isEarlier, isNamed, authorOf: circumstances.authorOf });
     if (author === 'unknown' && type === 'deleted' && isNamed) author = 'other';
     if (author === 'other' && kept !== undefined) {
       if (type !== 'deleted') continue;
@@ -111,7 +111,8 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
     } else if (author === 'unknown') doubtful = change;
     else {
       const usesValue = type === 'deleted' ? policy.returnsAt !== undefined : policy.value !== 'independent';
-      if (usesValue && kept !== undefined && !isSameValue(before, kept)) remarks.add('diverged');
+      const wasRight = isSameValue(before, kept) && doubtful?.type !== 'set';
+      if (usesValue && kept !== undefined && !wasRight) remarks.add('diverged');
       if (author === 'presumed') remarks.add('presumed');
       else if (author === 'recipe' && change.followsEphemeral) remarks.add('acknowledged');
       if (doubtful && (!doubtful.deleted || isSameValue(after, doubtful.before))) doubtful = undefined;
@@ -121,7 +122,8 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
   }
   // It may be newer than the listed changes.
   if (kept === undefined) kept = valueOf(now);
-  if (doubtful !== undefined) remarks.add(doubtful.deleted ? 'unknownDeletion' : 'unknownValue');
+  if (doubtful?.deleted) remarks.add('unknownDeletion');
+  else if (doubtful !== undefined && !isSameValue(kept, valueOf(past))) remarks.add('unknownValue');
   const isUsedSince = (zxid: bigint): boolean =>
     versions.changes.some((each) => each.zxid >= zxid && circumstances.authorOf(each) === 'recipe');
   // A holder that has read the wrong value would overwrite the right one.
@@ -141,7 +143,7 @@ function keepLatest(policy: KeepLatest, versions: Versions, circumstances: Circu
 /** A znode's state before its known changes. `isLost`: its recipe's last state is unknown. */
 function afterGap(
   policy: KeepLatest,
-  { path, past, now, changes }: Versions,
+  { path, past, now, changes, isNamed }: Versions,
   circumstances: Circumstances,
 ): { readonly kept: Value; readonly isLost?: boolean; readonly isRaised?: boolean } {
   const { gap, presentZxid } = circumstances;
@@ -153,12 +155,13 @@ function afterGap(
   const isFixed = policy.value === 'fixed';
   const czxid = changes.some(({ deleted }) => deleted) ? undefined : now?.czxid;
   const isSameZnode = after !== undefined && (czxid === undefined ? !isFixed : czxid <= gap.after);
-  if (isFixed ? isSameZnode || isSameValue(before, after) : isSameZnode && isSameValue(before, after))
-    return { kept: before };
+  if ((isFixed || isSameZnode) && isSameValue(before, after)) return { kept: before };
   const zxid = first ? undefined : now?.mzxid;
-  const unlisted = { zxid, write: [], followsEphemeral: false, isExpiry: false, extent: undefined };
+  const unlisted = { zxid, next: first, write: [], followsEphemeral: false, isExpiry: false, extent: undefined };
+  const context = { authorOf: circumstances.authorOf, isEarlier: true, isNamed };
   const authorAfter = (kept: Value): Author =>
-    authorOf(policy, { type: 'set', path, before, after, ...unlisted }, { ...circumstances, kept, isEarlier: true });
+    authorOf(policy, { type: 'set', path, before, after, ...unlisted }, { ...context, kept });
+  if (isFixed && isSameZnode && authorAfter(before) !== 'unknown') return { kept: before };
   if (isSameZnode && authorAfter(before) === 'recipe') return { kept: after };
   const raised = policy.superseding?.(before, gap.until, presentZxid);
   if (raised !== undefined)

@@ -6,13 +6,15 @@ const LOSSES = {
   unknownDeletion: (what) =>
     `Not restored: ${what}, which may have been consumed or released. If one was not, undo that znode alone.`,
   unknownValue: (what) =>
-    `Kept the newer state of ${what}, which may be a fencing token or a copied queue item. If it is wrong, set or delete it.`,
+    `Kept the newer state of ${what}, which may be a fencing token, a copied queue item or a lease. If it is wrong, set or delete it, or undo a TTL znode alone.`,
   diverged: (what) =>
     `After the mistake, clients continued from a wrong state of ${what}. Their last value stays, and lacks what was there before, such as a count or a job's earlier runs. ` +
     '`history <path>` shows both values. If work would repeat without the earlier one, set a value that includes it.',
   forgotten: (what) =>
     `The last state of ${what} is beyond the change history. Jobs, items and sequential znodes are not restored. ` +
-    'A fenced value or TTL znode may lack later work, which would then repeat.',
+    'A fenced value or TTL znode may be wrong, or lack later work, which would then repeat.',
+  lostCounter: (what) =>
+    `Not restored: ${what}, created after the earlier state. The numbers of sequential children start again there.`,
   blocked: (what) => `Not restored: ${what}, whose path is now an ephemeral znode, or whose parent cannot return.`,
   ttl: (what) => `A client has created ${what} again, and so added or removed a TTL. Only a new znode can change that.`,
   quota: (what) =>

@@ -108,6 +108,7 @@ class Story {
     return {
       values: Object.fromEntries([...target].filter(textOf).map((each) => [each.path, textOf(each)])),
       named: target.notRestored.map((path) => path.slice('/r'.length)),
+      hasZnodes: target.hasZnodes,
       notes: target.notes.join('\n'),
       entries: [...target],
       steps: [...undoSteps(target, present, znodes.recipes)()].filter(({ kind }) => kind !== 'unchanged'),
@@ -229,7 +230,18 @@ describe('a fenced znode', () => {
       ['/token'],
     ],
     ['keeps progress that is forgotten', (s) => at50(s).forget(), latest],
-    ['returns with progress that is forgotten', (s) => at50(s).forget().remove('/x'), latest],
+    ['returns, and is named, with progress that is forgotten', (s) => at50(s).forget().remove('/x'), latest, ['/x']],
+    [
+      'keeps forgotten progress from which a holder has continued',
+      (s) => at50(s).forget().fenced('/x', '51', T3).remove('/x'),
+      { '/x': '51', '/x/token': T3 },
+    ],
+    [
+      'is named if it was deleted after a forgotten overwrite',
+      (s) => at50(s).put('/x', 'oops').forget().remove('/x'),
+      { ...latest, '/x': 'oops' },
+      ['/x'],
+    ],
     [
       'is named after a forgotten overwrite',
       (s) => at50(s).put('/x', 'oops').forget(),
@@ -381,8 +393,33 @@ describe('a job', () => {
 });
 
 describe('a TTL znode', () => {
+  test('is set as a routine, unless the user names it and the value changes', () => {
+    const routine = (path: string): boolean[] => {
+      const story = new Story().put(path, 'a', TTL).put(path, 'a').put(path, 'b').put(path, 'b');
+      const { znodes } = story.read();
+      return story.changes.slice(-3).map((change) => znodes.isRoutine(change));
+    };
+    expect(routine('/t')).toEqual([true, true, true]);
+    expect(routine('')).toEqual([true, false, true]);
+  });
+
+  const leased = (s: Story): Story => s.put('/t', 'a', TTL).at();
   check([
-    ['gets its value back', (s) => s.put('/t', 'good', TTL).at().put('/t', 'oops'), { '/t': 'good' }],
+    [
+      'gets its value back if the user names it',
+      (s) => s.put('', 'good', TTL).at().put('', 'oops').put('', 'oops'),
+      { '': 'good' },
+    ],
+    ['is not named after a renewal', (s) => leased(s).put('/t', 'a'), { '/t': 'a' }],
+    ['stays, and is named, after a takeover', (s) => leased(s).put('/t', 'b'), { '/t': 'b' }, ['/t']],
+    ['stays, and is named, after a forgotten one', (s) => leased(s).put('/t', 'b').forget(), { '/t': 'b' }, ['/t']],
+    ['is not named once its value is back', (s) => leased(s).put('/t', 'b').put('/t', 'a'), { '/t': 'a' }],
+    [
+      'is named if a lock holder has continued from an overwrite',
+      (s) => leased(s).put('/t', 'oops').fenced('/t', '1', T1),
+      { '/t': '1', '/t/token': T1 },
+      ['/t'],
+    ],
     [
       'keeps the value of a later owner',
       (s) => s.put('/t', 'a', TTL).at().remove('/t', { expired: true }).put('/t', 'b', TTL).put('/t', 'c'),
@@ -430,6 +467,12 @@ describe('a sequential znode of another library', () => {
     ['that came later counts as consumed', (s) => s.at().put(`${TASK}/token`, T1).remove(TASK), {}],
     ['is named if its parent was deleted next', (s) => s.at().put(TASK, 'a').removeOneByOne('/q'), {}, [TASK]],
     [
+      'names a later parent that was deleted with more',
+      (s) => s.at().put(TASK, 'a').remove(TASK).remove(''),
+      {},
+      ['/q'],
+    ],
+    [
       'is named if another has its name',
       (s) => s.put(TASK, 'a').at().remove('/q').put(TASK, 'b'),
       { [TASK]: 'b' },
@@ -437,10 +480,22 @@ describe('a sequential znode of another library', () => {
     ],
   ]);
 
-  test('leaves its counter, although its parent came later', async () => {
-    const { steps } = await new Story().at().put(TASK, 'a').remove(TASK).remove('/q').undo();
-    expect(steps).toContainEqual(expect.objectContaining({ kind: 'advance', path: '/r/q', next: 1 }));
+  test('does not bring back a parent that existed neither then nor now', async () => {
+    const story = new Story().at().put('/q', 'open').put(TASK, 'a').remove(TASK).remove('/q');
+    expect(await story.undo()).toMatchObject({
+      steps: [],
+      named: [TASK],
+      notes: expect.stringContaining('(/r/q)') as unknown,
+    });
   });
+});
+
+test('a path is found if it existed only in between, so that an undo can be repeated', async () => {
+  const story = new Story().remove('').at();
+  expect(await story.undo()).toMatchObject({ hasZnodes: false });
+  const result = await story.put('', 'oops').remove('').undo();
+  expect(result).toMatchObject({ hasZnodes: true, steps: [], named: [] });
+  expect(result.notes).toContain('Nothing is restored');
 });
 
 test('guarded znodes are written first, each in one transaction with its guards', async () => {

@@ -7,7 +7,7 @@ import type { Snapshot } from '../transfer/snapshot.js';
 import { type Spool, spooled } from '../transfer/spool.js';
 import { type Change, type Circumstances, decide, type Decision, type Versions } from './decide.js';
 import type { RecentChanges } from './recent-changes.js';
-import { Remarks } from './remarks.js';
+import { type Remark, Remarks } from './remarks.js';
 import type { ZnodeChanges } from './znode-changes.js';
 
 /** The state that `undo` goes back to. */
@@ -26,7 +26,7 @@ export interface Target extends Tree {
   /** The znodes that are missing, or whose value may be wrong. */
   readonly notRestored: readonly string[];
   readonly notes: readonly string[];
-  /** Whether there is a znode in either state, or one that returns or is named. */
+  /** Whether there is a znode in either state or in between, or one that is named. */
   readonly hasZnodes: boolean;
 }
 
@@ -40,6 +40,8 @@ interface Ancestor extends Decision {
 }
 
 const FOREIGN_NOTE = 'The backup is of another cluster, or from before a restore.';
+const BETWEEN_NOTE =
+  'Nothing is restored: the znode was created after the earlier state, and is already deleted. To get it back, pass a later --at: see `history <path> -R`.';
 const GAP_NOTE =
   'The change history does not reach back to the earlier state. Whatever was both created and deleted in between is unknown, such as items, claims and sequence numbers.';
 
@@ -75,12 +77,16 @@ export async function targetOf(
     },
     (entries) => entries,
   );
+  builder.finish();
   const { remarks, hasZnodes } = builder;
+  const notes = [...(gap ? [past.isForeign ? FOREIGN_NOTE : GAP_NOTE] : []), ...remarks.notes()];
+  // A repeated `undo` of a creation finds this, and must succeed.
+  const wasOnlyBetween = !hasZnodes && znodes.after(root, past.zxid).length > 0;
   return {
     ...tree,
-    hasZnodes,
+    hasZnodes: hasZnodes || wasOnlyBetween,
     notRestored: remarks.losses,
-    notes: [...(gap ? [past.isForeign ? FOREIGN_NOTE : GAP_NOTE] : []), ...remarks.notes()],
+    notes: wasOnlyBetween ? [...notes, BETWEEN_NOTE] : notes,
   };
 }
 
@@ -107,6 +113,8 @@ class Builder {
   #position = -1;
   /** Outermost first. */
   readonly #open: Ancestor[] = [];
+  /** Parents of sequential znodes that existed neither then nor now. */
+  readonly #counters: { readonly znode: Ancestor; readonly remark: Remark }[] = [];
 
   constructor(
     pastZxid: bigint,
@@ -131,7 +139,7 @@ class Builder {
     if (now !== undefined) this.#position += 1;
     const changes = this.#znodes.after(path, this.#pastZxid);
     const lastZxid = changes.at(-1)?.zxid ?? 0n;
-    const hasCounter = now ? this.#skippedSequences.has(this.#position) : recipes.hadSequentialChild(path);
+    const hasCounter = now !== undefined && this.#skippedSequences.has(this.#position);
     const parentWrongSince = parent?.wrongSince;
     const versions = { path, past, now, changes, isNamed: relative === '', hasCounter, parentWrongSince };
     const circumstances = past?.ttlMs === undefined ? this.#circumstances : this.#ttlCircumstances;
@@ -163,6 +171,16 @@ class Builder {
     const written = entry && toWritten(entry, versions, this.#pastZxid);
     this.#open.push({ path: relative, entry: written, wrongSince: isReplaced ? lastZxid : undefined });
     if (written !== undefined && !isOptional) this.#addAncestors(spool);
+    else if (!now && !past && entry && !isBareContainer(entry) && recipes.hadSequentialChild(path)) {
+      const remark = changes.at(-1)?.extent === 'alone' ? 'presumed' : 'lostCounter';
+      this.#counters.push({ znode: this.#open.at(-1)!, remark });
+    }
+  }
+
+  /** Only now is it known which znodes have returned for a descendant. */
+  finish(): void {
+    for (const { znode, remark } of this.#counters)
+      if (!znode.isAdded) this.remarks.add(remark, toAbsolute(this.#root, znode.path));
   }
 
   /** Returns the parent, unless the path is the root. */

@@ -61,9 +61,10 @@ export class ZnodeChanges {
       const policy = this.recipes.policyOf(wanted.path);
       if (policy.kind !== 'latest') return policy.kind === 'never' ? 'recipe' : 'other';
       const changes = this.after(wanted.path, zxid);
+      const isNamed = wanted.path === this.#root;
       let kept: Value = changes[0]?.before;
       for (const change of changes) {
-        const author = authorOf(policy, change, { kept, isEarlier: true, authorOf: find });
+        const author = authorOf(policy, change, { kept, isEarlier: true, isNamed, authorOf: find });
         authors.set(change, author);
         if (author !== 'other') kept = change.after;
       }
@@ -77,6 +78,8 @@ export class ZnodeChanges {
     if (this.recipes.policyOf(path).kind === 'rewind')
       return this.recipes.wasBareContainer(path) && (type !== 'set' || dataLength === 0);
     const change = this.#find(path, zxid, type);
+    // Such as the renewal of a TTL znode.
+    if (type === 'set' && isSameValue(change.before, change.after)) return true;
     const author = this.#listedAuthorOf(change);
     if (author !== 'unknown') return author !== 'other';
     return type === 'deleted' ? change.extent === 'alone' && path !== this.#root : type === 'set';

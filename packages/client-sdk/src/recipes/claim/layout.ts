@@ -5,8 +5,9 @@ const TTL_ZNODE: KeepLatest = {
   kind: 'latest',
   value: 'fixed',
   ifForgotten: 'earlier',
-  authorOf({ type, before, isExpiry, extent }, { isEarlier }) {
-    if (type === 'set') return isEarlier ? 'other' : 'recipe';
+  authorOf({ type, before, isExpiry, extent }, { isEarlier, isNamed }) {
+    // An overwrite looks like the takeover of a lease, which must not return to its last owner.
+    if (type === 'set') return !isEarlier ? 'recipe' : isNamed ? 'other' : 'unknown';
     if (type === 'created' || isExpiry || extent === 'parent') return undefined;
     // A lease names its owner, who deletes it. A claim is empty by default, and only expires.
     return !isEarlier && extent === 'alone' && before?.length ? 'presumed' : 'unknown';

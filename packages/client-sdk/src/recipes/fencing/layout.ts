@@ -53,7 +53,12 @@ function fencedValue(tokenMzxid: bigint | undefined): KeepLatest {
     authorOf(change, { authorOf }) {
       // The application creates the znode, with a value from which holders would start again.
       if (change.type !== 'set') return change.type === 'created' ? 'other' : undefined;
-      if (change.write.length === 0) return (change.zxid ?? tokenMzxid) === tokenMzxid ? 'recipe' : 'unknown';
+      if (change.write.length === 0) {
+        // A forgotten value is trusted only if a holder has written it, or has continued from it.
+        const { zxid, next } = change;
+        if (next !== undefined) return next.type === 'set' && authorOf(next) === 'recipe' ? 'recipe' : 'unknown';
+        return zxid !== undefined && zxid === tokenMzxid ? 'recipe' : 'unknown';
+      }
       const token = tokenChangeOf(change);
       return token !== undefined && authorOf(token) === 'recipe' ? 'recipe' : undefined;
     },

@@ -29,6 +29,8 @@ export interface ZnodeChange {
   readonly zxid: bigint | undefined;
   /** All changes of the same write, in order. Empty if the servers have forgotten it. */
   readonly write: readonly ZnodeChange[];
+  /** If the servers have forgotten it: the first change of the znode that they remember. */
+  readonly next?: ZnodeChange | undefined;
   /** It is a deletion, directly after that of an ephemeral znode in the same write. */
   readonly followsEphemeral: boolean;
   /** It is a deletion, after the TTL had passed. */
@@ -56,6 +58,8 @@ export interface ChangeContext {
   readonly kept: Value;
   /** The znode is still the one of the state that `undo` goes back to. */
   readonly isEarlier: boolean;
+  /** The user has named this path. */
+  readonly isNamed: boolean;
   /** For a change of another znode. */
   readonly authorOf: (change: ZnodeChange) => Author;
 }
