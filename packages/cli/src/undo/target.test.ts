@@ -531,10 +531,11 @@ test('a counter that repeats its steps does not look like an undo', () => {
   expect(story.changes.slice(-3).map((change) => znodes.isUndo(change))).toEqual([true, false, false]);
 });
 
-test('a lease of a backup is named if its release is forgotten and later changes of plain data are not', async () => {
+test.each(['release', 'set'])('a lease of a backup stays, and is named, if only its %s is forgotten', async (what) => {
   const story = new Story().put('/lease', 'a', TTL);
   const [zxid, entries] = [story.zxid, [...story.read().present]];
-  story.remove('/lease').put('/lease', 'b', TTL).forget();
+  if (what === 'release') story.remove('/lease');
+  story.put('/lease', 'b', TTL).forget();
   const { present, znodes } = story.read();
   const listing = {
     changes: story.changes,
