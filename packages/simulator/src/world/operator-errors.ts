@@ -265,6 +265,9 @@ export class OperatorErrors {
         return false;
       // A member list in the log replaces the option, so a wrong one has no effect.
       if (operatorError.members !== undefined && status.appliedMembers !== undefined) return false;
+      // A server without data adopts the limits of a cluster that has been prepared meanwhile.
+      const { valueBytesMax } = operatorError;
+      if (valueBytesMax !== undefined && victim.run?.state?.rules.limits.valueBytesMax !== valueBytesMax) return false;
       this.#context.violate(
         'operator-errors-are-detected',
         `server ${victim.id} serves with an operator error: ${operatorError.what}`,
