@@ -1,4 +1,5 @@
 import { lockEntryOf } from '@zkl/wire/internal';
+import { ELECTION_MARK } from '../election-mark.js';
 import type { ExistsAnswer, NodeAnswer, ReadError } from '../reads.js';
 import { kindOfPrefix, PERMIT_KIND, type LockKind } from './lock-kinds.js';
 
@@ -29,12 +30,7 @@ export const SEMAPHORE_LAYOUTS: readonly { readonly permits: string; readonly qu
   { permits: '', queue: KAZOO_QUEUE },
 ];
 
-/**
- * The data that the SDK gives the parent znode of an election, whose entries are those of a lock.
- */
-export const ELECTION_MARK = 'election';
-
-/** The same for the queue of the instances of a scheduled job. */
+/** The data that the SDK gives the queue of the instances of a scheduled job. */
 export const SCHEDULE_MARK = 'schedule';
 /** The name of the child of a job that has {@link SCHEDULE_MARK}. */
 export const JOB_QUEUE = 'runners';

@@ -84,7 +84,7 @@ export async function showUndoOfDeletion(context: Context, path: string, zxid: b
   showNotes(output, notes);
 }
 
-/** Undefined if the subtree cannot be read. The command has its answer, so a hint must not fail it. */
+/** Undefined if the subtree cannot be read. A missing hint must not fail the command. */
 async function readChanges(context: Context, root: string, zxid: bigint): Promise<RecentChanges | undefined> {
   try {
     using present = await readSubtree(context, root, { withAttributes: true });
