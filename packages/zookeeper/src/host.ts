@@ -22,7 +22,8 @@ export interface Host<Socket extends ClientSocket = ClientSocket> {
   readonly runtime: Runtime;
   readonly logger: HostLogger;
   readonly changes: Pick<ChangeHistory, 'first' | 'end' | 'read'>;
-  readonly delivery: Delivery;
+  /** Default: events are sent at once. */
+  readonly delivery?: Delivery;
   readonly appliedZxid: Zxid;
   /** False once the server has had no quorum for `timing.leaderGraceMs`. Closes all connections. */
   readonly isServing: boolean;

@@ -2,7 +2,6 @@ export type {
   AttachedSession,
   ClientSocket,
   ConnectRequest,
-  Delivery,
   Host,
   HostLogger,
   HostStatus,

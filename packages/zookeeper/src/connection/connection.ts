@@ -1,3 +1,4 @@
+import { deliveryOf } from '../delivery.js';
 import type { AttachedSession, ClientSocket, Link, LinkEvents, PartialFrame } from '../host.js';
 import { JuteError } from '../jute.js';
 import { ClientSession, type SessionConnection } from './client-session.js';
@@ -244,7 +245,8 @@ export class Connection implements SessionConnection {
     if (session === undefined || output.isEmpty || output.isBlocked) return;
     // The clock is read again, because the process may have been suspended since `#run` began.
     if (!session.allowsOutput(this.#nowMs())) return;
-    if (output.hasEvents && !this.#hasTurn && !host.delivery.maySend) return host.delivery.wait(this.#onTurn);
+    const delivery = deliveryOf(host);
+    if (output.hasEvents && !this.#hasTurn && !delivery.maySend) return delivery.wait(this.#onTurn);
     const wasFull = session.queue.unsentBytes >= limits.unsentBytesPause;
     output.flush(limits.sliceEventsMax);
     if (wasFull || !output.isEmpty) host.runtime.nextTurn(() => this.wake());

@@ -1,3 +1,4 @@
+import { deliveryOf } from '../delivery.js';
 import type { ClientSocket, Delivery } from '../host.js';
 import { JuteWriter } from '../jute.js';
 import { PendingEvents, type AdmitEvent } from '../watches/event-log.js';
@@ -29,7 +30,7 @@ export class FrameOutput {
 
   constructor(socket: ClientSocket, { host, limits }: SharedState, admit: AdmitEvent) {
     this.#socket = socket;
-    this.#delivery = host.delivery;
+    this.#delivery = deliveryOf(host);
     this.#copiedEventsMax = limits.copiedEventsMax;
     this.#admit = admit;
   }

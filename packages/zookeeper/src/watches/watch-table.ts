@@ -1,5 +1,6 @@
 import { ChangeView } from '@zkl/state-machine';
 import { PATH_BYTES_MAX } from '@zkl/wire';
+import { deliveryOf } from '../delivery.js';
 import type { Host, Link } from '../host.js';
 import type { FrontEndLimits } from '../limits.js';
 import type { Runtime } from '../runtime.js';
@@ -209,7 +210,7 @@ export class WatchTable {
     const log = this.#log;
     this.#log = new EventLog();
     this.#fired.clear();
-    this.#host.delivery.onEncoded(log.bytes);
+    deliveryOf(this.#host).onEncoded(log.bytes);
     for (const [watcher, own] of lists) if (!watcher.isClosed) watcher.onEvents(new PendingEvents(log, own));
   }
 
