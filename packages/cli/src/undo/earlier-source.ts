@@ -24,7 +24,7 @@ export async function readEarlierSource(context: Context, root: string, until: G
   }
   using present = await readSubtree(context, root, { withAttributes: true });
   const recent = await RecentChanges.read(context, present, (listing) => reaches(listing, until));
-  if (gone !== undefined && recent.listing === undefined) throw gone;
+  if (gone !== undefined && (recent.listing === undefined || !reaches(recent.listing, until))) throw gone;
   const zxid = earlierZxid(root, recent, until, present.zxid);
   const partial = partialNote(recent.listing!, zxid);
   if (partial !== undefined) throw refused('HISTORY_GONE', `the earlier state of ${root} is incomplete`, partial);
