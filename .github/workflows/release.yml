@@ -75,9 +75,13 @@ jobs:
       packages: write
     steps:
       - uses: actions/checkout@v6
-      - name: Package the chart, with this release's image as its default
+      - name: Package the chart, with this release's image and sources as its defaults
         run: |
-          echo "annotations: { image: 'ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}' }" >>deploy/helm/zkl/Chart.yaml
+          cat >>deploy/helm/zkl/Chart.yaml <<END
+          annotations:
+            image: ghcr.io/${GITHUB_REPOSITORY,,}:${GITHUB_REF_NAME#v}
+            sources: https://github.com/$GITHUB_REPOSITORY/blob/$GITHUB_REF_NAME
+          END
           helm package deploy/helm/zkl
       - run: helm registry login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$TOKEN"
         env:

@@ -1,5 +1,5 @@
 /** Checks the files that are made from the chart: the manifests, the package and the alerts. */
-import { appendFileSync, cpSync } from 'node:fs';
+import { appendFileSync, cpSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { pageOf, PROBLEMS } from '@zkl/client-sdk/internal/problems';
 import { describe, expect, it } from 'vitest';
@@ -8,7 +8,7 @@ import { fileWith } from '../auth/support.js';
 import { Cleanup, temporaryDirectory } from '../support/cleanup.js';
 import { startServer } from '../support/cluster.js';
 import { scrape } from '../monitoring/support.js';
-import { hasHelm, helm, render } from './render-chart.js';
+import { hasHelm, helm, podsOf, render } from './render-chart.js';
 import { readSource, ROOT, run, succeeds } from './support.js';
 
 async function copyOfDeploy(cleanup: Cleanup): Promise<string> {
@@ -51,6 +51,43 @@ describe.skipIf(!hasHelm())('files from the chart (need helm)', () => {
     await run(['bash', '-ec', script], { cwd, env });
     const objects = await helm(['template', 'zkl', join(cwd, `zkl-${version}.tgz`)]);
     expect(objects).toContain(`image: ghcr.io/example/zkl:${version}\n`);
+    const rules = await helm(['template', 'zkl', join(cwd, `zkl-${version}.tgz`)], { monitoring: { rules: true } });
+    expect(rules).toContain(`"https://github.com/Example/zkl/blob/v${version}/" }}${pageOf('ZklNoLeader')}`);
+  });
+
+  it.skipIf(!succeeds('command -v promtool')).each([
+    { sourcesUrl: 'https://example.org/zkl', labels: {}, start: 'https://example.org/zkl/' },
+    { sourcesUrl: 'https://example.org/zkl/', labels: { zkl_sources: 'https://own/' }, start: 'https://own/' },
+    { sourcesUrl: '', labels: { zkl_sources: 'https://own/' }, start: 'https://own/' },
+  ])('the links start with $start for $sourcesUrl and $labels', async ({ sourcesUrl, labels, start }) => {
+    const all = await rulesOf({ monitoring: { rules: true, sourcesUrl } });
+    expect(new Set(JSON.stringify(all).match(/(?<="runbook_url":").*?(?=docs\/)/g)).size).toBe(1);
+    const text = readSource('deploy/monitoring/alerts.test.yaml').replaceAll('runbook_url: ', `$&${start}`);
+    const [test] = (parse(text, { merge: true }) as { tests: object[] }).tests;
+    expect(JSON.stringify(test)).toContain(start);
+    expect(await testRules(all[0], { ...test, external_labels: labels })).toContain('SUCCESS');
+  });
+
+  it.skipIf(!succeeds('command -v promtool'))("the manual's commands put the links into the rules", async () => {
+    await using cleanup = new Cleanup();
+    const cwd = join(await copyOfDeploy(cleanup), 'deploy/monitoring');
+    const [script] = /^url=.*?(?=^```)/ms.exec(readSource('docs/operating/monitor.md'))!;
+    expect(await run(['sh', '-ec', script], { cwd })).toContain('SUCCESS');
+    const starts = readFileSync(join(cwd, 'alerts.yaml'), 'utf8').match(/(?<=runbook_url: ').*(?=docs\/)/g);
+    expect(new Set(starts)).toEqual(new Set(['https://github.com/OWNER/zkl/blob/main/']));
+  });
+
+  // The values are JSON here, so a number is what YAML makes of an unquoted word.
+  it('passes restore.flags on unchanged, or refuses them before a server stops', async () => {
+    const argsOf = async (flags: unknown[], from = 'volume'): Promise<string[]> =>
+      podsOf(await render({ bootstrap: false, restore: { from, flags } })).flatMap(({ containers }) =>
+        containers.flatMap(({ args = [] }) => args),
+      );
+    const flags = ['--until', '0x300000a2f', '--after-token', 281_492_156_579_847];
+    expect(await argsOf(flags)).toEqual(expect.arrayContaining(flags.map(String)));
+    await expect(argsOf(['--until', 0x3_0000_0a2f])).rejects.toThrow('Quote the value of --until');
+    await expect(argsOf(['--after-token', 2 ** 53])).rejects.toThrow('Quote the value of --after-token');
+    expect(await argsOf(['--until', 0x3_0000_0a2f], '')).not.toContain('--until');
   });
 
   it('with bootstrap: false, the alerts are those of deploy/monitoring and of the Jobs', async () => {

@@ -76,7 +76,7 @@ restore:
   # The pod that gets the data. Unless it is an initial member, it must be in env.ZKL_MEMBERS.
   # From volume without setAside, choose a pod in the backup volume's zone.
   pod: 0
-  # Flags of `zkl-server restore`, such as [--after-token, '281492156579847'].
+  # Flags of `zkl-server restore`, such as [--until, '0x300000a2f']. Quote the values.
   flags: []
   # Stops each Job. Keep this a minute below Helm's --timeout.
   timeoutSeconds: 840
@@ -106,3 +106,6 @@ monitoring:
   rules: false
   # The labels that your Prometheus selects.
   labels: {}
+  # The URL of zkl's sources, such as https://github.com/OWNER/zkl/blob/main, for the links in the
+  # alerts. A published chart defaults to those of its release.
+  sourcesUrl: ''

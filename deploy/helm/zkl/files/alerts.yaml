@@ -1,7 +1,7 @@
 # Copied from deploy/monitoring by deploy/helm/render.sh.
 # Prometheus alerting rules. One Prometheus can monitor many clusters, distinguished by cluster_id.
-# docs/operating/problems.md explains each alert. To make runbook_url a link, set the external label
-# zkl_sources to the URL of zkl's sources, with a final slash.
+# docs/operating/problems.md explains each alert, and monitor.md how to make runbook_url a link.
+# The label zkl_sources is optional. It keeps the links of those who have set it for release 0.11.
 groups:
   - name: zkl
     rules:

@@ -68,6 +68,17 @@
 {{- if and (ne .from "survivor") (contains "/" (toString .file)) }}
 {{- fail "Set restore.file to the name of a backup, without a directory." }}
 {{- end }}
+{{- /* The restore would refuse or misread such a number only after the servers have stopped. */}}
+{{- $previous := "" }}
+{{- range $word := ternary .flags (list) (not (empty .from)) }}
+{{- if and (eq $previous "--until") (not (kindIs "string" $word)) }}
+{{- fail "Quote the value of --until in restore.flags, as in [--until, '0x300000a2f']. YAML has read it as a number, but --until needs a time or a hexadecimal zxid." }}
+{{- end }}
+{{- if and (kindIs "float64" $word) (ge (float64 $word) 9007199254740992.0) }}
+{{- fail (printf "Quote the value of %s in restore.flags. YAML has read it as a number, which may have lost its last digits." $previous) }}
+{{- end }}
+{{- $previous = toString $word }}
+{{- end }}
 {{- if and .from .setAside (include "zkl.lacksRestoreCommands" $) }}
 {{- fail "restore.setAside needs an image of release 0.11 or later." }}
 {{- end }}

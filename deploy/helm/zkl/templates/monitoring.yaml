@@ -1,4 +1,10 @@
 {{- $name := include "zkl.name" . -}}
+{{- /* The start of each runbook_url. The label keeps its effect where it was set for release 0.11. */ -}}
+{{- $label := "{{ $externalLabels.zkl_sources }}" -}}
+{{- $sources := $label -}}
+{{- with .Values.monitoring.sourcesUrl | default (index .Chart.Annotations "sources") }}
+{{- $sources = printf `{{ or $externalLabels.zkl_sources "%s/" }}` (trimSuffix "/" .) }}
+{{- end }}
 {{- if .Values.monitoring.podMonitor }}
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
@@ -16,7 +22,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata: { name: {{ $name }}, labels: {{ toJson .Values.monitoring.labels }} }
 spec:
-  {{- .Files.Get "files/alerts.yaml" | nindent 2 }}
+  {{- .Files.Get "files/alerts.yaml" | replace $label $sources | nindent 2 }}
 {{- end }}
 {{- if and .Values.bootstrap (or .Values.monitoring.podMonitor .Values.monitoring.rules) }}
 {{- $id := include "zkl.clusterId" . }}
@@ -41,7 +47,7 @@ spec:
               ZKL_INITIAL_CLUSTER_STATE=existing, or bootstrap: false with Helm). Restart them one
               at a time, and run `zkl status --wait --timeout 300000` before each restart. `zkl
               status` shows the details.
-            runbook_url: '{{ "{{ $externalLabels.zkl_sources }}" }}docs/operating/problems.md#zklmaybootstrap'
+            runbook_url: '{{ $sources }}docs/operating/problems.md#zklmaybootstrap'
 {{- end }}
 {{- if or .Values.monitoring.podMonitor .Values.monitoring.rules }}
 {{- $jobs := printf `{namespace="%s",cronjob=~"%s-(backup|renew)"}` .Release.Namespace $name }}
@@ -65,5 +71,5 @@ spec:
             summary: '{{ "{{ $labels.namespace }}/{{ $labels.cronjob }}" }}: the last run has failed'
             description: >-
               Read the log of the last Job of that CronJob, and fix the cause.
-            runbook_url: '{{ "{{ $externalLabels.zkl_sources }}" }}docs/operating/problems.md#zklcronjobfails'
+            runbook_url: '{{ $sources }}docs/operating/problems.md#zklcronjobfails'
 {{- end }}
