@@ -77,7 +77,6 @@ async function acquire(context: Context, path: string, options: Options): Promis
   await useSession(context, options);
   using limit = joinSignals([context.signal], options.wait);
   const { signal } = limit;
-  let isTaken = false;
   try {
     return await acrossSessions(
       { ...context, signal },
@@ -85,23 +84,26 @@ async function acquire(context: Context, path: string, options: Options): Promis
       async (session) => {
         // Curator's mutex waits for a plain `Lock`, but ignores a `ReadWriteLock`.
         const [lock, shared] = [new Lock(session, path), new ReadWriteLock(session, path)];
+        const attempt = (until: AbortSignal): Promise<Holding | undefined> =>
+          isShared ? shared.tryAcquireRead({ signal: until }) : lock.tryAcquire({ signal: until });
         if (options.wait !== undefined) {
           // --wait does not limit this attempt, because even a free lock takes a round trip.
-          const once = { signal: context.signal };
-          const holding = await (isShared ? shared.tryAcquireRead(once) : lock.tryAcquire(once));
-          if (holding !== undefined) return holding;
-          isTaken = true;
+          const holding = await attempt(context.signal);
+          if (holding !== undefined || signal.aborted) return holding;
         }
-        return isShared ? shared.acquireRead({ signal }) : lock.acquire({ signal });
+        try {
+          return await (isShared ? shared.acquireRead({ signal }) : lock.acquire({ signal }));
+        } catch (error) {
+          if (!signal.aborted || context.signal.aborted || isZklError(error)) throw error;
+        }
+        // A waiter does not notice an outage before its session expires, so the lock may be free.
+        using last = joinSignals([context.signal], context.timeoutMs ?? context.connection.settings.timeoutMs);
+        return await attempt(last.signal);
       },
-      (reason) => {
-        isTaken = false;
-        output.note(output.style.warn(`still waiting for the lock: ${reason}`));
-      },
+      (reason) => output.note(output.style.warn(`still waiting for the lock: ${reason}`)),
     );
   } catch (error) {
     if (!signal.aborted || context.signal.aborted || isZklError(error)) throw error;
-    if (isTaken) return undefined;
     const what = `timed out waiting for the lock ${path}: the cluster is unavailable`;
     throw new CommandError('TIMEOUT', what, 'Check the servers with `status`.');
   }
