@@ -74,7 +74,7 @@ export class DataLimit {
    */
   #inertBytes = 0;
   /**
-   * The znodes that the pending writes may create or delete. Without this list, each write whose
+   * Where the pending writes may create or delete znodes. Without this list, each write whose
    * growth depends on whether its znode exists would take a round of its own in a full cluster.
    */
   readonly #paths = new Set<string>();

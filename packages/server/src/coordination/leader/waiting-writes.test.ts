@@ -21,6 +21,7 @@ const transaction = (...then: TransactionOperation[]): Command => ({
   else: [],
 });
 const LOCK = { kind: 'create', path: '/lock-', data: null, mode: 'ephemeralSequential' } as const;
+const DEEP = '/a'.repeat(33);
 const times = <T>(count: number, make: (at: number) => T): T[] => Array.from({ length: count }, (_, at) => make(at));
 
 /** A leader with the values `/0` to `/7` of 10,000 bytes, and `freeBytes` left. */
@@ -124,6 +125,22 @@ describe('a burst that fits is accepted', () => {
     expect(leader.rounds).toBe(1);
   });
 
+  it.each<[string, (at: number) => Command]>([
+    ['sequential creates', () => LOCK],
+    ['the same with parents', () => ({ ...LOCK, kind: 'createWithParents', path: '/1/lock-' })],
+    ['recursive deletes', (at) => removeTree(`/${at + 1}`)],
+  ])('and takes one round between %s', (_, other) => {
+    const leader = new Leader(0);
+    const session = leader.server.openSession();
+    const uncertain = [create('/0', 14_000, true), set('/missing', 4_000), set('/0/1700000000', 4_000)];
+    const outcomes = leader.finish(times(7, (at) => [other(at), ...uncertain]).flat(), (at) => ({
+      ...ordered(at),
+      session,
+    }));
+    expect(outcomes).toEqual(times(7, () => ['ok', 'ok', 'NO_NODE', 'NO_NODE']).flat());
+    expect(leader.rounds).toBe(1);
+  });
+
   it.each([false, true])('in a full cluster, if it replaces a znode (ifAbsent: %s)', (ifAbsent) => {
     expect(new Leader(0).finish([transaction(remove('/0'), create('/0', 10_000, ifAbsent))])).toEqual(['ok']);
   });
@@ -178,6 +195,10 @@ describe('the data stay within the limit', () => {
     ['a create with ifAbsent behind a delete', [remove('/0'), create('/0', 19_000, true)]],
     ['the same behind a recursive delete', [removeTree('/0'), create('/0', 19_000, true)]],
     ['a set of a parent that a pending put creates', [put('/a/b', 0), set('/a', 9_000)]],
+    [
+      'a set of a sequential znode whose create is pending',
+      [{ ...create('/0/n', 0), mode: 'persistentSequential' }, set('/0/n0000000000', 9_000)],
+    ],
     ['a set whose version is pending', [set('/0', 10_000), set('/0', 14_000, 1), create('/new', 4_000)]],
     ['a value that is freed twice', [1, 2].map((at) => transaction(set('/0', 0), set(`/${at}`, 20_000)))],
     ['the same in one transaction', [transaction(set('/0', 0), set('/0', 0), create('/new', 20_000))]],
@@ -186,6 +207,14 @@ describe('the data stay within the limit', () => {
     const leader = new Leader(5_000);
     expect(leader.finish(commands).at(-1)).toBe('memoryFull');
     expect(leader.peakBytes).toBeLessThanOrEqual(MAX);
+  });
+
+  it.each(['/0/d', `/0${DEEP}`])('if a pending recursive delete removes the existing znode %s', (path) => {
+    const leader = new Leader(9_000);
+    leader.server.apply(put(path, 0));
+    expect(leader.finish([removeTree('/0'), { ...create(path, 19_500, true), kind: 'createWithParents' }]).at(-1)).toBe(
+      'memoryFull',
+    );
   });
 
   it('if a write arrives during a barrier, behind one that is pending behind that barrier', () => {

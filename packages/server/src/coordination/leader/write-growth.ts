@@ -1,5 +1,6 @@
 import { aclBytes, type ZnodeStateMachine } from '@zkl/state-machine';
 import { isValidPath, type Command, type TransactionOperation } from '@zkl/wire';
+import { ancestorsOf, isOutside, sequenceScope, subtreeScopes } from './path-scopes.js';
 
 /** The state machine reads needed to estimate how much data a write adds. */
 export type GrowthState = Pick<ZnodeStateMachine, 'exists' | 'isImplicitContainer' | 'register'>;
@@ -15,7 +16,7 @@ const STEPS_THAT_KEEP_ZNODES: ReadonlySet<Step['kind']> = new Set(['set', 'check
 export interface PendingEffects {
   /** Per path, the bytes of its value that they free. Their other steps may use that space. */
   readonly spent: ReadonlyMap<string, number>;
-  /** The znodes that they may create or delete. Undefined if that can be any znode. */
+  /** The scopes in which they may create or delete znodes. Undefined if that can be any znode. */
   readonly paths: ReadonlySet<string> | undefined;
 }
 
@@ -85,16 +86,21 @@ export function changesNothing(command: Command, state: GrowthState): boolean {
   return stat !== undefined && !isSequential(command) && !state.isImplicitContainer(command.path);
 }
 
-/** The znodes that a write may create or delete. Undefined if its steps do not name them all. */
+/** The scopes in which a write may create or delete znodes. Undefined if that can be anywhere. */
 export function createdOrDeletedBy(command: Command, state: GrowthState): string[] | undefined {
   const paths: string[] = [];
+  // An existing znode can be created only after a delete, which has named it.
+  const isMissing = (path: string): boolean => lengthAt(path, state) === undefined;
   for (const step of stepsOf(command)) {
     if (STEPS_THAT_KEEP_ZNODES.has(step.kind)) continue;
-    if (!writesValue(step) || isSequential(step)) return undefined;
-    // An existing znode can be created only after a delete, which has named it.
-    if (step.kind !== 'delete' && lengthAt(step.path, state) !== undefined) continue;
-    if (step.kind === 'put' || step.kind === 'createWithParents') return undefined;
-    paths.push(step.path);
+    if (step.kind === 'deleteRecursive') paths.push(...subtreeScopes(step.path));
+    else if (!writesValue(step)) return undefined;
+    else if (step.kind === 'delete') paths.push(step.path);
+    else if (isSequential(step) || isMissing(step.path)) {
+      const ancestors = step.kind === 'create' ? [] : ancestorsOf(step.path);
+      if (ancestors === undefined) return undefined;
+      paths.push(...ancestors.filter(isMissing), isSequential(step) ? sequenceScope(step.path) : step.path);
+    }
   }
   return paths;
 }
@@ -125,7 +131,8 @@ function lengthOf(step: Step, state: GrowthState, pending?: PendingEffects): num
 
 /** Whether no pending write can create or delete the znode of a step. */
 function isUnaffected(step: Step, pending: PendingEffects | undefined): boolean {
-  return pending === undefined || (writesValue(step) && pending.paths?.has(step.path) === false);
+  if (pending === undefined) return true;
+  return writesValue(step) && pending.paths !== undefined && isOutside(pending.paths, step.path);
 }
 
 function writesValue(step: Step): step is Extract<Step, { kind: `create${string}` | 'put' | 'set' | 'delete' }> {
