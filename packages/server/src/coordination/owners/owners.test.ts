@@ -149,6 +149,25 @@ describe('replicated limits', () => {
     },
   );
 
+  it('check a bounded number of old sessions for a burst of new ones', () => {
+    vi.useFakeTimers();
+    const tree = new TestTree();
+    const history = { id: new Uint8Array(16).fill(1) };
+    tree.apply({ kind: 'raiseLevel', level: 5, limits: { valueBytesMax: 100, sessionsMax: 600 }, history });
+    const limits = new ReplicatedLimits(tree.state);
+    const owner = testOwners({}).ownerAt('a');
+    const open = { kind: 'sessionOpen', timeoutMs: 1_000, secretHash: new Uint8Array(32) } as const;
+    for (const result of tree.apply(...Array.from({ length: 300 }, () => open)))
+      limits.onOpenResult({ owner, permit: undefined }, result);
+    const lookups = vi.spyOn(tree.state, 'session');
+    for (let at = 0; at < 200; at++) limits.opening(owner, 1_000);
+    expect(lookups.mock.calls.length).toBeLessThan(5_000);
+    tree.create('/next');
+    lookups.mockClear();
+    limits.opening(owner, 1_000);
+    expect(lookups).toHaveBeenCalledTimes(256);
+  });
+
   it('charge a session once, and until it ends', () => {
     const tree = new TestTree();
     const limits = new ReplicatedLimits(tree.state);

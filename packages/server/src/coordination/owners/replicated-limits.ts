@@ -1,4 +1,4 @@
-import { compareZxid, formatZxid, type Zxid } from '@zkl/consensus';
+import { compareZxid, formatZxid, sameZxid, ZXID_ZERO, type Zxid } from '@zkl/consensus';
 import { DEFAULT_LIMITS, type Result, type ZnodeStateMachine } from '@zkl/state-machine';
 import { LEVEL_OF_RESERVES, MAY_USE_RESERVE, readUtf8, type CommandReader } from '@zkl/wire';
 import type { Failure } from '../../base/failure.js';
@@ -7,6 +7,12 @@ import type { Client, Owner } from './owners.js';
 
 /** Near a limit, each new charge checks this many old ones, so that under 1 % are out of date. */
 const CHECKS_NEAR_LIMIT = 256;
+/**
+ * A burst of new charges gets only this many of those checks, or one frame of requests would block
+ * the event loop. The next burst begins with the next applied write, or after `BURST_MS`.
+ */
+const CHECKS_PER_BURST = 16 * CHECKS_NEAR_LIMIT;
+const BURST_MS = 100;
 /** A new client id stays charged for this long even if it is not in the state yet. */
 const APPLY_MS = 10_000;
 
@@ -33,6 +39,7 @@ export class ReplicatedLimits {
   readonly #opening = new WeakMap<Owner, number[]>();
   /** The same for the opens that may use only the first half of the reserve, the oldest first. */
   readonly #openingInHalf = new Map<Owner, number>();
+  #burst = { zxid: ZXID_ZERO, untilMs: 0, checks: 0 };
 
   /** @param clientsMax - The state machine's limit, without its reserve. */
   constructor(state: ZnodeStateMachine, clientsMax = DEFAULT_LIMITS.clientsMax) {
@@ -53,7 +60,7 @@ export class ReplicatedLimits {
     const { rules } = this.#state;
     const isNear = this.#isNearSessionsMax;
     owner.table.max.sessions = rules.limits.sessionsMax;
-    this.#sessions.sweep(isNear ? CHECKS_NEAR_LIMIT : 2);
+    this.#sessions.sweep(isNear ? this.#takeChecks() : 2);
     const nowMs = performance.now();
     const opening = this.#opening.get(owner)?.filter((untilMs) => untilMs > nowMs) ?? [];
     this.#opening.set(owner, opening);
@@ -137,7 +144,7 @@ export class ReplicatedLimits {
     if (this.#state.clientCount < this.#clientIdsMax) return undefined;
     const clientId = readUtf8(reader.bytes, reader.clientStart, reader.clientEnd);
     if (this.#clientIds.entries.has(clientId) || this.#has(clientId)) return undefined;
-    this.#clientIds.sweep(CHECKS_NEAR_LIMIT);
+    this.#clientIds.sweep(this.#takeChecks());
     owner.table.max.clientIds = this.#clientIdsMax;
     if (!owner.mayUseReserve('clientIds', 1)) return owner.refuse('clientIds', permit);
     this.#clientIds.add(clientId, { clientId, atMs: performance.now() }, owner, 'admitted');
@@ -147,6 +154,15 @@ export class ReplicatedLimits {
   /** Releases all charges, because the owners outlive this state. */
   stop(): void {
     for (const charges of [this.#sessions, this.#clientIds]) charges.sweep(Infinity, true);
+  }
+
+  /** The number of old charges to check for a new one, near a limit. */
+  #takeChecks(): number {
+    const [zxid, nowMs] = [this.#state.appliedZxid, performance.now()];
+    if (!sameZxid(zxid, this.#burst.zxid) || nowMs > this.#burst.untilMs)
+      this.#burst = { zxid, untilMs: nowMs + BURST_MS, checks: 0 };
+    this.#burst.checks += CHECKS_NEAR_LIMIT;
+    return this.#burst.checks <= CHECKS_PER_BURST ? CHECKS_NEAR_LIMIT : 2;
   }
 
   get #isNearSessionsMax(): boolean {
