@@ -108,6 +108,8 @@ test.each([
   const file = join(directory, `${basename(name, '.md')}.m${language}`);
   const local = programs[0]!
     .replace('createClient()', `createClient('${cluster.endpoints.join(',')}')`)
+    // The single package has this entry, which the repository's own client does not.
+    .replace("'@zkl/client-sdk/server'", "'@zkl/server'")
     .replace(/dataDir: '[^']*'/, `dataDir: '${join(directory, 'data')}'`);
   await writeFile(file, local);
   // A snippet is compiled before it runs, which would hide syntax that this Node.js lacks.

@@ -42,7 +42,8 @@ async function findExamples(): Promise<ReadonlyMap<string, string>> {
   ];
   const examples = new Map([[join(source, 'pg.d.ts'), PG]]);
   for (const path of paths) {
-    const text = await readFile(path, 'utf8');
+    // The single package has this entry, which the repository's own client does not.
+    const text = (await readFile(path, 'utf8')).replace("'@zkl/client-sdk/server'", "'@zkl/server'");
     for (const [, prefix = '', code = ''] of text.matchAll(/^( *\* )?```[jt]s\n([\s\S]*?)^\1```/gm)) {
       const lines = code.split('\n').map((line) => line.slice(Math.min(prefix.length, line.length)));
       examples.set(join(source, `example-${examples.size}.ts`), [`// ${path}`, ...lines, 'export {};'].join('\n'));

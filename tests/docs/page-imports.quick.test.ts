@@ -33,6 +33,11 @@ test("every import on a page works with the README's installation, or says what 
   expect(problems).toEqual([]);
 });
 
+test("the README's programs import only what its installation has", () => {
+  const imports = readFileSync(join(root, 'README.md'), 'utf8').match(/(?<=from ')@zkl\/[^']+/g)!;
+  expect(imports.filter((name) => !installed.has(name))).toEqual([]);
+});
+
 test.each([
   "import { createServer } from '@zkl/server';",
   "require('@zkl/testing'); // installed from git: @zkl/client-sdk/server",
