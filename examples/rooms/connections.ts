@@ -2,6 +2,9 @@ import { WebSocket } from 'ws';
 import type { Frame, Reply, Request } from './protocol.js';
 
 const TIMEOUT_MS = 8_000;
+/** These limit what is buffered for an instance that is frozen or slow. */
+const PENDING_MAX = 10_000;
+const UNSENT_BYTES_MAX = 16_000_000;
 
 /** One WebSocket, which carries many requests at a time. */
 class Connection {
@@ -28,6 +31,11 @@ class Connection {
   }
 
   async send(body: Request): Promise<Reply> {
+    if (
+      this.#pending.size >= PENDING_MAX ||
+      this.socket.bufferedAmount > UNSENT_BYTES_MAX
+    )
+      return { error: 'too many requests wait for a reply', canRetry: true };
     const [call, repliesBefore] = [++this.#calls, this.#replies];
     const timer = setTimeout(() => {
       this.#pending.get(call)?.({ error: 'no reply in time', canRetry: true });

@@ -13,7 +13,11 @@ import { Store } from './store.js';
 const { HOST = '127.0.0.1', PORT = 0, CHROOT } = process.env;
 const { IDLE_MS = 30_000, SAVE_MS = 0 } = process.env;
 
-const client = createClient({ chroot: CHROOT });
+/** ws would buffer without a limit for a client that has stopped reading. */
+const UNREAD_BYTES_MAX = 8_000_000;
+
+// In a deploy all rooms save at once, which can outlast the default of 5 s.
+const client = createClient({ chroot: CHROOT, drainTimeoutMs: 50_000 });
 const store = new Store(client, Number(SAVE_MS));
 const peers = new Connections();
 const server = new WebSocketServer({
@@ -22,7 +26,8 @@ const server = new WebSocketServer({
   maxPayload: 4_096,
 });
 await once(server, 'listening');
-const address = `ws://${HOST}:${(server.address() as AddressInfo).port}`;
+const hostInUrl = HOST.includes(':') ? `[${HOST}]` : HOST;
+const address = `ws://${hostInUrl}:${(server.address() as AddressInfo).port}`;
 
 const route = createRouter<Room>(client, address, async (name, held, serve) => {
   const room = new Room(held, await store.load(name, held.token));
@@ -48,10 +53,16 @@ async function onFrame(socket: WebSocket, data: Buffer): Promise<void> {
     const canRetry = !(error instanceof InvalidRequest);
     reply = { error: (error as Error).message, canRetry };
   }
-  socket.send(JSON.stringify({ call, body: reply }));
+  // A burst can reach the limit too, so a client first gets short replies.
+  const excessBytes = socket.bufferedAmount - UNREAD_BYTES_MAX;
+  if (excessBytes > 0) reply = { error: 'unread replies', canRetry: true };
+  if (excessBytes > 1_000_000) socket.terminate();
+  else socket.send(JSON.stringify({ call, body: reply }));
 }
 
-server.on('connection', (socket) => {
+server.on('connection', (socket, upgrade) => {
+  // The socket of a machine that has died would stay open for ever.
+  upgrade.socket.setKeepAlive(true, 30_000);
   socket.on('error', () => undefined); // ws closes the socket
   socket.on('message', (data: Buffer) => {
     onFrame(socket, data).catch(() => socket.close(1007, 'invalid JSON'));
@@ -67,7 +78,8 @@ await stopping;
 // Waiting for the server would keep the rooms locked behind a closed port.
 server.close();
 // Each room saves and acknowledges what it has accepted, and is then released.
-await client.close();
+// If one has not finished in time, this throws, and the exit code is 1.
+await route.close();
 peers.close();
 for (const socket of server.clients) socket.close(1001, 'shutting down');
 // A client that has died would delay the exit by 30 s.

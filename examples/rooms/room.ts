@@ -3,6 +3,8 @@ import { InvalidRequest, type Message } from './protocol.js';
 
 /** With this limit a room fits into a znode. */
 const MESSAGES_MAX = 500;
+/** While a save hangs, every repeated request adds a sender. */
+const SENDERS_MAX = 2 * MESSAGES_MAX;
 
 interface Sender {
   readonly resolve: () => void;
@@ -30,6 +32,8 @@ export class Room {
   async post({ id, text }: Message): Promise<number> {
     if (this.#isClosed || this.#signal.aborted)
       throw new Error('the owner is giving the room up');
+    if (this.#senders.length >= SENDERS_MAX)
+      throw new Error('too many messages wait for a save');
     let position = this.#messages.findIndex((old) => old.id === id) + 1;
     if (position === 0 && this.#messages.length >= MESSAGES_MAX)
       throw new InvalidRequest('the room is full');

@@ -3,7 +3,7 @@ import { startTestCluster } from '@zkl/testing';
 import { afterAll, expect, test } from 'vitest';
 import type { Message } from './protocol.js';
 import { Room } from './room.js';
-import { createRouter } from './router.js';
+import { createRouter, untilMoved } from './router.js';
 
 const cluster = await startTestCluster({ servers: 1 });
 afterAll(() => cluster.close());
@@ -16,6 +16,7 @@ const ownerOf = async (key: string): Promise<string | undefined> =>
 
 interface Hooks {
   readonly idleMs?: number;
+  readonly drainTimeoutMs?: number;
   readonly load?: () => Promise<Message[]>;
   readonly save?: (messages: Message[]) => Promise<void>;
   /** Runs after the room has stopped, and before its lock is released. */
@@ -24,7 +25,8 @@ interface Hooks {
 
 function startInstance(address: string, hooks: Hooks = {}) {
   const { idleMs = NEVER_MS, save = () => Promise.resolve() } = hooks;
-  const client: Client = cluster.client({ drainTimeoutMs: NEVER_MS });
+  const { drainTimeoutMs = NEVER_MS } = hooks;
+  const client: Client = cluster.client({ drainTimeoutMs, logger: false });
   const claims: string[] = [];
   const route = createRouter<Room>(
     client,
@@ -113,7 +115,7 @@ test('a closing instance owns a room until it has saved what it accepted', async
   const a = startInstance('a', { save: () => saved.opened });
   const room = await a.open('deploy');
   const posts = ['1', '2', '1'].map((id) => room.post(message(id)));
-  const closing = a.client.close();
+  const closing = a.route.close();
   await expect(room.post(message('3'))).rejects.toThrow('giving the room up');
   expect(await startInstance('b').route('deploy', false)).toBe('a');
   saved.open();
@@ -133,3 +135,103 @@ test.each(['load', 'save'])(
     await expect.poll(() => ownerOf(step)).toBeUndefined();
   },
 );
+
+/** Ends a lock without its holder's consent, as the expiry of a session does. */
+async function takeAway(key: string): Promise<void> {
+  await observer.deleteRecursive(`/owners/key-${key}`);
+}
+
+test.each(['load', 'save'])(
+  'a key whose %s hangs is routed to its next owner',
+  async (step) => {
+    const [key, started, ended] = [`hung-${step}`, gate(), gate()];
+    const hang = () => (started.open(), ended.opened.then(() => []));
+    const a = startInstance('a', { [step]: hang });
+    const posting = a.open(key).then((room) => room.post(message('1')));
+    const outcome = posting.catch(String);
+    await started.opened;
+    await takeAway(key);
+    await startInstance('b').open(key);
+    await expect.poll(() => a.route(key, false)).toBe('b');
+    if (step === 'load') expect(await outcome).toContain('owner is changing');
+    ended.open();
+  },
+);
+
+test('a host that ends late leaves the route of its successor alone', async () => {
+  const [stopped, ended] = [gate(), gate()];
+  const onStop = () => (stopped.open(), ended.opened);
+  const a = startInstance('a', { onStop });
+  await a.open('again');
+  await takeAway('again');
+  await stopped.opened;
+  const room = await a.open('again');
+  ended.open();
+  await room.post(message('1'));
+  await a.open('again-later');
+  expect(await a.route('again', true)).toBe(room);
+});
+
+test('close rejects if a save outlasts drainTimeoutMs', async () => {
+  const saved = gate();
+  const a = startInstance('a', {
+    drainTimeoutMs: 50,
+    save: () => saved.opened,
+  });
+  const posting = (await a.open('late')).post(message('1'));
+  await expect(a.route.close()).rejects.toThrow('keys not saved: 1');
+  saved.open();
+  await posting;
+});
+
+test('close rejects if a last save fails, but not for an earlier failure or a load', async () => {
+  const fail = () => Promise.reject(new Error('no database'));
+  const a = startInstance('a', { onStop: fail });
+  await a.open('last');
+  await expect(a.route.close()).rejects.toThrow('keys not saved: 1');
+
+  const b = startInstance('b', { idleMs: 1, onStop: fail });
+  await b.open('earlier');
+  await expect.poll(() => ownerOf('earlier')).toBeUndefined();
+  await b.route.close();
+
+  const [started, closing] = [gate(), gate()];
+  const load = () => (started.open(), closing.opened.then(fail));
+  const c = startInstance('c', { load });
+  const opening = c.open('loading').catch(String);
+  await started.opened;
+  const closed = c.route.close();
+  closing.open();
+  await Promise.all([closed, opening]);
+});
+
+test('untilMoved waits while the owner stays, and notices an earlier move', async () => {
+  const stop = new AbortController();
+  const follow = (key: string, address: string) =>
+    untilMoved(observer, key, address, stop.signal);
+  const a = startInstance('a');
+  await a.open('a/moves');
+  let hasMoved = false;
+  const moved = follow('a/moves', 'a').then(() => (hasMoved = true));
+  await follow('a/moves', 'former');
+  await follow('never-owned', 'a');
+  expect(hasMoved).toBe(false);
+  await a.route.close();
+  await moved;
+
+  await startInstance('b').open('stays');
+  const following = follow('stays', 'b');
+  stop.abort();
+  await Promise.allSettled([following]);
+});
+
+test('a room limits the senders that wait for a save', async () => {
+  const saved = gate();
+  const a = startInstance('a', { save: () => saved.opened });
+  const room = await a.open('crowd');
+  const posts = Array.from({ length: 1_000 }, () => room.post(message('1')));
+  await expect(room.post(message('2'))).rejects.toThrow('too many messages');
+  saved.open();
+  await Promise.all(posts);
+  expect(await room.post(message('2'))).toBe(2);
+});

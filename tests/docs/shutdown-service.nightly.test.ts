@@ -17,6 +17,28 @@ await once(server, 'listening');
 const own = new ServiceDirectory(client, '/services').announce('mail', 'a', server.address().port);
 await shutDownOnSignal(server, client, own);`;
 
+const STUCK_SERVICE = `import { createServer } from 'node:http';
+import { createClient, withLock } from '@zkl/client-sdk';
+import { shutDownOnSignal } from './shut-down.mts';
+
+const client = createClient({ drainTimeoutMs: 500 });
+const stopped = shutDownOnSignal(createServer().listen(0, '127.0.0.1'), client, undefined, 500);
+void withLock(client, '/lock', () => new Promise(() => console.log('working')));
+await stopped;`;
+
+test('the exit code is 1 if close() has given up on a function', async () => {
+  await using cleanup = new Cleanup();
+  const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];
+  await project.linkPackages();
+  const blocks = blocksOf(await readPage('docs/shutdown.md'));
+  await project.save('shut-down.mts', blocks.find(({ text }) => text.includes('shutDownOnSignal'))!.text);
+  await project.save('service.mjs', STUCK_SERVICE);
+  const service = project.start(`ZKL_ENDPOINTS=${cluster.endpoints.join()} exec node service.mjs`);
+  await service.printed('working');
+  service.kill('SIGTERM');
+  expect([await service.exited, service.output()]).toEqual([1, expect.not.stringMatching(/^\w*Error/m)]);
+});
+
 test('the service still accepts connections when a caller sees its withdrawal', async () => {
   await using cleanup = new Cleanup();
   const [project, cluster] = [await Project.create(cleanup), await startCluster(cleanup, 1)];

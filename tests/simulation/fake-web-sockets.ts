@@ -16,6 +16,7 @@ class Endpoint extends EventEmitter {
 
 export class FakeSocket extends Endpoint {
   static readonly OPEN = 1;
+  readonly bufferedAmount = 0;
   readyState = 0;
   peer: FakeSocket | undefined;
 
@@ -65,7 +66,7 @@ export function fakeWebSockets() {
       const socket = Object.assign(new FakeSocket(), { readyState: FakeSocket.OPEN, peer: client });
       client.peer = socket;
       this.clients.add(socket.on('close', () => this.clients.delete(socket)));
-      this.emit('connection', socket);
+      this.emit('connection', socket, { socket: { setKeepAlive: () => undefined } });
       client.inbox.push(() => {
         if (client.readyState !== 0) return;
         client.readyState = FakeSocket.OPEN;

@@ -37,7 +37,10 @@ await new Promise((resolve) => {
 await Promise.all([listing.close(), fees.close()]);
 // 2. Finish the running requests, which may still be waiting for a lock.
 await app.close();
-// 3. Close zkl's client. It waits for any function that still holds a lock.
+// 3. Close zkl's client. It waits for any function that still holds a lock,
+//    but gives up after 5 s. The exit code must not hide that.
+const late = setTimeout(() => (process.exitCode = 1), 4_990);
 await client.close();
+clearTimeout(late);
 // 4. Close the pool last, because such a function uses it.
 await pool.end();
