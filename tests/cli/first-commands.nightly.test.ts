@@ -73,7 +73,7 @@ test('the hints of a clone work in the shell of the system, and at the prompt of
   const start = hintOf('npm start -- --typo');
   expect(run(`${start} --size 1 ${where}`)).toMatchObject({ status: 0 });
   const stop = hintOf(`${start} ${where}`);
-  expect(stop).toBe('npx --no-install zkl cluster stop');
+  expect(stop).toMatch(/^npx --no-install zkl cluster stop --data-dir .*\.zkl['"]?$/);
   const shell = run(`npx --no-install zkl ${where}`, `zkl put /a zkl\nget /a\n${stop}\n`);
   expect(shell).toMatchObject({ status: 0, stdout: expect.stringMatching(/"zkl"[^]*stopped/) as string });
 });

@@ -32,7 +32,7 @@ test('`locks` shows who blocks a lock, with names escaped, and `sessions end` fr
     ),
   );
   expect(stdout).toMatch(/possible deadlock: .*: \/locks\/a, \/locks\/b/);
-  expect(stdout).toContain('`zkl sessions end ID`');
+  expect(stdout).toContain('`zkl sessions end ID --');
   expect((await run('locks', '--limit', '1', '--json')).json()).toMatchObject([
     { path: '/locks/a', holders: [{ session: id, token: String(held.token) }], waiters: [{ client: { name: 'bob' } }] },
     { locks: 1, more: true },

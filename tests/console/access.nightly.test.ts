@@ -158,7 +158,9 @@ describe.skipIf(!hasChromium)('access to the console', () => {
   it("`zkl console` uses the certificate of a local cluster, and survives the leader's death", async () => {
     await using folder = await temporaryFolder();
     const local = ['--data-dir', folder.path];
-    expect((await zkl(['cluster', 'start', '--tls', ...local])).stderr).toContain('web console: run `zkl console`');
+    expect((await zkl(['cluster', 'start', '--tls', ...local])).stderr).toContain(
+      'web console: run `zkl console --data-dir ',
+    );
     await using proxy = startZkl(['console', '--json', ...local]);
     const link = new URL((await proxy.line(({ command }) => command === 'console'))['url'] as string);
     const page = await open(link.origin);

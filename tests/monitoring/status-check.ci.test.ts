@@ -74,6 +74,21 @@ it('a remedy names the cluster and the credentials that the flags named', async 
   expect(shell.stderr).toContain('`zkl status --wait --timeout 300000`');
 });
 
+it('a remedy names the cluster of a variable, except in the lines that scripts read', async () => {
+  await using cleanup = new Cleanup();
+  const { baseUrl } = await startGuarded(cleanup, { initialClusterState: 'unanimous' });
+  const environment = { ZKL_ENDPOINTS: baseUrl, ZKL_TOKEN: tokenOf('ops') };
+  await zkl(['put', '/a', '1'], { environment });
+  const [plain, check, json] = await Promise.all([
+    zkl(['status'], { environment }),
+    zkl(['status', '--check'], { environment }),
+    zkl(['status', '--check', '--json'], { environment }),
+  ]);
+  for (const { stderr } of [plain, check]) expect(stderr).toContain(` --endpoints ${baseUrl}\``);
+  for (const { stdout } of [check, json]) expect(stdout).toMatch(/`zkl status --wait[\w -]*`/);
+  expect(JSON.stringify([plain, check, json])).not.toContain(tokenOf('ops'));
+});
+
 it('fails without a server whatever is ignored, and rejects an unknown name', async () => {
   const status = ['status', '--endpoints', `127.0.0.1:${await freePort()}`];
   const [check, wait, unknown] = await Promise.all([

@@ -1,11 +1,21 @@
-import { afterEach, expect, it, vi } from 'vitest';
+import { resolve } from 'node:path';
+import { afterEach, beforeEach, expect, it, vi } from 'vitest';
 import { Connection, type Context } from './context.js';
 import { toSettings } from './settings.js';
-import { commandLine, spellCommand } from './command-line.js';
+import { commandLine, spellCommand, spellForScripts, spellHint, withoutSpelling } from './command-line.js';
 
 const settings = toSettings({ endpoints: 'zkl://a:1/shop?stream=false' }, { ZKL_CA_FILE: 'ca.pem' });
 const context = { connection: new Connection(settings) } as Context;
 
+/** A file that exists, and whose name needs no quotes. */
+const FILE = 'package.json';
+const contextOf = (...given: Parameters<typeof toSettings>): Context =>
+  ({ connection: new Connection(toSettings(...given)) }) as Context;
+
+beforeEach(() => {
+  for (const name of ['npm_config_user_agent', 'INIT_CWD', 'PSModulePath', 'MSYSTEM']) vi.stubEnv(name, undefined);
+  vi.stubEnv('PATH', '');
+});
 afterEach(() => void vi.unstubAllEnvs());
 
 it("adds npx and the quoted flags, and leaves a user's text alone", () => {
@@ -18,4 +28,53 @@ it("adds npx and the quoted flags, and leaves a user's text alone", () => {
 
 it.each(['`zkl help cert server`', '`zkl-server restore --help`'])('adds no flags to %s', (command) => {
   expect(spellCommand(context, command)).toBe(command);
+});
+
+it.each([
+  [{ ZKL_ENDPOINTS: 'a:1,b:2', ZKL_TOKEN: 'secret' }, ' --endpoints a:1,b:2'],
+  [{ ZKL_CA_FILE: FILE, ZKL_TOKEN_FILE: FILE }, ` --ca-file ${FILE} --token-file ${FILE}`],
+  [{ ZKL_ENDPOINTS: `a:1?caFile=${FILE}`, ZKL_CA_FILE: 'overridden' }, ` --endpoints 'a:1?caFile=${FILE}'`],
+  [{ ZKL_TOKEN_FILE: 'secret' }, ''],
+  [{ ZKL_ENDPOINTS: 'a:1?tokenFile=secret' }, ''],
+  [{ ZKL_ENDPOINTS: 'https://secret@a:1' }, ''],
+])('turns %j into flags, without a secret, except for scripts', (variables, flags) => {
+  expect(spellCommand(contextOf({}, variables), '`zkl du /`')).toBe(`\`zkl du /${flags}\``);
+  expect(spellForScripts(contextOf({}, variables), '`zkl du /`')).toBe('`zkl du /`');
+});
+
+it('gives each command of a hint the flags that apply to it, once', () => {
+  const own = contextOf({ folder: 'data' }, { ZKL_ENDPOINTS: 'a:1' });
+  const hint = spellHint(own, 'See `zkl help` or `zkl level --now`. Stop it first: zkl cluster kill 1');
+  expect(hint).toBe(
+    'See `zkl help` or `zkl level --now --data-dir data --endpoints a:1`. Stop it first: zkl cluster kill 1 --data-dir data',
+  );
+  expect(spellHint(own, hint)).toBe(hint);
+});
+
+it("makes a file absolute if a script has left the shell's directory", () => {
+  vi.stubEnv('INIT_CWD', resolve('below'));
+  expect(spellCommand(contextOf({ folder: 'data' }, {}), '`zkl du /`')).toMatch(/ --data-dir .+data'?`$/);
+});
+
+it.each([
+  ['/plain', '/plain'],
+  ['a:1,b:2', '"a:1,b:2"'],
+  ['@a', '"@a"'],
+  ["/it's", `"/it's"`],
+  ['C:\\my files\\a', '"C:\\my files\\a"'],
+  ['/$HOME', "'/$HOME'"],
+  ["/'$\u200b", `"/'$([char]0x24)$([char]0x200b)"`],
+])('quotes %j for PowerShell', (word, quoted) => {
+  vi.stubEnv('PSModulePath', 'modules');
+  expect(commandLine(contextOf({}, {}), ['get', word])).toBe(`\`zkl get ${quoted}\``);
+});
+
+it.each([
+  ['pnpm exec zkl ls / --endpoints a:1', 'ls /'],
+  ['./node_modules/.bin/zkl ls /', 'ls /'],
+  ['zkl ls / --endpoints b:2', 'ls / --endpoints b:2'],
+  ['get /zkl', 'get /zkl'],
+  ['put /a zkl', 'put /a zkl'],
+])("zkl's shell reads %s as %s", (line, rest) => {
+  expect(withoutSpelling(line.split(' '), toSettings({}, { ZKL_ENDPOINTS: 'a:1' })).join(' ')).toBe(rest);
 });

@@ -12,14 +12,19 @@ import type { Jobs } from './jobs.js';
 import { clientAccess, type Access } from './access.js';
 import type { Interruptions } from './interruptions.js';
 
+/** A flag of the command line, and its value. */
+export type Flag = readonly [name: string, value: string];
+
 /** The options that every command takes. */
 export interface Settings {
   /** Addresses of servers; undefined: those of the local cluster, or else the default server. */
   readonly endpoints?: readonly string[] | undefined;
   /** Directory of the local cluster; undefined: the nearest `.zkl`. */
   readonly folder?: string | undefined;
-  /** The flags that chose the cluster and the credentials, each followed by its value. */
-  readonly clusterFlags?: readonly string[] | undefined;
+  /** The flags that chose the cluster and the credentials. */
+  readonly clusterFlags?: readonly Flag[] | undefined;
+  /** The variables that did so, as flags. They may have been set for this command only. */
+  readonly variableFlags?: readonly Flag[] | undefined;
   /** Talk to this server only. */
   readonly server?: number | undefined;
   /** The deadline of each call, in ms. Default 10,000. */

@@ -1,13 +1,13 @@
 import type { NodeClientOptions } from '@zkl/client-sdk';
 import { clientVariable } from '@zkl/client-sdk/internal';
 import { ACCESS_FILES, accessOf, type Access } from './access.js';
-import type { Settings } from './context.js';
+import type { Flag, Settings } from './context.js';
 import * as parsers from './option-parsers.js';
 import type { GlobalOptions } from './program.js';
 
 const CLUSTER_FLAGS = [
-  { key: 'endpoints', flag: '--endpoints' },
-  { key: 'folder', flag: '--data-dir' },
+  { key: 'endpoints', flag: '--endpoints', variable: 'ZKL_ENDPOINTS' },
+  { key: 'folder', flag: '--data-dir', variable: undefined },
   ...ACCESS_FILES,
 ] as const;
 
@@ -22,13 +22,21 @@ export function toSettings(flags: GlobalOptions, variables: NodeJS.ProcessEnv): 
   const text = flags.endpoints ?? clientVariable(variables, 'ZKL_ENDPOINTS');
   const parsed: Partial<NodeClientOptions> = text === undefined ? {} : parsers.endpoints(text);
   const { endpoints, server, timeoutMs = 10_000, tls, credentials, ...clientOptions } = parsed;
+  const query = { ...tls, ...credentials } as Access;
+  const given: GlobalOptions = { ...query, ...flags };
   return {
     endpoints,
     folder: flags.folder,
-    clusterFlags: CLUSTER_FLAGS.flatMap(({ key, flag }) => (flags[key] === undefined ? [] : [flag, flags[key]])),
+    clusterFlags: CLUSTER_FLAGS.flatMap(({ key, flag }): Flag[] =>
+      flags[key] === undefined ? [] : [[flag, flags[key]]],
+    ),
+    variableFlags: CLUSTER_FLAGS.flatMap(({ key, flag, variable }): Flag[] => {
+      const value = variable && given[key] === undefined ? clientVariable(variables, variable) : undefined;
+      return value === undefined ? [] : [[flag, value]];
+    }),
     server: flags.server ?? server,
     timeoutMs: flags.timeout ?? timeoutMs,
-    access: accessOf(flags, { ...tls, ...credentials } as Access, variables),
+    access: accessOf(flags, query, variables),
     clientOptions,
   };
 }

@@ -9,7 +9,7 @@ import {
 } from '@zkl/client-sdk/inspect';
 import { majorityOf, witnessOfLeader } from '@zkl/client-sdk/internal';
 import type { Problem } from '@zkl/client-sdk/internal/problems';
-import { pasteable } from '@zkl/server/internal/launch';
+import { pasteable, pasteableForScripts } from '@zkl/server/internal/launch';
 import { changedList, newestList, voterIdsOf } from '../cluster/member-list.js';
 import { lagOf } from '../cluster/member-status.js';
 import { formatProblems } from './problem-list.js';
@@ -108,7 +108,9 @@ function formatGroup(
     ...securityNotes(statuses),
   ]
     .filter(([text]) => problems.every(({ message }) => message !== text))
-    .map(([text, how]) => style[how](wrap(pasteable(text), columns ?? Infinity)));
+    .map(([text, how]) =>
+      style[how](columns === undefined ? wrap(pasteableForScripts(text), Infinity) : wrap(pasteable(text), columns)),
+    );
   return [table, style.quiet('zxids as epoch:counter'), ...lines].join('\n');
 }
 

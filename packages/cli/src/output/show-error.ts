@@ -14,9 +14,14 @@ export function showError(
     readonly isWrite: boolean;
     readonly unknownHint?: string | undefined;
     readonly isLocal?: boolean;
+    /** Completes the commands in the hint, where a person reads it. */
+    readonly spell?: (hint: string) => string;
   },
 ): number {
   const explanation = explainError(error, about.isWrite, about.unknownHint, about.isLocal, about.command);
-  output.error({ command: about.command, ...explanation.json }, () => formatExplanation(explanation, output.style));
+  output.error({ command: about.command, ...explanation.json }, () => {
+    const { hint } = explanation;
+    return formatExplanation({ ...explanation, hint: hint && (about.spell?.(hint) ?? hint) }, output.style);
+  });
   return explanation.exitCode;
 }

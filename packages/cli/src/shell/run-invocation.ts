@@ -1,4 +1,5 @@
 import type { CommandSpec } from '../framework/command.js';
+import { spellHint } from '../framework/command-line.js';
 import type { Context } from '../framework/context.js';
 import { resolvePaths } from '../framework/znode-paths.js';
 import { EXIT_OK } from '../output/explain-error.js';
@@ -20,6 +21,7 @@ export async function runCommand(
       isWrite: spec.isWrite ?? false,
       unknownHint: spec.unknownHint,
       isLocal: context.connection.settings.endpoints === undefined,
+      spell: (hint) => spellHint(context, hint),
     });
   }
 }

@@ -1,4 +1,5 @@
 import type { CommandSpec } from '../framework/command.js';
+import { withoutSpelling } from '../framework/command-line.js';
 import type { Connection, Context, ShellControl, WorkingDirectory } from '../framework/context.js';
 import { type Invocation, parseInvocation } from '../framework/program.js';
 import { requireText, type TextLine, textLines } from '../input/text-lines.js';
@@ -49,12 +50,6 @@ export async function runShell(options: ShellOptions): Promise<number> {
 
 /** The exit codes of commands, most severe first. */
 const gravest = [EXIT_UNKNOWN, EXIT_INTERRUPTED, EXIT_FAILED];
-
-/** Drops a leading `zkl` or `npx zkl`, so that the command in a hint also works at the prompt. */
-function withoutProgram(words: readonly string[]): readonly string[] {
-  const at = words.indexOf('zkl');
-  return at >= 0 && /^(?:npx(?: --no-install)?)?$/.test(words.slice(0, at).join(' ')) ? words.slice(at + 1) : words;
-}
 
 class Shell {
   readonly #options: ShellOptions;
@@ -165,7 +160,10 @@ class Shell {
     if (words.length === 0) return;
     await this.#remember(line.trim());
     this.#abort = new AbortController();
-    const texts = withoutProgram(words.map(({ text }) => text));
+    const texts = withoutSpelling(
+      words.map(({ text }) => text),
+      this.#options.connection.settings,
+    );
     const code = await this.#runWords(texts, quotingNotes(line), this.#abort.signal);
     this.#abort = undefined;
     // A script continues after an error, and its next lines must not write to the wrong directory.

@@ -1,5 +1,8 @@
-import { expect, it } from 'vitest';
-import { pasteable } from './pasteable.js';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { delimiter, join } from 'node:path';
+import { afterAll, describe, expect, it } from 'vitest';
+import { pasteable, pasteableForScripts } from './pasteable.js';
 
 const HINT = 'Run `zkl cluster start`, or "zkl-server restore". zkl keeps the data. Read its log: zkl cluster logs 1';
 const startedBy = (script: string, agent = 'npm/11.0.0 node/v24.0.0'): NodeJS.ProcessEnv => ({
@@ -29,3 +32,43 @@ it.each([{}, startedBy('zkl-tools'), startedBy('node tools/bootstrap.mjs test'),
   'changes nothing in the environment %j',
   (environment) => expect(pasteable(HINT, environment)).toBe(HINT),
 );
+
+describe('with installed programs', () => {
+  const root = mkdtempSync(join(tmpdir(), 'zkl-hints-'));
+  afterAll(() => rmSync(root, { recursive: true }));
+  const install = (directory: string): string => {
+    mkdirSync(join(root, directory), { recursive: true });
+    writeFileSync(join(root, directory, 'zkl'), '');
+    return join(root, directory);
+  };
+  const [local, global, spaced] = [install('node_modules/.bin'), install('bin'), install('my bin')];
+  const link = join(local, 'zkl');
+  const under = (manager: string, ...path: string[]): NodeJS.ProcessEnv => ({
+    ...startedBy('ZKL_ENDPOINTS=a:1 zkl', `${manager}/1.0.0 npm/?`),
+    PATH: path.join(delimiter),
+  });
+
+  it.each([
+    ['npm', 'npx --no-install'],
+    ['pnpm', 'pnpm exec'],
+    ['yarn', 'yarn run'],
+    ['bun', 'bun x --no-install'],
+  ])('under %s, adds "%s" to the copy of the project, but not to a global one', (manager, runner) => {
+    const hint = pasteable('`zkl ls`', under(manager, local, global), link);
+    expect(hint).toBe(`\`${runner} zkl ls\``);
+    expect(pasteable(hint, under(manager, local), link)).toBe(hint);
+    expect(pasteable('`zkl ls`', under(manager, root, global), join(global, 'zkl'))).toBe('`zkl ls`');
+    expect(pasteableForScripts('`zkl ls`', under(manager, local))).toBe('`zkl ls`');
+  });
+
+  it.skipIf(process.platform === 'win32')('uses the path of a program that is not on the PATH', () => {
+    expect(pasteable('`zkl ls`, `zkl-server run`', {}, link)).toBe(`\`${link} ls\`, \`zkl-server run\``);
+    expect(pasteable('`zkl ls`', {}, join(root, 'node_modules/.pnpm/a/node_modules/zkl/zkl.js'))).toBe(
+      `\`${link} ls\``,
+    );
+    expect(pasteable('`zkl ls`', { ...under('pnpm', local), INIT_CWD: global }, link)).toBe(`\`${link} ls\``);
+    expect(pasteable('`zkl ls`', { PATH: local }, link)).toBe('`zkl ls`');
+    expect(pasteable('`zkl ls`', {}, `${spaced}/zkl`)).toBe(`\`'${spaced}/zkl' ls\``);
+    expect(pasteable('`zkl ls`', { PSModulePath: 'a' }, `${spaced}/zkl`)).toBe(`\`& '${spaced}/zkl' ls\``);
+  });
+});

@@ -1,5 +1,4 @@
 import { CLUSTER_SIZE_MAX } from '../../cluster/cluster-size.js';
-import { pasteable } from '@zkl/server/internal/launch';
 import { rememberedHint } from '../../cluster/config-file.js';
 import type { MemberStatus } from '../../cluster/member-status.js';
 import type { ProcessCluster } from '../../cluster/process-cluster.js';
@@ -9,6 +8,7 @@ import { startProcessCluster } from '../../cluster/start-process-cluster.js';
 import { CommandError } from '../../output/explain-error.js';
 import type { ServerRow } from '../../output/server-row.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import { spellHint } from '../../framework/command-line.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { consoleHint } from './console-command.js';
 import type { Context } from '../../framework/context.js';
@@ -162,17 +162,18 @@ async function start(
     await connection.reset();
     await showStarted(context, cluster, performance.now() - began);
     if (options.config === undefined && cluster.configFile !== undefined)
-      output.note(pasteable(rememberedHint(cluster.configFile)));
+      output.note(spellHint(context, rememberedHint(cluster.configFile)));
   } finally {
     await cluster.close();
   }
 }
 
-async function showStarted({ output }: Context, cluster: ProcessCluster, elapsedMs: number): Promise<void> {
+async function showStarted(context: Context, cluster: ProcessCluster, elapsedMs: number): Promise<void> {
+  const { output } = context;
   showRows(output, 'cluster start', (await cluster.status()).map(rowOf));
   output.note(`up in ${(elapsedMs / 1000).toFixed(1)} s · data and logs in ${cluster.folder}`);
   if (cluster.tls) output.note(`applications connect to ${cluster.connectionString}`);
-  output.note(pasteable(consoleHint(cluster)));
+  output.note(spellHint(context, consoleHint(cluster)));
   const { zookeeperConnectString: servers, tls } = cluster;
   if (servers !== undefined) {
     output.note(`ZooKeeper clients connect to ${servers}${tls ? `, with TLS and the CA in ${tls.caFile}` : ''}`);

@@ -5,7 +5,7 @@ import { onAbort } from '@zkl/client-sdk/signals';
 import { CatchUpWait } from '../../status/catch-up-wait.js';
 import { readStatus } from '../../status/read-status.js';
 import type { Context } from '../../framework/context.js';
-import { spellCommand } from '../../framework/command-line.js';
+import { spellCommand, spellForScripts } from '../../framework/command-line.js';
 import { CommandError, EXIT_FAILED, EXIT_OK, UsageError } from '../../output/explain-error.js';
 import { formatProblems, formatVerdict } from '../../output/problem-list.js';
 import { showRows } from './session-commands.js';
@@ -58,7 +58,9 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
   });
   const isLocal = hasDefaultEndpoints && (await connection.isLocal());
   const hidden = [...ignore, ...(isLocal && shell && !isCheck ? OF_STOPPED_SERVERS : [])];
-  const found = problemsOf({ ...facts, isLocal }, (command) => spellCommand(context, command));
+  const isForScripts = isCheck && (output.json || !output.isTerminal);
+  const spell = isForScripts ? spellForScripts : spellCommand;
+  const found = problemsOf({ ...facts, isLocal }, (command) => spell(context, command));
   const problems = found.filter(({ name }) => !hidden.includes(name));
   // Scripts count and search the lines of the summary, and a problem also names servers and roles.
   const isAside = !isCheck && !output.isTerminal;
@@ -74,6 +76,11 @@ export async function showStatus(context: Context, flags: StatusFlags): Promise<
     output.answer({ command: 'status', ...lists, ignored }, () =>
       formatVerdict(problems, ignored, notChecked, output.style),
     );
+  }
+  if (isForScripts && !output.json) {
+    const complete = problemsOf({ ...facts, isLocal }, (command) => spellCommand(context, command));
+    const changed = complete.filter((each, at) => problems.includes(found[at]!) && each.remedy !== found[at]!.remedy);
+    for (const { name, remedy } of changed) output.note(`${name}, with commands to paste: ${remedy}`);
   }
   if (failure) throw failure;
   const isIncomplete = notChecked.some(({ failed }) => failed);

@@ -1,12 +1,12 @@
 import { findDeadlocks, Inspector, type LockInfo, type SessionInfo } from '@zkl/client-sdk/inspect';
 import { conflictNote } from '@zkl/client-sdk/internal';
-import { pasteable } from '@zkl/server/internal/launch';
 import { showName } from '../../output/bytes.js';
 import { CommandError, UsageError } from '../../output/explain-error.js';
 import { formatLocks, formatSessions, formatSpan, jsonLock, jsonSession } from '../../output/session-tables.js';
 import { countOf } from '../../output/stat.js';
 import { hexZxid } from '../../base/zxid.js';
 import { type CommandSpec, defineCommand, type OptionSpec } from '../../framework/command.js';
+import { spellHint } from '../../framework/command-line.js';
 import type { OptionValues } from '../../framework/option-values.js';
 import { callOptions, timed, type Context } from '../../framework/context.js';
 import { integerIn, zxid } from '../../framework/option-parsers.js';
@@ -121,7 +121,9 @@ async function locks(
           `possible deadlock: a holder of each of these locks waits for another: ${paths.map(showName).join(', ')}`,
         ),
       ),
-      ...(items.some(({ waiterCount }) => waiterCount > 0) ? [output.style.quiet(pasteable(FREE_LOCK_HINT))] : []),
+      ...(items.some(({ waiterCount }) => waiterCount > 0)
+        ? [output.style.quiet(spellHint(context, FREE_LOCK_HINT))]
+        : []),
     ].join('\n');
   });
 }
