@@ -2,10 +2,11 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { rm } from 'node:fs/promises';
+import { get } from 'node:http';
+import type { Socket } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { WebSocket } from 'ws';
 import { Connections } from '../../examples/rooms/connections.js';
 import { buildFile } from '../build/build-program.js';
 import { makeBuildDirectory } from '../build/reaper.js';
@@ -38,6 +39,19 @@ async function start(settings: Record<string, string> = {}) {
   return { child, address: String(line).trim(), log: () => log };
 }
 
+/** Opens a WebSocket from which nothing is read. */
+async function openUnread(address: string): Promise<Socket> {
+  const key = Buffer.alloc(16).toString('base64');
+  const headers = {
+    connection: 'upgrade',
+    upgrade: 'websocket',
+    'sec-websocket-version': 13,
+    'sec-websocket-key': key,
+  };
+  const [, socket] = (await once(get(address.replace('ws', 'http'), { headers }), 'upgrade')) as [unknown, Socket];
+  return socket.pause().on('error', () => undefined);
+}
+
 test.skipIf(!HAS_IPV6)('an instance forwards over IPv6', async () => {
   const [a, b] = await Promise.all([start({ HOST: '::1' }), start({ HOST: '::1' })]);
   await connections.send(a.address, { room: 'six', id: '1', text: 'one' });
@@ -54,12 +68,13 @@ test('a client that stops reading is disconnected, and one that reads a burst is
   const replies = await Promise.all(Array.from({ length: 100 }, () => connections.send(address, request)));
   expect(replies.filter((reply) => 'error' in reply && reply.error !== 'unread replies')).toEqual([]);
 
-  const socket = new WebSocket(address).on('error', () => undefined);
-  await once(socket, 'open');
-  socket.pause();
+  const socket = await openUnread(address);
+  const text = JSON.stringify({ call: 1, body: { ...request, text: '' } });
+  // A short text frame, whose mask is zero.
+  const frame = Buffer.concat([Buffer.of(0x81, 0x80 + text.length, 0, 0, 0, 0), Buffer.from(text)]);
   await until('the disconnection', () => {
-    for (let call = 0; call < 1_000; call++) socket.send(JSON.stringify({ call, body: { ...request, text: '' } }));
-    return socket.readyState !== WebSocket.OPEN;
+    if (socket.writableLength === 0) socket.write(Buffer.alloc(1_000 * frame.length, frame));
+    return socket.destroyed;
   });
   expect(await connections.send(address, { ...message(0), room: 'other' })).toMatchObject({ position: 1 });
 });

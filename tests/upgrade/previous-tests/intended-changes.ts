@@ -2,6 +2,7 @@ import type { IntendedChange } from './verdict.js';
 
 const NEW_FUNCTION = '`lockHolder` is a new function.';
 const ALERT_TEXT = 'Each alert has the new annotations `description` and `runbook_url`.';
+const HINT_FLAGS = 'The command in the hint ends with the flags that chose the cluster.';
 const TRANSPORTS = ['frames', 'gRPC', 'gRPC with a deadline', 'Connect with JSON and GET', 'gRPC-Web'];
 
 /** The tests of `PREVIOUS_RELEASE` that fail on purpose. Empty the list when that changes. */
@@ -15,6 +16,16 @@ export const INTENDED_CHANGES: readonly IntendedChange[] = [
     file: 'tests/backup/history.test.ts',
     test: 'znodes can be exported from a single backup file, and unusable input is explained',
     reason: '`history --since`, and `export --at` with a time, no longer require `--from`.',
+  },
+  {
+    file: 'tests/cli/inspect.test.ts',
+    test: '`locks` shows who blocks a lock, with names escaped, and `sessions end` frees it',
+    reason: HINT_FLAGS,
+  },
+  {
+    file: 'tests/console/access.nightly.test.ts',
+    test: "access to the console > `zkl console` uses the certificate of a local cluster, and survives the leader's death",
+    reason: HINT_FLAGS,
   },
   {
     file: 'tests/cli/status-through-one.test.ts',

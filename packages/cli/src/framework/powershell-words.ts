@@ -17,7 +17,7 @@ function unquote(word: string): string {
   });
 }
 
-/** Prefers forms that POSIX shells read alike, because PowerShell cannot be detected for certain. */
+/** Prefers forms that POSIX shells read alike, because the shell is only a guess. */
 function quote(text: string): string {
   // PowerShell also ends a string at a typographic quote.
   if (!/["$`!\u201c-\u201e\p{C}\p{Zl}\p{Zp}]|\\(?:\\|$)/u.test(text)) return `"${text}"`;

@@ -3,7 +3,7 @@ import { basename, delimiter, dirname, join, relative, resolve, sep } from 'node
 
 /** What npm runs for `npx zkl`, for a script that calls zkl, and for the scripts of a clone. */
 const SCRIPT_OF_ZKL = /^(?:["']?zkl(?:-server)?["']?|node tools\/bootstrap\.mjs (?:start|demo|course))(?: |$)/;
-/** The program of a command in a hint: after an opening quote, a colon, or a leading parenthesis. */
+/** A program in a hint: after an opening quote, a colon, or a leading parenthesis. */
 const PROGRAM = /(?<=[`"]|: |^\()zkl(?:-server)?(?= [a-z-])/g;
 const PROJECT_BIN = /node_modules[\\/]\.bin[\\/]?$/;
 
