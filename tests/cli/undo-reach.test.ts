@@ -56,20 +56,42 @@ describe('a deletion znode by znode', () => {
   });
 });
 
-test('the last line before the question counts the writes, and offers the last one alone', async () => {
-  await using cleanup = new Cleanup();
-  const site = await startSite(cleanup);
-  const root = await site.tree({ ...numbered(5), cfg: 'mine' });
-  await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${root}/${name}`)));
-  const at = await now(site);
-  await site.client.delete(`${root}/cfg`);
-  const declined = await site.run(['undo', root], { ask: () => Promise.resolve('n') });
-  expect(declined.stderr).toMatch(
-    new RegExp(`change history.*\\n.* 6 writes made within \\d+ s. --at ${at} takes back only`),
-  );
-  const accepted = await site.run(['undo', root, '--at', at], { ask: () => Promise.resolve('y') });
-  expect(accepted.stderr).not.toContain('writes made within');
-  expect(await site.dump(root)).toEqual({ '.': null, cfg: 'mine' });
+describe('a loop over the children of a znode that stays', () => {
+  /** The script of the manual. */
+  async function undoLast(site: Site, root: string) {
+    const { lines } = await site.run(['undo', root, '--dry-run', '--json']);
+    return site.run(['undo', root, '--at', String(lines().at(-1)!['at'])]);
+  }
+
+  test('is taken back whole only if it has left no child', async () => {
+    await using cleanup = new Cleanup();
+    const site = await startSite(cleanup);
+    const [root, emptied] = [await site.tree({ ...numbered(5), cfg: 'mine' }), await site.tree(numbered(5))];
+    const [before, at] = [await site.dump(emptied), await now(site)];
+    for (const parent of [root, emptied])
+      await Promise.all(Object.keys(numbered(5)).map((name) => site.client.delete(`${parent}/${name}`)));
+    expect((await undoLast(site, emptied)).code).toBe(0);
+    expect(await site.dump(emptied)).toEqual(before);
+    expect(await undoLast(site, root)).toMatchObject({ code: 4, stderr: containing(`--at ${at} takes back all`) });
+    expect(Object.keys(await site.dump(root)).sort()).toEqual(['.', 'cfg', 'n00004']);
+    expect((await site.run(['undo', root, '--at', at])).code).toBe(0);
+    expect(await site.dump(root)).toMatchObject(before);
+  });
+
+  test('stays if it is a cleanup, and the deletion by hand at its end is taken back', async () => {
+    await using cleanup = new Cleanup();
+    const site = await startSite(cleanup);
+    const root = await site.tree({ s: null, 's/cfg': 'mine' });
+    const before = await site.dump(root);
+    for (const round of ['a', 'b', 'c']) {
+      const paths = Object.keys(numbered(5)).map((name) => `${root}/s/${round}${name}`);
+      await Promise.all(paths.map((path) => site.client.create(path, 'old')));
+      await Promise.all(paths.map((path) => site.client.delete(path)));
+    }
+    await site.client.delete(`${root}/s/cfg`);
+    expect(await undoLast(site, root)).toMatchObject({ code: 0, stderr: containing('recurring cleanup') });
+    expect(await site.dump(root)).toEqual(before);
+  });
 });
 
 describe('after locks have filled the change history', () => {

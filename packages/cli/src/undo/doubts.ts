@@ -4,8 +4,9 @@ import type { Until } from '@zkl/server/backup';
 import { epochOf, hexZxid } from '../base/zxid.js';
 import { showName } from '../output/bytes.js';
 import { countOf } from '../output/stat.js';
-import { parentOf } from '../transfer/entry.js';
-import { areSiblings, isAlone, isLarge, isLoss, type Operation, SLOW_PAUSE_MS_MAX, type Write } from './operations.js';
+import { nameOf, parentOf } from '../transfer/entry.js';
+import { PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX } from './loops.js';
+import { isAlone, isLarge, isLoss, type Operation, topOf, type Write } from './operations.js';
 
 export interface Doubts {
   readonly notes: readonly string[];
@@ -30,12 +31,20 @@ export function doubtsAbout(
   isBackup = false,
 ): Doubts {
   if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
-  const first = earliest(operations.filter((each) => lastOf(each).zxid > at));
+  const later = operations.filter((each) => lastOf(each).zxid > at);
+  const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
+  const first = earliest(later.filter((each) => !isSplit(each)));
+  // A script passes the zxid that zkl has proposed. Any other moment is the user's own choice.
+  const ifProposed = (zxid: bigint, doubt: Doubt | undefined): Doubt | undefined =>
+    at === zxid - 1n && (given === undefined || 'zxid' in given) ? doubt : doubt && { note: doubt.note };
+  const before =
+    first &&
+    (inside(first, at) ?? earlierDeletions(listing, operations, first, at) ?? earlierPart(operations, first, at));
   const doubts = [
     given && namedItself(operations, at, given),
-    first &&
-      (inside(first, at) ?? earlierDeletions(listing, operations, first, at) ?? earlierPart(operations, first, at)),
-    first && given === undefined ? joined(operations, first) : undefined,
+    ...later.filter(isSplit).map((each) => ifProposed(each.parts.at(-1)!, restOfLoop(each))),
+    first && ifProposed(first.zxid, before),
+    given === undefined ? joined(operations, at) : undefined,
     first && cut(first, at),
   ].filter((doubt) => doubt !== undefined);
   const partial = isBackup ? undefined : partialNote(listing, at);
@@ -67,9 +76,18 @@ function inside(operation: Operation, at: bigint): Doubt | undefined {
   };
 }
 
-function joined(operations: readonly Operation[], operation: Operation): Doubt | undefined {
+function restOfLoop(operation: Operation): Doubt {
+  const isIncomplete = operation.loop !== 'recurring';
+  return {
+    note: `The earlier deletions of ${isIncomplete ? 'a loop' : 'what looks like a recurring cleanup'} stay: it has ${describeOperation(operation)} since ${timeOf(operation)}. ${optionBefore(operation)} takes back all of it.`,
+    isIncomplete,
+  };
+}
+
+function joined(operations: readonly Operation[], at: bigint): Doubt | undefined {
+  const operation = operations.find(({ zxid, writes }) => zxid === at + 1n && writes.length > 1);
+  if (operation === undefined) return undefined;
   const last = lastOf(operation);
-  if (last.zxid === operation.zxid) return undefined;
   const between = operations.filter(({ zxid }) => zxid > operation.zxid && zxid < last.zxid).length;
   const others =
     between === 0 ? '' : `, and ${countOf(between, 'other change', 'other changes')} of that time would go back too`;
@@ -159,8 +177,15 @@ function damagedPaths({ writes }: Operation): string[] {
 /** Whether two operations look like one loop, or one `apply`, with a pause in it. */
 function isResumed(earlier: Operation, later: Operation): boolean {
   const [before, after] = [lastOf(earlier), later.writes[0]!];
-  if (!isLarge(before) || !isLarge(after))
-    return earlier.writes.length > 1 && later.writes.length > 1 && areSiblings(before, lastOf(later));
+  if (!isLarge(before)) {
+    if (after.timeMs - before.timeMs > PAUSE_MS_MAX || earlier.loop === 'recurring') return false;
+    // A loop over several parents deletes all children of each, or the same child of each.
+    if (earlier.loop !== undefined) return later.loop !== undefined && later.loop !== 'recurring';
+    const [one, other] = [topOf(before), topOf(lastOf(later))];
+    return one !== other && nameOf(one) === nameOf(other) && earlier.counts.deleted > 0 && later.counts.deleted > 0;
+  }
+  // The last transaction of an `apply` may be small.
+  if (!isLarge(after) && (earlier.writes.length === 1 || after.counted.length < 2)) return false;
   // One command writes no znode twice.
   const paths = new Set(before.counted.map(({ path }) => path));
   return before.counted.at(-1)!.type === after.counted[0]!.type && !after.counted.some(({ path }) => paths.has(path));

@@ -59,7 +59,7 @@ export function requireListing({ listing }: RecentChanges): ChangeListing {
 }
 
 /**
- * The zxid for `--at`, or the one just before the last operation.
+ * The zxid for `--at`, or the one just before the last part of the last operation.
  *
  * @throws CommandError HISTORY_GONE, NO_CHANGE, UNIMPLEMENTED
  */
@@ -72,7 +72,7 @@ export function earlierZxid(
   const listing = requireListing(recent);
   if (until === undefined) {
     const last = recent.operations().at(-1);
-    if (last !== undefined) return last.zxid - 1n;
+    if (last !== undefined) return last.parts.at(-1)! - 1n;
     if (listing.rememberedAfter > 0n) throw historyGone(`has no change of ${root} that can be undone`, listing);
     throw refused('NO_CHANGE', `${root} has no change that can be undone`, 'Check the path with `history <path>`.');
   }

@@ -11,6 +11,8 @@ class Log {
   zxid = EPOCH;
   timeMs = 1_000_000;
   caller = '';
+  /** The znodes that have no children now. */
+  empty: string[] = [];
   forgotten = { rememberedAfter: 0n, sinceMs: 0 };
 
   /** @returns The `--at` before the write. */
@@ -50,15 +52,20 @@ class Log {
   }
 
   /** What `undo /app` does with this `--at`, or without one. */
-  undo(given?: bigint) {
+  undo(given?: bigint, timeMs?: number) {
     const rest = { archivedThrough: 0n, partialThrough: 0n, epochEnds: [] };
     const listing: ChangeListing = { changes: this.changes, ...this.forgotten, ...rest };
-    const operations = operationsOf('/app', listing, ({ path }) => path.includes('routine'));
-    const at = given ?? operations.at(-1)!.zxid - 1n;
+    const operations = operationsOf(
+      '/app',
+      listing,
+      ({ path }) => path.includes('routine'),
+      (path) => !this.empty.includes(path),
+    );
+    const at = given ?? operations.at(-1)!.parts.at(-1)! - 1n;
     const until = given === undefined ? undefined : { zxid: { epoch: 1, counter: Number(given - EPOCH) } };
-    const { notes, isIncomplete } = doubtsAbout(listing, operations, at, until);
+    const { notes, isIncomplete } = doubtsAbout(listing, operations, at, timeMs ? { timeMs } : until);
     const offered = [...notes.join().matchAll(/--at (0x\w+)/g)].map(([, zxid]) => BigInt(zxid!));
-    return { at, offered, isIncomplete, notes: notes.join() };
+    return { at, offered, isIncomplete, notes: notes.join(), items: operations.length };
   }
 }
 
@@ -78,8 +85,9 @@ describe('a deletion znode by znode is one change', () => {
     expect(log.undo()).toMatchObject({ at, notes: expect.stringContaining('2 other changes') as unknown });
   });
 
-  it('also if the parent stays', () => {
+  it('also if the parent stays, without children', () => {
     const log = new Log();
+    log.empty = ['/app'];
     const at = log.each(many(30, '-/app/a'));
     log.write('-/app/b/c', '-/app/b 1');
     expect(log.undo().at).toBe(at);
@@ -198,22 +206,106 @@ describe('a loop of deletions', () => {
   it('may delete each child znode by znode', () => {
     const log = new Log();
     const at = log.each(many(5, '-/app/a').flatMap((child) => [`${child}/x`, `${child} 1`]));
+    expect(log.undo()).toMatchObject({ at: log.zxid - 2n, offered: [at], isIncomplete: true });
+    log.empty = ['/app'];
     expect(log.undo().at).toBe(at);
   });
 
-  it('goes back a minute at most, and its start is offered', () => {
+  const FINITE: Record<string, (log: Log) => unknown> = {
+    fast: (log) => log.each(many(30, '-/app/a')),
+    slow: (log) => log.each(many(10, '-/app/a'), 5_000),
+    'paused before its last step': (log) => [log.each(many(20, '-/app/a')), (log.timeMs += 30_000)],
+    'paused twice': (log) => many(3, '-/app/a').map((prefix) => [log.each(many(9, prefix)), (log.timeMs += 3_000)]),
+    'long, and has left no child': (log) => [log.each(many(200, '-/app/a'), 1_000), (log.empty = ['/app'])],
+  };
+  it.each(Object.keys(FINITE))('that is %s is one item, and its last step alone gives exit code 4', (name) => {
     const log = new Log();
-    const before = log.each(many(200, '-/app/s/'), 1_000);
-    expect(log.undo()).toMatchObject({ at: log.zxid - 61n, offered: [before, log.zxid - 1n], isIncomplete: true });
+    FINITE[name]!(log);
+    const at = log.write('-/app/last');
+    const partial = { at, offered: [EPOCH], isIncomplete: true, items: 1 };
+    expect([log.undo(), log.undo(at), log.undo(EPOCH)]).toMatchObject([partial, partial, { isIncomplete: false }]);
   });
 
-  it('is incomplete after a pause', () => {
+  const CLEANUPS: Record<string, (log: Log) => unknown> = {
+    'all the time': (log) => log.each(many(200, '-/app/s/'), 1_000),
+    'since before the change history': (log) => [log.write('-/app/s/x'), log.forget(), CLEANUPS['all the time']!(log)],
+    'in batches': (log) =>
+      many(3, '-/app/s/').map((prefix) => [
+        (log.timeMs += 300_000),
+        log.each(many(9, prefix)),
+        (log.empty = ['/app/s']),
+      ]),
+    'what a producer creates': (log) => [
+      log.each(many(5, '/app/s/').flatMap((path) => [`+${path}`, `-${path}`])),
+      (log.empty = ['/app/s']),
+    ],
+  };
+  it.each(Object.keys(CLEANUPS))('stays, with a note, if it is a cleanup that deletes %s', (name) => {
     const log = new Log();
-    const before = log.each(many(20, '-/app/a'));
-    log.timeMs += 3_000;
-    const at = log.each(many(10, '-/app/b'));
-    expect([log.undo(), log.undo(before)]).toMatchObject([{ at, isIncomplete: true }, { isIncomplete: false }]);
+    CLEANUPS[name]!(log);
+    const at = log.write('-/app/s/manual');
+    const expected = { at, isIncomplete: false, notes: expect.stringContaining('recurring cleanup') as unknown };
+    expect([log.undo(), log.undo(at)]).toMatchObject([expected, expected]);
   });
+
+  it.each(['is forgotten', 'follows smaller ones'])('that has left no child is not joined if its start %s', (what) => {
+    const log = new Log();
+    log.empty = ['/app'];
+    log.each(['-/app/x', '-/app/y'], 100_000);
+    if (what === 'is forgotten') log.forget();
+    log.each(many(30, '-/app/a'));
+    expect(log.undo()).toMatchObject({ at: log.zxid - 1n, isIncomplete: true });
+  });
+
+  it('continues across other writes, but not across callers', () => {
+    const log = new Log();
+    log.each(many(5, '-/app/a').flatMap((change) => ['=/app/x', change]));
+    expect(log.undo()).toMatchObject({ offered: [EPOCH + 1n], isIncomplete: true });
+    log.caller = 'anna';
+    log.write('-/app/b');
+    expect(log.undo().isIncomplete).toBe(false);
+  });
+
+  it('is not made of a few deletions by hand, and does not begin with them', () => {
+    const log = new Log();
+    log.empty = ['/app'];
+    log.each(many(3, '-/app/a'), 10_000);
+    expect(log.undo()).toMatchObject({ at: log.zxid - 1n, isIncomplete: false, items: 3 });
+    const at = log.each(many(9, '-/app/b'));
+    expect(log.undo()).toMatchObject({ at, isIncomplete: false });
+  });
+
+  it('gives only a note at a moment that the user has chosen', () => {
+    const log = new Log();
+    log.each(many(30, '-/app/a'));
+    const noted = { offered: [EPOCH], isIncomplete: false };
+    expect([log.undo(EPOCH + 9n), log.undo(log.zxid - 1n, 5)]).toMatchObject([noted, noted]);
+  });
+
+  it.each([
+    { changes: ['-/app/a/cfg', '-/app/b/cfg'], pauseMs: 1, isIncomplete: true },
+    { changes: ['-/app/a/cfg', '-/app/b/cfg'], pauseMs: 10_000, isIncomplete: false },
+    { changes: ['-/app/a/old', '-/app/b/cfg'], pauseMs: 1, isIncomplete: false },
+    { changes: [...many(3, '-/app/a/'), '-/app/cfg'], pauseMs: 1, isIncomplete: false },
+    { changes: [...many(3, '-/app/a/'), ...many(3, '-/app/b/')], pauseMs: 1, isIncomplete: true },
+  ])('over several parents: $changes, $pauseMs ms apart', ({ changes, pauseMs, isIncomplete }) => {
+    const log = new Log();
+    log.empty = ['/app/a', '/app/b'];
+    log.each(changes, pauseMs);
+    expect(log.undo()).toMatchObject({ offered: expect.arrayContaining([EPOCH]) as unknown, isIncomplete });
+  });
+});
+
+it.each([
+  [2, 9, true],
+  [2, 1, false],
+  [1, 9, false],
+])('after %i large writes and a pause, a write of %i changes (exit code 4: %s)', (writes, changes, isIncomplete) => {
+  const log = new Log();
+  for (const prefix of many(writes, '=/app/a')) log.write(...many(300, `${prefix}-`));
+  log.timeMs += 3_000;
+  const at = log.write(...many(changes, '=/app/b'));
+  expect(log.undo()).toMatchObject({ at, isIncomplete });
 });
 
 it.each([

@@ -5,6 +5,7 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { epochOf } from '../base/zxid.js';
 import { isBelow, parentOf } from '../transfer/entry.js';
+import { joinLoops, type Loop, PAUSE_MS_MAX, SLOW_PAUSE_MS_MAX, type Step } from './loops.js';
 
 /** The changes of one zxid. */
 export interface Write extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'> {
@@ -22,15 +23,14 @@ export interface Operation extends Pick<PastChange, 'zxid' | 'timeMs' | 'caller'
   readonly example: string;
   /** Whether it began before the change history does. */
   readonly isCut: 'no' | 'possibly' | 'probably';
+  readonly loop: Loop | undefined;
+  /** The first zxid of each part. Without `--at`, only the last part is taken back. */
+  readonly parts: readonly bigint[];
 }
 
 /** A write that is at least this large may be one of several transactions of a command. */
 const LARGE_CHANGES = 256;
 const LARGE_BYTES = 2 * 1024 * 1024;
-/** The longest pause between the writes of one command. */
-const PAUSE_MS_MAX = 2_000;
-/** The same while there is other evidence that a command continues, such as after an election. */
-export const SLOW_PAUSE_MS_MAX = 60_000;
 /** From this many writes on, an operation has a pace, and a much longer pause ends it. */
 const PACE_WRITES = 10;
 const PACE_FACTOR = 10;
@@ -40,16 +40,24 @@ const BETWEEN_MAX = 1_000;
 const FULL_OPERATIONS = { min: 1_020, max: 1_024 };
 
 /** An operation whose earlier writes are still being collected. */
-class Group {
+class Group implements Step {
   /** Newest first. */
   readonly writes: Write[] = [];
+  createdZxid = 0n;
   #longestPauseMs = 0;
   #creations = 0;
   #isEmptying = false;
-  #isTopCreated = false;
 
   get first(): Write {
     return this.writes.at(-1)!;
+  }
+
+  get last(): Write {
+    return this.writes[0]!;
+  }
+
+  get parent(): string | undefined {
+    return deletesOnly(this.last.counted) ? parentOf(topOf(this.last)) : undefined;
   }
 
   /** The longest pause that fits its writes so far. */
@@ -62,7 +70,7 @@ class Group {
    * creates and deletes all the time. But clients may add a few to a subtree that is being emptied.
    */
   get isClosed(): boolean {
-    return this.#isTopCreated || this.#creations > (this.#isEmptying ? 3 + this.writes.length / 10 : 0);
+    return this.createdZxid > 0n || this.#creations > (this.#isEmptying ? 3 + this.writes.length / 10 : 0);
   }
 
   accepts({ caller, timeMs }: Write, pauseMs: number): boolean {
@@ -76,9 +84,9 @@ class Group {
   }
 
   /** An earlier write has created a znode that it deletes. */
-  onCreated(path: string): void {
+  onCreated(path: string, zxid: bigint): void {
     this.#creations += 1;
-    this.#isTopCreated ||= path === topOf(this.writes[0]!);
+    if (path === topOf(this.last)) this.createdZxid = zxid;
   }
 }
 
@@ -89,43 +97,45 @@ class Group {
  * - It deletes below a znode that the operation deletes alone, as ZooKeeper's clients delete a
  *   subtree. Other writes may come between.
  * - It is large, like each transaction of an `apply` except the last.
- * - It is one of consecutive deletions, as in a loop over the children of a znode.
+ * - It is in a loop over the children of a znode. Unless that has emptied the znode, it may be
+ *   a cleanup job with a mistake at its end, so each of its steps is a part of its own.
  */
 export function operationsOf(
   root: string,
   listing: ChangeListing,
   isRoutine: (change: PastChange) => boolean,
+  hasChildren: (path: string) => boolean,
 ): Operation[] {
   const groups: Group[] = [];
   const deletedBy = new Map<string, Group>();
   const deletedAloneBy = new Map<string, Group>();
-  /** The group of the next counted write. */
-  let next: Group | undefined;
+  /** The group of the oldest counted write. */
+  let oldest: Group | undefined;
   for (const write of writesOf(listing.changes, isRoutine).reverse()) {
     for (const { type, path } of write.changes) {
       if (type !== 'created') continue;
-      deletedBy.get(path)?.onCreated(path);
+      deletedBy.get(path)?.onCreated(path, write.zxid);
       deletedBy.delete(path);
       deletedAloneBy.delete(path);
     }
-    let group =
-      emptiedFor(write, deletedAloneBy) ?? (isLarge(write) ? continuation(write, groups) : loopOf(write, next));
+    let group = emptiedFor(write, deletedAloneBy) ?? (isLarge(write) ? continuation(write, groups) : undefined);
     if (group === undefined && write.counted.length === 0) continue;
     if (group === undefined) groups.push((group = new Group()));
     group.add(write);
     for (const change of write.changes) if (isLoss(change)) deletedBy.set(change.path, group);
     if (isAlone(write)) deletedAloneBy.set(topOf(write), group);
-    if (write.counted.length > 0) next = group;
+    if (write.counted.length > 0) oldest = group;
   }
-  return groups.reverse().map((group) => {
-    const writes = group.writes.toReversed();
-    const { zxid, timeMs, caller } = group.first;
+  return joinLoops(groups.reverse(), hasChildren).map(({ steps, loop }) => {
+    const writes = steps.flatMap((step) => step.writes).sort((a, b) => Number(a.zxid - b.zxid));
+    const { zxid, timeMs, caller } = writes[0]!;
     const changes = writes.flatMap((write) => (write.counted.length > 0 ? write.counted : write.changes));
     const counts = { created: 0, set: 0, deleted: 0 };
     for (const { type } of changes) counts[type] += 1;
-    const mayBeCut = !group.isClosed && (writes.length > 1 || group === next);
-    const isCut = mayBeCut ? judgeStart(root, writes, group.paceMs, listing) : 'no';
-    return { zxid, timeMs, caller, writes, counts, example: changes[0]!.path, isCut };
+    const mayBeCut = !steps.some(({ isClosed }) => isClosed) && (writes.length > 1 || steps[0] === oldest);
+    const isCut = mayBeCut ? judgeStart(root, writes, steps[0]!.paceMs, listing) : 'no';
+    const parts = loop === 'emptying' && isCut === 'no' ? [zxid] : steps.map(({ first }) => first.zxid);
+    return { zxid, timeMs, caller, writes, counts, example: changes[0]!.path, isCut, loop, parts };
   });
 }
 
@@ -152,22 +162,8 @@ function continuation(write: Write, groups: readonly Group[]): Group | undefined
   return near.find(({ first }) => (isFull ? first.counted.length > 1 : isLarge(first))) ?? near[0];
 }
 
-/** The next operation, if both it and this write delete as one loop would. */
-function loopOf(write: Write, next: Group | undefined): Group | undefined {
-  if (!next?.accepts(write, PAUSE_MS_MAX)) return undefined;
-  const last = next.writes[0]!;
-  // A periodic cleanup looks like a loop that has no start.
-  if (last.timeMs - write.timeMs > SLOW_PAUSE_MS_MAX) return undefined;
-  return areSiblings(write, next.first) || areSiblings(write, last) ? next : undefined;
-}
-
-/** Whether two writes delete children of the same znode, and do nothing else. */
-export function areSiblings(a: Write, b: Write): boolean {
-  return deletesOnly(a.counted) && deletesOnly(b.counted) && parentOf(topOf(a)) === parentOf(topOf(b));
-}
-
 /** A write deletes children before their parent. */
-function topOf({ changes }: Write): string {
+export function topOf({ changes }: Write): string {
   return changes.at(-1)!.path;
 }
 

@@ -1,9 +1,8 @@
 /** The last lines before the question, which may be all that a tired person reads. */
 import { isZklError } from '@zkl/client-sdk';
-import { formatZxid, hexZxid } from '../base/zxid.js';
+import { formatZxid } from '../base/zxid.js';
 import { callOptions, type Context } from '../framework/context.js';
 import { showName } from '../output/bytes.js';
-import type { Operation } from './operations.js';
 import type { RecentChanges } from './recent-changes.js';
 import type { EarlierTree } from './target.js';
 
@@ -46,20 +45,7 @@ export function describeUndo(
     `goes back to its state ${time}at zxid ${formatZxid(zxid)}`,
     `from ${backup ? backup.from + origin : "the servers' change history, which lacks changes of quotas and ACLs"}`,
   ];
-  if (backup === undefined) lines.push(...describeExtent(recent.operations(), zxid));
   if (backup === undefined && first !== undefined && znodes.isUndo(first))
     lines.push('That change restored earlier values. If it was an EARLIER UNDO, taking it back repeats the mistake.');
   return lines.map(showName);
-}
-
-/** A deletion among those of a cleanup job looks like the end of a loop. Only the user knows. */
-function describeExtent(operations: readonly Operation[], at: bigint): string[] {
-  const writes = operations.flatMap((each) => each.writes).filter(({ zxid }) => zxid > at);
-  if (writes.length < 2) return [];
-  const first = writes.reduce((a, b) => (a.zxid < b.zxid ? a : b));
-  const last = writes.at(-1)!;
-  const seconds = Math.max(1, Math.ceil((last.timeMs - first.timeMs) / 1_000));
-  return [
-    `That takes back ${writes.length} writes made within ${seconds} s. --at ${hexZxid(last.zxid - 1n)} takes back only the last.`,
-  ];
 }

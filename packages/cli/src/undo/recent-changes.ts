@@ -59,6 +59,8 @@ export class RecentChanges {
 
   /** The operations that `undo` can take back, oldest first. The routine of recipes is left out. */
   operations(): readonly Operation[] {
-    return this.listing ? operationsOf(this.#root, this.listing, (change) => this.znodes.isRoutine(change)) : [];
+    const { listing, znodes } = this;
+    if (listing === undefined) return [];
+    return operationsOf(this.#root, listing, znodes.isRoutine.bind(znodes), znodes.hasChildren.bind(znodes));
   }
 }

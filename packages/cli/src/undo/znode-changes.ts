@@ -12,6 +12,7 @@ export class ZnodeChanges {
   readonly #root: string;
   /** By absolute path, oldest first. */
   readonly #byPath = new Map<string, Draft[]>();
+  readonly #parents = new Set<string>();
   readonly #listedAuthorOf = this.authorsAfter(0n);
 
   constructor(present: Snapshot, listed: readonly PastChange[]) {
@@ -32,6 +33,7 @@ export class ZnodeChanges {
     for (const entry of present) {
       const path = toAbsolute(root, entry.path);
       this.recipes.observe(path, entry);
+      this.#parents.add(parentOf(path));
       const last = this.#byPath.get(path)?.at(-1);
       if (last !== undefined && last.type !== 'deleted') last.after = entry.data;
     }
@@ -45,6 +47,11 @@ export class ZnodeChanges {
   after(path: string, zxid: bigint): readonly Change[] {
     const changes = this.#byPath.get(path) ?? [];
     return (changes[0]?.zxid ?? 0n) > zxid ? changes : changes.filter((each) => each.zxid > zxid);
+  }
+
+  /** Whether a znode has children now. */
+  hasChildren(path: string): boolean {
+    return this.#parents.has(path);
   }
 
   /** The absolute paths that have a change. */

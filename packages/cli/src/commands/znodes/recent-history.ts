@@ -75,7 +75,7 @@ export async function showUndoOfDeletion(context: Context, path: string, zxid: b
   let root = atOnce;
   for (const { changes } of operation?.writes ?? [])
     for (const each of changes) if (each.type === 'deleted' && isBelow(root, each.path)) root = each.path;
-  const at = (operation?.zxid ?? zxid) - 1n;
+  const at = (operation?.parts.findLast((start) => start <= zxid) ?? zxid) - 1n;
   const { notes, isIncomplete } = doubtsAbout(listing, operations, at, undefined);
   const effect = isIncomplete
     ? 'restores a part of the subtree'
