@@ -121,6 +121,7 @@ describe('after locks have filled the change history', () => {
     const at = await now(site);
     await site.client.transaction().set(`${root}/lease`, 'bad').set(root, 'bad').set(other, 'bad').commit();
     await useLocks(site);
+    expect(await site.run(['export', root, '--at', at])).toMatchObject({ code: 1, stderr: containing('TTL znodes') });
     expect(await site.run(['undo', root, '--at', at])).toMatchObject({ code: 4, stderr: containing('TTL znodes') });
     expect((await site.run(['undo', other, '--at', at])).code).toBe(0);
     expect(await site.dump(root)).toMatchObject(CONFIG);

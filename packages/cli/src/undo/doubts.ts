@@ -14,22 +14,24 @@ export interface Doubts {
   readonly isIncomplete: boolean;
 }
 
+/** Where the earlier state is from. `foreign` is a backup of another cluster. */
+export type Origin = 'history' | 'backup' | 'foreign';
+
 interface Doubt {
   readonly note: string;
   readonly isIncomplete?: boolean;
 }
 
-/**
- * @param given - What the user has asked for. Undefined if zkl has chosen `at`.
- * @param isBackup - The earlier state is that of a backup, and so lacks no value.
- */
+/** @param given - What the user has asked for. Undefined if zkl has chosen `at`. */
 export function doubtsAbout(
   listing: ChangeListing | undefined,
   operations: readonly Operation[],
   at: bigint,
   given: Until | undefined,
-  isBackup = false,
+  origin: Origin = 'history',
 ): Doubts {
+  const discarded = listing && origin === 'backup' ? discardedWrite(listing, at) : undefined;
+  if (discarded !== undefined) return { notes: [discarded], isIncomplete: true };
   if (listing === undefined || at < listing.rememberedAfter) return { notes: [], isIncomplete: false };
   const later = operations.filter((each) => lastOf(each).zxid > at);
   const isSplit = ({ zxid, parts }: Operation): boolean => parts.length > 1 && zxid <= at;
@@ -47,14 +49,16 @@ export function doubtsAbout(
     given === undefined ? joined(operations, at) : undefined,
     first && cut(first, at),
   ].filter((doubt) => doubt !== undefined);
-  const partial = isBackup ? undefined : partialNote(listing, at);
+  // A backup lacks no value.
+  const partial = origin === 'history' ? partialNote(listing, at) : undefined;
   if (partial !== undefined) doubts.push({ note: partial, isIncomplete: true });
   return { notes: doubts.map(({ note }) => note), isIncomplete: doubts.some(({ isIncomplete }) => isIncomplete) };
 }
 
-/** Whether a write was in a leader's log only, and its epoch has ended without it. */
-export function wasDiscarded({ epochEnds }: Pick<ChangeListing, 'epochEnds'>, zxid: bigint): boolean {
-  return epochEnds.some((end) => epochOf(end) === epochOf(zxid) && end < zxid);
+/** Undefined unless a write was in a leader's log only, and its epoch has ended without it. */
+function discardedWrite({ epochEnds }: ChangeListing, zxid: bigint): string | undefined {
+  if (!epochEnds.some((end) => epochOf(end) === epochOf(zxid) && end < zxid)) return undefined;
+  return `The cluster never committed zxid ${hexZxid(zxid)}, so some values may be wrong. Pass an earlier --at, or another server's data directory.`;
 }
 
 /** People paste the zxid or the time of the mistake itself, which is the state after it. */

@@ -12,7 +12,7 @@ import { refused } from '../transfer/errors.js';
 import { toBigint } from '../transfer/moment.js';
 import { showNotes } from '../transfer/report.js';
 import type { Snapshot } from '../transfer/snapshot.js';
-import { describeOperation, type Doubts, doubtsAbout } from './doubts.js';
+import { describeOperation, type Doubts, doubtsAbout, type Origin } from './doubts.js';
 import type { Operation } from './operations.js';
 import type { RecentChanges } from './recent-changes.js';
 import { undoLine } from './undo-line.js';
@@ -31,6 +31,7 @@ interface Request {
   readonly present: Snapshot;
   readonly until: Until | undefined;
   readonly backup: Pick<Snapshot, 'zxid'> | undefined;
+  readonly origin: Origin;
   readonly dryRun: boolean | undefined;
   readonly kept: readonly string[];
 }
@@ -39,13 +40,13 @@ interface Request {
 export function chooseMoment(
   context: Context,
   recent: RecentChanges,
-  { present, until, backup, dryRun, kept }: Request,
+  { present, until, backup, origin, dryRun, kept }: Request,
 ): { readonly at: bigint; readonly doubts: Doubts } {
   const at = backup?.zxid ?? earlierZxid(present.root, recent, until, present.zxid);
   const operations = recent.operations();
   const takesNothingBack = (operations.at(-1)?.writes.at(-1)?.zxid ?? 0n) <= at;
   if (takesNothingBack || (until === undefined && backup === undefined)) showOperations(context, recent, operations);
-  const doubts = doubtsAbout(recent.listing, operations, at, until, backup !== undefined);
+  const doubts = doubtsAbout(recent.listing, operations, at, until, origin);
   if (until !== undefined || dryRun === true || canConfirm(context)) return { at, doubts };
   showNotes(context.output, doubts.notes);
   throw atRequired(context, present.root, at, kept);

@@ -1,6 +1,6 @@
 import type { ChangeListing, PastChange } from '@zkl/client-sdk/internal';
 import { describe, expect, it } from 'vitest';
-import { doubtsAbout, wasDiscarded } from './doubts.js';
+import { doubtsAbout, type Origin } from './doubts.js';
 import { operationsOf } from './operations.js';
 
 const EPOCH = 1n << 32n;
@@ -323,10 +323,43 @@ it('forgotten values of TTL znodes leave the earlier state incomplete, unless a 
   const zxids = { rememberedAfter: 0n, archivedThrough: EPOCH + 9n, partialThrough: EPOCH + 9n };
   const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [], ...zxids };
   expect(doubtsAbout(listing, [], EPOCH, undefined).isIncomplete).toBe(true);
-  expect(doubtsAbout(listing, [], EPOCH, undefined, true)).toEqual({ notes: [], isIncomplete: false });
+  expect(doubtsAbout(listing, [], EPOCH, undefined, 'backup')).toEqual({ notes: [], isIncomplete: false });
 });
 
-it('a write was discarded if its epoch ended before it', () => {
-  const zxids = [EPOCH + 5n, EPOCH + 6n, 2n * EPOCH + 1n];
-  expect(zxids.map((zxid) => wasDiscarded({ epochEnds: [EPOCH + 5n] }, zxid))).toEqual([false, true, false]);
+it('a backup of this cluster is wrong if its epoch ended before its last write', () => {
+  const zxids = { rememberedAfter: 3n * EPOCH, archivedThrough: 0n, partialThrough: 0n };
+  const listing: ChangeListing = { changes: [], sinceMs: 0, epochEnds: [EPOCH + 5n], ...zxids };
+  const isWrong = (zxid: bigint, origin: Origin = 'backup'): boolean =>
+    doubtsAbout(listing, [], zxid, undefined, origin).isIncomplete;
+  expect([EPOCH + 5n, EPOCH + 6n, 2n * EPOCH + 1n].map((zxid) => isWrong(zxid))).toEqual([false, true, false]);
+  expect(isWrong(EPOCH + 6n, 'foreign')).toBe(false);
+});
+
+it('a write that also creates is not the start of a deletion', () => {
+  const log = new Log();
+  log.write('-/app/routine-pause', '+/app/routine-resumed');
+  const at = log.write('-/app 2');
+  expect(log.undo()).toMatchObject({ at, offered: [], isIncomplete: false });
+});
+
+it('a large deletion does not resume a large overwrite', () => {
+  const log = new Log();
+  log.write(...many(300, '=/app/a'));
+  log.timeMs += 3_000;
+  const at = log.write(...many(300, '-/app/b'));
+  expect(log.undo()).toMatchObject({ at, isIncomplete: false });
+});
+
+it('a loop does not resume the cleanup of another parent', () => {
+  const log = new Log();
+  log.empty = ['/app/a'];
+  log.each(many(100, '-/app/s/'), 1_000);
+  const at = log.each(many(5, '-/app/a/'));
+  expect(log.undo()).toMatchObject({ at, isIncomplete: false });
+});
+
+it('an earlier part gives only a note at a time that the user has chosen', () => {
+  const log = new Log();
+  log.each(['-/app/a/cfg', '-/app/b/cfg']);
+  expect(log.undo(EPOCH + 1n, 5)).toMatchObject({ offered: [EPOCH], isIncomplete: false });
 });

@@ -9,7 +9,6 @@ import { pathInBackup, readBackupSubtree } from '../transfer/read-backup.js';
 import { readSubtree, requirePath } from '../transfer/read-source.js';
 import { EXIT_DIFFERENT } from '../transfer/run-plan.js';
 import type { TransferOptions } from '../transfer/transfer-options.js';
-import { wasDiscarded } from './doubts.js';
 import { chooseMoment, reaches, requireFile } from './earlier-state.js';
 import { describeUndo, readClusterName } from './question.js';
 import { RecentChanges } from './recent-changes.js';
@@ -39,14 +38,16 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const recent = await RecentChanges.read(context, present, (listing) =>
     backup ? listing.rememberedAfter <= backup.zxid : until !== undefined && reaches(listing, until),
   );
-  const { at, doubts } = chooseMoment(context, recent, { present, until, backup, dryRun, kept });
   const cluster = backup || canConfirm(context) ? await readClusterName(context) : undefined;
+  const isForeign = !!backup?.clusterUuid && !!cluster?.uuid && backup.clusterUuid !== cluster.uuid;
+  const origin = isForeign ? 'foreign' : backup ? 'backup' : 'history';
+  const { at, doubts } = chooseMoment(context, recent, { present, until, backup, origin, dryRun, kept });
   const past: EarlierTree = {
     root,
     zxid: at,
     entries: () => backup ?? recent.rewind(present, at),
     isBackup: backup !== undefined,
-    isForeign: !!backup?.clusterUuid && !!cluster?.uuid && backup.clusterUuid !== cluster.uuid,
+    isForeign,
   };
   output.note(`going back to ${showName(root)} at zxid ${formatZxid(at)}`);
   using target = await targetOf(past, present, recent);
@@ -57,13 +58,8 @@ export async function runUndo(context: Context, root: string, options: UndoOptio
   const isPartial = target.notRestored.length > 0;
   const source = commandLine(context, ['export', root, '--at', hexZxid(at), ...fromWords]);
   const whereToLook = `Not everything is back. --json lists these znodes, ${source} has their earlier values, and \`history <path>\` their later ones.`;
-  const isDiscarded = !!backup && !past.isForeign && !!recent.listing && wasDiscarded(recent.listing, at);
   const notes = [...(backup?.notes ?? []), ...target.notes, ...(isPartial ? [whereToLook] : []), ...doubts.notes];
-  if (isDiscarded)
-    notes.push(
-      `The cluster never committed zxid ${hexZxid(at)}, so some values may be wrong. Pass an earlier --at, or another server's data directory.`,
-    );
   const describe = (): string[] => describeUndo(cluster!, past, recent, backup && { ...backup, from: from! });
   const code = await writeUndo(context, { past, present, recent, target, notes, describe, options, kept, beganMs });
-  return (isPartial || isDiscarded || doubts.isIncomplete) && dryRun !== true ? EXIT_DIFFERENT : code;
+  return (isPartial || doubts.isIncomplete) && dryRun !== true ? EXIT_DIFFERENT : code;
 }

@@ -100,10 +100,14 @@ class Story {
     return { present, znodes: new ZnodeChanges(present, this.changes) };
   }
 
-  async undo() {
+  async undo({ isBackup = false, partialThrough = 0n } = {}) {
     const { present, znodes } = this.read();
-    const listing = { changes: this.changes, rememberedAfter: this.#rememberedAfter } as Partial<ChangeListing>;
-    const past = { root: '/r', zxid: this.#at, entries: () => this.#past, isBackup: false, isForeign: false };
+    const listing = {
+      changes: this.changes,
+      rememberedAfter: this.#rememberedAfter,
+      partialThrough,
+    } as Partial<ChangeListing>;
+    const past = { root: '/r', zxid: this.#at, entries: () => this.#past, isBackup, isForeign: false };
     using target = await targetOf(past, present, { listing: listing as ChangeListing, znodes });
     return {
       values: Object.fromEntries([...target].filter(textOf).map((each) => [each.path, textOf(each)])),
@@ -177,7 +181,22 @@ describe('a deleted znode', () => {
     ['is not named once it has a quota again', (s) => deleted(s, QUOTA).put('/a', '2', QUOTA), BACK],
     ['is named if it was created again without its TTL', (s) => deleted(s, TTL).put('/a', '1'), BACK, ['/a']],
     ['is named if it was created again with a TTL', (s) => deleted(s, {}).put('/a', '1', TTL), BACK, ['/a']],
+    [
+      'is not named if it had expired',
+      (s) => s.put('/a', '1', TTL).at().remove('/a', { expired: true }).put('/a', '1'),
+      BACK,
+    ],
   ]);
+
+  test('still needs its ACL if it was created again beyond the change history', async () => {
+    const { entries } = await deleted(new Story(), { hasAcl: true }).put('/a', '1').forget().undo();
+    expect(entries.at(-1)).toMatchObject({ hasAcl: true });
+  });
+
+  test('still needs its ACL if the zxid of its new creation was not read', async () => {
+    const { entries } = await deleted(new Story(), { hasAcl: true }).put('/a', '1', { czxid: 0n }).undo();
+    expect(entries.at(-1)).toMatchObject({ hasAcl: true });
+  });
 
   test.for([{ hasAcl: true }, { container: true }])('still needs %o if it has its value again', async (attributes) => {
     const { entries } = await deleted(new Story(), attributes).put('/a', '1').undo();
@@ -275,6 +294,11 @@ test('a fenced value that the user names goes back, with a note if that loses pr
   const { values, notes } = await story.fenced('', '2', T2).undo();
   expect(values).toEqual({ '': '1', '/token': T2 });
   expect(notes).toContain('loses what lock holders have written');
+});
+
+test('a fenced value that the user names gets that note if its progress may be forgotten', async () => {
+  const story = new Story().fenced('', '1', T1).at().fenced('', '2', T2).forget();
+  expect((await story.undo()).notes).toContain('loses what lock holders have written');
 });
 
 test('a note says if the holder that wrote a wrong value can still write', async () => {
@@ -456,6 +480,11 @@ describe('a TTL znode', () => {
 describe('a sequential znode of another library', () => {
   const TASK = '/q/task-0000000000';
   check([
+    [
+      'does not name a later parent that returns for another child',
+      (s) => s.at().put(TASK, 'a').remove(TASK).put('/q/t', 'a', TTL).remove(''),
+      { '/q/t': 'a' },
+    ],
     ['returns with its parent', (s) => s.put(`${TASK}/params`, 'p').at().remove('/q'), { [`${TASK}/params`]: 'p' }],
     [
       'does not return through its child',
@@ -490,6 +519,20 @@ describe('a sequential znode of another library', () => {
   });
 });
 
+test('forgotten changes of TTL znodes put no other znode in doubt', async () => {
+  const story = new Story().put('/x', '0').fenced('/x', '1', T1).at().put('/x', 'oops');
+  story.changes.length = 0;
+  const partial = await story.undo({ isBackup: true, partialThrough: story.zxid });
+  expect(partial).toEqual(await story.undo({ isBackup: true }));
+});
+
+test('only a backup is compared with the TTL znodes whose changes are forgotten', async () => {
+  const story = new Story().put('/t', 'a', TTL).at().put('/t', 'b');
+  story.changes.length = 0;
+  const named = async (isBackup: boolean) => (await story.undo({ isBackup, partialThrough: story.zxid })).named;
+  expect([await named(true), await named(false)]).toEqual([['/t'], []]);
+});
+
 test('a path is found if it existed only in between, so that an undo can be repeated', async () => {
   const story = new Story().remove('').at();
   expect(await story.undo()).toMatchObject({ hasZnodes: false });
@@ -516,6 +559,11 @@ test('guarded znodes are written first, each in one transaction with its guards'
     '/r/a 0',
     '/r/x/child 0',
   ]);
+});
+
+test('a znode has children only while they exist', () => {
+  const { znodes } = new Story().put('/a/x', '').put('/b/x', '').remove('/b/x').read();
+  expect([znodes.hasChildren('/r/a'), znodes.hasChildren('/r/b')]).toEqual([true, false]);
 });
 
 test('a write that brings back earlier values looks like an undo', () => {
