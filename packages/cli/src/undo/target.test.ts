@@ -36,7 +36,7 @@ class Story {
     }
     if (attributes.ephemeral !== true) this.#list(old ? 'set' : 'created', path, old, undefined, text.length);
     const zxid = this.#zxid;
-    this.#tree.set(path, { czxid: zxid, ...old, path, data: Buffer.from(text), ...attributes, mzxid: zxid });
+    this.#tree.set(path, { czxid: zxid, ...old, path, data: Buffer.from(text), mzxid: zxid, ...attributes });
     return this;
   }
 
@@ -264,6 +264,15 @@ describe('a fenced znode', () => {
     [
       'is named after a forgotten overwrite',
       (s) => at50(s).put('/x', 'oops').forget(),
+      { ...latest, '/x': 'oops' },
+      ['/x'],
+    ],
+    [
+      'is named after a forgotten overwrite whose zxid was not read',
+      (s) =>
+        at50(s)
+          .put('/x', 'oops', { mzxid: undefined as never })
+          .forget(),
       { ...latest, '/x': 'oops' },
       ['/x'],
     ],
