@@ -34,6 +34,11 @@ export class ProcessCluster {
     return new ProcessCluster(cleanup, await temporaryDirectory(cleanup), await membersOf(size), await membersOf(size));
   }
 
+  /** What each process has written, in the order of their starts. */
+  get output(): string {
+    return this.#started.map(({ stdout, stderr }) => stdout + stderr).join('\n');
+  }
+
   get ids(): readonly number[] {
     return Object.keys(this.members).map(Number);
   }

@@ -2,7 +2,7 @@
 // Root runs it as `nobody`, who cannot read an installation in root's home directory.
 import { dirname } from 'node:path';
 import { requests } from '@zkl/zookeeper/testing';
-import { describe, expect, it } from 'vitest';
+import { describe, expect, it, onTestFailed } from 'vitest';
 import { findProgram } from '../../browser/browser.js';
 import { Cleanup } from '../../support/cleanup.js';
 import { freePort } from '../../support/ports.js';
@@ -35,6 +35,7 @@ describe.skipIf(solrPath === undefined)('SolrCloud', { tags: 'optional', timeout
         SOLR_OPTS: '-XX:TieredStopAtLevel=1',
       },
     );
+    onTestFailed(() => console.error(`Solr wrote:\n${solr.output}\nzkl wrote:\n${cluster.output}`));
     const call = async (path: string, documents?: unknown): Promise<unknown> => {
       const post = { method: 'POST', headers: { 'content-type': 'application/json' }, body: JSON.stringify(documents) };
       const response = await fetch(`http://127.0.0.1:${port}/solr/${path}`, documents === undefined ? {} : post);
