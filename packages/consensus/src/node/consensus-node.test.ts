@@ -155,6 +155,21 @@ function write(member: Member, text: string): Promise<ProposalOutcome<number>> {
   return new Promise((resolve) => member.node.propose(new TextEncoder().encode(text), resolve));
 }
 
+/** Downstream work that is congested until the test lets it proceed. */
+function congestion() {
+  const tasks = new Set<() => void>();
+  const downstream = {
+    isCongested: true,
+    wait: (task: () => void) => void tasks.add(task),
+    end: () => {
+      downstream.isCongested = false;
+      for (const task of tasks) task();
+    },
+    untilAwaited: () => vi.waitFor(() => expect(tasks.size).toBe(1), { timeout: 60_000, interval: 5 }),
+  };
+  return downstream;
+}
+
 function barrier(member: Member): Promise<string | undefined> {
   return new Promise((resolve) => member.node.readBarrier(resolve));
 }
@@ -477,5 +492,41 @@ describe('a leader whose disk is full', () => {
     await expect.poll(() => member.node.status.writesRefused).toBeDefined();
     await expect.poll(() => write(member, 'x')).toEqual({ kind: 'refused', reason: 'diskFull' });
     expect(await barrier(member)).toBeUndefined();
+  });
+});
+
+describe('a follower whose downstream work is congested', () => {
+  async function congest(size: number) {
+    cluster = new Cluster(size);
+    await cluster.startAll();
+    const { id, member: leader } = await cluster.leader();
+    const follower = cluster.members.get((id % size) + 1)!;
+    await follower.node.waitForLeader();
+    const downstream = congestion();
+    follower.node.paceBy(downstream);
+    leader.node.paceBy(congestion());
+    expect(await write(leader, 'a')).toMatchObject({ kind: 'applied' });
+    await downstream.untilAwaited();
+    return { leaderId: id, leader, follower, downstream };
+  }
+
+  it('applies and acknowledges nothing more until that has proceeded, but answers heartbeats', async () => {
+    const { leader, follower, downstream } = await congest(2);
+    const second = write(leader, 'b');
+    for (let round = 0; round < 20; round++) expect(await barrier(leader)).toBeUndefined();
+    expect([leader.machine.list, follower.machine.list]).toEqual([['a'], []]);
+    downstream.end();
+    expect(await second).toMatchObject({ kind: 'applied' });
+    await barrier(follower);
+    expect(follower.machine.list).toEqual(['a', 'b']);
+  });
+
+  it('delays no write that has a quorum without it, and takes part in the next election', async () => {
+    const { leaderId, leader, follower } = await congest(3);
+    expect(await write(leader, 'b')).toMatchObject({ kind: 'applied' });
+    expect(follower.machine.list).toEqual([]);
+    await leader.node.stop({ graceful: false });
+    await cluster.leader(leaderId);
+    await vi.waitFor(() => expect(follower.machine.list).toContain('a'), { timeout: 60_000, interval: 5 });
   });
 });

@@ -285,7 +285,7 @@ export class Connection implements SessionConnection {
     if (unsentBytes > unsentBytesMax) return this.drop(`the client left more than ${unsentBytesMax} bytes unread`);
     const bytes = this.#input.bufferedBytes + (queue?.bytes ?? 0) + unsentBytes;
     if (bytes > bufferedBytesMax) return this.drop(`its requests and responses take over ${bufferedBytesMax} bytes`);
-    return this.link.setBuffered(bytes);
+    return this.link.setBuffered(bytes - this.output.sharedBytes);
   }
 
   #onConnectRequest(): void {

@@ -27,6 +27,8 @@ export class FrameOutput {
   /** The output that precedes `frames`. */
   #earlier = new Fifo<Buffer | PendingEvents>();
   #earlierBytes = 0;
+  /** The part of those bytes that is in shared logs. */
+  #eventBytes = 0;
 
   constructor(socket: ClientSocket, { host, limits }: SharedState, admit: AdmitEvent) {
     this.#socket = socket;
@@ -38,6 +40,11 @@ export class FrameOutput {
   /** Ignores a socket buffer that is not full, because no event reports when that one empties. */
   get unsentBytes(): number {
     return this.#earlierBytes + this.frames.length + (this.isBlocked ? this.#socket.writableLength : 0);
+  }
+
+  /** The unsent bytes that wait for the server and not for the client, in logs that others share. */
+  get sharedBytes(): number {
+    return this.isBlocked ? 0 : this.#eventBytes;
   }
 
   get isEmpty(): boolean {
@@ -59,6 +66,7 @@ export class FrameOutput {
     }
     this.hasEvents = true;
     this.#earlierBytes += frames.length + events.bytes;
+    this.#eventBytes += events.bytes;
     if (frames.length > 0) this.#earlier.push(frames.take());
     this.#earlier.push(events);
   }
@@ -80,7 +88,7 @@ export class FrameOutput {
   clear(): void {
     this.frames.take();
     this.#earlier = new Fifo();
-    this.#earlierBytes = 0;
+    this.#earlierBytes = this.#eventBytes = 0;
     this.hasEvents = false;
   }
 
@@ -89,9 +97,10 @@ export class FrameOutput {
     let events = 0;
     for (let next = this.#earlier.first; next !== undefined; next = this.#earlier.first) {
       if (next instanceof PendingEvents) {
-        this.#earlierBytes -= next.bytes;
+        const before = next.bytes;
         events += next.write(out, eventsMax - events, this.#admit);
-        this.#earlierBytes += next.bytes;
+        this.#earlierBytes -= before - next.bytes;
+        this.#eventBytes -= before - next.bytes;
         if (next.count > 0) break;
       } else {
         this.#earlierBytes -= next.length;

@@ -151,6 +151,15 @@ describe('many events', () => {
     expect([client.isClosed, client.events.length]).toEqual([false, 25]);
   });
 
+  it('are not charged to each connection while they wait for the server', async () => {
+    const { host, writer, client, link } = await start();
+    await client.call(r.addWatch('/a', true));
+    host.sendsLeft = 0;
+    await writer.call(r.multi(...paths.map((path) => r.create(path))));
+    await host.settle();
+    expect([client.events.length, link.bufferedBytes]).toEqual([0, 0]);
+  });
+
   it('count against the limit of unsent bytes before they are copied', async () => {
     const { host, writer, client } = await start({ unsentBytesMax: 800 });
     await client.call(r.addWatch('/a', true));

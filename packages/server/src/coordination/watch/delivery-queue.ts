@@ -4,7 +4,7 @@ export interface DeliveryLimits {
   readonly turnBytes: number;
   /** The approximate size of the changes that are handed to each watch at once. */
   readonly roundBytes: number;
-  /** Above this backlog, the leader delays new writes until the waiting clients were served. */
+  /** Above this backlog, writes are delayed until the waiting clients were served. */
   readonly backlogBytesPause: number;
   /** With this backlog, waiting clients get no more events, and catch up from the history. */
   readonly backlogBytesMax: number;
