@@ -45,7 +45,7 @@ async function openUnread(address: string): Promise<Socket> {
   const headers = {
     connection: 'upgrade',
     upgrade: 'websocket',
-    'sec-websocket-version': 13,
+    'sec-websocket-version': '13',
     'sec-websocket-key': key,
   };
   const [, socket] = (await once(get(address.replace('ws', 'http'), { headers }), 'upgrade')) as [unknown, Socket];
